@@ -19,19 +19,15 @@
 pub mod ablate;
 pub mod check;
 pub mod design;
-pub mod envelope;
-pub mod event;
-pub mod identity;
-pub mod intent;
-pub mod invariant;
-pub mod lease;
-pub mod parallel;
-pub mod receipt;
 pub mod repair;
-pub mod resource;
 pub mod role;
 pub mod trial;
 pub mod validate;
 
 mod shared;
-mod unordered;
+
+use holdover_events::unordered;
+#[doc(inline)]
+pub use holdover_events::{
+    envelope, event, identity, intent, invariant, lease, parallel, receipt, resource,
+};

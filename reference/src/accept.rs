@@ -4,10 +4,11 @@
 //! One or two tasks, one or two faults, a network without surprises. Whoever wants to see a row
 //! at work replays one of these.
 
-use holdover::fault::{Fault, PlannedFault, Trigger};
-use holdover::row::{Row, handover};
+use holdover_engine::fault::{Fault, PlannedFault, Trigger};
+use holdover_harness::row::Row;
 use holdover_model::design::Design;
 
+use crate::checklist::handover;
 use crate::stack::{AGENTS, Change, Effect, Forgery, Intervention, Misuse, Timing};
 use crate::work::{PlannedIntervention, PlannedTask, Work};
 

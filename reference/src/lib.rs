@@ -2,7 +2,7 @@
 //!
 //! Two workers, one supervisor, two agents, the authority, the ledger and the destination talk over
 //! sockets and keep files. It is a system like any other: [`Reference`] implements
-//! [`System`](holdover::system::System), and nothing here has a door that yours has not.
+//! [`System`](holdover_harness::system::System), and nothing here has a door that yours has not.
 //!
 //! ```
 //! use holdover_model::design::Design;
@@ -20,6 +20,7 @@
 //! * [`report`]: what all of these say.
 
 mod accept;
+pub mod checklist;
 pub mod differential;
 pub mod directed;
 pub mod report;

@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
-use holdover::plan::{PlanError, SavedPlan};
-use holdover::random::Seed;
-use holdover::row::Row;
-use holdover::rule::{Invariants, Rules};
-use holdover::run::Run;
-use holdover::search;
-use holdover::situation::Situation;
-use holdover::sweep::Sweep;
-use holdover::system::{AnySystem, Environment, Safeguard, System};
-use holdover::world::World;
+use holdover_engine::random::Seed;
+use holdover_engine::world::World;
+use holdover_harness::plan::{PlanError, SavedPlan};
+use holdover_harness::row::Row;
+use holdover_harness::rule::{Invariants, Rules};
+use holdover_harness::run::Run;
+use holdover_harness::search;
+use holdover_harness::situation::Situation;
+use holdover_harness::sweep::Sweep;
+use holdover_harness::system::{AnySystem, Environment, Safeguard, System};
 use holdover_model::design::Design;
 use holdover_model::design::change::Change;
 use proptest::strategy::Strategy;
@@ -176,5 +176,5 @@ pub fn run(plan: &Plan) -> Result<Run, PlanError> {
 /// When its work is not [valid](Work::validate), or it names a host that is not there.
 pub fn run_with(plan: &Plan, prepare: impl FnOnce(&mut World)) -> Result<Run, PlanError> {
     let system = AnySystem::from(Reference::new(plan.work.design.clone()));
-    holdover::run::run_with(&system, &plan.any(), prepare)
+    holdover_harness::run::run_with(&system, &plan.any(), prepare)
 }

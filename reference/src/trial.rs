@@ -25,9 +25,9 @@ use holdover_model::invariant::{InvariantId, Violation};
 use holdover_model::trial::Objection;
 
 use crate::work::Plan;
-use holdover::run::Finding;
-use holdover::shrink::Effort;
-use holdover::sweep::Shown;
+use holdover_harness::run::Finding;
+use holdover_harness::shrink::Effort;
+use holdover_harness::sweep::Shown;
 
 /// How many runs the plan that was found is shrunk with.
 const SHRINKS_WITH: u64 = 400;

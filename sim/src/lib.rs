@@ -34,7 +34,7 @@
 //! * [`system`](mod@system): who is there, what is asked of them, what their environment promises. A closure,
 //!   as above, or a type.
 //! * [`rule`]: what has to hold. Your events are of any type that can be printed and serialised ([`emit`]);
-//!   whoever emits those of the [vocabulary](holdover_model::event) has the built-in invariants as well.
+//!   whoever emits those of the [vocabulary](events::event) has the built-in invariants as well.
 //! * [`mod@situation`]: moments that runs have to come to, so that nothing passes because nothing happened.
 //! * [`row`]: the rows of an acceptance table, if a release depends on one.
 //! * [`prelude`] has what most tests need.
@@ -56,33 +56,24 @@
 //! * [`world`]: the simulation itself, for tests that plan their faults by hand. [`random`]: where all
 //!   randomness comes from.
 
-pub mod accept;
-mod assert;
-pub mod evidence;
-pub mod fault;
-pub mod fs;
-mod kernel;
-pub mod message;
-pub mod net;
-pub mod plan;
-pub mod point;
 pub mod prelude;
-pub mod random;
-pub mod report;
 pub mod row;
-pub mod rule;
-pub mod run;
-pub mod search;
-pub mod shrink;
-pub mod situation;
-pub mod sweep;
-pub mod system;
-pub mod time;
-pub mod trace;
-pub mod world;
 
-pub use point::point;
+#[doc(inline)]
+pub use holdover_engine::{
+    emit, ensure, evidence, fault, fs, message, net, point, random, time, world,
+};
+/// The built-in event schema and its invariants.
+pub use holdover_events as events;
+#[doc(inline)]
+pub use holdover_harness::{
+    accept, plan, report, rule, run, search, shrink, situation, sweep, system, trace,
+};
+/// Designs and the model checker.
+#[cfg(feature = "reference")]
+pub use holdover_model as model;
+/// The lease and identity protocol as a system under test.
+#[cfg(feature = "reference")]
+pub use holdover_reference as reference;
 /// Strategies from which the work of a system is drawn, in the version that this crate understands.
 pub use proptest;
-pub use system::system;
-pub use world::emit;

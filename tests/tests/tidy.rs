@@ -14,9 +14,17 @@ struct Ban {
     exceptions: &'static [(&'static str, &'static str)],
 }
 
-const SIMULATED: &[&str] = &["model/src", "sim/src", "reference/src", "mcp/src"];
+const SIMULATED: &[&str] = &[
+    "model/src",
+    "model/events/src",
+    "sim/src",
+    "sim/engine/src",
+    "sim/harness/src",
+    "reference/src",
+    "mcp/src",
+];
 /// Where there is code.
-const FOLDERS: [&str; 27] = [
+const FOLDERS: &[&str] = &[
     "audit/src",
     "audit/tests",
     "cli/src",
@@ -33,12 +41,15 @@ const FOLDERS: [&str; 27] = [
     "mcp/benches",
     "mcp/src",
     "mcp/tests",
+    "model/events/src",
     "model/src",
     "receipt/src",
     "receipt/tests",
     "reference/benches",
     "reference/src",
     "sim/benches",
+    "sim/engine/src",
+    "sim/harness/src",
     "sim/src",
     "tests/src",
     "tests/tests",
@@ -47,9 +58,10 @@ const FOLDERS: [&str; 27] = [
 ];
 const PURE: &[&str] = &[
     "model/src/design",
-    "model/src/event",
-    "model/src/intent",
-    "model/src/invariant",
+    "model/events/src/design",
+    "model/events/src/event",
+    "model/events/src/intent",
+    "model/events/src/invariant",
     "model/src/role",
 ];
 
@@ -71,10 +83,10 @@ const BANS: &[Ban] = &[
         reason: "the wall clock is not the world's; use holdover::time::unix_now",
         folders: SIMULATED,
         exceptions: &[
-            ("sim/src/time.rs", "unix_now outside of a simulation"),
-            ("sim/src/fs/file.rs", "the type in which files have their times"),
-            ("sim/src/fs/metadata.rs", "the type in which files have their times"),
-            ("sim/src/fs/mod.rs", "the type in which files have their times"),
+            ("sim/engine/src/time.rs", "unix_now outside of a simulation"),
+            ("sim/engine/src/fs/file.rs", "the type in which files have their times"),
+            ("sim/engine/src/fs/metadata.rs", "the type in which files have their times"),
+            ("sim/engine/src/fs/mod.rs", "the type in which files have their times"),
         ],
     },
     Ban {
@@ -117,7 +129,7 @@ const BANS: &[Ban] = &[
         word: "spawn_blocking",
         reason: "a real thread is outside of the world",
         folders: SIMULATED,
-        exceptions: &[("sim/src/world/host.rs", "says that it is refused")],
+        exceptions: &[("sim/engine/src/world/host.rs", "says that it is refused")],
     },
     Ban {
         word: "thread::",
@@ -136,7 +148,7 @@ const BANS: &[Ban] = &[
         reason: "process-wide state outlives a run",
         folders: SIMULATED,
         exceptions: &[
-            ("sim/src/world/listener.rs", "who listens for all worlds has no state"),
+            ("sim/engine/src/world/listener.rs", "who listens for all worlds has no state"),
             ("mcp/src/trial/mod.rs", "the tools that a server has are asked for once"),
         ],
     },
@@ -193,17 +205,26 @@ const EXCEPTIONS_CLOCK: &[(&str, &str)] = &[
     ("model/src/check/mod.rs", "measures how long a check takes"),
     ("model/src/check/search.rs", "measures how long a search takes"),
     ("model/src/repair/mod.rs", "measures how long a repair takes"),
-    ("sim/src/sweep/mod.rs", "measures how long a sweep takes, outside of any world"),
-    ("sim/src/run/watchdog.rs", "measures how long a world gives no sign of life, from outside"),
+    ("sim/harness/src/sweep/mod.rs", "measures how long a sweep takes, outside of any world"),
+    (
+        "sim/harness/src/run/watchdog.rs",
+        "measures how long a world gives no sign of life, from outside",
+    ),
 ];
 const EXCEPTIONS_THREADS: &[(&str, &str)] = &[
     ("model/src/check/search.rs", "searches in parallel; what it reports does not depend on it"),
-    ("model/src/parallel.rs", "one piece of work per thread; results are in the order of the work"),
-    ("sim/src/assert.rs", "asks for the name of a test"),
-    ("sim/src/sweep/round.rs", "runs one world per thread; worlds share nothing"),
-    ("sim/src/run/watchdog.rs", "watches a world from another thread"),
-    ("sim/src/world/context.rs", "asks whether its thread panics"),
-    ("sim/src/world/machine.rs", "gives a run a thread of its own, where hash maps depend on it"),
+    (
+        "model/events/src/parallel.rs",
+        "one piece of work per thread; results are in the order of the work",
+    ),
+    ("sim/harness/src/assert.rs", "asks for the name of a test"),
+    ("sim/harness/src/sweep/round.rs", "runs one world per thread; worlds share nothing"),
+    ("sim/harness/src/run/watchdog.rs", "watches a world from another thread"),
+    ("sim/engine/src/world/context.rs", "asks whether its thread panics"),
+    (
+        "sim/engine/src/world/machine.rs",
+        "gives a run a thread of its own, where hash maps depend on it",
+    ),
 ];
 
 fn root() -> PathBuf {
@@ -300,8 +321,8 @@ fn every_file_says_what_it_is_for() {
     }
 }
 
-/// The modules of `sim`, each above those that it may name.
-const LAYERS: [&str; 24] = [
+/// The modules of the engine and the harness, each above those that it may name.
+const LAYERS: [&str; 23] = [
     "random",
     "kernel",
     "evidence",
@@ -325,13 +346,12 @@ const LAYERS: [&str; 24] = [
     "accept",
     "report",
     "assert",
-    "prelude",
 ];
 
 #[test]
 fn what_runs_any_system_names_nothing_above_it() {
-    for (file, text) in sources("sim/src") {
-        let module = file["sim/src/".len()..].split(['/', '.']).next().unwrap();
+    for (file, text) in ["sim/engine/src", "sim/harness/src"].into_iter().flat_map(sources) {
+        let module = file.split_once("/src/").unwrap().1.split(['/', '.']).next().unwrap();
         if module == "lib" {
             continue;
         }
@@ -347,21 +367,41 @@ fn what_runs_any_system_names_nothing_above_it() {
     }
 }
 
+/// Each library's directory, with the holdover crates that it may require. Optional dependencies
+/// are left out: this is what a user compiles with `default-features = false`.
+const REQUIRED_CRATES: &[(&str, &[&str])] = &[
+    ("model/events", &[]),
+    ("model", &["holdover-events"]),
+    ("sim/engine", &["holdover-events"]),
+    ("unchanged", &["holdover-engine"]),
+    ("sim/harness", &["holdover-engine", "holdover-events"]),
+    ("reference", &["holdover-engine", "holdover-harness", "holdover-model"]),
+    ("sim", &["holdover-engine", "holdover-events", "holdover-harness"]),
+];
+
 #[test]
-fn the_arrows_run_one_way() {
-    let manifest =
-        |member: &str| fs::read_to_string(root().join(member).join("Cargo.toml")).unwrap();
-    assert!(!manifest("model").contains("holdover.workspace"), "model must not know sim");
-    for above in ["holdover-reference", "holdover-cli", "holdover-tests"] {
-        assert!(!manifest("sim").contains(above), "sim must not know {above}");
+fn crates_require_only_lower_layers() {
+    for (directory, allowed) in REQUIRED_CRATES {
+        let manifest = fs::read_to_string(root().join(directory).join("Cargo.toml")).unwrap();
+        let manifest: toml::Table = manifest.parse().unwrap();
+        for (name, dependency) in manifest["dependencies"].as_table().unwrap() {
+            assert_ne!(name, "rmcp", "{directory}: MCP belongs in holdover-mcp");
+            let is_optional = dependency.get("optional") == Some(&true.into());
+            if name.starts_with("holdover") && !is_optional {
+                assert!(allowed.contains(&name.as_str()), "{directory} must not require {name}");
+            }
+        }
     }
-    for above in ["holdover-cli", "holdover-mcp", "rmcp"] {
-        assert!(!manifest("reference").contains(above), "reference must not know {above}");
-    }
+}
+
+#[test]
+fn roles_and_events_import_only_lower_layers() {
     for (file, text) in PURE.iter().flat_map(|folder| sources(folder)) {
         assert!(!text.contains("crate::check"), "{file}: roles must not know the checker");
     }
-    for (file, text) in sources("model/src/event").into_iter().chain(sources("model/src/intent")) {
+    for (file, text) in
+        sources("model/events/src/event").into_iter().chain(sources("model/events/src/intent"))
+    {
         for above in ["crate::role", "crate::design", "crate::invariant"] {
             assert!(!text.contains(above), "{file}: evidence must not know {above}");
         }

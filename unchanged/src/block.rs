@@ -4,9 +4,9 @@
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
-use holdover::world::machine;
-use holdover::world::syscall::threads::{self, Awaits, Waited};
-use holdover::world::syscall::{self, Answer};
+use holdover_engine::world::machine;
+use holdover_engine::world::syscall::threads::{self, Awaits, Waited};
+use holdover_engine::world::syscall::{self, Answer};
 use libc::{
     EDEADLK, EINPROGRESS, POLLIN, POLLOUT, SO_RCVTIMEO, SO_SNDTIMEO, SOL_SOCKET, c_int, c_short,
 };

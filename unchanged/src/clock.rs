@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use holdover::world::machine;
-use holdover::world::syscall::threads;
+use holdover_engine::world::machine;
+use holdover_engine::world::syscall::threads;
 use libc::{c_int, clockid_t, time_t, timespec, timeval, timezone};
 
 use crate::stand_in::stand_in;

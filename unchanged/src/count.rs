@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use holdover::world::machine;
-use holdover::world::syscall::host_name;
+use holdover_engine::world::machine;
+use holdover_engine::world::syscall::host_name;
 
 use crate::call::set_errno;
 

@@ -3,7 +3,7 @@
 use std::ffi::c_void;
 use std::io::{IoSlice, IoSliceMut};
 
-use holdover::world::syscall::{self, Answer};
+use holdover_engine::world::syscall::{self, Answer};
 use libc::{
     EINVAL, ENOTTY, F_DUPFD, F_DUPFD_CLOEXEC, F_GETFD, F_GETFL, F_SETFD, F_SETFL, O_ACCMODE,
     O_APPEND, O_NONBLOCK, O_RDWR, c_int, c_long, c_ulong, iovec, size_t, ssize_t,

@@ -4,8 +4,8 @@ use std::ptr::{null, null_mut};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use holdover::world::machine;
-use holdover::world::syscall::threads::{self, Awaits, Waited};
+use holdover_engine::world::machine;
+use holdover_engine::world::syscall::threads::{self, Awaits, Waited};
 use libc::{EAGAIN, ETIMEDOUT, c_int, c_long, timespec};
 
 use crate::call::set_errno;

@@ -52,7 +52,7 @@
 //!
 //! Tokio draws whom a `select!` without `biased` asks first by itself, from a number that goes up with each runtime of the
 //! process, so that cannot be had here. With `--cfg tokio_unstable` it comes from the seed for the runtime of each host (see
-//! [`holdover::world`]); runtimes that code on a host makes by itself take `Builder::rng_seed`.
+//! [`holdover::world`](holdover_engine::world)); runtimes that code on a host makes by itself take `Builder::rng_seed`.
 //!
 //! On Linux with glibc. Elsewhere the crate is empty, and all is as without it. What libc does within itself
 //! (`glob`, `nftw`, `scandir`, `execl`) and system calls that are made without it are not caught: the crate `rustix`, and

@@ -4,8 +4,8 @@
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::Duration;
 
-use holdover::world::machine;
-use holdover::world::syscall::threads::{self, Awaits, Waited};
+use holdover_engine::world::machine;
+use holdover_engine::world::syscall::threads::{self, Awaits, Waited};
 use libc::{EBUSY, ETIMEDOUT, c_int, clockid_t, pthread_cond_t, pthread_mutex_t, timespec};
 
 use crate::clock::{duration, seconds};

@@ -5,7 +5,7 @@ use std::mem::size_of;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ptr::null_mut;
 
-use holdover::world::syscall::{self, Address};
+use holdover_engine::world::syscall::{self, Address};
 use libc::{
     AF_INET, AF_INET6, AF_UNSPEC, AI_NUMERICHOST, AI_PASSIVE, EAI_FAMILY, EAI_MEMORY, EAI_NONAME,
     EAI_SERVICE, ENAMETOOLONG, SOCK_DGRAM, SOCK_STREAM, addrinfo, c_int, size_t, sockaddr_storage,

@@ -4,7 +4,7 @@ use std::ffi::c_void;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
-use holdover::world::syscall::{self, Answer, Family, Kind};
+use holdover_engine::world::syscall::{self, Answer, Family, Kind};
 use libc::{
     AF_INET, AF_INET6, AF_UNIX, EINVAL, IP_ADD_MEMBERSHIP, IP_DROP_MEMBERSHIP, IPPROTO_IP,
     IPPROTO_IPV6, IPV6_ADD_MEMBERSHIP, IPV6_DROP_MEMBERSHIP, SO_ACCEPTCONN, SO_DOMAIN, SO_ERROR,

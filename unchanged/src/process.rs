@@ -5,8 +5,8 @@ use std::ffi::{c_char, c_void};
 use std::io::Write as _;
 use std::ptr::null_mut;
 
-use holdover::world::machine;
-use holdover::world::syscall::{host_name, is_on_host};
+use holdover_engine::world::machine;
+use holdover_engine::world::syscall::{host_name, is_on_host};
 use libc::{
     ECHILD, ENOSYS, FILE, c_int, id_t, idtype_t, pid_t, posix_spawn_file_actions_t,
     posix_spawnattr_t, rusage, siginfo_t,

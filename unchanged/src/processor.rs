@@ -1,6 +1,6 @@
 //! How many processors there are: on each host two, so that equal runs have equally many threads.
 
-use holdover::world::syscall::is_on_host;
+use holdover_engine::world::syscall::is_on_host;
 use libc::{c_int, c_long, cpu_set_t, pid_t, size_t};
 
 use crate::stand_in::stand_in;

@@ -2,7 +2,7 @@
 
 use std::ffi::c_void;
 
-use holdover::world::machine;
+use holdover_engine::world::machine;
 use libc::{c_int, c_uint, size_t, ssize_t};
 
 use crate::call::output;

@@ -62,7 +62,7 @@ pub(crate) use real;
 
 /// Whoever links this crate has the world know that it is asked.
 extern "C" fn begin() {
-    holdover::world::machine::is_asked_from_now_on();
+    holdover_engine::world::machine::is_asked_from_now_on();
     crate::count::begin();
 }
 

@@ -7,8 +7,8 @@
 use std::ptr::null;
 use std::time::Duration;
 
-use holdover::world::syscall::threads::{self, Awaits, Waited};
-use holdover::world::syscall::{self, is_on_host};
+use holdover_engine::world::syscall::threads::{self, Awaits, Waited};
+use holdover_engine::world::syscall::{self, is_on_host};
 use libc::{
     EAGAIN, ESRCH, SFD_NONBLOCK, SIG_DFL, SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS,
     SIGTRAP, c_int, c_uint, itimerval, pid_t, sigaction as Action, sighandler_t, siginfo_t,

@@ -4,8 +4,8 @@ use std::ffi::c_void;
 use std::io::{self, IoSlice, IoSliceMut};
 use std::ptr::{null, null_mut};
 
-use holdover::world::machine;
-use holdover::world::syscall::{self, Address, Answer, Ended, Family, Kind};
+use holdover_engine::world::machine;
+use holdover_engine::world::syscall::{self, Address, Answer, Ended, Family, Kind};
 use libc::{
     AF_INET, AF_INET6, AF_UNIX, EAFNOSUPPORT, EPROTONOSUPPORT, MSG_DONTWAIT, MSG_PEEK, MSG_TRUNC,
     SHUT_RD, SHUT_WR, SOCK_DGRAM, SOCK_NONBLOCK, SOCK_SEQPACKET, SOCK_STREAM, c_int, msghdr,

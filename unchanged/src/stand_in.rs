@@ -1,6 +1,6 @@
 //! How a function stands in for that of libc with the same name and type.
 
-use holdover::world::syscall::is_simulated;
+use holdover_engine::world::syscall::is_simulated;
 use libc::{EBADF, c_int};
 
 use crate::call::set_errno;

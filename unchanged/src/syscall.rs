@@ -2,7 +2,7 @@
 
 #![expect(clippy::many_single_char_names, reason = "a call has up to six words, from `a` to `f`")]
 
-use holdover::world::syscall::{is_on_host, is_simulated};
+use holdover_engine::world::syscall::{is_on_host, is_simulated};
 use libc::{ENOSYS, c_int, c_long, c_ulong};
 
 use crate::call::Word;

@@ -11,8 +11,8 @@ use std::ptr::null_mut;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use holdover::world::syscall::is_on_host;
-use holdover::world::syscall::threads::{self, Awaits, Place, Seat};
+use holdover_engine::world::syscall::is_on_host;
+use holdover_engine::world::syscall::threads::{self, Awaits, Place, Seat};
 use libc::{c_int, pthread_attr_t, pthread_t, stack_t};
 
 use crate::futex;
@@ -222,7 +222,7 @@ unsafe fn start(
             "{left_behind} threads have not ended with the processes that started them, so there can be no more: \
              let each of them end when nobody needs it any more, such as when its channel is closed"
         );
-        holdover::world::broken("threads-end", explanation);
+        holdover_engine::world::broken("threads-end", explanation);
         return Some(libc::EAGAIN);
     }
     let baton =

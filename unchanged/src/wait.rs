@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use holdover::world::machine;
-use holdover::world::syscall::{self, Control, Event, is_simulated};
+use holdover_engine::world::machine;
+use holdover_engine::world::syscall::{self, Control, Event, is_simulated};
 use libc::{
     EFD_NONBLOCK, EINVAL, EPOLL_CTL_ADD, EPOLL_CTL_DEL, EPOLL_CTL_MOD, POLLERR, POLLHUP, POLLIN,
     POLLNVAL, c_int, c_short, c_uint, epoll_event, nfds_t, pollfd, sigset_t, timespec,

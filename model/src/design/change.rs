@@ -75,7 +75,9 @@ impl Design {
             }
             SettingValue::Word(_) | SettingValue::Truth(_) => {
                 let words = setting.setting().values.iter();
-                words.filter_map(|word| setting.setting().value(word.name)).collect()
+                words
+                    .filter_map(|word| SettingValue::of_word(setting.setting(), word.name))
+                    .collect()
             }
         };
         let others = values.into_iter().filter(|value| *value != present);
@@ -176,7 +178,10 @@ mod tests {
             {
                 let id = SettingId::of(section.name, setting.name);
                 if setting.listable.is_empty() {
-                    let known = setting.values.iter().map(|word| setting.value(word.name).unwrap());
+                    let known = setting
+                        .values
+                        .iter()
+                        .map(|word| SettingValue::of_word(setting, word.name).unwrap());
                     let others: Vec<_> = known.filter(|value| *value != start.value(id)).collect();
                     let offered: Vec<_> = start.alternatives(id).iter().map(|one| one.to).collect();
                     assert_eq!(offered, others, "{id}");

@@ -28,30 +28,29 @@ pub mod authority;
 pub mod binds;
 pub mod change;
 pub mod changeable;
+mod claims;
 pub mod cost;
 mod decision;
 pub mod destination;
 pub mod edit;
-mod error;
 pub mod explain;
 pub mod fence;
-pub mod guarantee;
 pub mod identity;
 pub mod lease;
 mod named;
 mod read;
 pub mod recovery;
-mod refusal;
 mod section;
 mod sections;
 pub mod setting;
 mod value;
-pub mod vocabulary;
 mod write;
 
+use holdover_events::design::refusal;
 use serde::{Deserialize, Serialize};
 
-pub use error::DesignError;
+#[doc(inline)]
+pub use holdover_events::design::{DesignError, guarantee, vocabulary};
 pub use named::NAMED;
 pub use sections::{SECTIONS, sections};
 

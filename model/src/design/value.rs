@@ -21,13 +21,13 @@ pub enum SettingValue {
     Fields(Binds),
 }
 
-impl Setting {
-    /// What a word means as its value; `None` if it is not one of its words.
-    pub(super) fn value(&self, word: &str) -> Option<SettingValue> {
-        let known = self.values.iter().find(|value| value.name == word)?;
-        Some(if self.is_truth() {
+impl SettingValue {
+    /// What a word means as the value of a setting; `None` if it is not one of its words.
+    pub(super) fn of_word(setting: &Setting, word: &str) -> Option<Self> {
+        let known = setting.values.iter().find(|value| value.name == word)?;
+        Some(if setting.is_truth() {
             SettingValue::Truth(known.name == "true")
-        } else if self.listable.is_empty() {
+        } else if setting.listable.is_empty() {
             SettingValue::Word(known.name)
         } else {
             SettingValue::Fields(Binds::default())

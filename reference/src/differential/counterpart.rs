@@ -8,7 +8,7 @@
 use holdover_model::check::Budget;
 
 use crate::stack::{Effect, Forgery, Intervention, Misuse};
-use holdover::fault::FaultKind;
+use holdover_engine::fault::FaultKind;
 
 /// What stands for something: budgets, if it takes any, and how they do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

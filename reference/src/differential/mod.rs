@@ -31,7 +31,7 @@ use proptest::strategy::ValueTree;
 
 use crate::directed::{self, NotShown};
 use explore::{Explored, explore};
-use holdover::sweep::Failure;
+use holdover_harness::sweep::Failure;
 
 /// How many runs a design gets that the checker has broken already. The mix finds half of what is
 /// broken within four.

@@ -8,7 +8,7 @@ use holdover_model::event::EventKind;
 use holdover_model::role::worker::Stage;
 use holdover_model::role::{Actor, Signal};
 
-use holdover::fault::{Cut, DiskFault, Fault, GoneFault, PlannedFault, Trigger};
+use holdover_engine::fault::{Cut, DiskFault, Fault, GoneFault, PlannedFault, Trigger};
 
 /// Longer than a lease and an agent's patience.
 const LONG_US: u64 = 1_000_000;

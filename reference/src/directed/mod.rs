@@ -37,10 +37,10 @@ pub use why_not::{NotInTheWorld, NotShown};
 
 use crate::stack::WORKERS;
 use crate::work::{Plan, Work};
-use holdover::fault::PlannedFault;
-use holdover::run::Finding;
-use holdover::shrink::Effort;
-use holdover::world::LinkProfile;
+use holdover_engine::fault::PlannedFault;
+use holdover_engine::world::LinkProfile;
+use holdover_harness::run::Finding;
+use holdover_harness::shrink::Effort;
 
 /// How many plans are tried for one counterexample, at most.
 pub const TRIES_MAX: usize = 4_000;
@@ -137,7 +137,7 @@ fn plans(design: &Design, bounds: &Bounds, counterexample: &Counterexample) -> V
         {
             let work = Work { timing, ..Work::new(design, tasks.clone()) };
             let link = LinkProfile { latency_us_min: LATENCY_US, latency_us_max: LATENCY_US };
-            let quiet = holdover::search::quiet(().into()).with_work(work);
+            let quiet = holdover_harness::search::quiet(().into()).with_work(work);
             let quiet = Plan { link, faults: faults.clone(), ..quiet };
             let with = |done: &Vec<_>| {
                 let mut plan = quiet.clone();

@@ -1,7 +1,7 @@
 //! Why a counterexample is not shown in the world.
 //!
 //! The checker lets things happen that no plan which is made from its counterexamples has. The
-//! [search](holdover::search) has them by other means.
+//! [search](holdover_harness::search) has them by other means.
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -8,7 +8,7 @@ use holdover_model::design::setting::SettingId;
 use holdover_model::trial::Objection;
 
 use super::phrase::{bounds, change, count, paragraph, value};
-use holdover::report::table::table;
+use holdover_harness::report::table::table;
 
 /// How wide the column of findings is.
 const FINDING: usize = 14;

@@ -1,6 +1,6 @@
 //! What the checker and the zoo say, one by one: for machines that keep count of tests.
 
-use holdover::report::case::{Came, Case};
+use holdover_harness::report::case::{Came, Case};
 use holdover_model::check::{Judgement, Verdict};
 use holdover_model::invariant::InvariantId;
 

@@ -6,7 +6,7 @@ use holdover_model::check::{Assumptions, BoundReport, Judgement, Progress, Verdi
 
 use super::phrase::paragraph;
 use crate::zoo::Specimen;
-use holdover::report::table::table;
+use holdover_harness::report::table::table;
 
 /// A verdict with every bound, and the shortest counterexample if there is one.
 pub fn verdict(verdict: &Verdict) -> String {

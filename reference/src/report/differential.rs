@@ -8,8 +8,8 @@ use holdover_model::design::Design;
 use super::phrase::paragraph;
 use crate::differential::Agreement;
 use crate::directed::NotShown;
-use holdover::report::table::table;
-use holdover::sweep::Failure;
+use holdover_harness::report::table::table;
+use holdover_harness::sweep::Failure;
 
 /// A design that the checker calls safe, as a file with what differs from the defaults; how a run
 /// breaks it; and the commands that show both.

@@ -6,10 +6,10 @@ use holdover_model::design::Design;
 use serde::Serialize;
 
 use crate::directed::{Found, NotShown};
-use holdover::plan::{Plan, PlanError};
-use holdover::report::{Page, terminal};
-use holdover::sweep::Shown;
-use holdover::system::AnySystem;
+use holdover_harness::plan::{Plan, PlanError};
+use holdover_harness::report::{Page, terminal};
+use holdover_harness::sweep::Shown;
+use holdover_harness::system::AnySystem;
 
 /// What became of a counterexample in the world.
 #[derive(Clone, Debug)]

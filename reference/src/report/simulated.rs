@@ -1,7 +1,7 @@
 //! What searches of the zoo in the world took.
 
 use crate::zoo::{Detections, Hunt, Limits, Method, Simulated};
-use holdover::report::table::table;
+use holdover_harness::report::table::table;
 
 /// How many runs each kind of search took, as a table that Markdown understands, too: in half of
 /// the cases, and in nine of ten.

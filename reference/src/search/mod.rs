@@ -4,8 +4,8 @@
 mod uses;
 mod ways;
 
-use holdover::search::{Guide, Matrix, Messages, Targets};
-use holdover::system::{Environment, System as _};
+use holdover_harness::search::{Guide, Matrix, Messages, Targets};
+use holdover_harness::system::{Environment, System as _};
 use holdover_model::event::EventKind;
 
 use crate::Reference;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use holdover::fault::{Fault, PlannedFault};
-use holdover::search::census::{self, Moment};
-use holdover::search::{self, Candidate, Matrix};
-use holdover::system::AnySystem;
+use holdover_engine::fault::{Fault, PlannedFault};
+use holdover_harness::search::census::{self, Moment};
+use holdover_harness::search::{self, Candidate, Matrix};
+use holdover_harness::system::AnySystem;
 use holdover_model::design::Design;
 use holdover_model::design::fence::Misconfigured;
 use holdover_model::design::identity::Retention;

@@ -1,9 +1,9 @@
 //! What can go wrong at a moment of the reference system, and how soon each of it is worth a run.
 
-use holdover::fault::{Fault, GoneFault};
-use holdover::plan::role_of;
-use holdover::search::Ways;
-use holdover::search::census::Moment;
+use holdover_engine::fault::{Fault, GoneFault};
+use holdover_harness::plan::role_of;
+use holdover_harness::search::Ways;
+use holdover_harness::search::census::Moment;
 use holdover_model::event::EventKind;
 
 use super::uses::{Scene, Use};

@@ -8,8 +8,8 @@ use holdover_model::intent::IntentHash;
 use holdover_model::role::Message;
 
 use super::tenure::arrived;
-use holdover::situation::{Detector, Situation};
-use holdover::world::{Sight, SightKind};
+use holdover_engine::world::{Sight, SightKind};
+use holdover_harness::situation::{Detector, Situation};
 
 pub(super) fn situations() -> [Situation; 1] {
     [Situation::new(

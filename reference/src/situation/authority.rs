@@ -6,9 +6,9 @@ use holdover_model::event::{Event, EventKind};
 use holdover_model::resource::ResourceId;
 
 use super::tenure::Tenures;
-use holdover::fault::{DiskFault, Fault};
-use holdover::situation::{Detector, Situation};
-use holdover::world::{Sight, SightKind};
+use holdover_engine::fault::{DiskFault, Fault};
+use holdover_engine::world::{Sight, SightKind};
+use holdover_harness::situation::{Detector, Situation};
 
 pub(super) fn situations() -> [Situation; 2] {
     let granted = SightKind::Event(EventKind::LeaseGranted);

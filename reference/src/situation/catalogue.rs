@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use holdover::situation::Situation;
+use holdover_harness::situation::Situation;
 
 use super::{approval, authority, clock, crash, identity, liveness, outcome, ownership};
 

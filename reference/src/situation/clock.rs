@@ -3,9 +3,9 @@
 use holdover_model::event::{Event, EventKind};
 
 use crate::stack::{AGENTS, WORKERS};
-use holdover::fault::Fault;
-use holdover::situation::{Detector, Situation};
-use holdover::world::{Sight, SightKind};
+use holdover_engine::fault::Fault;
+use holdover_engine::world::{Sight, SightKind};
+use holdover_harness::situation::{Detector, Situation};
 
 pub(super) fn situations() -> [Situation; 6] {
     let roles: [(&str, &'static [&'static str]); 6] = [

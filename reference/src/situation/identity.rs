@@ -9,8 +9,8 @@ use holdover_model::role::Message;
 
 use super::tenure::arrived;
 use crate::stack::Change;
-use holdover::situation::{Detector, Situation};
-use holdover::world::{Sight, SightKind};
+use holdover_engine::world::{Sight, SightKind};
+use holdover_harness::situation::{Detector, Situation};
 
 /// How many claims are many.
 const MANY: usize = 4;

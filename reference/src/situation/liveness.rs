@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::tenure::Tenures;
-use holdover::fault::{Fault, GoneFault};
-use holdover::situation::{Detector, Situation};
-use holdover::world::{Sight, SightKind};
+use holdover_engine::fault::{Fault, GoneFault};
+use holdover_engine::world::{Sight, SightKind};
+use holdover_harness::situation::{Detector, Situation};
 
 /// The point that a worker passes whenever it answers its supervisor.
 const HEARTBEAT: &str = "heartbeat";

@@ -1,7 +1,7 @@
 //! The moments that runs of the reference system have to come to, one file per family.
 //!
 //! [`catalogue`] has them all; `docs/situations.md` is rendered from it. Each is a
-//! [`Situation`](holdover::situation::Situation) like those of any system.
+//! [`Situation`](holdover_harness::situation::Situation) like those of any system.
 
 mod approval;
 mod authority;

@@ -6,9 +6,9 @@ use holdover_model::event::{Event, EventKind};
 use holdover_model::identity::OperationId;
 
 use super::tenure::DECISIONS;
-use holdover::row::{Try, decided};
-use holdover::situation::{Detector, Situation};
-use holdover::world::{Sight, SightKind};
+use crate::checklist::{Try, decided};
+use holdover_engine::world::{Sight, SightKind};
+use holdover_harness::situation::{Detector, Situation};
 
 pub(super) fn situations() -> [Situation; 5] {
     let unknown = SightKind::Event(EventKind::OutcomeUnknown);

@@ -8,10 +8,10 @@ use holdover_model::resource::ResourceId;
 use holdover_model::role::Message;
 
 use super::tenure::{DECISIONS, Tenures, arrived};
-use holdover::fault::Fault;
-use holdover::row::{Try, decided};
-use holdover::situation::{Detector, Situation};
-use holdover::world::{Sight, SightKind};
+use crate::checklist::{Try, decided};
+use holdover_engine::fault::Fault;
+use holdover_engine::world::{Sight, SightKind};
+use holdover_harness::situation::{Detector, Situation};
 
 const CHECKLIST: &str = "The stale-worker article, release checklist";
 

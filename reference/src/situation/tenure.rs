@@ -7,7 +7,7 @@ use holdover_model::lease::{Epoch, Holder};
 use holdover_model::resource::ResourceId;
 use holdover_model::role::{Actor, Message};
 
-use holdover::world::SightKind;
+use holdover_engine::world::SightKind;
 
 /// Who has been told that it is ready.
 #[derive(Default)]

@@ -6,8 +6,8 @@
 use std::fmt;
 use std::pin::Pin;
 
-use holdover::rule::Rules;
-use holdover::world::World;
+use holdover_engine::world::World;
+use holdover_harness::rule::Rules;
 use holdover_model::design::Design;
 use holdover_model::role::{Actor, Message};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};

@@ -10,9 +10,9 @@ use holdover_model::role::Signal;
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::timing::Timing;
-use holdover::net::UdpSocket;
-use holdover::point;
-use holdover::time::{Instant, sleep_until};
+use holdover_engine::net::UdpSocket;
+use holdover_engine::point;
+use holdover_engine::time::{Instant, sleep_until};
 
 const PORT: u16 = 7001;
 

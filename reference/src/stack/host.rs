@@ -28,9 +28,9 @@ use super::store::Store;
 use super::task;
 use super::timers::Timers;
 use super::timing::Timing;
-use holdover::row::Arrival;
-use holdover::time::{Instant, sleep, sleep_until, unix_now};
-use holdover::{point, world};
+use crate::checklist::Arrival;
+use holdover_engine::time::{Instant, sleep, sleep_until, unix_now};
+use holdover_engine::{point, world};
 
 /// Where a role keeps its records.
 const LOG: &str = "/role.log";

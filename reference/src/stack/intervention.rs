@@ -13,8 +13,8 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use super::Effect;
 use super::task;
-use holdover::time::sleep;
-use holdover::world::since_start;
+use holdover_engine::time::sleep;
+use holdover_engine::world::since_start;
 
 /// One thing that somebody does.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]

@@ -11,14 +11,14 @@
 //! *damage*, and refused: what an intact disk had kept is gone, and a log that went on
 //! without it would lie.
 //!
-//! In a simulation and outside, this is the same code on [`fs`](holdover::fs).
+//! In a simulation and outside, this is the same code on [`fs`](holdover_engine::fs).
 
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
 use crc32fast::Hasher;
 
-use holdover::fs::{File, OpenOptions, sync_dir};
+use holdover_engine::fs::{File, OpenOptions, sync_dir};
 
 /// Why a log cannot be used.
 #[derive(Debug, thiserror::Error)]

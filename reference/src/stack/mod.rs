@@ -51,7 +51,7 @@ pub use timing::Timing;
 pub(crate) use timing::span;
 
 use crate::work::{PlannedIntervention, Work};
-use holdover::world::{HostOptions, World, since_start};
+use holdover_engine::world::{HostOptions, World, since_start};
 use host::Seat;
 use intervention::intervene;
 use misuse::Careless;

@@ -19,10 +19,10 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use super::carrier::{Carrier, Letter, Post};
 use super::task;
 use super::wire::{Frame, Wire};
-use holdover::message::{Delivery, delivery};
-use holdover::net::{TcpListener, TcpStream};
-use holdover::point;
-use holdover::time::{sleep, timeout};
+use holdover_engine::message::{Delivery, delivery};
+use holdover_engine::net::{TcpListener, TcpStream};
+use holdover_engine::point;
+use holdover_engine::time::{sleep, timeout};
 
 /// The port on which every role listens.
 const PORT: u16 = 7000;

@@ -10,7 +10,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::host::Desk;
 use super::timers::Timers;
-use holdover::time::Instant;
+use holdover_engine::time::Instant;
 
 /// Tells the role of every renewal that is due, and sends what it says to that.
 pub(super) async fn renew<R: Role>(

@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::log::{Log, LogError};
-use holdover::point;
+use holdover_engine::point;
 
 /// A role's records.
 pub(super) struct Store<R> {

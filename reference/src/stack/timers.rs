@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use holdover_model::role::Signal;
 
-use holdover::time::{Instant, sleep_until};
+use holdover_engine::time::{Instant, sleep_until};
 
 /// What is armed, and when it is due.
 #[derive(Default)]

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use holdover::plan::DAY_US;
+use holdover_harness::plan::DAY_US;
 use holdover_model::role::Delay;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize};

@@ -6,7 +6,7 @@ use holdover_model::role::{Actor, Message};
 use serde::{Deserialize, Serialize};
 use tokio_util::codec::{Framed, LengthDelimitedCodec};
 
-use holdover::net::TcpStream;
+use holdover_engine::net::TcpStream;
 
 /// One message and who says it.
 #[derive(Debug, Serialize, Deserialize)]

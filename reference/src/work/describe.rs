@@ -28,5 +28,5 @@ pub(crate) fn describe(work: &Work) -> String {
 }
 
 fn time(us: u64) -> String {
-    holdover::fault::Microseconds(us).to_string()
+    holdover_engine::fault::Microseconds(us).to_string()
 }

@@ -1,6 +1,6 @@
 //! The work of a seed: what the agents want, how careless they are, what people do meanwhile.
 
-use holdover::random::{Seed, between, choose};
+use holdover_engine::random::{Seed, between, choose};
 use holdover_model::design::Design;
 use holdover_model::design::identity::Retention;
 use rand_chacha::ChaCha8Rng;
@@ -59,7 +59,7 @@ impl Default for Profile {
 impl Profile {
     /// The baseline to compare with.
     pub fn uniform() -> Self {
-        let begin_within_us = holdover::search::Profile::default().heal_at_us();
+        let begin_within_us = holdover_harness::search::Profile::default().heal_at_us();
         Self { is_uniform: true, begin_within_us, ..Self::default() }
     }
 
@@ -230,7 +230,7 @@ impl Draw<'_> {
 
 #[cfg(test)]
 mod tests {
-    use holdover::fault::{DiskFault, Fault};
+    use holdover_engine::fault::{DiskFault, Fault};
 
     use super::*;
     use crate::work::Plan;

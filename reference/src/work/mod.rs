@@ -15,7 +15,7 @@ use crate::stack::span;
 use crate::stack::{AGENTS, Effect, Intervention, Misuse, Timing};
 
 /// A plan of the reference system.
-pub type Plan = holdover::plan::Plan<Work>;
+pub type Plan = holdover_harness::plan::Plan<Work>;
 
 /// Everything that a run of the reference system depends on, but for the network and the faults.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use holdover::run;
-use holdover::search::{self, Mix, Search, features};
-use holdover::system::AnySystem;
+use holdover_harness::run;
+use holdover_harness::search::{self, Mix, Search, features};
+use holdover_harness::system::AnySystem;
 use holdover_model::design::{Design, NAMED};
 use holdover_model::parallel;
 use serde::Serialize;

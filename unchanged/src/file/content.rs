@@ -3,7 +3,7 @@
 use std::ffi::{c_char, c_void};
 use std::io::{IoSlice, IoSliceMut, SeekFrom};
 
-use holdover::world::syscall::{Answer, close, file};
+use holdover_engine::world::syscall::{Answer, close, file};
 use libc::{
     EINVAL, EOPNOTSUPP, EXDEV, FALLOC_FL_KEEP_SIZE, O_WRONLY, SEEK_CUR, SEEK_DATA, SEEK_END,
     SEEK_HOLE, SEEK_SET, c_int, c_uint, iovec, off_t, size_t, ssize_t,

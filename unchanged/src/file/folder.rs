@@ -5,8 +5,8 @@ use std::io;
 use std::mem::MaybeUninit;
 use std::ptr::null_mut;
 
-use holdover::world::syscall::file::{self, Entry, HERE, Type};
-use holdover::world::syscall::{close, is_simulated};
+use holdover_engine::world::syscall::file::{self, Entry, HERE, Type};
+use holdover_engine::world::syscall::{close, is_simulated};
 use libc::{
     DIR, DT_DIR, DT_LNK, DT_REG, EIO, O_CLOEXEC, O_DIRECTORY, O_RDONLY, c_int, dirent, dirent64,
 };

@@ -3,10 +3,10 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use holdover::world::machine;
-use holdover::world::syscall::Answer;
-use holdover::world::syscall::file::{self, Lock};
-use holdover::world::syscall::threads::{self, Awaits};
+use holdover_engine::world::machine;
+use holdover_engine::world::syscall::Answer;
+use holdover_engine::world::syscall::file::{self, Lock};
+use holdover_engine::world::syscall::threads::{self, Awaits};
 use libc::{
     EAGAIN, EDEADLK, EINVAL, F_GETLK, F_OFD_GETLK, F_OFD_SETLK, F_OFD_SETLKW, F_RDLCK, F_SETLK,
     F_SETLKW, F_UNLCK, F_WRLCK, LOCK_EX, LOCK_NB, LOCK_SH, LOCK_UN, SEEK_CUR, SEEK_END, SEEK_SET,

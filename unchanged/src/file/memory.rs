@@ -9,8 +9,8 @@ use std::ptr::{NonNull, null_mut};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use holdover::world::syscall::file::{self, Memory};
-use holdover::world::syscall::is_simulated;
+use holdover_engine::world::syscall::file::{self, Memory};
+use holdover_engine::world::syscall::is_simulated;
 use libc::{
     EINVAL, ENOMEM, MAP_ANONYMOUS, MAP_FAILED, MAP_FIXED, MAP_NORESERVE, MAP_PRIVATE, MAP_SHARED,
     MS_SYNC, PROT_READ, PROT_WRITE, c_int, off_t, size_t,

@@ -1,7 +1,7 @@
 //! Files, folders and links: those of the host, on its simulated disk.
 //!
 //! What a host does not have, and what of the machine may be read from any host, is read there: `/usr`, `/proc`,
-//! certificates, and what [`World::share`](holdover::world::World::share) adds. Nothing is ever written there.
+//! certificates, and what [`World::share`](holdover_engine::world::World::share) adds. Nothing is ever written there.
 
 mod content;
 mod folder;
@@ -15,8 +15,8 @@ mod stat;
 use std::ffi::{CStr, c_char};
 use std::io;
 
-use holdover::world::syscall::file::{HERE, is_shared};
-use holdover::world::syscall::{Answer, is_simulated};
+use holdover_engine::world::syscall::file::{HERE, is_shared};
+use holdover_engine::world::syscall::{Answer, is_simulated};
 use libc::{ENOENT, c_int};
 
 use crate::stand_in::{about, fails, stand_in};

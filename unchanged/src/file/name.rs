@@ -4,8 +4,8 @@ use std::ffi::{CStr, c_char};
 use std::io;
 use std::ptr::null_mut;
 
-use holdover::world::syscall::Answer;
-use holdover::world::syscall::file::{self, HERE};
+use holdover_engine::world::syscall::Answer;
+use holdover_engine::world::syscall::file::{self, HERE};
 use libc::{
     AT_EMPTY_PATH, AT_REMOVEDIR, AT_SYMLINK_FOLLOW, AT_SYMLINK_NOFOLLOW, EINVAL, ERANGE,
     RENAME_NOREPLACE, UTIME_NOW, UTIME_OMIT, c_int, c_uint, gid_t, mode_t, size_t, ssize_t,
@@ -179,7 +179,7 @@ fn time(time: timespec) -> io::Result<Option<u64>> {
 }
 
 fn now() -> Option<u64> {
-    holdover::world::machine::wall().and_then(|now| u64::try_from(now.as_nanos()).ok())
+    holdover_engine::world::machine::wall().and_then(|now| u64::try_from(now.as_nanos()).ok())
 }
 
 /// # Safety

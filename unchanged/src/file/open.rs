@@ -3,8 +3,8 @@
 use std::ffi::c_char;
 use std::io;
 
-use holdover::world::syscall::Answer;
-use holdover::world::syscall::file::{self, HERE};
+use holdover_engine::world::syscall::Answer;
+use holdover_engine::world::syscall::file::{self, HERE};
 use libc::{O_ACCMODE, O_CREAT, O_RDONLY, O_TRUNC, O_WRONLY, c_int, mode_t};
 
 use super::{Use, ask, stand_in};

@@ -4,8 +4,8 @@
 use std::ffi::{CStr, c_char, c_void};
 use std::ptr::null_mut;
 
-use holdover::world::machine;
-use holdover::world::syscall::file::is_shared;
+use holdover_engine::world::machine;
+use holdover_engine::world::syscall::file::is_shared;
 use libc::{EACCES, EOPNOTSUPP, FILE, c_int, mode_t, size_t, ssize_t};
 
 use super::{Use, ask, fails, stand_in};
@@ -38,7 +38,8 @@ fn number(name: &str) -> Option<c_int> {
 ///
 /// The path is a string that ends, or null.
 unsafe fn attribute<T: From<i8>>(path: *const c_char) -> Option<T> {
-    let stat = |path: &[u8]| holdover::world::syscall::file::stat_at(super::HERE, path, false);
+    let stat =
+        |path: &[u8]| holdover_engine::world::syscall::file::stat_at(super::HERE, path, false);
     // SAFETY: the caller says so.
     unsafe { ask(super::HERE, path, Use::Read, stat) }.and_then(|_| fails(EOPNOTSUPP))
 }

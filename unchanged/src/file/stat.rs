@@ -3,8 +3,8 @@
 use std::ffi::{CStr, c_char};
 use std::mem::MaybeUninit;
 
-use holdover::world::syscall::Answer;
-use holdover::world::syscall::file::{self, HERE, Stat, Type};
+use holdover_engine::world::syscall::Answer;
+use holdover_engine::world::syscall::file::{self, HERE, Stat, Type};
 use libc::{
     AT_EMPTY_PATH, AT_SYMLINK_NOFOLLOW, EFAULT, ENOSYS, S_IFDIR, S_IFLNK, S_IFREG,
     STATX_BASIC_STATS, STATX_BTIME, c_int, c_uint, mode_t, statx_timestamp,
@@ -94,7 +94,7 @@ unsafe fn tell_more(
     // SAFETY: it is not null, and the caller says that it ends.
     let is_itself = flags & AT_EMPTY_PATH != 0 && unsafe { CStr::from_ptr(path) }.is_empty();
     let answer = if is_itself && from != HERE {
-        if !holdover::world::syscall::is_simulated(from) {
+        if !holdover_engine::world::syscall::is_simulated(from) {
             return None;
         }
         file::stat(from)

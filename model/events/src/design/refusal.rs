@@ -1,0 +1,62 @@
+//! What is said of a word that is not known: what would be accepted, and what may have been meant.
+
+/// No more than this of a wrong word is repeated.
+const WORD_CHARS_MAX: usize = 40;
+
+/// That a word is not known, the nearest one that is, and all that are.
+pub fn refusal<'a>(word: &str, what: &str, accepted: impl Iterator<Item = &'a str>) -> String {
+    let accepted: Vec<_> = accepted.collect();
+    let near = match nearest(word, &accepted) {
+        Some(near) => format!("; did you mean {near:?}?"),
+        None => ";".into(),
+    };
+    format!("{} is not {what}{near} accepted: {}", quoted(word), accepted.join(", "))
+}
+
+/// The known word that differs least, if it does not differ much.
+fn nearest<'a>(word: &str, known: &[&'a str]) -> Option<&'a str> {
+    if word.chars().count() > WORD_CHARS_MAX {
+        return None;
+    }
+    let word = word.to_lowercase().replace(['_', ' '], "-");
+    known
+        .iter()
+        .map(|known| (strsim::damerau_levenshtein(&word, known), known))
+        .filter(|(distance, known)| *distance <= (known.len() / 3).max(2))
+        .min_by_key(|(distance, _)| *distance)
+        .map(|(_, known)| *known)
+}
+
+/// A word as it was said, if it is not too long.
+pub fn quoted(word: &str) -> String {
+    let short = short(word);
+    let rest = if short.len() < word.len() { "..." } else { "" };
+    format!("{short:?}{rest}")
+}
+
+/// No more of a word than is repeated.
+pub fn short(word: &str) -> &str {
+    word.char_indices().nth(WORD_CHARS_MAX).map_or(word, |(end, _)| &word[..end])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_word_is_repeated_up_to_a_length() {
+        let longest = "x".repeat(WORD_CHARS_MAX);
+        assert_eq!(quoted(&longest), format!("{longest:?}"));
+        assert_eq!(quoted(&format!("{longest}y")), format!("{longest:?}..."));
+    }
+
+    #[test]
+    fn a_third_of_a_word_may_be_wrong() {
+        assert_eq!(nearest("fenec", &["lease", "fence"]), Some("fence"));
+        assert_eq!(nearest("abcdefxyz", &["abcdefghi"]), Some("abcdefghi"));
+        assert_eq!(nearest("abcdewxyz", &["abcdefghi"]), None);
+        let longest = "x".repeat(WORD_CHARS_MAX);
+        assert_eq!(nearest(&longest, &[&longest]), Some(&*longest));
+        assert_eq!(nearest(&format!("{longest}x"), &[&longest]), None, "that takes too long");
+    }
+}

@@ -1,0 +1,92 @@
+//! The vocabulary of design files as data: sections, their settings, and the words for their values.
+
+use std::fmt;
+
+/// A section of a design file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Section {
+    /// Its name in the file.
+    pub name: &'static str,
+    /// What its settings are about.
+    pub meaning: &'static str,
+    /// Its settings.
+    pub settings: &'static [Setting],
+}
+
+/// One safeguard.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Setting {
+    /// Its name in the file.
+    pub name: &'static str,
+    /// What it decides.
+    pub meaning: &'static str,
+    /// Its values; the first one is the safe default.
+    pub values: &'static [Value],
+    /// The words of which a list can be given instead of a value; none for most settings.
+    pub listable: &'static [&'static str],
+}
+
+impl Section {
+    /// How many settings of the section come before the one of that name. Meant for constants: there, a
+    /// wrong name does not compile.
+    ///
+    /// # Panics
+    ///
+    /// When there is no such setting.
+    #[doc(hidden)]
+    pub const fn place(&self, name: &str) -> u8 {
+        let mut place = 0;
+        while place < self.settings.len() {
+            if is_same(self.settings[place].name, name) {
+                #[expect(clippy::cast_possible_truncation, reason = "a section has few settings")]
+                return place as u8;
+            }
+            place += 1;
+        }
+        panic!("there is no such setting")
+    }
+
+    /// The setting of that name.
+    pub fn setting(&self, name: &str) -> Option<&'static Setting> {
+        self.settings.iter().find(|setting| setting.name == name)
+    }
+}
+
+impl Setting {
+    /// Whether its values are true and false, and no words.
+    pub fn is_truth(&self) -> bool {
+        self.values.iter().all(|value| matches!(value.name, "true" | "false"))
+    }
+}
+
+/// One way in which real systems set a safeguard.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Value {
+    /// Its name in the file.
+    pub name: &'static str,
+    /// What it means.
+    pub meaning: &'static str,
+}
+
+impl fmt::Display for Value {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name)
+    }
+}
+
+/// Whether two words are the same, for constants.
+#[doc(hidden)]
+pub const fn is_same(a: &str, b: &str) -> bool {
+    let (a, b) = (a.as_bytes(), b.as_bytes());
+    if a.len() != b.len() {
+        return false;
+    }
+    let mut index = 0;
+    while index < a.len() {
+        if a[index] != b[index] {
+            return false;
+        }
+        index += 1;
+    }
+    true
+}

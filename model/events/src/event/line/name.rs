@@ -1,0 +1,135 @@
+//! From a name to its field: logs have more names than anything else.
+//!
+//! A name is looked at as two numbers, its first and its last bytes, and these give it a place that no other field has.
+
+use super::Field;
+
+impl Field {
+    /// The field of this name.
+    ///
+    /// ```
+    /// use holdover_events::event::line::Field;
+    ///
+    /// assert_eq!(Field::named("epoch"), Some(Field::Epoch));
+    /// assert_eq!(Field::named("Epoch"), None);
+    /// ```
+    #[inline]
+    pub fn named(name: &str) -> Option<Self> {
+        Self::of(name.as_bytes())
+    }
+
+    #[inline]
+    pub(super) fn of(name: &[u8]) -> Option<Self> {
+        let ends = Ends::of(name);
+        let field = usize::from(PLACES[ends.place(FACTOR)]);
+        let is_it =
+            ENDS[field] == ends && (name.len() <= 16 || Self::NAMES[field].as_bytes() == name);
+        is_it.then_some(Self::ALL[field])
+    }
+}
+
+/// What tells names apart: all bytes of those that have sixteen at most.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Ends {
+    length: usize,
+    first: u64,
+    last: u64,
+}
+
+impl Ends {
+    #[inline]
+    const fn of(name: &[u8]) -> Self {
+        let length = name.len();
+        if let (Some(first), Some(last)) = (name.first_chunk(), name.last_chunk()) {
+            return Self {
+                length,
+                first: u64::from_le_bytes(*first),
+                last: u64::from_le_bytes(*last),
+            };
+        }
+        if let (Some(first), Some(last)) = (name.first_chunk(), name.last_chunk()) {
+            let (first, last) = (u32::from_le_bytes(*first), u32::from_le_bytes(*last));
+            return Self { length, first: first as u64, last: last as u64 };
+        }
+        match name {
+            [] => Self { length, first: 0, last: 0 },
+            [first, .., last] => Self {
+                length,
+                first: *first as u64,
+                last: (*last as u64) << 8 | name[length / 2] as u64,
+            },
+            [only] => Self { length, first: *only as u64, last: 0 },
+        }
+    }
+
+    #[inline]
+    const fn place(self, factor: u64) -> usize {
+        (self.first.wrapping_add(self.last.rotate_left(23)).wrapping_mul(factor) >> 56) as usize
+    }
+}
+
+/// The ends of each name, in the order of the fields.
+const ENDS: [Ends; Field::NAMES.len()] = {
+    let mut ends = [Ends::of(b""); Field::NAMES.len()];
+    let mut field = 0;
+    while field < ends.len() {
+        ends[field] = Ends::of(Field::NAMES[field].as_bytes());
+        field += 1;
+    }
+    ends
+};
+
+/// A factor that gives each name a place of its own, found by trying.
+const FACTOR: u64 = {
+    let mut factor = 0x9e37_79b9_7f4a_7c15_u64;
+    while places(factor).is_none() {
+        factor = factor.wrapping_mul(0xd134_2543_de82_ef95).wrapping_add(2);
+    }
+    factor
+};
+
+/// Which field has each place.
+const PLACES: [u8; 256] = places(FACTOR).expect("the factor was chosen for that");
+
+/// Which field has each place, if no two have the same.
+const fn places(factor: u64) -> Option<[u8; 256]> {
+    let (mut places, mut is_taken) = ([0; 256], [false; 256]);
+    let mut field = 0;
+    while field < ENDS.len() {
+        let place = ENDS[field].place(factor);
+        if is_taken[place] {
+            return None;
+        }
+        is_taken[place] = true;
+        #[expect(clippy::cast_possible_truncation, reason = "there are fewer than 64")]
+        let number = field as u8;
+        places[place] = number;
+        field += 1;
+    }
+    Some(places)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_is_that_of_its_field_and_no_other_text_is() {
+        for (field, name) in Field::ALL.iter().zip(Field::NAMES) {
+            assert_eq!(Field::named(name), Some(*field));
+            for place in 0..name.len() {
+                let mut other = name.as_bytes().to_vec();
+                other[place] ^= 1;
+                let other = String::from_utf8(other).expect("it is still ASCII");
+                assert_eq!(Field::named(&other), None, "{other}");
+                other_lengths(&name[..place]);
+            }
+            other_lengths(&format!("{name}{name}"));
+        }
+    }
+
+    fn other_lengths(name: &str) {
+        let is_there = Field::NAMES.contains(&name);
+        assert_eq!(Field::named(name).is_some(), is_there, "{name}");
+    }
+}

@@ -1,0 +1,209 @@
+//! A line of JSON as nearly all are, in one pass.
+//!
+//! What reads any JSON takes most of the time that an audit has for a line. Lines of logs are flat, and their names and
+//! hashes have nothing to escape.
+
+#![expect(
+    clippy::inline_always,
+    reason = "a line takes a quarter longer if what is read is handed around in memory"
+)]
+
+use super::{Field, Fields, Value};
+
+impl<'a> Fields<'a> {
+    /// Reads an object of texts without escapes, whole numbers, flags and nulls. Says nothing of any other text: that is
+    /// for serde, which then gives the fields, or the error.
+    ///
+    /// ```
+    /// use holdover_events::event::line::{Field, Fields, Value};
+    ///
+    /// let fields = Fields::quick(r#"{"event":"dispatched","epoch":41}"#).expect("it is plain");
+    /// assert_eq!(fields.get(Field::Epoch), Some(&Value::Number(41)));
+    /// assert_eq!(Fields::quick(r#"{"event":["dispatched"]}"#), None);
+    /// ```
+    pub fn quick(text: &'a str) -> Option<Self> {
+        // All of it is looked at, also when the answer is known: so the processor takes many bytes at once.
+        let note = |(lowest, escapes): (u8, u8), byte: u8| {
+            (lowest.min(byte), escapes | u8::from(byte == b'\\'))
+        };
+        let (lowest, escapes) = text.bytes().fold((u8::MAX, 0), note);
+        if lowest < b' ' || escapes != 0 {
+            return None;
+        }
+        let mut fields = Self::with_capacity(16);
+        let bytes = text.as_bytes();
+        let mut at = after(bytes, 0, b'{')?;
+        loop {
+            let begin = after(bytes, at, b'"')?;
+            let end = quote(bytes, begin)?;
+            let field = Field::of(&bytes[begin..end]);
+            at = after(bytes, end + 1, b':')?;
+            if let Some(begin) = after(bytes, at, b'"') {
+                let end = quote(bytes, begin)?;
+                if let Some(field) = field {
+                    fields.set(field, text.get(begin..end)?);
+                }
+                at = end + 1;
+            } else {
+                let (value, end) = word(bytes, at)?;
+                if let (Some(field), Some(value)) = (field, value) {
+                    fields.set(field, value);
+                }
+                at = end;
+            }
+            let Some(next) = after(bytes, at, b',') else {
+                let end = after(bytes, at, b'}')?;
+                return bytes[end..].iter().all(|byte| *byte == b' ').then_some(fields);
+            };
+            at = next;
+        }
+    }
+}
+
+/// Where it goes on after a mark, if that is next. There are no other blanks here than spaces, and few writers put any.
+#[inline(always)]
+fn after(bytes: &[u8], at: usize, mark: u8) -> Option<usize> {
+    let next = *bytes.get(at)?;
+    if next == mark {
+        return Some(at + 1);
+    }
+    if next == b' ' { after_blanks(bytes, at, mark) } else { None }
+}
+
+#[cold]
+fn after_blanks(bytes: &[u8], at: usize, mark: u8) -> Option<usize> {
+    let at = at + blanks(&bytes[at..]);
+    (bytes.get(at) == Some(&mark)).then_some(at + 1)
+}
+
+fn blanks(bytes: &[u8]) -> usize {
+    bytes.iter().take_while(|byte| **byte == b' ').count()
+}
+
+/// What is no text: its value, or nothing if it is null, and where it ends.
+#[inline(always)]
+fn word(bytes: &[u8], at: usize) -> Option<(Option<Value<'static>>, usize)> {
+    let at = if bytes.get(at) == Some(&b' ') { at + blanks(&bytes[at..]) } else { at };
+    if bytes.get(at)?.is_ascii_digit() {
+        let (number, end) = number(bytes, at)?;
+        return Some((Some(number.into()), end));
+    }
+    let words = [("true", Some(true)), ("false", Some(false)), ("null", None)];
+    let (word, flag) =
+        words.into_iter().find(|(word, _)| bytes[at..].starts_with(word.as_bytes()))?;
+    Some((flag.map(Value::Flag), at + word.len()))
+}
+
+/// A whole number, and where it ends.
+#[inline(always)]
+fn number(bytes: &[u8], begin: usize) -> Option<(u64, usize)> {
+    /// So many digits are never too much.
+    const DIGITS_MAX: usize = 19;
+    let (mut number, mut end) = (0_u64, begin);
+    while let Some(eight) = bytes[end..].first_chunk() {
+        let (digits, value) = digits(u64::from_le_bytes(*eight));
+        number = number.wrapping_mul(POWERS[digits]).wrapping_add(value);
+        end += digits;
+        if digits < 8 {
+            break;
+        }
+    }
+    while let Some(digit @ b'0'..=b'9') = bytes.get(end) {
+        number = number.wrapping_mul(10).wrapping_add(u64::from(digit - b'0'));
+        end += 1;
+    }
+    let is_whole = !matches!(bytes.get(end), Some(b'.' | b'e' | b'E'))
+        && (end == begin + 1 || bytes[begin] != b'0');
+    (is_whole && end <= begin + DIGITS_MAX).then_some((number, end))
+}
+
+/// The lowest bit of each of eight bytes.
+const ONES: u64 = u64::MAX / 0xff;
+
+/// How much a number grows when so many digits follow.
+const POWERS: [u64; 9] = [1, 10, 100, 1_000, 10_000, 100_000, 1_000_000, 10_000_000, 100_000_000];
+
+/// With how many digits eight bytes begin, and what number these are.
+#[inline(always)]
+fn digits(eight: u64) -> (usize, u64) {
+    let values = eight ^ (ONES * u64::from(b'0'));
+    // The highest bit of a byte is set where it is no digit: it is there, or comes with 118 if it was more than nine.
+    let others = (values | (values & (ONES * 0x7f)).wrapping_add(ONES * 118)) & (ONES << 7);
+    let count = others.trailing_zeros() as usize / 8;
+    if count == 0 {
+        return (0, 0);
+    }
+    // Zeros go before the digits, and then neighbours are put together: to pairs, to fours, to eight.
+    let values = values << (64 - 8 * count);
+    let pairs = (values.wrapping_mul(10) + (values >> 8)) & 0x00ff_00ff_00ff_00ff;
+    let fours = (pairs.wrapping_mul(100) + (pairs >> 16)) & 0x0000_ffff_0000_ffff;
+    (count, (fours.wrapping_mul(10_000) + (fours >> 32)) & 0xffff_ffff)
+}
+
+/// Where the next quote stands. Eight bytes are looked at together: most names and values are too short for what it costs
+/// to begin with more.
+#[inline(always)]
+fn quote(bytes: &[u8], begin: usize) -> Option<usize> {
+    let (mut at, mut rest) = (begin, &bytes[begin..]);
+    while let Some((eight, more)) = rest.split_first_chunk() {
+        // A quote becomes zero, and the lowest byte that is zero is the first one to lend from the one above it.
+        let others = u64::from_le_bytes(*eight) ^ (ONES * u64::from(b'"'));
+        let zeros = others.wrapping_sub(ONES) & !others & (ONES << 7);
+        if zeros != 0 {
+            return Some(at + zeros.trailing_zeros() as usize / 8);
+        }
+        at += 8;
+        rest = more;
+    }
+    rest.iter().position(|byte| *byte == b'"').map(|more| at + more)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_read_quickly_is_what_serde_reads() {
+        let hash = "ab".repeat(32);
+        let plain = [
+            format!(
+                r#"{{"event":"dispatched","epoch":41,"intent_hash":"sha256:{hash}","span":"x"}}"#
+            ),
+            r#" { "at_ns" : 9999999999999999999 , "committed" : true, "worker": null } "#
+                .to_owned(),
+            r#"{"worker":"Jürgen","host":"","epoch":0,"epoch":1}"#.to_owned(),
+        ];
+        for text in plain {
+            let fields = Fields::quick(&text).unwrap_or_else(|| panic!("{text} is plain"));
+            assert_eq!(fields, serde_json::from_str(&text).unwrap(), "{text}");
+        }
+    }
+
+    #[test]
+    fn what_is_not_plain_is_left_to_serde() {
+        for text in [
+            "",
+            "{",
+            "{}",
+            "[]",
+            "7",
+            r#"{"epoch":41"#,
+            r#"{"epoch":41,}"#,
+            r#"{"epoch":41}}"#,
+            r#"{"epoch":041}"#,
+            r#"{"epoch":-1}"#,
+            r#"{"epoch":1.5}"#,
+            r#"{"epoch":1e3}"#,
+            r#"{"epoch":18446744073709551615}"#,
+            r#"{"epoch":18446744073709551616}"#,
+            r#"{"epoch" 41}"#,
+            r#"{"epoch":nil}"#,
+            r#"{"worker":"A}"#,
+            r#"{"worker":"\u0041"}"#,
+            "{\"worker\":\"a\tb\"}",
+            r#"{"worker":{"name":"A"}}"#,
+        ] {
+            assert_eq!(Fields::quick(text), None, "{text}");
+        }
+    }
+}

@@ -1,0 +1,401 @@
+//! What hosts say has happened: events of the built-in vocabulary, or of any type of one's own.
+//!
+//! The vocabulary is [`holdover_events::event`]; whoever emits it has the built-in invariants and
+//! acceptance tables. Every other type that can be written down and shown will do as well: both are
+//! part of a run's digest, stand in its timeline, and can be what a fault waits for.
+//!
+//! ```
+//! #[derive(Debug, serde::Serialize)]
+//! struct CardCharged { cents: u64 }
+//!
+//! let shop = holdover::system("shop", |world| {
+//!     world.client("buyer", || async { holdover::emit(CardCharged { cents: 4_200 }) });
+//! });
+//! let run = shop.sweep().run_seed(holdover::random::Seed(7));
+//! let charged = run.records.iter().filter_map(|record| record.event.get::<CardCharged>());
+//! assert_eq!(charged.map(|charged| charged.cents).sum::<u64>(), 4_200);
+//! ```
+
+use std::any::Any;
+use std::borrow::Cow;
+use std::fmt::{self, Write as _};
+use std::sync::Arc;
+
+use holdover_events::event::line::Field;
+use holdover_events::event::{Event, EventKind};
+use serde::{Deserialize, Serialize, Serializer};
+
+/// One event, of the vocabulary or of a type of one's own.
+///
+/// ```
+/// use holdover::evidence::Evidence;
+///
+/// # #[derive(Debug, serde::Serialize)] struct CardCharged { cents: u64 }
+/// let evidence = Evidence::new(CardCharged { cents: 4_200 });
+/// assert!(matches!(evidence, Evidence::Own(_)));
+/// assert_eq!(evidence.to_string(), "CardCharged { cents: 4200 }");
+/// assert_ne!(evidence, Evidence::new(CardCharged { cents: 1 }), "they do not say the same");
+/// ```
+#[derive(Clone)]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "nearly all events of a system are of one of the two"
+)]
+pub enum Evidence {
+    /// An event of the vocabulary.
+    Known(Event),
+    /// An event of any other type.
+    Own(OwnEvent),
+}
+
+/// An event of a type that is not the vocabulary's.
+///
+/// ```
+/// use holdover::evidence::Evidence;
+///
+/// # #[derive(Debug, serde::Serialize)] struct CardCharged { cents: u64 }
+/// let told = match Evidence::new(CardCharged { cents: 4_200 }) {
+///     Evidence::Known(event) => format!("of the vocabulary: {event}"),
+///     Evidence::Own(event) => format!("of the shop: {event}"),
+/// };
+/// assert_eq!(told, "of the shop: CardCharged { cents: 4200 }");
+/// ```
+#[derive(Clone)]
+pub struct OwnEvent {
+    kind: EventName,
+    event: Arc<dyn Own>,
+}
+
+trait Own: fmt::Debug + Send + Sync {
+    fn as_any(&self) -> &dyn Any;
+    fn as_data(&self) -> &dyn erased_serde::Serialize;
+}
+
+impl<E: Serialize + fmt::Debug + Send + Sync + 'static> Own for E {
+    fn as_any(&self) -> &dyn Any {
+        self
+    }
+
+    fn as_data(&self) -> &dyn erased_serde::Serialize {
+        self
+    }
+}
+
+impl Evidence {
+    /// Takes an event for evidence.
+    ///
+    /// ```
+    /// use holdover::evidence::Evidence;
+    ///
+    /// #[derive(Debug, serde::Serialize)]
+    /// struct CardCharged { cents: u64 }
+    ///
+    /// let evidence = Evidence::new(CardCharged { cents: 4_200 });
+    /// assert_eq!(evidence.kind().as_str(), "card-charged");
+    /// assert_eq!(evidence.get::<CardCharged>().unwrap().cents, 4_200);
+    /// ```
+    pub fn new<E: Serialize + fmt::Debug + Send + Sync + 'static>(event: E) -> Self {
+        let mut event = Some(event);
+        let slot: &mut dyn Any = &mut event;
+        if let Some(known) = slot.downcast_mut::<Option<Event>>().and_then(Option::take) {
+            return Self::Known(known);
+        }
+        let event = event.expect("only an event of the vocabulary is taken out");
+        let kind = EventName(kind_of(&event, std::any::type_name::<E>()).into());
+        Self::Own(OwnEvent { kind, event: Arc::new(event) })
+    }
+
+    /// What kind of event it is: of a type of one's own its name, of an enum that of its variant.
+    ///
+    /// ```
+    /// use holdover::evidence::{EventName, Evidence};
+    ///
+    /// #[derive(Debug, serde::Serialize)]
+    /// enum Payment { CardCharged { cents: u64 }, CardDeclined }
+    ///
+    /// let kind = Evidence::new(Payment::CardCharged { cents: 4_200 }).kind();
+    /// assert_eq!(kind, EventName::from("card-charged"));
+    /// assert_ne!(kind, Evidence::new(Payment::CardDeclined).kind());
+    /// ```
+    pub fn kind(&self) -> EventName {
+        match self {
+            Self::Known(event) => event.kind().into(),
+            Self::Own(own) => own.kind.clone(),
+        }
+    }
+
+    /// The event, if it is of this type.
+    ///
+    /// ```
+    /// use holdover::evidence::Evidence;
+    ///
+    /// # #[derive(Debug, serde::Serialize)] struct CardCharged { cents: u64 }
+    /// # #[derive(Debug, serde::Serialize)] struct CardDeclined;
+    /// let evidence = Evidence::new(CardCharged { cents: 4_200 });
+    /// assert!(evidence.get::<CardCharged>().is_some_and(|charged| charged.cents == 4_200));
+    /// assert!(evidence.get::<CardDeclined>().is_none());
+    /// ```
+    pub fn get<E: 'static>(&self) -> Option<&E> {
+        let event: &dyn Any = match self {
+            Self::Known(event) => event,
+            Self::Own(own) => own.event.as_any(),
+        };
+        event.downcast_ref()
+    }
+
+    /// The event, if it is one of the vocabulary.
+    ///
+    /// ```
+    /// use holdover::evidence::Evidence;
+    /// use holdover_events::event::Event;
+    ///
+    /// # #[derive(Debug, serde::Serialize)] struct CardCharged { cents: u64 }
+    /// let unknown = Event::OutcomeUnknown { operation_id: "op-1".into(), attempt_id: Default::default() };
+    /// assert_eq!(Evidence::new(unknown.clone()).known(), Some(&unknown));
+    /// assert_eq!(Evidence::new(CardCharged { cents: 4_200 }).known(), None);
+    /// ```
+    pub fn known(&self) -> Option<&Event> {
+        match self {
+            Self::Known(event) => Some(event),
+            Self::Own(_) => None,
+        }
+    }
+
+    /// Adds it to what a digest is made of.
+    pub(crate) fn write(&self, buffer: Vec<u8>) -> Vec<u8> {
+        match self {
+            Self::Known(event) => postcard::to_extend(event, buffer)
+                .expect("an event is plain data, which postcard can write"),
+            Self::Own(OwnEvent { kind, event }) => {
+                let mut buffer = buffer;
+                buffer.extend_from_slice(kind.as_str().as_bytes());
+                // What has no length of its own, such as a flattened field, is taken as it is shown.
+                let bytes = postcard::to_stdvec(event.as_data())
+                    .unwrap_or_else(|_| format!("{event:?}").into_bytes());
+                buffer.extend((bytes.len() as u64).to_le_bytes());
+                buffer.extend(bytes);
+                buffer
+            }
+        }
+    }
+}
+
+impl PartialEq for Evidence {
+    fn eq(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Known(one), Self::Known(other)) => one == other,
+            (Self::Own(one), Self::Own(other)) => {
+                one.kind == other.kind && one.to_string() == other.to_string()
+            }
+            _ => false,
+        }
+    }
+}
+
+impl Eq for Evidence {}
+
+impl Serialize for Evidence {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Self::Known(event) => event.serialize(serializer),
+            Self::Own(own) => erased_serde::serialize(own.event.as_data(), serializer),
+        }
+    }
+}
+
+impl fmt::Display for Evidence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Known(event) => event.fmt(f),
+            Self::Own(own) => own.fmt(f),
+        }
+    }
+}
+
+impl fmt::Debug for Evidence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Known(event) => event.fmt(f),
+            Self::Own(own) => own.event.fmt(f),
+        }
+    }
+}
+
+impl fmt::Display for OwnEvent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?}", self.event)
+    }
+}
+
+/// What an event that code has [logged](crate::world::emit()) does not say, although some invariants ask for it.
+///
+/// ```
+/// let shop = holdover::system("shop", |world| world.client("till", || async {
+///     tracing::info!(target: "holdover", resource = "till", worker = "anna", epoch = 1, "lease-renewed");
+/// }));
+/// let run = shop.sweep().run_seed(holdover::random::Seed(7));
+/// let unsaid = run.records[0].unsaid.as_ref().unwrap();
+/// assert_eq!(unsaid.fields[0].as_str(), "expires_at_ns");
+/// ```
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Unsaid {
+    /// The fields that are missing.
+    pub fields: Vec<Field>,
+    /// The place in the code: file and line.
+    pub source: String,
+}
+
+/// The rule that evidence breaks which does not say what it is about.
+#[doc(hidden)]
+pub const EVIDENCE_IS_WHOLE: &str = "evidence-is-whole";
+
+/// The kind of an event, by the name that plans and reports have for it: `effect-committed`, or
+/// `card-charged` for a type `CardCharged`.
+///
+/// ```
+/// use holdover::fault::{Fault, PlannedFault, Trigger};
+/// # use holdover::{run::run, search::quiet, system::AnySystem};
+/// # #[derive(Debug, serde::Serialize)] struct CardCharged { cents: u64 }
+/// # let shop = AnySystem::from(holdover::system("shop", |world| {
+/// #     world.client("buyer", || async { holdover::emit(CardCharged { cents: 4_200 }) });
+/// # }));
+/// # let mut plan = quiet(shop.simplest());
+///
+/// // The buyer crashes as soon as the card is charged.
+/// let trigger = Trigger::Event { kind: "card-charged".into(), nth: 1, host: None };
+/// let fault = Fault::Crash { host: "buyer".into(), restart_after_us: 5_000 };
+/// plan.faults.push(PlannedFault { trigger, fault });
+/// assert_eq!(run(&shop, &plan)?.faults_fired[0].after_events, 1);
+/// # Ok::<(), holdover::plan::PlanError>(())
+/// ```
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct EventName(Cow<'static, str>);
+
+impl EventName {
+    /// The name.
+    ///
+    /// ```
+    /// use holdover::evidence::Evidence;
+    ///
+    /// # #[derive(Debug, serde::Serialize)] struct CardCharged { cents: u64 }
+    /// let kind = Evidence::new(CardCharged { cents: 4_200 }).kind();
+    /// assert!(kind.as_str().starts_with("card-"), "it is about a card");
+    /// ```
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl From<EventKind> for EventName {
+    fn from(kind: EventKind) -> Self {
+        Self(Cow::Borrowed(kind.as_str()))
+    }
+}
+
+impl From<&str> for EventName {
+    fn from(name: &str) -> Self {
+        Self(Cow::Owned(name.to_owned()))
+    }
+}
+
+impl PartialEq<EventKind> for EventName {
+    fn eq(&self, kind: &EventKind) -> bool {
+        self.as_str() == kind.as_str()
+    }
+}
+
+impl PartialEq<&str> for EventName {
+    fn eq(&self, name: &&str) -> bool {
+        self.as_str() == *name
+    }
+}
+
+impl fmt::Display for EventName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&self.0)
+    }
+}
+
+impl fmt::Debug for EventName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+/// The name with which an event begins when it is shown, in kebab case; that of its type if it
+/// begins with none.
+fn kind_of(event: &dyn fmt::Debug, type_name: &str) -> String {
+    let mut first = FirstWord(String::new());
+    // It ends with an error as soon as the word does.
+    let _ = write!(first, "{event:?}");
+    let FirstWord(word) = first;
+    if word.starts_with(char::is_alphabetic) {
+        return kebab(&word);
+    }
+    let plain = type_name.split('<').next().unwrap_or_default();
+    kebab(plain.rsplit("::").next().unwrap_or_default().trim_start_matches('&'))
+}
+
+struct FirstWord(String);
+
+impl fmt::Write for FirstWord {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        for c in text.chars() {
+            if !c.is_alphanumeric() && c != '_' {
+                return Err(fmt::Error);
+            }
+            self.0.push(c);
+        }
+        Ok(())
+    }
+}
+
+fn kebab(name: &str) -> String {
+    let mut kebab = String::new();
+    for c in name.chars() {
+        if c == '_' || (c.is_uppercase() && !kebab.is_empty() && !kebab.ends_with('-')) {
+            kebab.push('-');
+        }
+        if c != '_' {
+            kebab.extend(c.to_lowercase());
+        }
+    }
+    kebab
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[derive(Debug, Serialize)]
+    enum Payment {
+        Accepted { cents: u64 },
+        CardDeclined,
+    }
+
+    #[test]
+    fn an_event_is_called_what_its_type_or_variant_is() {
+        let kind = |evidence: Evidence| evidence.kind().as_str().to_owned();
+        assert_eq!(kind(Evidence::new(Payment::Accepted { cents: 1 })), "accepted");
+        assert_eq!(kind(Evidence::new(Payment::CardDeclined)), "card-declined");
+        assert_eq!(kind(Evidence::new("a text")), "str");
+        assert_eq!(kind(Evidence::new(7_u32)), "u32");
+        let known = Event::OutcomeUnknown {
+            operation_id: "op".into(),
+            attempt_id: holdover_events::identity::AttemptId(1),
+        };
+        let known = Evidence::new(known);
+        assert!(known.known().is_some() && known.kind() == EventKind::OutcomeUnknown);
+    }
+
+    #[test]
+    fn events_are_equal_and_digested_alike_if_they_say_the_same() {
+        let of = |cents| Evidence::new(Payment::Accepted { cents });
+        assert_eq!(of(1), of(1));
+        assert_ne!(of(1), of(2));
+        assert_eq!(of(1).write(vec![]), of(1).write(vec![]));
+        assert_ne!(of(1).write(vec![]), of(2).write(vec![]));
+        assert_eq!(serde_json::to_value(of(3)).unwrap()["Accepted"]["cents"], 3);
+    }
+}

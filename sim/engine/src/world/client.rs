@@ -1,0 +1,231 @@
+//! Clients: hosts whose main task is the workload. A run can wait for them to end.
+
+use std::fmt;
+use std::future::Future;
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::engine::Core;
+use super::host::Host;
+use super::{HostOptions, RunEnd, World, context, nanoseconds};
+
+/// How far a client has come.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Workload {
+    Busy,
+    Done,
+}
+
+/// What the work of a client can end with: nothing, or a result.
+///
+/// ```
+/// # use std::time::Duration;
+/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
+/// # let mut world = World::new(Seed(1), WorldConfig::default());
+/// # use holdover::world::Ended;
+/// struct Rung(u32); // How often.
+/// impl Ended for Rung {
+///     fn error(self) -> Option<String> {
+///         (self.0 < 3).then(|| format!("the bell was rung {} times instead of 3", self.0))
+///     }
+/// }
+///
+/// world.client("ringer", || async { Rung(2) });
+/// let end = world.run_for(Duration::from_secs(3));
+/// assert!(matches!(end, RunEnd::Broken { host, .. } if host == "ringer"));
+/// ```
+#[diagnostic::on_unimplemented(
+    message = "the work of a client ends with `()` or with a `Result<(), E>` whose error can be displayed",
+    note = "whoever serves for ever is a host: `world.host(..)`"
+)]
+pub trait Ended {
+    /// What went wrong, if something did.
+    ///
+    /// ```
+    /// use holdover::world::Ended;
+    ///
+    /// assert_eq!(Ok::<(), &str>(()).error(), None);
+    /// assert_eq!(Err("the rope is torn").error(), Some("the rope is torn".into()));
+    /// ```
+    fn error(self) -> Option<String>;
+}
+
+impl Ended for () {
+    fn error(self) -> Option<String> {
+        None
+    }
+}
+
+impl<E: fmt::Display> Ended for Result<(), E> {
+    fn error(self) -> Option<String> {
+        // Errors that have a cause show it so, where they are asked to.
+        self.err().map(|error| format!("{error:#}"))
+    }
+}
+
+/// The rule that a client breaks whose work ends in an error.
+#[doc(hidden)]
+pub const CLIENT_SUCCEEDS: &str = "client-succeeds";
+
+impl World {
+    /// Adds a client: a host whose main task is the workload. It ends, or it ends in an error,
+    /// which is a finding, as is a panic.
+    ///
+    /// A client that crashes begins anew when it boots again. Sweeps do not let that happen.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
+    /// # let mut world = World::new(Seed(1), WorldConfig::default());
+    /// world.client("ringer", || async { Err("the rope is torn") });
+    /// let end = world.run_for(Duration::from_secs(3));
+    /// let RunEnd::Broken { host, explanation, .. } = end else { panic!("nobody has noticed") };
+    /// assert_eq!(host, "ringer");
+    /// assert_eq!(explanation, "its work ended in an error: the rope is torn");
+    /// ```
+    ///
+    /// # Panics
+    ///
+    /// When the name is taken.
+    pub fn client<F>(&mut self, name: &str, work: impl Fn() -> F + 'static)
+    where
+        F: Future + 'static,
+        F::Output: Ended,
+    {
+        self.client_with(name, HostOptions::default(), work);
+    }
+
+    /// The same, with options.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
+    /// # let mut world = World::new(Seed(1), WorldConfig::default());
+    /// // It waits with `holdover::time` only, so a quiet hour costs nothing.
+    /// let options = HostOptions { plain_timers: false };
+    /// world.client_with("ringer", options, || sleep(Duration::from_secs(3_600)));
+    /// let _ = world.run_until_clients_end(Duration::from_secs(7_200));
+    /// assert!(world.steps() < 10);
+    /// ```
+    ///
+    /// # Panics
+    ///
+    /// When the name is taken.
+    pub fn client_with<F>(
+        &mut self,
+        name: &str,
+        options: HostOptions,
+        work: impl Fn() -> F + 'static,
+    ) where
+        F: Future + 'static,
+        F::Output: Ended,
+    {
+        let work = Rc::new(work);
+        self.host_with(name, options, move || {
+            let work = Rc::clone(&work);
+            async move {
+                let error = work().await.error();
+                context::with_current(|core, host| core.client_ends(host, error));
+            }
+        });
+        let core = &mut *self.core.borrow_mut();
+        core.hosts.last_mut().expect("it was just added").client = Some(Workload::Busy);
+    }
+
+    /// Adds a client that is [off](Self::host_off) and has nothing to do until it is switched on.
+    #[doc(hidden)]
+    pub fn client_off<F>(&mut self, name: &str, work: impl Fn() -> F + 'static)
+    where
+        F: Future + 'static,
+        F::Output: Ended,
+    {
+        self.client(name, work);
+        self.is_off_at_first();
+    }
+
+    /// The clients whose work has not ended.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
+    /// # let mut world = World::new(Seed(1), WorldConfig::default());
+    /// for (name, seconds) in [("anna", 2), ("ben", 5)] {
+    ///     world.client(name, move || sleep(Duration::from_secs(seconds)));
+    /// }
+    /// let _ = world.run_for(Duration::from_secs(3));
+    /// assert_eq!(world.busy_clients(), ["ben"]);
+    /// ```
+    pub fn busy_clients(&self) -> Vec<String> {
+        let core = self.core.borrow();
+        let busy = core.hosts.iter().filter(|host| host.is_busy_client());
+        busy.map(|host| host.name.to_string()).collect()
+    }
+
+    /// Runs until all clients have ended, or until this time since the start. Gives
+    /// [`RunEnd::Stopped`] when they have, at once if there is none that has not.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
+    /// # let mut world = World::new(Seed(1), WorldConfig::default());
+    /// for (name, seconds) in [("anna", 2), ("ben", 5)] {
+    ///     world.client(name, move || sleep(Duration::from_secs(seconds)));
+    /// }
+    /// assert_eq!(world.run_until_clients_end(Duration::from_secs(3)), RunEnd::Deadline);
+    /// assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
+    /// assert_eq!(world.now(), Duration::from_secs(5));
+    /// ```
+    pub fn run_until_clients_end(&mut self, at: Duration) -> RunEnd {
+        if self.busy_clients().is_empty() {
+            return RunEnd::Stopped;
+        }
+        self.core.borrow_mut().ends_with_clients = true;
+        let end = self.run_until_ns(nanoseconds(at));
+        self.core.borrow_mut().ends_with_clients = false;
+        end
+    }
+}
+
+impl Host {
+    fn is_busy_client(&self) -> bool {
+        self.client == Some(Workload::Busy) && !self.is_off
+    }
+}
+
+impl Core {
+    fn client_ends(&mut self, host: usize, error: Option<String>) {
+        if self.hosts[host].is_down() {
+            return; // The rest of a poll in which the host crashed.
+        }
+        if let Some(error) = error {
+            return self.is_broken(
+                host,
+                CLIENT_SUCCEEDS,
+                format!("its work ended in an error: {error}"),
+            );
+        }
+        self.hosts[host].client = Some(Workload::Done);
+        if self.ends_with_clients && !self.has_busy_client() {
+            self.stopped = true;
+            self.interrupt(host);
+        }
+    }
+
+    pub(super) fn has_busy_client(&self) -> bool {
+        self.hosts.iter().any(Host::is_busy_client)
+    }
+
+    /// Code on a host says that something does not hold. The first to say so is heard.
+    pub(super) fn is_broken(&mut self, host: usize, rule: &str, explanation: String) {
+        if self.is_heard(host) {
+            let (name, rule) = (self.hosts[host].name.to_string(), rule.to_owned());
+            self.broken = Some(RunEnd::Broken { host: name, rule, explanation });
+            self.interrupt(host);
+        }
+    }
+
+    /// Whether it would matter if code on a host said that something does not hold.
+    pub(super) fn is_heard(&self, host: usize) -> bool {
+        !self.hosts[host].is_down() && !self.stopped && self.broken.is_none()
+    }
+}

@@ -1,0 +1,94 @@
+//! Planning and healing faults.
+
+use std::time::Duration;
+
+use super::engine::Happening;
+use super::{UnknownHost, World, nanoseconds};
+use crate::fault::PlannedFault;
+
+impl World {
+    /// Plans a fault; gives its index among the planned faults. What its trigger counts, it
+    /// counts from now on.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
+    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
+    /// # let mut world = World::new(Seed(1), WorldConfig::default());
+    /// # world.host("bell", bell);
+    /// # use holdover::fault::{Fault, PlannedFault, Trigger};
+    /// let index = world.plan(PlannedFault {
+    ///     trigger: Trigger::At { at_us: 1_500_000 },
+    ///     fault: Fault::Freeze { host: "bell".into(), for_us: 2_000_000 },
+    /// })?;
+    /// let _ = world.run_for(Duration::from_secs(5));
+    /// assert_eq!(world.records().len(), 3); // After 1, 3.5 and 4.5 seconds.
+    /// assert_eq!(world.faults_fired()[0].plan_index, Some(index));
+    /// # Ok::<(), holdover::world::UnknownHost>(())
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// When it names a host that was not added.
+    pub fn plan(&mut self, planned: PlannedFault) -> Result<usize, UnknownHost> {
+        self.knows_hosts_of(&planned)?;
+        Ok(self.core.borrow_mut().plan(planned))
+    }
+
+    /// Whether every host that a planned fault names was added.
+    #[doc(hidden)]
+    pub fn knows_hosts_of(&self, planned: &PlannedFault) -> Result<(), UnknownHost> {
+        let hosts = [planned.trigger.hosts(), planned.fault.hosts()].concat();
+        self.core.borrow().knows(&hosts)
+    }
+
+    /// Ends all faults now that are not for good: frozen hosts thaw, crashed ones restart,
+    /// partitions and delays end, and what is planned so far and still waits never strikes.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
+    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
+    /// # let mut world = World::new(Seed(1), WorldConfig::default());
+    /// # world.host("bell", bell);
+    /// # use holdover::fault::{Fault, PlannedFault, Trigger};
+    /// let an_hour_us = 3_600_000_000;
+    /// world.plan(PlannedFault {
+    ///     trigger: Trigger::At { at_us: 1_500_000 },
+    ///     fault: Fault::Crash { host: "bell".into(), restart_after_us: an_hour_us },
+    /// })?;
+    /// let _ = world.run_for(Duration::from_secs(5));
+    /// assert_eq!(world.records().len(), 1);
+    /// world.heal();
+    /// let _ = world.run_for(Duration::from_secs(3));
+    /// assert_eq!(world.records().len(), 4);
+    /// # Ok::<(), holdover::world::UnknownHost>(())
+    /// ```
+    pub fn heal(&mut self) {
+        // A run may have been stopped in the very moment of a crash.
+        self.bury_crashed();
+        self.core.borrow_mut().heal();
+    }
+
+    /// The same at a time since the start.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
+    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
+    /// # let mut world = World::new(Seed(1), WorldConfig::default());
+    /// # world.host("bell", bell);
+    /// # use holdover::fault::{Fault, PlannedFault, Trigger};
+    /// # let crash = Fault::Crash { host: "bell".into(), restart_after_us: 3_600_000_000 };
+    /// # let crash = PlannedFault { trigger: Trigger::At { at_us: 1_500_000 }, fault: crash };
+    /// world.plan(crash)?; // After 1.5 seconds, for an hour.
+    /// world.heal_at(Duration::from_secs(5));
+    /// let _ = world.run_until(Duration::from_secs(8));
+    /// assert_eq!(world.records().len(), 4);
+    /// # Ok::<(), holdover::world::UnknownHost>(())
+    /// ```
+    pub fn heal_at(&mut self, at: Duration) {
+        let core = &mut *self.core.borrow_mut();
+        core.queue.push(nanoseconds(at).max(core.now_ns), Happening::Heal);
+    }
+}

@@ -1,0 +1,175 @@
+//! Events of the vocabulary as `tracing` has them: under one target, the event's name as the message, and the fields of
+//! its [flat form](holdover_events::event::line).
+
+use std::borrow::Cow;
+use std::fmt;
+
+use holdover_events::event;
+use holdover_events::event::line::{self, Fields};
+use tracing::field::{Field, Visit};
+use tracing::{Level, Metadata, Value};
+
+use crate::evidence::{Evidence, Unsaid};
+
+/// The target under which code says what has happened.
+pub(super) const TARGET: &str = "holdover";
+
+/// Whether it is [`log`] that says so, of what is evidence already.
+pub(super) fn is_emitted(place: &Metadata<'_>) -> bool {
+    place.module_path() == Some(module_path!())
+}
+
+/// Logs an event as code would that knows nothing of this crate.
+pub(super) fn log(event: &event::Event) {
+    if !tracing::enabled!(target: TARGET, Level::INFO) {
+        return;
+    }
+    let (fields, kind) = (Fields::from(event), event.kind());
+    macro_rules! log {
+        ($($name:ident)*) => {
+            tracing::info!(target: TARGET, $($name = value(&fields, stringify!($name)),)* "{kind}")
+        };
+    }
+    log!(
+        operation_id intent_hash attempt_id resource worker epoch version_before version_after expected payload_hash
+        run_id call_id approval_id outcome expires_at_ns granted_at_ns cause asked_for_worker asked_for_epoch
+        lapsed_at_ns below_epoch admits_epoch from to first_intent_hash first_resource dispatch_blocked version reason
+        payload repeated_attempt_id committed receipt_operation_id receipt_intent_hash receipt_attempt_id
+        receipt_resource receipt_worker receipt_epoch receipt_version_before receipt_version_after
+        receipt_payload_hash
+    );
+}
+
+fn value<'a>(fields: &'a Fields<'_>, name: &str) -> Option<&'a dyn Value> {
+    Some(match fields.get(line::Field::named(name)?)? {
+        line::Value::Text(Cow::Borrowed(text)) => text,
+        line::Value::Text(Cow::Owned(text)) => text,
+        line::Value::Number(number) => number,
+        line::Value::Flag(flag) => flag,
+        line::Value::Other => return None,
+    })
+}
+
+/// Reads an event that code has logged, and what it does not say.
+///
+/// # Errors
+///
+/// When it is none, in words: which event, which field, and where in the code.
+pub(super) fn read(logged: &tracing::Event<'_>) -> Result<(Evidence, Option<Unsaid>), String> {
+    let mut visitor = Visitor::default();
+    logged.record(&mut visitor);
+    let Visitor { mut fields, message } = visitor;
+    if let Some(name) = message.filter(|_| fields.get(line::Field::Event).is_none()) {
+        fields.set(line::Field::Event, name);
+    }
+    let place = logged.metadata();
+    let source = match (place.file(), place.line()) {
+        (Some(file), Some(line)) => format!("{file}:{line}"),
+        _ => place.module_path().unwrap_or("an unknown place").to_owned(),
+    };
+    match fields.read() {
+        Ok(line::Read { event, lacks }) => {
+            let unsaid = Unsaid { fields: lacks, source };
+            Ok((Evidence::Known(event), Some(unsaid).filter(|unsaid| !unsaid.fields.is_empty())))
+        }
+        Err(error) => Err(format!("{error} ({source})")),
+    }
+}
+
+#[derive(Default)]
+struct Visitor {
+    fields: Fields<'static>,
+    message: Option<String>,
+}
+
+impl Visitor {
+    fn set(&mut self, field: &Field, value: impl Into<line::Value<'static>>) {
+        if let Some(field) = line::Field::named(field.name()) {
+            self.fields.set(field, value);
+        }
+    }
+}
+
+impl Visit for Visitor {
+    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
+        if field.name() == "message" {
+            self.message = Some(format!("{value:?}"));
+        } else {
+            self.set(field, format!("{value:?}"));
+        }
+    }
+
+    fn record_str(&mut self, field: &Field, value: &str) {
+        self.record_debug(field, &format_args!("{value}"));
+    }
+
+    fn record_u64(&mut self, field: &Field, value: u64) {
+        self.set(field, value);
+    }
+
+    fn record_i64(&mut self, field: &Field, value: i64) {
+        self.set(field, u64::try_from(value).map_or(line::Value::Other, line::Value::Number));
+    }
+
+    fn record_bool(&mut self, field: &Field, value: bool) {
+        self.set(field, value);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::{Arc, Mutex};
+
+    use tracing::span::{Attributes, Id, Record};
+    use tracing::subscriber::with_default;
+
+    use super::*;
+
+    /// What was logged, and the fields that it could have had.
+    type Read = (Evidence, Vec<&'static str>);
+
+    #[derive(Clone, Default)]
+    struct Reader(Arc<Mutex<Vec<Read>>>);
+
+    impl tracing::Subscriber for Reader {
+        fn enabled(&self, _: &Metadata<'_>) -> bool {
+            true
+        }
+
+        fn event(&self, event: &tracing::Event<'_>) {
+            let fields = event.metadata().fields().iter().map(|field| field.name()).collect();
+            self.0.lock().unwrap().push((read(event).unwrap().0, fields));
+        }
+
+        fn new_span(&self, _: &Attributes<'_>) -> Id {
+            Id::from_u64(1)
+        }
+
+        fn record(&self, _: &Id, _: &Record<'_>) {}
+        fn record_follows_from(&self, _: &Id, _: &Id) {}
+        fn enter(&self, _: &Id) {}
+        fn exit(&self, _: &Id) {}
+    }
+
+    #[test]
+    fn what_is_emitted_outside_of_a_simulation_can_be_read_from_a_log() {
+        let holder = holdover_events::lease::Holder {
+            worker: "B".into(),
+            epoch: holdover_events::lease::Epoch(42),
+        };
+        let event = event::Event::TakeoverComplete { resource: "routes".into(), holder };
+        let reader = Reader::default();
+        with_default(reader.clone(), || crate::emit(event.clone()));
+        let (read, mut fields) = reader.0.lock().unwrap().remove(0);
+        assert_eq!(read, Evidence::Known(event));
+        // Every field of an event has its place; those before it are of the line.
+        let is_of_event = |name: &&&str| {
+            !["holdover", "event", "host", "number", "order", "at_ns", "source"].contains(*name)
+        };
+        let mut expected: Vec<_> =
+            line::Field::NAMES.iter().filter(is_of_event).copied().chain(["message"]).collect();
+        expected.sort_unstable();
+        fields.sort_unstable();
+        assert_eq!(fields, expected);
+    }
+}

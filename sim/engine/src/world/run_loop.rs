@@ -1,0 +1,198 @@
+//! The main loop: advance to the next event, then run each affected host until it is idle.
+
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rand_core::Rng as _;
+
+use super::budget::Exceeded;
+use super::context::{self, Lives};
+use super::engine::Core;
+use super::host::Process;
+use super::{RunEnd, World, listener, nanoseconds, threads};
+
+impl World {
+    /// Runs for this long, if nothing ends the run before.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
+    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
+    /// # let mut world = World::new(Seed(1), WorldConfig::default());
+    /// # world.host("bell", bell);
+    /// assert_eq!(world.run_for(Duration::from_secs(3)), RunEnd::Deadline);
+    /// assert_eq!(world.run_for(Duration::from_secs(3)), RunEnd::Deadline); // It goes on.
+    /// assert_eq!(world.records().len(), 6);
+    /// ```
+    pub fn run_for(&mut self, duration: Duration) -> RunEnd {
+        let now_ns = self.core.borrow().now_ns;
+        self.run_until_ns(now_ns.saturating_add(nanoseconds(duration)))
+    }
+
+    /// Runs until this time since the start, if nothing ends the run before.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
+    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
+    /// # let mut world = World::new(Seed(1), WorldConfig::default());
+    /// # world.host("bell", bell);
+    /// assert_eq!(world.run_until(Duration::from_secs(3)), RunEnd::Deadline);
+    /// assert_eq!(world.run_until(Duration::from_secs(4)), RunEnd::Deadline);
+    /// assert_eq!(world.records().len(), 4);
+    /// ```
+    pub fn run_until(&mut self, at: Duration) -> RunEnd {
+        self.run_until_ns(nanoseconds(at))
+    }
+
+    /// Lets the run take fewer steps than its configuration says.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
+    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
+    /// # let mut world = World::new(Seed(1), WorldConfig::default());
+    /// # world.host("bell", bell);
+    /// world.limit_steps(1_000);
+    /// let end = world.run_for(Duration::from_secs(60));
+    /// assert_eq!(end, RunEnd::OutOfSteps { host: "bell".into() });
+    /// ```
+    pub fn limit_steps(&mut self, steps_max: u64) {
+        self.config.steps_max = self.config.steps_max.min(steps_max);
+    }
+
+    pub(super) fn run_until_ns(&mut self, deadline_ns: u64) -> RunEnd {
+        if self.lives.is_none() {
+            self.lives = Some(Lives::claim());
+        }
+        let core = Rc::clone(&self.core);
+        let (listener, _listens) = listener::listen();
+        core.borrow_mut().listener = Some(listener);
+        core.borrow_mut().start();
+        core.borrow_mut().stopped = false;
+        loop {
+            if let Some(end) = self.settle() {
+                return end;
+            }
+            let batch = {
+                let mut core = core.borrow_mut();
+                let Some(batch) = core.queue.next() else { return RunEnd::Idle };
+                if batch.at_ns > deadline_ns {
+                    core.now_ns = core.now_ns.max(deadline_ns);
+                    return RunEnd::Deadline;
+                }
+                if let Some(exceeded) = core.check_budgets(&self.config) {
+                    return end_of(&core, &exceeded);
+                }
+                core.now_ns = batch.at_ns;
+                batch
+            };
+            while core.borrow_mut().happen(batch) {
+                // Before anything else happens, such as a restart at the same instant.
+                self.bury_crashed();
+            }
+        }
+    }
+
+    /// Lets everything happen that can happen without time passing.
+    fn settle(&mut self) -> Option<RunEnd> {
+        loop {
+            self.bury_crashed();
+            let mut core = self.core.borrow_mut();
+            core.see_to_threads();
+            if core.broken.is_some() {
+                return core.broken.take();
+            }
+            if core.stopped {
+                return Some(RunEnd::Stopped);
+            }
+            if core.ready.is_empty() {
+                if !std::mem::take(&mut core.has_run) && core.unsent.is_empty() {
+                    return None;
+                }
+                core.flush();
+                core.mark_woken();
+                continue;
+            }
+            if let Some(exceeded) = core.check_budgets(&self.config) {
+                return Some(end_of(&core, &exceeded));
+            }
+            let next = core.next_ready();
+            drop(core);
+            if let Some(end) = next.and_then(|host| self.run_host(host)) {
+                return Some(end);
+            }
+        }
+    }
+
+    /// Runs a host until it is idle at this instant; gives an end if that is one of the run.
+    fn run_host(&mut self, host: usize) -> Option<RunEnd> {
+        self.pulse.enter(host);
+        let machine = &mut self.machines[host];
+        let boots = machine.process.is_none();
+        if boots {
+            let (seed, monotonic_ns) = {
+                let mut core = self.core.borrow_mut();
+                core.hosts[host].boots();
+                (core.stream_of(host, "select").next_u64(), core.monotonic_ns(host))
+            };
+            let view = {
+                // Its runtime asks the host what time it is, as the code on it will.
+                let _host = context::enter(&self.core, host);
+                let process = Process::start(Arc::clone(&self.pulse), seed.to_le_bytes());
+                machine.process.insert(process).view(monotonic_ns)
+            };
+            let core = &mut *self.core.borrow_mut();
+            core.hosts[host].process = Some(view);
+            core.runtimes[host] = machine.process.as_ref().map(Process::metrics);
+        }
+        let (polls_max, advance, plain_timers);
+        let process = {
+            let mut core = self.core.borrow_mut();
+            core.steps += 1;
+            let now_ns = core.now_ns;
+            let process = machine.process.as_ref().expect("it was started, if not just now");
+            polls_max =
+                self.config.polls_at_instant_max.saturating_sub(core.hosts[host].effort.at(now_ns));
+            advance = core.enter_host(host);
+            plain_timers = core.hosts[host].plain_timers;
+            process
+        };
+        let polls = {
+            let _host = context::enter(&self.core, host);
+            let boot = boots.then_some(&machine.boot);
+            let polls = process.run(advance, boot, plain_timers, polls_max);
+            let left = polls_max.saturating_sub(polls);
+            polls + threads::take_turns(&self.core, host, left, &self.pulse)
+        };
+        let mut core = self.core.borrow_mut();
+        core.running = None;
+        // A host that was run for its timers only, and had none, has done nothing that concerns others.
+        core.has_run |= polls > 0;
+        core.note_sockets(host);
+        if core.stopped || polls >= polls_max {
+            // It was interrupted and has more to do if the run goes on.
+            core.let_run(host);
+        }
+        let now_ns = core.now_ns;
+        let state = &mut core.hosts[host];
+        state.effort.add(now_ns, polls);
+        let panic = context::take_panic().or(core.panic.take());
+        let state = &mut core.hosts[host];
+        let name = || state.name.to_string();
+        // What a task does after its host has crashed did not happen.
+        if let Some(panic) = panic.filter(|panic| panic.is_of_world || !state.is_down()) {
+            return Some(RunEnd::Panicked { host: name(), message: panic.message });
+        }
+        (polls >= polls_max && !state.is_down()).then(|| RunEnd::Stuck { host: name() })
+    }
+}
+
+fn end_of(core: &Core, exceeded: &Exceeded) -> RunEnd {
+    let name = |host: usize| core.hosts[host].name.to_string();
+    match *exceeded {
+        Exceeded::Steps { host } => RunEnd::OutOfSteps { host: name(host) },
+        Exceeded::Memory { host } => RunEnd::OutOfMemory { host: name(host) },
+    }
+}

@@ -1,0 +1,63 @@
+//! Dropping the processes of crashed hosts, and of all hosts when the world ends.
+
+use super::context::{self, Panic};
+use super::host::Process;
+use super::{RunEnd, World, machine, threads};
+use crate::kernel::descriptor::Descriptors;
+
+impl World {
+    /// Drops the processes of crashed hosts such that their peers notice nothing.
+    pub(super) fn bury_crashed(&mut self) {
+        if !self.core.borrow().crashed.is_empty() {
+            self.bury();
+        }
+    }
+
+    #[cold]
+    fn bury(&mut self) {
+        loop {
+            let Some(host) = self.core.borrow_mut().crashed.pop() else { return };
+            let Some(process) = self.machines[host].process.take() else {
+                self.core.borrow_mut().forget_process(host); // It crashes while it is down.
+                continue;
+            };
+            {
+                let core = &mut *self.core.borrow_mut();
+                (core.hosts[host].process, core.runtimes[host]) = (None, None);
+            }
+            self.drop_process(host, process);
+            // What its destructors have said goodbye to is not told: the power is off.
+            let mut core = self.core.borrow_mut();
+            core.hosts[host].sockets.lose_power();
+            core.hosts[host].descriptors = Descriptors::of(host);
+            core.forget_process(host);
+        }
+    }
+
+    /// Drops a process where its destructors can do no harm.
+    fn drop_process(&self, host: usize, process: Process) {
+        let _host = context::enter(&self.core, host);
+        process.end();
+        threads::end(&self.core, host);
+        let mut core = self.core.borrow_mut();
+        let panic = context::take_panic().or(core.panic.take());
+        if let Some(Panic { message, is_of_world: true }) = panic {
+            core.broken =
+                Some(RunEnd::Panicked { host: core.hosts[host].name.to_string(), message });
+        }
+    }
+}
+
+impl Drop for World {
+    fn drop(&mut self) {
+        // The run is over: what destructors emit is not part of it.
+        self.core.borrow_mut().observers.clear();
+        self.core.borrow_mut().watchers.clear();
+        for host in 0..self.machines.len() {
+            if let Some(process) = self.machines[host].process.take() {
+                self.drop_process(host, process);
+            }
+        }
+        machine::world_ends();
+    }
+}

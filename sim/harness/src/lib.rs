@@ -1,0 +1,25 @@
+//! The test harness of [holdover](https://docs.rs/holdover): systems, rules, plans, search,
+//! shrinking, sweeps and reports.
+//!
+//! Tests should depend on `holdover`, which re-exports these modules. Items hidden from this
+//! documentation exist for the other holdover crates and may change in any release.
+
+pub mod accept;
+mod assert;
+pub mod plan;
+pub mod report;
+pub mod row;
+pub mod rule;
+pub mod run;
+pub mod search;
+pub mod shrink;
+pub mod situation;
+pub mod sweep;
+pub mod system;
+pub mod trace;
+
+// Public because `situation!` expands to a path through it.
+#[doc(hidden)]
+pub use holdover_engine::world;
+use holdover_engine::{evidence, fault, fs, random, time};
+pub use system::system;

@@ -1,0 +1,49 @@
+//! What hosts said in a run, as the lines that they would have logged in production: to be judged like those.
+//!
+//! ```
+//! use holdover::report::receipts;
+//! use holdover_events::event::Event;
+//! use holdover_events::lease::{Epoch, Holder};
+//!
+//! let shop = holdover::system("shop", |world| {
+//!     world.client("supervisor", || async {
+//!         let holder = Holder { worker: "anna".into(), epoch: Epoch(3) };
+//!         holdover::emit(Event::TakeoverComplete { resource: "till".into(), holder });
+//!     });
+//! });
+//! let run = holdover::run::run(&shop.clone().into(), &holdover::search::quiet(().into()))?;
+//! let logs = receipts::of(&run.records);
+//! assert!(logs["supervisor"].starts_with(r#"{"holdover":1,"host":"supervisor","number":1,"#));
+//! # Ok::<(), holdover::plan::PlanError>(())
+//! ```
+
+use std::collections::BTreeMap;
+
+use holdover_events::event::line::{Field, Fields, VERSION};
+
+use crate::world::{Record, START_UNIX_NS};
+
+/// The log of each host: JSON Lines. Events of a system's own have no place in it. What came first is known in a run, and
+/// so each line says it.
+pub fn of(records: &[Record]) -> BTreeMap<String, String> {
+    let mut logs: BTreeMap<String, String> = BTreeMap::new();
+    let mut numbers: BTreeMap<&str, u64> = BTreeMap::new();
+    for record in records {
+        let Some(event) = record.event.known() else { continue };
+        let log = logs.entry(record.host.to_string()).or_default();
+        let number = numbers.entry(&*record.host).or_default();
+        *number += 1;
+        let mut line = Fields::default();
+        line.set(Field::Holdover, VERSION);
+        line.set(Field::Host, &*record.host);
+        line.set(Field::Number, *number);
+        line.set(Field::Order, record.sequence);
+        line.set(Field::AtNs, START_UNIX_NS + record.at_ns);
+        for (field, value) in Fields::from(event).iter() {
+            line.set(field, value.clone());
+        }
+        log.push_str(&serde_json::to_string(&line).expect("fields are plain data"));
+        log.push('\n');
+    }
+    logs
+}

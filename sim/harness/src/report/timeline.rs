@@ -1,0 +1,322 @@
+//! A run as a list of moments: the events that matter, and the faults between them.
+//!
+//! Each host has a lane, a column of its own, in which it is seen at a glance who was at work while
+//! somebody else was frozen, down or cut off.
+//!
+//! ```
+//! use holdover::report::{Page, timeline};
+//! use holdover::run::run;
+//! use holdover::search::quiet;
+//!
+//! # #[derive(Debug, serde::Serialize)] struct Sold { loaves: u32 }
+//! let shop = holdover::system("shop", |world| {
+//!     world.client("buyer", || async { holdover::emit(Sold { loaves: 2 }) });
+//! });
+//! let run = run(&shop.into(), &quiet(().into()))?;
+//! let told = timeline::of(&run, &[], Page::default());
+//! assert_eq!(told, "       0.000 ms  o  buyer  Sold { loaves: 2 }\n");
+//! # Ok::<(), holdover::plan::PlanError>(())
+//! ```
+
+use std::fmt::Write;
+
+use holdover_events::resource::ResourceId;
+
+use super::page::{Ink, Page};
+use crate::fault::{DiskFault, FOR_EVER_US, Fault, GoneFault};
+use crate::run::{Finding, Run};
+use crate::world::nanoseconds;
+
+/// How many moments are shown at most: the last ones, because the end is what matters.
+const MOMENTS_MAX: usize = 60;
+
+/// How many lanes there are room for.
+const LANES_MAX: usize = 12;
+
+/// How wide a name may be before it is cut.
+const NAME_MAX: usize = 14;
+
+/// The moments of a run that matter to what was found; all of them if nothing was. `grounds` are the
+/// places of the events that [the finding rests on](crate::rule::Rules::grounds), which are marked.
+///
+/// ```
+/// use holdover::report::{Page, timeline};
+/// # use holdover::{run::run, search::quiet};
+///
+/// let closed = holdover::system("shop", |world| {
+///     world.client("buyer", || async { holdover::ensure!("open", false, "it is closed") });
+/// });
+/// let run = run(&closed.into(), &quiet(().into()))?;
+/// let timeline = timeline::of(&run, &[], Page::default());
+/// assert!(timeline.ends_with("BROKEN  on buyer: it is closed\n"));
+/// # Ok::<(), holdover::plan::PlanError>(())
+/// ```
+pub fn of(run: &Run, grounds: &[usize], page: Page) -> String {
+    let moments = moments(run, grounds);
+    let hidden = moments.len().saturating_sub(MOMENTS_MAX);
+    let shown = &moments[hidden..];
+    let lanes = Lanes::of(run, shown);
+    let names = shown.iter().map(|moment| moment.name.chars().count().min(NAME_MAX));
+    let layout = Layout { page, lanes: &lanes, name: names.max().unwrap_or(0) };
+
+    let mut text = lanes.legend(shown, page);
+    if hidden > 0 {
+        let _ = writeln!(text, "  ... {hidden} earlier moments");
+    }
+    let mut previous = None;
+    for moment in shown {
+        // Who goes on is not named again.
+        let is_same = previous == Some(moment.name) && moment.ink != Some(Ink::Fault);
+        let name = if is_same { "" } else { moment.name };
+        text.push_str(&layout.row(moment, name));
+        previous = Some(moment.name);
+    }
+    text
+}
+
+/// One line of a timeline.
+struct Moment<'a> {
+    at_ns: u64,
+    /// How many events there were before it: what orders moments of the same instant.
+    after_events: u64,
+    name: &'a str,
+    /// In whose lanes it is.
+    hosts: Vec<&'a str>,
+    mark: char,
+    what: String,
+    ink: Option<Ink>,
+}
+
+fn moments<'a>(run: &'a Run, grounds: &[usize]) -> Vec<Moment<'a>> {
+    let subject = run.finding.as_ref().and_then(Finding::subject);
+    // In a timeline that is about one thing, its name need not be told in full on each line.
+    let about = subject.and_then(|subject| subject.resource.as_ref()).map(ResourceId::as_str);
+    let events = run.records.iter().enumerate().filter_map(|(place, record)| {
+        let is_ground = grounds.contains(&place);
+        // What it is about can be told of events of the vocabulary only.
+        let known = record.event.known();
+        let matters = subject.zip(known).is_none_or(|(subject, event)| subject.concerns(event));
+        (matters || is_ground).then(|| Moment {
+            at_ns: record.at_ns,
+            after_events: record.sequence,
+            name: &record.host,
+            hosts: vec![&*record.host],
+            mark: if is_ground { '*' } else { 'o' },
+            what: match about {
+                Some(about) if known.is_some() => shortened(&record.event.to_string(), about),
+                _ => record.event.to_string(),
+            },
+            ink: is_ground.then_some(Ink::Ground),
+        })
+    });
+    let faults = run.faults_fired.iter().map(|fired| Moment {
+        at_ns: fired.at_ns,
+        after_events: fired.after_events,
+        name: "FAULT",
+        hosts: fired.fault.hosts(),
+        mark: 'x',
+        what: fired.fault.to_string(),
+        ink: Some(Ink::Fault),
+    });
+    // Sorting is stable: a fault stays before the event that was next.
+    let mut moments: Vec<_> = faults.chain(events).collect();
+    moments.sort_by_key(|moment| (moment.at_ns, moment.after_events));
+    moments.extend(run.finding.as_ref().map(|finding| Moment {
+        at_ns: nanoseconds(run.simulated),
+        after_events: u64::MAX,
+        name: "BROKEN",
+        hosts: finding.host().into_iter().collect(),
+        mark: '!',
+        what: finding.explanation(),
+        ink: Some(Ink::Finding),
+    }));
+    moments
+}
+
+/// A text in which the name of a resource, which is a path, stands as its last part.
+pub(super) fn shortened(text: &str, resource: &str) -> String {
+    match resource.rsplit_once('/') {
+        Some((_, last)) => text.replace(resource, &format!(".../{last}")),
+        None => text.to_owned(),
+    }
+}
+
+/// A column for each host that has a part in what is shown.
+struct Lanes<'a> {
+    hosts: Vec<&'a str>,
+    /// Who was struck from when until when, and how that looks.
+    spans: Vec<(&'a str, u64, u64, char)>,
+}
+
+impl<'a> Lanes<'a> {
+    fn of(run: &'a Run, shown: &[Moment<'a>]) -> Self {
+        let has_part = |name: &str| shown.iter().any(|moment| moment.hosts.contains(&name));
+        let hosts: Vec<_> = run.hosts.iter().map(|host| &*host.name).collect();
+        let mut hosts: Vec<_> = hosts.into_iter().filter(|name| has_part(name)).collect();
+        if hosts.len() > LANES_MAX {
+            hosts.clear();
+        }
+        let spans = run.faults_fired.iter().filter_map(|fired| {
+            let (host, for_us, mark) = span(&fired.fault)?;
+            let until_ns = fired.at_ns.saturating_add(for_us.saturating_mul(1_000));
+            Some((host, fired.at_ns, until_ns, mark))
+        });
+        Self { hosts, spans: spans.collect() }
+    }
+
+    /// Whose lanes they are, and what the marks mean that are to be seen.
+    fn legend(&self, shown: &[Moment<'_>], page: Page) -> String {
+        if self.hosts.len() < 2 {
+            return String::new();
+        }
+        let drawn: String = shown.iter().map(|moment| self.at(moment)).collect();
+        let marks = [
+            ('*', "what the finding rests on"),
+            ('x', "a fault strikes"),
+            ('=', "stands still"),
+            (' ', "is down"),
+        ];
+        let seen = marks.iter().filter(|(mark, _)| drawn.contains(*mark));
+        let seen = seen.map(|(mark, meaning)| match mark {
+            ' ' => format!("; blank: {meaning}"),
+            mark => format!("; {mark} {meaning}"),
+        });
+        let marks: String = seen.collect();
+        let legend = format!("columns: {}{marks}", self.hosts.join(", "));
+        let lines = page.paragraph("  ", &legend);
+        lines.lines().map(|line| page.ink(Ink::Frame, line) + "\n").collect()
+    }
+
+    /// What is to be seen at a moment.
+    fn at(&self, moment: &Moment<'_>) -> String {
+        let mark = |host: &&str| {
+            if moment.hosts.contains(host) {
+                return moment.mark;
+            }
+            let mut spans = self.spans.iter().filter(|(struck, from_ns, until_ns, _)| {
+                struck == host && (*from_ns..*until_ns).contains(&moment.at_ns)
+            });
+            spans.next().map_or('.', |(.., mark)| *mark)
+        };
+        self.hosts.iter().map(mark).collect()
+    }
+}
+
+/// Who does nothing because of a fault, for how long, and how that is drawn.
+fn span(fault: &Fault) -> Option<(&str, u64, char)> {
+    match fault {
+        Fault::Freeze { host, for_us } => Some((host, *for_us, '=')),
+        Fault::Crash { host, restart_after_us: for_us }
+        | Fault::Disk(
+            DiskFault::Tear { host, restart_after_us: for_us, .. }
+            | DiskFault::Restore { host, restart_after_us: for_us, .. },
+        ) => Some((host, *for_us, ' ')),
+        Fault::Gone(GoneFault::Freeze { host }) => Some((host, FOR_EVER_US, '=')),
+        Fault::Gone(GoneFault::Crash { host }) => Some((host, FOR_EVER_US, ' ')),
+        _ => None,
+    }
+}
+
+/// Where the parts of a line stand.
+struct Layout<'a> {
+    page: Page,
+    lanes: &'a Lanes<'a>,
+    name: usize,
+}
+
+impl Layout<'_> {
+    fn row(&self, moment: &Moment<'_>, name: &str) -> String {
+        let Self { page, lanes, name: width } = self;
+        let time = format!("  {:>10.3} ms  ", milliseconds(moment.at_ns));
+        let drawn = lanes.at(moment);
+        let gap = if drawn.is_empty() { "" } else { "  " };
+        let name: String = name.chars().take(NAME_MAX).collect();
+        let before = time.len() + lanes.hosts.len() + gap.len() + width + 2;
+        let columns = page.columns.saturating_sub(before).max(20);
+        let what = Page { columns, ..*page }.paragraph("", &moment.what);
+        let ink = |text: &str| match moment.ink {
+            Some(ink) if !text.is_empty() => page.ink(ink, text),
+            _ => text.to_owned(),
+        };
+        let mut text = String::new();
+        for (index, line) in what.lines().enumerate() {
+            if index == 0 {
+                let (time, drawn) = (page.ink(Ink::Frame, &time), ink(&drawn));
+                let name = ink(&format!("{name:width$}"));
+                let _ = writeln!(text, "{time}{drawn}{gap}{name}  {}", ink(line));
+            } else {
+                let _ = writeln!(text, "{:before$}{}", "", ink(line));
+            }
+        }
+        text
+    }
+}
+
+#[allow(clippy::cast_precision_loss, reason = "a run is far shorter than 2^53 ns")]
+fn milliseconds(at_ns: u64) -> f64 {
+    at_ns as f64 / 1e6
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fault::{PlannedFault, Trigger};
+    use crate::run::run;
+    use crate::search::quiet;
+    use crate::system::AnySystem;
+
+    #[derive(Debug, serde::Serialize)]
+    struct Sold(u64);
+
+    /// Three sales of a buyer who is struck at the second, beside somebody who looks on.
+    fn told(fault: Fault, page: Page) -> String {
+        let system = AnySystem::from(crate::system("shop", |world| {
+            world.client("buyer", || async {
+                for number in 1..=3 {
+                    holdover_engine::emit(Sold(number));
+                    crate::time::sleep(std::time::Duration::from_millis(5)).await;
+                }
+            });
+            world.client("guard", || async {
+                crate::time::sleep(std::time::Duration::from_millis(7)).await;
+                holdover_engine::emit(
+                    "all is as it has to be in a shop that is open on a day like this one",
+                );
+            });
+        }));
+        let mut plan = quiet(system.simplest());
+        let trigger = Trigger::Event { kind: "sold".into(), nth: 2, host: None };
+        plan.faults.push(PlannedFault { trigger, fault });
+        of(&run(&system, &plan).unwrap(), &[0], page)
+    }
+
+    #[test]
+    fn a_fault_stands_after_the_event_that_it_waited_for() {
+        let timeline = told(Fault::ClockStep { host: "buyer".into(), by_us: 1 }, Page::default());
+        let place = |part| timeline.find(part).unwrap_or_else(|| panic!("{part}: {timeline}"));
+        assert!(
+            place("Sold(2)") < place("FAULT") && place("FAULT") < place("Sold(3)"),
+            "{timeline}"
+        );
+    }
+
+    #[test]
+    fn lanes_show_who_stands_still_while_others_go_on() {
+        let freeze = Fault::Freeze { host: "buyer".into(), for_us: 9_000 };
+        let timeline = told(freeze, Page::default());
+        let lanes: Vec<_> = timeline.lines().skip(1).map(|line| &line[17..19]).collect();
+        assert_eq!(lanes, ["*.", "o.", "x.", "=o", "o."], "{timeline}");
+    }
+
+    #[test]
+    fn no_line_is_wider_than_the_page_and_text_stays_in_its_column() {
+        let freeze = || Fault::Freeze { host: "buyer".into(), for_us: 9_000 };
+        let plain = told(freeze(), Page { columns: 60, has_colours: false });
+        assert!(plain.lines().all(|line| line.chars().count() <= 60), "{plain}");
+        let text = plain.lines().find_map(|line| line.find("\"all")).unwrap();
+        let next = plain.lines().skip_while(|line| !line.contains("\"all")).nth(1).unwrap();
+        assert_eq!(next.find(|c: char| c != ' '), Some(text), "{plain}");
+        let coloured = told(freeze(), Page { columns: 60, has_colours: true });
+        assert!(coloured.contains("\u{1b}[33m"), "a fault has its colour: {coloured}");
+    }
+}

@@ -1,0 +1,184 @@
+//! Which events a broken rule rests on: those without which it would not say what it says.
+//!
+//! A rule is a fold over events, so it can be asked again with some of them left out. That says of
+//! any rule what a person wants to know first, and needs no help from whoever has written it.
+
+use std::cell::Cell;
+use std::panic::{self, AssertUnwindSafe};
+use std::sync::Once;
+
+use super::{Broken, Rules};
+use crate::world::Record;
+
+/// How many events rules are asked about at most. What is left then is enough for the rule to be
+/// broken, but not all of it may be needed.
+const ASKED_MAX: usize = 4_000_000;
+
+impl Rules {
+    /// The events that a broken rule rests on, by their places among the records of the run: as few as
+    /// suffice for it to say the same. There are none if it rests on something else, such as on what
+    /// somebody saw who looked at the system.
+    ///
+    /// `rules` makes the rules of the run anew.
+    ///
+    /// ```
+    /// use std::collections::BTreeSet;
+    /// use holdover::rule::{Rule, Rules, holds};
+    /// use holdover::{random::Seed, run::Finding};
+    ///
+    /// # #[derive(Debug, serde::Serialize)] struct Sold { seat: u32 }
+    /// let rules = || -> Rules {
+    ///     let once = Rule::new("once", "No seat is sold twice.", BTreeSet::new());
+    ///     once.on(|sold, it: &Sold| holds(sold.insert(it.seat), || format!("seat {}", it.seat))).into()
+    /// };
+    /// let theatre = holdover::system("theatre", |world| {
+    ///     world.client("office", || async { for seat in [3, 5, 8, 5] { holdover::emit(Sold { seat }) } });
+    /// });
+    /// let run = theatre.rule(rules).sweep().run_seed(Seed(0));
+    /// let Some(Finding::Broken(broken)) = &run.finding else { panic!("it holds") };
+    /// assert_eq!(Rules::grounds(&rules, &run.records, broken), [1, 3]);
+    /// ```
+    pub fn grounds(rules: &dyn Fn() -> Self, records: &[Record], broken: &Broken) -> Vec<usize> {
+        let mut asked = 0;
+        let suffices = |places: &[usize]| {
+            asked += places.len() + 1;
+            asked <= ASKED_MAX
+                && quietly(|| rules().only(&broken.rule).say(records, places)).is_some_and(|said| {
+                    said.explanation == broken.explanation && said.rule == broken.rule
+                })
+        };
+        fewest(records.len(), suffices).unwrap_or_default()
+    }
+
+    /// Those that can break under this name.
+    fn only(mut self, rule: &str) -> Self {
+        self.0.retain_mut(|judge| judge.can_break(rule));
+        self
+    }
+
+    /// What they say of these events, if it is not that all holds.
+    fn say(mut self, records: &[Record], places: &[usize]) -> Option<Broken> {
+        let mut events = places.iter().map(|place| &records[*place]);
+        events.try_for_each(|record| self.sees(record)).and_then(|()| self.end()).err()
+    }
+}
+
+/// The fewest of so many events that are enough; `None` if all of them are not. Where there is a choice the
+/// later ones stay, because they are nearer to what went wrong.
+pub(crate) fn fewest(
+    count: usize,
+    mut is_enough: impl FnMut(&[usize]) -> bool,
+) -> Option<Vec<usize>> {
+    let mut kept: Vec<usize> = (0..count).collect();
+    if !is_enough(&kept) {
+        return None;
+    }
+    let mut piece = count.div_ceil(2).max(1);
+    loop {
+        let before = kept.len();
+        let mut start = 0;
+        while start < kept.len() {
+            let end = (start + piece).min(kept.len());
+            let fewer = [&kept[..start], &kept[end..]].concat();
+            if is_enough(&fewer) {
+                kept = fewer;
+            } else {
+                start = end;
+            }
+        }
+        if piece > 1 {
+            piece = piece.div_ceil(2);
+        } else if kept.len() == before {
+            return Some(kept);
+        }
+    }
+}
+
+thread_local! {
+    static IS_ASKED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// What a rule says; nothing if it panics, because it counts on an event that was left out. Nobody has to
+/// hear of that.
+fn quietly(ask: impl FnOnce() -> Option<Broken>) -> Option<Broken> {
+    static INSTALLED: Once = Once::new();
+    INSTALLED.call_once(|| {
+        let previous = panic::take_hook();
+        panic::set_hook(Box::new(move |info| {
+            if !IS_ASKED.get() {
+                previous(info);
+            }
+        }));
+    });
+    IS_ASKED.set(true);
+    let said = panic::catch_unwind(AssertUnwindSafe(ask));
+    IS_ASKED.set(false);
+    said.unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::random::Seed;
+    use crate::rule::{Rule, holds};
+    use crate::run::Finding;
+
+    #[derive(Debug, serde::Serialize)]
+    struct Opened(u32);
+
+    #[derive(Debug, serde::Serialize)]
+    struct Paid(u32, u64);
+
+    fn rules() -> Rules {
+        let covered = Rule::new("covered", "No account pays more than it has.", BTreeMap::new());
+        let covered = covered
+            .on(|accounts, Opened(account): &Opened| {
+                accounts.insert(*account, 10_u64);
+                Ok(())
+            })
+            .on(|accounts, Paid(account, cents): &Paid| {
+                let left = accounts.get_mut(account).expect("it was opened");
+                let is_covered = *cents <= *left;
+                *left = left.saturating_sub(*cents);
+                holds(is_covered, || format!("account {account} has paid too much"))
+            });
+        let silent = Rule::new("silent", "Nobody says anything.", ());
+        Rules::none().with(covered).with(silent.at_end(|()| Err("somebody has".into())))
+    }
+
+    #[test]
+    fn a_rule_may_count_on_what_is_left_out() {
+        let bank = crate::system("bank", |world| {
+            world.client("bank", || async {
+                for account in 0..20 {
+                    holdover_engine::emit(Opened(account));
+                }
+                for (account, cents) in [(3, 4), (7, 4), (3, 5), (7, 5), (8, 10), (7, 3)] {
+                    holdover_engine::emit(Paid(account, cents));
+                }
+            });
+        });
+        let run = bank.rule(rules).sweep().run_seed(Seed(0));
+        let Some(Finding::Broken(broken)) = &run.finding else { panic!("{:?}", run.finding) };
+        // Its opening, and what it has paid. That others are opened and pay has nothing to do with it.
+        assert_eq!(Rules::grounds(&rules, &run.records, broken), [7, 21, 23, 25]);
+    }
+
+    #[test]
+    fn what_is_left_out_changes_nothing_and_what_is_left_does() {
+        let needs = |needed: &'static [usize]| {
+            move |places: &[usize]| needed.iter().all(|place| places.contains(place))
+        };
+        assert_eq!(fewest(1_000, needs(&[3, 512, 999])).unwrap(), [3, 512, 999]);
+        assert_eq!(fewest(5, needs(&[])), Some(Vec::new()));
+        assert_eq!(fewest(5, needs(&[7])), None);
+    }
+
+    #[test]
+    fn of_two_that_say_the_same_the_later_one_stays() {
+        let is_enough = |places: &[usize]| places.iter().any(|place| [10, 90].contains(place));
+        assert_eq!(fewest(100, is_enough).unwrap(), [90]);
+    }
+}

@@ -1,0 +1,218 @@
+//! The built-in invariants, asked of any system that emits the events of the vocabulary.
+
+use holdover_events::design::guarantee::Guarantee;
+use holdover_events::event::{Event, EventKind};
+use holdover_events::invariant::{InvariantId, Monitor, Subject, Violation};
+
+use super::{Broken, Demand, Judge};
+use crate::evidence::{EVIDENCE_IS_WHOLE, Unsaid};
+use crate::world::Record;
+
+/// The built-in [invariants](holdover_events::invariant) as rules: all of them, or some.
+///
+/// An invariant speaks of certain events; one whose events never come holds for lack of them, and
+/// that is said with the result of a sweep.
+///
+/// ```
+/// use holdover::rule::{Invariants, Rules};
+/// use holdover_events::invariant::InvariantId;
+///
+/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
+/// let rules = || {
+///     let all = Invariants::claiming(Default::default());
+///     Rules::none().with(all.only(&[InvariantId::AtMostOneEffect]))
+/// };
+/// let outcome = shop.rule(rules).sweep().runs(1).run();
+/// assert_eq!(outcome.unheard, ["at-most-one-effect: effect-committed"], "nothing was bought");
+/// ```
+#[derive(Clone, Debug)]
+pub struct Invariants {
+    monitor: Monitor,
+    /// Those that are asked; all if `None`.
+    asked: Option<Vec<InvariantId>>,
+    /// How many requests are to be answered, if that is known.
+    requests: Option<usize>,
+    seen: Vec<EventKind>,
+}
+
+impl Invariants {
+    /// All of them, for a system that claims so much. Only claims are checked.
+    ///
+    /// ```
+    /// use holdover::rule::Invariants;
+    /// use holdover_events::design::guarantee::Guarantee;
+    /// use holdover_events::invariant::InvariantId::OneOperationPerIntent;
+    ///
+    /// # use holdover_events::event::Event;
+    /// # let intent_hash = serde_json::from_str(&format!("\"sha256:{}\"", "0".repeat(64))).unwrap();
+    /// # let claimed = move |id: &str| Event::OperationClaimed {
+    /// #     operation_id: id.into(),
+    /// #     intent_hash,
+    /// #     resource: "till".into(),
+    /// # };
+    /// # let shop = holdover::system("shop", move |world| {
+    /// #     world.client("buyer", move || async move {
+    /// #         holdover::emit(claimed("op-1"));
+    /// #         holdover::emit(claimed("op-2"));
+    /// #     });
+    /// # });
+    /// // One payment gets two operation ids. That is wrong if the shop claims that it gets one.
+    /// let holds = |stable_identity| {
+    ///     let claims = Guarantee { stable_identity, ..Guarantee::default() };
+    ///     let rule = move || Invariants::claiming(claims).only(&[OneOperationPerIntent]);
+    ///     shop.clone().rule(rule).sweep().runs(1).run().holds()
+    /// };
+    /// assert_eq!((holds(true), holds(false)), (false, true));
+    /// ```
+    pub fn claiming(guarantee: Guarantee) -> Self {
+        let monitor = Monitor::new(guarantee);
+        Self { monitor, asked: None, requests: None, seen: Vec::new() }
+    }
+
+    /// Only these.
+    ///
+    /// ```
+    /// # use holdover::rule::Invariants;
+    /// # use holdover_events::event::Event;
+    /// use holdover_events::invariant::InvariantId;
+    ///
+    /// # let shop = holdover::system("shop", |world| {
+    /// #     world.client("buyer", || async {
+    /// #         let intent_hash = serde_json::from_str(&format!("\"sha256:{}\"", "0".repeat(64))).unwrap();
+    /// #         holdover::emit(Event::IntentRequested { intent_hash, resource: "till".into() });
+    /// #     });
+    /// # });
+    /// # let shop = shop.settles_within(std::time::Duration::from_secs(1));
+    /// // The shop emits few of the events yet: it never says that a buyer has an answer.
+    /// let all = || Invariants::claiming(Default::default());
+    /// let one = move || all().only(&[InvariantId::AtMostOneEffect]);
+    /// assert!(shop.clone().rule(all).sweep().runs(1).first_failure().is_some());
+    /// assert!(shop.rule(one).sweep().runs(1).first_failure().is_none());
+    /// ```
+    #[must_use]
+    pub fn only(self, asked: &[InvariantId]) -> Self {
+        Self { asked: Some(asked.to_vec()), ..self }
+    }
+
+    /// The same, and it is known how many intents will be requested: everything has settled when so
+    /// many are answered, and not before.
+    ///
+    /// ```
+    /// # use holdover::rule::Invariants;
+    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
+    /// # let shop = shop.settles_within(std::time::Duration::from_secs(1));
+    /// // Two buyers are to be answered, and nobody ever asks.
+    /// let two = || Invariants::claiming(Default::default()).with_requests(2);
+    /// let failure = shop.rule(two).sweep().runs(1).first_failure().unwrap();
+    /// assert_eq!(failure.finding.explanation(), "only 0 of 2 tasks were answered");
+    /// ```
+    #[must_use]
+    pub fn with_requests(self, requests: usize) -> Self {
+        Self { requests: Some(requests), ..self }
+    }
+
+    fn is_asked(&self, invariant: InvariantId) -> bool {
+        self.asked.as_ref().is_none_or(|asked| asked.contains(&invariant))
+    }
+
+    /// Which of the invariants that are asked cannot be judged without what an event does not say.
+    fn misses(&self, kind: EventKind, unsaid: &Unsaid) -> Option<String> {
+        let asked = InvariantId::ALL.iter().filter(|invariant| self.is_asked(**invariant));
+        let mut rests_on = asked.flat_map(|one| one.rests_on().iter().map(move |on| (one, on)));
+        let (invariant, (_, field)) =
+            rests_on.find(|(_, (of, field))| *of == kind && unsaid.fields.contains(field))?;
+        let (field, source) = (field.as_str(), &unsaid.source);
+        Some(format!("{kind} lacks `{field}`, on which {invariant} rests ({source})"))
+    }
+
+    fn judge(&mut self, event: &Event) -> Result<(), Broken> {
+        if self.asked.is_none() {
+            return self.monitor.observe(event).map_err(|violation| (*violation).into());
+        }
+        let broken = self.monitor.observe_each(event);
+        match broken.into_iter().find(|violation| self.is_asked(violation.invariant)) {
+            Some(violation) => Err(violation.into()),
+            None => Ok(()),
+        }
+    }
+
+    /// What is wrong once there was time enough for everything.
+    fn unsettled(&self) -> Option<Violation> {
+        if let Err(violation) = self.monitor.finish() {
+            return Some(*violation);
+        }
+        let (answered, requests) = (self.monitor.answered(), self.requests?);
+        (answered < requests).then(|| Violation {
+            invariant: InvariantId::EveryOperationSettles,
+            explanation: format!("only {answered} of {requests} tasks were answered"),
+            subject: Subject::default(),
+        })
+    }
+}
+
+impl Judge for Invariants {
+    fn sees(&mut self, record: &Record) -> Result<(), Broken> {
+        let Some(event) = record.event.known() else { return Ok(()) };
+        let kind = event.kind();
+        if !self.seen.contains(&kind) {
+            self.seen.push(kind);
+        }
+        let lacking = event
+            .lacks()
+            .map(|lacking| format!("{} emitted {kind} without {lacking}", record.host));
+        let unsaid = record.unsaid.as_ref().and_then(|unsaid| self.misses(kind, unsaid));
+        if let Some(explanation) = lacking.or(unsaid) {
+            return Err(Broken {
+                rule: EVIDENCE_IS_WHOLE.into(),
+                host: Some(record.host.to_string()),
+                explanation,
+                subject: Box::default(),
+            });
+        }
+        self.judge(event)
+    }
+
+    fn ends(&mut self) -> Result<(), Broken> {
+        let unsettled = self.unsettled().filter(|violation| self.is_asked(violation.invariant));
+        unsettled.map_or(Ok(()), |violation| Err(violation.into()))
+    }
+
+    fn is_settled(&self) -> Option<bool> {
+        let is_answered = self.monitor.answered() == self.requests?;
+        Some(is_answered && self.monitor.is_settled())
+    }
+
+    fn heard(&self) -> Vec<(String, bool)> {
+        let asked = InvariantId::ALL.iter().filter(|invariant| self.is_asked(**invariant));
+        let of_one = |invariant: &InvariantId| {
+            let speaks_of = invariant.speaks_of();
+            let was_heard = speaks_of.iter().any(|kind| self.seen.contains(kind));
+            let names: Vec<_> = speaks_of.iter().map(|kind| kind.as_str()).collect();
+            (format!("{invariant}: {}", names.join(" or ")), was_heard)
+        };
+        asked.map(of_one).collect()
+    }
+
+    fn demands(&self) -> Vec<Demand> {
+        let asked = InvariantId::ALL.iter().filter(|invariant| self.is_asked(**invariant));
+        let demand = |invariant: &InvariantId| Demand {
+            name: invariant.as_str().into(),
+            meaning: invariant.holds_when().into(),
+        };
+        asked.map(demand).collect()
+    }
+
+    fn can_break(&mut self, rule: &str) -> bool {
+        let asked = InvariantId::ALL.iter().find(|invariant| invariant.as_str() == rule);
+        let asked = asked.filter(|invariant| self.is_asked(**invariant)).copied();
+        self.asked = Some(asked.into_iter().collect());
+        asked.is_some() || rule == EVIDENCE_IS_WHOLE
+    }
+}
+
+impl From<Violation> for Broken {
+    fn from(Violation { invariant, explanation, subject }: Violation) -> Self {
+        let subject = Box::new(subject);
+        Self { rule: invariant.as_str().into(), host: None, explanation, subject }
+    }
+}

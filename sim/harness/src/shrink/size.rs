@@ -1,0 +1,92 @@
+//! Which of two plans is simpler: one total order, so that shrinking always ends.
+
+use serde_json::Value;
+
+use super::numbers;
+use super::words::Words;
+use crate::fault::simpler;
+use crate::plan::Plan;
+use crate::plan::data::{Kind, places};
+use crate::world::LinkProfile;
+
+/// How much there is to read in a plan. What stands first counts most.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Size {
+    faults: usize,
+    /// How many entries the lists of the work have.
+    entries: usize,
+    /// How far the faults' kinds are from the simplest, and how many fields the work has.
+    complexity: u64,
+    /// How many hosts the faults name.
+    hosts: usize,
+    /// How often a host is named that is not the first of its role.
+    others: usize,
+    /// How long the texts of the work are, and how late their variants.
+    words: usize,
+    /// What is to be said about the network.
+    network: u64,
+    /// How large the numbers are, all together.
+    numbers: u128,
+}
+
+/// The networks that are tried, the simplest first: every packet takes as long as every other.
+pub(super) const CALM_US: [u64; 4] = [1_000, 200, 5_000, 10_000];
+
+impl Size {
+    pub(super) fn of(plan: &Plan, fixed: &[String], words: &Words) -> Self {
+        let struck = plan.faults.iter().flat_map(|planned| planned.fault.hosts());
+        let places = places(&plan.work, fixed);
+        let lists = places.iter().filter(|(_, kind)| *kind == Kind::List);
+        let entries =
+            |list: &str| plan.work.pointer(list).and_then(Value::as_array).map_or(0, Vec::len);
+        let kinds = plan.faults.iter().map(|planned| simpler::complexity(planned.fault.kind()));
+        Self {
+            faults: plan.faults.len(),
+            entries: lists.map(|(list, _)| entries(list)).sum(),
+            complexity: kinds.sum::<u64>() + places.len() as u64,
+            hosts: struck.count(),
+            others: words.named(plan).into_iter().filter(|host| !words.is_first(host)).count(),
+            words: words.weight(&plan.work, &places),
+            network: 2 * network(plan.link) + u64::from(!plan.order.is_uniform()),
+            numbers: numbers::of(plan, fixed)
+                .iter()
+                .map(|number| u128::from(number.weight()))
+                .sum(),
+        }
+    }
+}
+
+fn network(link: LinkProfile) -> u64 {
+    let LinkProfile { latency_us_min, latency_us_max } = link;
+    let place = CALM_US.iter().position(|us| *us == latency_us_min);
+    match place {
+        Some(place) if latency_us_min == latency_us_max => place as u64,
+        _ => CALM_US.len() as u64 + latency_us_max - latency_us_min,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::fault::FaultKind;
+    use crate::fault::simpler::{complexity, kinds, one_step};
+    use crate::random::Seed;
+    use crate::search::{Profile, a_swarm};
+
+    /// The table of kinds and what is made of faults are two lists: here they are compared.
+    #[test]
+    fn every_form_is_of_a_kind_that_is_said_to_be_simpler() {
+        let swarm = a_swarm();
+        let plans = (0..500).map(|seed| swarm.plan(Seed(seed), &Profile::default()));
+        let mut simplified = std::collections::BTreeSet::new();
+        for fault in plans.flat_map(|plan| plan.faults).map(|planned| planned.fault) {
+            for form in one_step(&fault) {
+                assert!(kinds(fault.kind()).contains(&form.kind()), "{fault} became {form}");
+                assert!(complexity(form.kind()) < complexity(fault.kind()));
+                simplified.insert((fault.kind(), form.kind()));
+            }
+        }
+        let said =
+            FaultKind::ALL.iter().flat_map(|kind| kinds(*kind).iter().map(|to| (*kind, *to)));
+        assert_eq!(simplified, said.collect());
+    }
+}
