@@ -1,4 +1,4 @@
-//! Who buys seats. A customer gives up on slow answers and asks again, for the same order.
+//! The client. It retries the same order when a response is slow.
 
 use std::time::Duration;
 
@@ -6,17 +6,17 @@ use reqwest::{Client, Response};
 use tokio::time::sleep;
 use uuid::Uuid;
 
-/// How long an answer may take.
+/// The request timeout.
 const ANSWER_WITHIN: Duration = Duration::from_millis(300);
 
-/// How long to wait before asking again.
+/// The delay before a retry.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Buys a seat at an office, such as `http://office`.
 ///
 /// # Errors
 ///
-/// When the client cannot be made.
+/// Fails if the HTTP client cannot be built.
 pub async fn buy(office: &str) -> reqwest::Result<u32> {
     let client = Client::builder().timeout(ANSWER_WITHIN).build()?;
     let order = Uuid::new_v4().to_string();

@@ -1,9 +1,9 @@
-//! The box office of a small theatre: it sells seats over HTTP, and keeps them in `SQLite`.
+//! A box office that sells seats over HTTP and stores them in `SQLite`.
 //!
 //! * [`office`]: the service.
-//! * [`customer`]: who buys. It gives up on slow answers and asks again.
+//! * [`customer`]: a client that retries on timeout.
 //!
-//! A service as anybody writes it. Nothing in here knows that there is a simulation; `tests` has that.
+//! This is ordinary production code. Only `tests/` depends on holdover.
 
 pub mod customer;
 pub mod office;

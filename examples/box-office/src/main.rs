@@ -1,4 +1,5 @@
-//! Serves at port 8080 of this machine: `curl -d 6f9619ff-8b86-d011-b42d-00cf4fc964ff localhost:8080/seats`.
+//! The real server, on port 8080:
+//! `curl -d 6f9619ff-8b86-d011-b42d-00cf4fc964ff localhost:8080/seats`.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! The service: `POST /seats` with the id of an order gives a seat, `GET /seats` lists the orders, by seat.
+//! The service. `POST /seats` sells a seat for an order id; `GET /seats` lists the orders by seat.
 
 use std::error::Error;
 use std::path::Path;
@@ -13,12 +13,12 @@ use tokio::net::TcpListener;
 use tokio::task::spawn_blocking;
 use uuid::Uuid;
 
-/// How a seat is sold.
+/// The buggy and fixed ways to sell a seat.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Form {
-    /// The office looks which seat is next, and then writes down who has it.
+    /// Buggy: reads the next free seat, then records the sale separately.
     InTwoSteps,
-    /// It does both in one transaction, which also knows orders that have their seat already.
+    /// Fixed: does both in one transaction, which also deduplicates orders.
     InOneStep,
 }
 
@@ -30,11 +30,11 @@ struct Office {
 
 type Answer<T> = Result<Json<T>, (StatusCode, String)>;
 
-/// Sells seats at this address, until something fails for good.
+/// Sells seats at this address until a fatal error occurs.
 ///
 /// # Errors
 ///
-/// When the store cannot be opened, or somebody else has the address.
+/// Fails if the database cannot be opened or the address is in use.
 pub async fn serve(
     address: &str,
     store: &Path,
@@ -100,7 +100,7 @@ fn write_down(store: &Connection, seat: u32, order: &str) -> rusqlite::Result<u3
 }
 
 impl Office {
-    /// Asks the store on a thread that may wait for the disk.
+    /// Runs a query on the blocking thread pool.
     async fn ask<T: Send + 'static>(
         &self,
         question: impl FnOnce(&mut Connection) -> rusqlite::Result<T> + Send + 'static,

@@ -1,6 +1,6 @@
-//! The box office under faults: the form that sells in two steps is found, the other one survives.
+//! Sweeps of the box office: the two-step version fails and the transactional version passes.
 //!
-//! `HOLDOVER_LONG=1` has them tried for longer.
+//! Set `HOLDOVER_LONG=1` for longer sweeps.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
@@ -14,10 +14,10 @@ use holdover::prelude::*;
 use holdover::sweep::{Corpus, Replayed};
 use holdover::system::Closure;
 use holdover::world::fail_stop;
-use holdover_unchanged as _; // Sockets, files, clocks and threads are those of simulated hosts.
+use holdover_unchanged as _; // Simulates sockets, files, clocks and threads.
 use serde::Serialize;
 
-/// A customer was told that it has this seat.
+/// A customer received this seat.
 #[derive(Debug, Serialize)]
 struct Bought {
     name: &'static str,
@@ -26,12 +26,12 @@ struct Bought {
 
 async fn office(form: Form) {
     if serve("0.0.0.0:80", Path::new("/seats.db"), form).await.is_err() {
-        // The disk has failed; somebody starts it again.
+        // Model a supervisor that restarts the service after a disk error.
         fail_stop(Duration::from_millis(500)).await;
     }
 }
 
-/// The shortest test that there can be. The README has it, too.
+/// A minimal sweep: one server, two clients and one rule.
 #[test]
 fn everybody_has_a_seat_of_his_own() {
     holdover::system("theatre", |world| {

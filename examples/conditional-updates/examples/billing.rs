@@ -1,6 +1,6 @@
-//! The service on the command line: `cargo run --example billing -- sweep`.
+//! A command line for this system: `cargo run --example billing -- sweep`.
 //!
-//! With `FIXED=1` it is the form that holds.
+//! Set `FIXED=1` to run the fixed version.
 
 #[path = "../tests/system/mod.rs"]
 mod system;

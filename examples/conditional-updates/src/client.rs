@@ -1,4 +1,4 @@
-//! What a shop uses to add its orders to the bill. It gives up on slow answers and asks again.
+//! The client that shops use to add orders to the bill. It retries on timeout.
 
 use std::error::Error;
 use std::time::Duration;
@@ -14,28 +14,28 @@ use hyper_util::rt::TokioIo;
 
 use crate::service::IDEMPOTENCY_KEY;
 
-/// How long an answer may take.
+/// The request timeout.
 const ANSWER_WITHIN: Duration = Duration::from_millis(300);
 
-/// How long to wait before asking again.
+/// The delay before a retry.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Why there is no use in asking again.
+/// An error that a retry cannot fix.
 pub type Problem = Box<dyn Error + Send + Sync>;
 
 /// A client of the service at this address, such as `bills:80`.
 #[derive(Clone, Debug)]
 pub struct Client {
-    /// The address.
+    /// The address of the service.
     pub server: String,
 }
 
 impl Client {
-    /// Adds an order to the bill, once. `key` names the order.
+    /// Adds an order to the bill exactly once. `key` identifies the order.
     ///
     /// # Errors
     ///
-    /// When the service says what it should not.
+    /// Fails on an unexpected response.
     pub async fn charge(&self, key: &str, cents: u64) -> Result<(), Problem> {
         loop {
             let (version, owed) = self.bill().await?;
@@ -45,25 +45,25 @@ impl Client {
                 .body((owed + cents).to_string())?;
             match self.ask(update).await?.status() {
                 StatusCode::NO_CONTENT => return Ok(()),
-                // Another shop was faster: what this one has read is old.
+                // Another shop updated the bill first, so the version we read is stale.
                 StatusCode::PRECONDITION_FAILED => {}
                 status => return Err(format!("the bill cannot be updated: {status}").into()),
             }
         }
     }
 
-    /// The version of the bill, and how many cents it is.
+    /// Returns the version of the bill and its total in cents.
     ///
     /// # Errors
     ///
-    /// When the service says what it should not.
+    /// Fails on an unexpected response.
     pub async fn bill(&self) -> Result<(String, u64), Problem> {
         let answer = self.ask(Request::get("/bill").body(String::new())?).await?;
         let version = answer.headers().get(ETAG).ok_or("the bill has no version")?;
         Ok((version.to_str()?.to_owned(), str::from_utf8(answer.body())?.parse()?))
     }
 
-    /// Asks until there is an answer.
+    /// Retries a request until it gets a response.
     async fn ask(&self, request: Request<String>) -> Result<Response<Bytes>, Problem> {
         loop {
             match timeout(ANSWER_WITHIN, self.ask_once(request.clone())).await {

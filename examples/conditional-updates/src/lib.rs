@@ -1,12 +1,11 @@
-//! The bill of a customer, to which several shops add their orders.
+//! A customer's bill, which several shops update concurrently.
 //!
-//! * [`service`]: the bill over HTTP. An update says which version it has seen (`If-Match`), and
-//!   which order it is for (`Idempotency-Key`).
-//! * [`store`]: the bill on disk.
-//! * [`client`]: what a shop uses. It gives up on slow answers and asks again.
+//! * [`service`]: the HTTP API. An update names its base version (`If-Match`) and its order
+//!   (`Idempotency-Key`).
+//! * [`store`]: durable storage.
+//! * [`client`]: a client that retries on timeout.
 //!
-//! Sockets, files and timers come from `holdover`, and events are told to it; otherwise this is a service
-//! like any other.
+//! This example imports sockets, files and timers from `holdover`, and emits events to it.
 
 pub mod client;
 pub mod service;

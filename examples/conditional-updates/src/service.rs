@@ -1,7 +1,7 @@
-//! The bill over HTTP: `GET /bill` and `PUT /bill`.
+//! The HTTP API: `GET /bill` and `PUT /bill`.
 //!
-//! An update has to name the version that it is based on, or it is refused with 412. One whose key is
-//! known gets the answer that the first one got, and has no effect.
+//! An update must name the current version, or it is rejected with 412. An update with a known key
+//! gets the original response and has no effect.
 
 use std::convert::Infallible;
 use std::io;
@@ -24,36 +24,36 @@ use serde::Serialize;
 
 use crate::store::{Form, Store};
 
-/// The header that names what an update is for.
+/// The header that carries the idempotency key.
 pub const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
-/// When a process that gave up is started again.
+/// The delay before a failed process restarts.
 const RESTART_AFTER: Duration = Duration::from_millis(500);
 
-/// The disk failed, so the process gives up.
+/// The process is stopping because of a disk error.
 #[derive(Debug, Serialize)]
 pub struct DiskFailed {
-    /// What the system said.
+    /// The error message.
     pub error: String,
 }
 
-/// An update got the answer that was given before.
+/// A retry received the original response.
 #[derive(Debug, Serialize)]
 pub struct AnsweredAgain {
-    /// What it is for.
+    /// The idempotency key.
     pub key: String,
 }
 
-/// An update was refused, because it was based on another version.
+/// An update was rejected because of a version mismatch.
 #[derive(Debug, Serialize)]
 pub struct Refused {
-    /// What it is for.
+    /// The idempotency key.
     pub key: String,
 }
 
 type Shared = Arc<Mutex<Store>>;
 
-/// Serves the bill that is kept in a folder.
+/// Serves the bill stored in a directory.
 pub async fn serve(folder: &Path, form: Form) -> Infallible {
     let served = match Store::open(folder, form) {
         Ok(store) => accept(store).await,
@@ -65,7 +65,7 @@ pub async fn serve(folder: &Path, form: Form) -> Infallible {
     }
 }
 
-/// What a failed disk has kept, nobody knows. So the process ends, and begins again from what is there.
+/// Restarts the process. After a disk error, only rereading the log shows what was persisted.
 async fn give_up(error: &io::Error) -> Infallible {
     holdover::emit(DiskFailed { error: error.to_string() });
     fail_stop(RESTART_AFTER).await
@@ -79,7 +79,7 @@ async fn accept(store: Store) -> io::Result<Infallible> {
     loop {
         let (stream, _) = listener.accept().await?;
         let connection = http1::Builder::new()
-            // The date would be that of the machine, and make each simulated run another one.
+            // The `Date` header reads the real clock, which would make runs nondeterministic.
             .auto_date_header(false)
             .timer(TokioTimer::new())
             .serve_connection(TokioIo::new(stream), service.clone());

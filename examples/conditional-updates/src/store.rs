@@ -1,4 +1,4 @@
-//! The bill on disk: a log whose lines are written and synced one by one, so that it survives a crash.
+//! Durable storage for the bill: an append-only log, synced after each line.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write as _};
@@ -7,42 +7,42 @@ use std::path::Path;
 use holdover::fs::{self, File, OpenOptions};
 use serde::{Deserialize, Serialize};
 
-/// When the key of an update becomes durable.
+/// The buggy and fixed ways to persist an idempotency key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Form {
-    /// In a write of its own, after that of the update. A crash in between forgets it.
+    /// Buggy: in a separate write after the update. A crash in between loses the key.
     KeyAfterEffect,
-    /// In the same write.
+    /// Fixed: in the same write as the update.
     KeyWithEffect,
 }
 
-/// An update is durable.
+/// An update became durable.
 #[derive(Debug, Serialize)]
 pub struct Updated {
-    /// What it was for.
+    /// The idempotency key.
     pub key: String,
-    /// The version to which it led.
+    /// The resulting version.
     pub version: u64,
 }
 
-/// What the customer owes.
+/// The customer's balance.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Bill {
-    /// How often it was updated.
+    /// The number of updates so far.
     pub version: u64,
-    /// How much it is.
+    /// The total.
     pub cents: u64,
 }
 
-/// One thing that the log remembers.
+/// A log entry.
 #[derive(Serialize, Deserialize)]
 enum Entry {
     Bill(Bill),
-    /// The update with this key led to this version.
+    /// The update with this key produced this version.
     Key(String, u64),
 }
 
-/// The bill, and the keys of all updates that it has had.
+/// The bill and the keys of all applied updates.
 #[derive(Debug)]
 pub struct Store {
     form: Form,
@@ -52,11 +52,11 @@ pub struct Store {
 }
 
 impl Store {
-    /// Reads what the log in this folder says. What a crash has left of a line is cut off.
+    /// Recovers the store from the log in this directory, truncating a torn last line.
     ///
     /// # Errors
     ///
-    /// When the disk fails, or the log is none.
+    /// Fails on a disk error or a malformed log.
     pub fn open(folder: &Path, form: Form) -> io::Result<Self> {
         let path = folder.join("bill.log");
         let log = OpenOptions::new().create(true).append(true).open(&path)?;
@@ -75,21 +75,21 @@ impl Store {
         Ok(store)
     }
 
-    /// The bill as it is now.
+    /// Returns the current bill.
     pub fn bill(&self) -> Bill {
         self.bill
     }
 
-    /// The version to which the update with this key has led, if there was one.
+    /// Returns the version produced by the update with this key, if any.
     pub fn version_of(&self, key: &str) -> Option<u64> {
         self.keys.get(key).copied()
     }
 
-    /// Sets the bill; gives its new version.
+    /// Updates the bill and returns its new version.
     ///
     /// # Errors
     ///
-    /// When the disk fails. Nobody knows then what is on it, so the store has to be opened anew.
+    /// Fails on a disk error. The state of the log is then unknown, so reopen the store.
     pub fn update(&mut self, key: &str, cents: u64) -> io::Result<u64> {
         let version = self.bill.version + 1;
         let bill = Entry::Bill(Bill { version, cents });
@@ -109,7 +109,7 @@ impl Store {
         Ok(version)
     }
 
-    /// Writes entries that are durable together: a line is there as a whole or not at all.
+    /// Writes entries atomically, as one line.
     fn write(&mut self, entries: Vec<Entry>) -> io::Result<()> {
         let mut line = serde_json::to_vec(&entries)?;
         line.push(b'\n');

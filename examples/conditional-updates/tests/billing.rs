@@ -1,6 +1,6 @@
-//! The service under faults: the form that forgets a key is found, the other one survives.
+//! Sweeps of the service: the version that can lose a key fails and the fixed version passes.
 //!
-//! `HOLDOVER_LONG=1` has them tried for longer.
+//! Set `HOLDOVER_LONG=1` for longer sweeps.
 
 mod system;
 
@@ -18,7 +18,7 @@ fn is_long() -> bool {
     std::env::var_os("HOLDOVER_LONG").is_some()
 }
 
-/// Wherever its seeds begin, a sweep needs fewer than 200 runs, and two faults are enough.
+/// From each starting seed, the bug is found within 200 runs and shrinks to at most two faults.
 #[test]
 fn a_key_that_is_stored_late_is_found() {
     let sweep = Sweep::new(Billing(Form::KeyAfterEffect));
@@ -50,7 +50,7 @@ fn what_broke_one_form_does_not_break_the_other() {
     assert!(!replay(Form::KeyWithEffect).iter().any(Replayed::has_failed));
 }
 
-/// Without a system of its own: hosts, clients, and what has to hold in the end.
+/// Defines the hosts, clients and a final check with a closure instead of a `System` type.
 #[test]
 fn two_shops_in_a_closure() {
     let client = || Client { server: "bills:80".into() };

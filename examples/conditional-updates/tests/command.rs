@@ -1,9 +1,9 @@
-//! The command line that a system gets with one line: what it says, and its exit codes.
+//! Output and exit codes of the command line that `holdover_cli::main` provides.
 
 use std::path::Path;
 use std::process::{Command, Output};
 
-/// Runs `examples/billing.rs`, which `cargo test` builds beside the tests.
+/// Runs `examples/billing.rs`, which `cargo test` builds along with the tests.
 fn billing(folder: &Path, arguments: &[&str], is_fixed: bool) -> (Option<i32>, String) {
     let tests = std::env::current_exe().unwrap();
     let program = tests.parent().unwrap().parent().unwrap().join("examples/billing");

@@ -1,4 +1,4 @@
-//! A file that only grows: what was appended is still there after a crash.
+//! An append-only file whose entries survive a crash.
 
 use std::io::{self, Write as _};
 use std::marker::PhantomData;
@@ -15,12 +15,12 @@ pub(crate) struct Journal<E> {
 }
 
 impl<E: Serialize + DeserializeOwned> Journal<E> {
-    /// Opens the journal in a folder, or begins one; gives its entries.
+    /// Opens or creates the journal in a directory, and returns its entries.
     pub(crate) fn open(folder: &Path) -> io::Result<(Self, Vec<E>)> {
         let path = folder.join("journal");
         let file = OpenOptions::new().append(true).create(true).open(&path)?;
         let text = fs::read(&path)?;
-        // A crash may have cut the last line short. Nobody was told that it was there.
+        // A crash may have torn the last line. It was never acknowledged, so drop it.
         let whole = text.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
         file.set_len(whole as u64)?;
         file.sync_all()?;
@@ -30,7 +30,7 @@ impl<E: Serialize + DeserializeOwned> Journal<E> {
         Ok((Self { file, entries: PhantomData }, entries))
     }
 
-    /// Appends an entry. After an error nothing is known about the file: open it again.
+    /// Appends an entry. After an error, the state of the file is unknown, so reopen it.
     pub(crate) fn append(&mut self, entry: &E) -> io::Result<()> {
         let mut line = serde_json::to_vec(entry)?;
         line.push(b'\n');

@@ -1,10 +1,10 @@
-//! Invoices that are rendered by workers and mailed: a job queue with visibility timeouts.
+//! A job queue with visibility timeouts, used to render and mail invoices.
 //!
-//! A shop puts jobs into the [`queue`]. A [`worker`] takes one, which hides it from all others for a
-//! while, and extends that by heartbeats as long as it works. What it has rendered goes into the
-//! queue's outbox, from where it is mailed.
+//! A shop adds jobs to the [`queue`]. A [`worker`] takes one, which hides it from other workers,
+//! and sends heartbeats to extend the timeout. The rendered invoice is mailed from the queue's
+//! outbox.
 //!
-//! Nothing here is about tests: they are in `tests`, with all that goes wrong.
+//! The workload, rules and fault model are in `tests/`.
 
 mod journal;
 pub mod protocol;
@@ -13,13 +13,13 @@ pub mod worker;
 
 use serde::{Deserialize, Serialize};
 
-/// Which form of the system runs. The broken ones differ from the fixed one in a single expression.
+/// The version of the system. Each buggy version differs from the fixed one in one expression.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Form {
-    /// As it should be.
+    /// The correct version.
     Fixed,
-    /// A job is completed by its id alone, whoever holds it by now.
+    /// Buggy: completes a job by id, without checking which worker holds it.
     CompletesByJob,
-    /// Heartbeats go on for as long as the worker's process lives, even if its work is stuck.
+    /// Buggy: sends heartbeats for as long as the process runs, even if the job is stuck.
     BeatsForever,
 }

@@ -1,4 +1,4 @@
-//! Requests and answers: a line of JSON each, over TCP.
+//! The wire protocol: one line of JSON per request or response, over TCP.
 
 use std::io::{self, ErrorKind};
 use std::time::Duration;
@@ -10,17 +10,17 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio_util::codec::{Framed, LinesCodec};
 
-/// After how long nobody waits for an answer any more.
+/// The request timeout.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(2);
 
-/// How long to wait before asking again.
+/// The delay before a retry.
 const ASKS_AGAIN_AFTER: Duration = Duration::from_secs(1);
 
-/// Asks a server once.
+/// Sends one request.
 ///
 /// # Errors
 ///
-/// When there is no answer. The server may have done what it was asked for all the same.
+/// Fails if no response arrives. The server may still have executed the request.
 pub async fn ask<A: DeserializeOwned>(server: &str, request: &impl Serialize) -> io::Result<A> {
     let exchange = async {
         let mut lines = Framed::new(TcpStream::connect(server).await?, LinesCodec::new());
@@ -31,7 +31,7 @@ pub async fn ask<A: DeserializeOwned>(server: &str, request: &impl Serialize) ->
     timeout(ANSWERS_WITHIN, exchange).await?
 }
 
-/// Asks a server until it answers: it may be asked the same several times.
+/// Retries until the server responds. The server may receive the request more than once.
 pub async fn ask_until_answered<A: DeserializeOwned>(server: &str, request: &impl Serialize) -> A {
     loop {
         match ask(server, request).await {
@@ -41,11 +41,11 @@ pub async fn ask_until_answered<A: DeserializeOwned>(server: &str, request: &imp
     }
 }
 
-/// Answers requests, those of each connection in their order.
+/// Serves requests, in order within each connection.
 ///
 /// # Errors
 ///
-/// When the port is taken, or no more connections can be accepted.
+/// Fails if the port is in use or accepting a connection fails.
 pub async fn serve<Q, A, F>(
     port: u16,
     answer: impl Fn(Q) -> F + Clone + Send + Sync + 'static,

@@ -1,6 +1,6 @@
-//! The queue: who works on which job, and the outbox with what came of it.
+//! The queue service: job assignments and the outbox.
 //!
-//! Both are in one journal, so a job is done and its invoice is in the outbox with the same write.
+//! Both share one journal, so a single write completes a job and adds its invoice to the outbox.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -17,84 +17,84 @@ use crate::Form;
 use crate::journal::Journal;
 use crate::protocol::{ask_until_answered, serve};
 
-/// How long a job is hidden from others after it was taken, or since the last heartbeat.
+/// The visibility timeout, counted from when a job is taken or from its last heartbeat.
 pub const HIDDEN_FOR: Duration = Duration::from_secs(15);
 
-/// After how long the service is started again when its disk has failed.
+/// The delay before the service restarts after a disk error.
 const RESTARTS_AFTER: Duration = Duration::from_secs(1);
 
-/// An invoice that is to be rendered and mailed.
+/// An invoice to render and mail.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Job {
-    /// Its number, chosen by whoever wants it.
+    /// The invoice number, chosen by the client.
     pub invoice: u64,
-    /// How long it is.
+    /// The number of pages.
     pub pages: u32,
 }
 
-/// What a worker gets with a job, and shows when it speaks about it.
+/// A handle to one delivery of a job. The worker includes it in later requests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Receipt {
-    /// Which job.
+    /// The job's invoice number.
     pub invoice: u64,
-    /// How often it has been given to a worker, this time included.
+    /// The number of deliveries, including this one.
     pub attempt: u32,
 }
 
-/// What the queue is asked.
+/// A request to the queue.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Request {
-    /// To have a job done. One that it has already is not added again.
+    /// Adds a job, unless it already exists.
     Enqueue(Job),
-    /// For a job to work on, by a worker with this name.
+    /// Takes a job for the named worker.
     Take(String),
-    /// To hide a job for longer.
+    /// Extends a job's visibility timeout.
     Extend(Receipt),
-    /// To take what a job has come to.
+    /// Completes a job with its result.
     Complete(Receipt, String),
-    /// How many invoices are not mailed yet.
+    /// Counts the invoices that have not been mailed.
     CountOpen,
 }
 
-/// What it answers.
+/// A response from the queue.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Answer {
-    /// It has done so.
+    /// The request succeeded.
     Done,
-    /// It has not: somebody else has the job, or has done it.
+    /// Another worker holds the job or has completed it.
     Refused,
     /// A job to work on.
     Taken(Job, Receipt),
-    /// There is no job to work on.
+    /// No job is available.
     Nothing,
-    /// So many invoices are not mailed yet.
+    /// The number of invoices that have not been mailed.
     Open(usize),
 }
 
-/// A mail in the outbox. Whoever delivers it drops one with an id that was there before.
+/// A mail in the outbox. The provider deduplicates mails by id.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Mail {
-    /// Its place in the outbox.
+    /// The position in the outbox.
     pub id: u64,
-    /// Which invoice it has in it.
+    /// The invoice number.
     pub invoice: u64,
-    /// The invoice.
+    /// The rendered invoice.
     pub text: String,
 }
 
-/// What the service tells its log.
+/// An event that the service emits.
 #[derive(Debug, Serialize)]
 #[expect(missing_docs, reason = "they are called what they are")]
 pub enum Event {
-    /// A worker was given a job.
+    /// A worker took a job.
     Taken { worker: String, receipt: Receipt },
-    /// A worker was done with it.
+    /// A worker completed a job.
     Completed(Receipt),
-    /// A worker was done with it after somebody else had got it.
+    /// A worker's result was rejected because the job had been reassigned.
     RefusedLate(Receipt),
 }
 
-/// What changes in the queue: an entry of its journal.
+/// A state change, as stored in the journal.
 #[derive(Serialize, Deserialize)]
 enum Change {
     Enqueued(Job),
@@ -108,7 +108,7 @@ struct Queue {
     journal: Journal<Change>,
     jobs: BTreeMap<u64, Entry>,
     outbox: BTreeMap<u64, Mail>,
-    /// How many mails there were so far.
+    /// The number of mails created so far.
     mails: u64,
     has_mail: Arc<Notify>,
 }
@@ -117,15 +117,15 @@ struct Entry {
     job: Job,
     attempt: u32,
     hidden_until: Instant,
-    /// Which attempt has completed it, if one has.
+    /// The attempt that completed the job, if any.
     done_by: Option<u32>,
 }
 
-/// Runs the service. It keeps its journal in a folder, which is there, and sends mails to a provider.
+/// Runs the service, with its journal in an existing directory, and sends mails to a provider.
 ///
 /// # Errors
 ///
-/// When it cannot listen.
+/// Fails if it cannot listen.
 pub async fn run(form: Form, port: u16, folder: &Path, provider: &str) -> io::Result<()> {
     let queue = match Queue::open(form, folder) {
         Ok(queue) => Arc::new(Mutex::new(queue)),
@@ -139,7 +139,7 @@ pub async fn run(form: Form, port: u16, folder: &Path, provider: &str) -> io::Re
     serve(port, answer).await
 }
 
-/// Empties the outbox, one mail after the other, whenever there is something in it.
+/// Sends the mails in the outbox, one at a time.
 async fn send_mails(queue: Arc<Mutex<Queue>>, provider: String) {
     let has_mail = Arc::clone(&queue.lock().await.has_mail);
     loop {
@@ -193,7 +193,7 @@ impl Queue {
             Request::Complete(receipt, text) => {
                 let Some(entry) = self.jobs.get(&receipt.invoice) else { return Answer::Refused };
                 if entry.done_by == Some(receipt.attempt) {
-                    return Answer::Done; // The answer was lost, so it is asked again.
+                    return Answer::Done; // A retry after a lost response.
                 }
                 if self.form != Form::CompletesByJob && entry.attempt != receipt.attempt {
                     holdover::emit(Event::RefusedLate(receipt));
@@ -211,8 +211,8 @@ impl Queue {
         }
     }
 
-    /// Makes a change, and makes it last. If the disk fails nobody knows what is on it, so the service
-    /// starts again from what is really there.
+    /// Persists and applies a change. After a disk error, the state of the journal is unknown, so
+    /// the service restarts and rereads it.
     async fn change(&mut self, change: Change) {
         if self.journal.append(&change).is_err() {
             fail_stop(RESTARTS_AFTER).await;

@@ -1,5 +1,5 @@
-//! A worker: takes a job, renders the invoice, and hands it in. Meanwhile a task in the background
-//! tells the queue that it is still at it.
+//! The worker. It takes a job, renders the invoice and submits it, while a background task sends
+//! heartbeats.
 
 use std::time::Duration;
 
@@ -10,19 +10,19 @@ use crate::Form;
 use crate::protocol::{ask, ask_until_answered};
 use crate::queue::{Answer, HIDDEN_FOR, Job, Receipt, Request};
 
-/// How long to wait if there is nothing to do.
+/// The polling interval when the queue is empty.
 const LOOKS_AGAIN_AFTER: Duration = Duration::from_secs(5);
 
-/// How often a heartbeat is sent: two may be lost.
+/// The heartbeat interval, short enough to tolerate two lost heartbeats.
 const BEATS_EVERY: Duration = Duration::from_secs(HIDDEN_FOR.as_secs() / 5);
 
-/// How long a page takes.
+/// The time to render one page.
 const PAGE_TAKES: Duration = Duration::from_secs(1);
 
-/// After how long work counts as stuck: no invoice has so many pages.
+/// The job timeout, longer than any invoice needs.
 const STUCK_AFTER: Duration = Duration::from_secs(60);
 
-/// Works for a queue, for ever.
+/// Processes jobs from a queue indefinitely.
 pub async fn run(form: Form, name: &str, queue: &str) {
     loop {
         match ask(queue, &Request::Take(name.into())).await {
@@ -36,13 +36,13 @@ async fn work(form: Form, queue: &str, job: Job, receipt: Receipt) {
     let heartbeat = tokio::spawn(beat(queue.to_owned(), receipt));
     let limit = if form == Form::BeatsForever { Duration::MAX } else { STUCK_AFTER };
     if let Ok(invoice) = timeout(limit, render(job)).await {
-        // If it is refused somebody else has the job, and there is nothing left to do here.
+        // A refusal needs no handling: another worker now holds the job.
         let _: Answer = ask_until_answered(queue, &Request::Complete(receipt, invoice)).await;
     }
     heartbeat.abort();
 }
 
-/// Keeps a job hidden from others until it is somebody else's.
+/// Extends a job's visibility timeout until the queue refuses.
 async fn beat(queue: String, receipt: Receipt) {
     loop {
         sleep(BEATS_EVERY).await;

@@ -1,6 +1,6 @@
-//! The system on the command line: `cargo run --example routing -- sweep`.
+//! A command line for this system: `cargo run --example routing -- sweep`.
 //!
-//! With `FIXED=1` it is the form that holds.
+//! Set `FIXED=1` to run the fixed version.
 
 #[path = "../tests/system/mod.rs"]
 mod system;

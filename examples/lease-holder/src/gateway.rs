@@ -1,4 +1,4 @@
-//! The gateway: it has the routing rules, and remembers what each change was for.
+//! The gateway. It stores the routing rules and the operation behind each change.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -49,7 +49,7 @@ pub async fn run() {
     never(serve(router).await).await;
 }
 
-/// From now on only this holder is let in.
+/// Installs a fence that admits only this holder.
 async fn admit(
     State(gateway): State<Shared>,
     Json((resource, holder)): Json<(ResourceId, Holder)>,
@@ -66,7 +66,7 @@ async fn change(
     or_give_up(receipt).await.map(Json).ok_or(StatusCode::CONFLICT)
 }
 
-/// What has become of a change, up to a try.
+/// Looks up the outcome of a change, up to a given attempt.
 async fn receipt(
     State(gateway): State<Shared>,
     Json((operation_id, attempt_id)): Json<(OperationId, AttemptId)>,
@@ -109,7 +109,7 @@ impl Gateway {
         }
     }
 
-    /// `None` if a later holder is known already.
+    /// Returns `None` if a later holder is already known.
     fn admit(&mut self, resource: ResourceId, holder: Holder) -> io::Result<Option<()>> {
         if self.admitted.get(&resource).is_some_and(|known| known.epoch >= holder.epoch) {
             return Ok(None);
@@ -119,7 +119,7 @@ impl Gateway {
         Ok(Some(()))
     }
 
-    /// `None` if it is not for this holder to change the rule.
+    /// Returns `None` if this holder may not change the rule.
     fn change(&mut self, write: Write) -> io::Result<Option<Receipt>> {
         let Write { envelope, resource, holder, route } = write;
         let version = self.versions.get(&resource).copied().unwrap_or_default();

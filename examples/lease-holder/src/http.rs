@@ -1,4 +1,4 @@
-//! Questions and answers in JSON over HTTP.
+//! JSON requests and responses over HTTP.
 
 use std::convert::Infallible;
 use std::error::Error;
@@ -17,30 +17,30 @@ use hyper_util::service::TowerToHyperService;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// How long an answer may take.
+/// The request timeout.
 const ANSWER_WITHIN: Duration = Duration::from_millis(300);
 
-/// Why a question has no answer.
+/// The reason why a request failed.
 #[derive(Debug)]
 pub enum Problem {
-    /// It was refused.
+    /// The server refused it.
     Refused,
-    /// Nobody knows what has become of it.
+    /// The outcome is unknown.
     Silence,
 }
 
-/// Serves for ever.
+/// Serves requests indefinitely.
 ///
 /// # Errors
 ///
-/// When the port is taken.
+/// Fails if the port is in use.
 pub async fn serve(router: Router) -> io::Result<Infallible> {
     let service = TowerToHyperService::new(router);
     let listener = TcpListener::bind("0.0.0.0:80").await?;
     loop {
         let (stream, _) = listener.accept().await?;
         let connection = server::conn::http1::Builder::new()
-            // The date would be that of the machine, and make each simulated run another one.
+            // The `Date` header reads the real clock, which would make runs nondeterministic.
             .auto_date_header(false)
             .timer(TokioTimer::new())
             .serve_connection(TokioIo::new(stream), service.clone());
@@ -48,11 +48,11 @@ pub async fn serve(router: Router) -> io::Result<Infallible> {
     }
 }
 
-/// Asks a host, once.
+/// Sends one request to a host.
 ///
 /// # Errors
 ///
-/// When it refuses, or does not answer in time.
+/// Fails on a refusal or a timeout.
 pub async fn ask<A: DeserializeOwned>(
     host: &str,
     path: &str,

@@ -1,4 +1,4 @@
-//! Who may change which rule, and what is left to do.
+//! The lease service. It tracks pending changes and assigns them to workers.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -25,16 +25,16 @@ use crate::http::{ask, serve};
 use crate::log::{Log, never, or_give_up};
 use crate::{Change, Form, Write};
 
-/// How long a worker has a rule for itself.
+/// The lease duration.
 const TERM: Duration = Duration::from_secs(1);
 
 #[derive(Serialize, Deserialize)]
 enum Entry {
-    /// Somebody wants a change.
+    /// A caller requested a change.
     Wanted(OperationId, Change),
-    /// A worker gets it, and with it the rule.
+    /// A worker received the change and a lease on its rule.
     Given(OperationId, Lease),
-    /// It is made, and this holder has no more use for the rule.
+    /// The change was applied and the holder released the lease.
     Finished(Receipt, Holder),
 }
 
@@ -47,7 +47,7 @@ struct Job {
 struct Leases {
     log: Log<Entry>,
     jobs: BTreeMap<OperationId, Job>,
-    /// The last lease on each rule, and whether it was given back.
+    /// The latest lease on each rule, and whether it was released.
     given: BTreeMap<ResourceId, (Lease, bool)>,
 }
 
@@ -83,7 +83,7 @@ async fn receipt(
     Json(leases.jobs.get(&id).and_then(|job| job.receipt.clone()))
 }
 
-/// Something to do, if there is anything.
+/// Returns the worker's next change, if any.
 async fn next(
     State(Service { leases, form }): State<Service>,
     Json(worker): Json<WorkerId>,
@@ -95,7 +95,7 @@ async fn next(
         let admitted = ask::<()>("gateway", "/admit", &(resource, holder)).await;
         admitted.map_err(|_| StatusCode::SERVICE_UNAVAILABLE)?;
     }
-    // That may have taken longer than the lease lasts.
+    // The lease may have expired during that call.
     if !leases.lock().expect("no handler panics").is_held(resource, holder) {
         return Err(StatusCode::SERVICE_UNAVAILABLE);
     }
@@ -119,7 +119,7 @@ async fn finished(
     Json(())
 }
 
-/// An id that no other change has.
+/// Returns a unique id for a change.
 fn name_of(intent_hash: IntentHash) -> OperationId {
     let digits = intent_hash.as_bytes()[..8].iter().map(|byte| format!("{byte:02x}"));
     OperationId::new(format!("change-{}", digits.collect::<String>()))
@@ -162,7 +162,7 @@ impl Leases {
         }
     }
 
-    /// A change has one id, however often it is asked for.
+    /// Repeated requests for the same change get the same id.
     fn want(&mut self, change: Change) -> io::Result<OperationId> {
         let (intent_hash, resource) = (change.hash(), change.resource());
         let operation_id = name_of(intent_hash);
@@ -181,7 +181,7 @@ impl Leases {
         held.is_some()
     }
 
-    /// Gives the first change to a worker that is not made, and whose rule is nobody's.
+    /// Assigns the first pending change whose rule is not leased.
     fn give(&mut self, worker: &WorkerId) -> io::Result<Option<Write>> {
         let now = unix_now();
         let is_free = |resource: &ResourceId| {
@@ -215,7 +215,7 @@ impl Leases {
             Event::LeaseGranted { lease, granted_at: now },
             Event::StatusChanged { operation_id, from, to },
         ];
-        // What one write has made durable has become true together.
+        // One write made these events durable, so a crash must not separate them.
         emit_together(expired.into_iter().chain(given).collect());
         let envelope = Envelope {
             operation_id: id,

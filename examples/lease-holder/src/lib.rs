@@ -1,13 +1,12 @@
-//! Changes of routing rules, made by workers that can be replaced.
+//! Replaceable workers that change routing rules under leases.
 //!
-//! * [`leases`]: takes in what is to be changed, and gives each change to a worker, with a lease on the
-//!   rule. When the lease has run out, the next worker gets it.
-//! * [`worker`]: asks for work, does it at the gateway, and says so.
-//! * [`gateway`]: has the rules.
-//! * [`log`]: what a service has to remember. [`http`]: how they talk.
+//! * [`leases`]: accepts changes and assigns each to a worker, with a lease on the rule. When the
+//!   lease expires, it reassigns the change.
+//! * [`worker`]: polls for a change, applies it at the gateway and reports completion.
+//! * [`gateway`]: stores the rules.
+//! * [`log`], [`http`]: persistence and transport.
 //!
-//! What they tell are events of holdover's vocabulary, so its built-in invariants and acceptance tables
-//! can be asked about them. All else is a system like any other.
+//! The services emit holdover's built-in events, so its invariants and release checklist apply.
 
 pub mod gateway;
 pub mod http;
@@ -21,37 +20,36 @@ use holdover_model::lease::Holder;
 use holdover_model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 
-/// What keeps a worker from changing a rule that is another's by now.
+/// The safeguard against a worker that has lost its lease.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Form {
-    /// It asks whether it still has the lease, and then calls the gateway. Anything can happen in
-    /// between.
+    /// Buggy: the worker checks its lease and then calls the gateway. It can pause in between.
     AsksFirst,
-    /// The gateway is told who has the lease before that one is, and refuses everybody else.
+    /// Fixed: the gateway learns of a new holder before the holder does, and rejects all others.
     Fenced,
 }
 
-/// What somebody wants.
+/// A requested change.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Change {
-    /// For what, such as `release-7`. The same change for the same reason is made once.
+    /// The reason, such as `release-7`. The same change for the same reason is applied once.
     pub reason: String,
-    /// Which rule is to be changed.
+    /// The rule to change.
     pub rule: String,
-    /// Where it is to route to.
+    /// The new route.
     pub route: String,
 }
 
-/// What a worker sends to the gateway.
+/// A worker's request to the gateway.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Write {
-    /// What it is for, and which try it is.
+    /// The operation and attempt.
     pub envelope: Envelope,
-    /// The rule.
+    /// The rule to change.
     pub resource: ResourceId,
-    /// The lease under which it is changed.
+    /// The lease that authorizes the change.
     pub holder: Holder,
-    /// Where it is to route to.
+    /// The new route.
     pub route: String,
 }
 
@@ -61,11 +59,11 @@ impl Change {
         self.target().resource_id()
     }
 
-    /// The name of exactly this change: another route, rule or reason has another.
+    /// Hashes the intent. A different route, rule or reason gives a different hash.
     ///
     /// # Panics
     ///
-    /// When a name in it is one that no JSON can have.
+    /// Panics if a name cannot be represented in JSON.
     pub fn hash(&self) -> IntentHash {
         let intent = Intent {
             run_id: self.reason.as_str().into(),

@@ -1,4 +1,4 @@
-//! What a service has to remember: a file with a line for each thing, synced before anybody is told.
+//! A durable log with one line per entry, synced before the entry is acknowledged.
 
 use std::convert::Infallible;
 use std::io::{self, Write as _};
@@ -10,7 +10,7 @@ use holdover::world::fail_stop;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// When a process that gave up is started again.
+/// The delay before a failed process restarts.
 const RESTART_AFTER: Duration = Duration::from_millis(500);
 
 /// A log of entries of one type.
@@ -20,12 +20,11 @@ pub struct Log<E> {
 }
 
 impl<E: Serialize + DeserializeOwned> Log<E> {
-    /// Opens the log of this name, and gives what it remembers. What a crash has left of a line is cut
-    /// off.
+    /// Opens the named log and returns its entries, truncating a torn last line.
     ///
     /// # Errors
     ///
-    /// When the disk fails, or the file is no such log.
+    /// Fails on a disk error or a malformed log.
     pub fn open(name: &str) -> io::Result<(Self, Vec<E>)> {
         let path = format!("/{name}.log");
         let file = OpenOptions::new().create(true).append(true).open(&path)?;
@@ -42,11 +41,11 @@ impl<E: Serialize + DeserializeOwned> Log<E> {
         Ok((Self { file, entries: PhantomData }, entries))
     }
 
-    /// Remembers one thing more.
+    /// Appends an entry.
     ///
     /// # Errors
     ///
-    /// When the disk fails. Nobody knows then what is on it: [`or_give_up`].
+    /// Fails on a disk error. The state of the log is then unknown; see [`or_give_up`].
     pub fn append(&mut self, entry: &E) -> io::Result<()> {
         let mut line = serde_json::to_vec(entry)?;
         line.push(b'\n');
@@ -55,8 +54,8 @@ impl<E: Serialize + DeserializeOwned> Log<E> {
     }
 }
 
-/// What there is if the disk has not failed. If it has, the process ends, and begins again with what is
-/// there.
+/// Unwraps the result of a disk operation. On an error, restarts the process so that it recovers
+/// from the log.
 pub async fn or_give_up<T>(result: io::Result<T>) -> T {
     match result {
         Ok(value) => value,
@@ -64,7 +63,7 @@ pub async fn or_give_up<T>(result: io::Result<T>) -> T {
     }
 }
 
-/// Never returns a value: for services, whose main function only ends when something failed.
+/// Restarts the process after a service's main function returns, which happens only on failure.
 pub async fn never(result: io::Result<Infallible>) {
     or_give_up(result).await;
 }

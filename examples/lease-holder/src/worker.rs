@@ -1,6 +1,6 @@
-//! A worker: one change after the other, each under a lease on its rule.
+//! The worker. It applies changes one at a time, each under a lease on its rule.
 //!
-//! What it does it says in its log, as it would in production, and that is evidence.
+//! It logs its actions as it would in production, and holdover reads those logs as events.
 
 use std::time::Duration;
 
@@ -13,15 +13,15 @@ use holdover_receipts::receipt;
 use crate::http::{Problem, ask};
 use crate::{Form, Write};
 
-/// How long to wait where there is nothing to do.
+/// The polling interval when no change is pending.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Works for ever.
+/// Processes changes indefinitely.
 pub async fn run(name: &str, form: Form) {
     let worker = WorkerId::new(name);
     loop {
         match ask::<Option<Write>>("leases", "/next", &worker).await {
-            // What fails is given to somebody when the lease has run out.
+            // A failed change is reassigned when its lease expires.
             Ok(Some(write)) => drop(perform(write, form).await),
             _ => sleep(PAUSE).await,
         }
@@ -30,7 +30,7 @@ pub async fn run(name: &str, form: Form) {
 
 async fn perform(write: Write, form: Form) -> Result<(), Problem> {
     let holder = write.holder.clone();
-    // Whoever had it before may have got further than anybody knows.
+    // The previous holder may have applied the change without reporting it.
     let before = (&write.envelope.operation_id, write.envelope.attempt_id);
     let receipt = match ask("gateway", "/receipt", &before).await? {
         Some(receipt) => receipt,

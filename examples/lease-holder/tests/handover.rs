@@ -1,7 +1,7 @@
-//! The system under faults: the form that asks first is found out, the other one survives and is
-//! accepted.
+//! Sweeps of the system: the check-then-act version fails, and the fenced version passes both the
+//! sweep and the release checklist.
 //!
-//! `HOLDOVER_LONG=1` has them tried for longer.
+//! Set `HOLDOVER_LONG=1` for longer sweeps.
 
 mod system;
 
@@ -18,7 +18,7 @@ fn is_long() -> bool {
     std::env::var_os("HOLDOVER_LONG").is_some()
 }
 
-/// Wherever its seeds begin, a sweep needs no more than 200 runs, and two faults are enough.
+/// From each starting seed, the bug is found within 200 runs and shrinks to at most two faults.
 #[test]
 fn a_worker_that_asks_first_is_found_out() {
     let sweep = Sweep::new(Routing(Form::AsksFirst));

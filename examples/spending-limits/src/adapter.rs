@@ -1,7 +1,7 @@
 //! The MCP server: a tool that raises the limit of a card.
 //!
-//! Billing knows only limits, not by how much they are raised. So the adapter takes a lease on the card,
-//! adds to the limit that it had, and orders the new one.
+//! Billing accepts only absolute limits, so the adapter takes a lease on the card, adds to the
+//! current limit and submits the new value.
 
 use reqwest::{Client, RequestBuilder};
 use rmcp::handler::server::tool::RequestId;
@@ -13,14 +13,14 @@ use tokio::sync::Mutex;
 
 use crate::billing::{Change, Lease, Order};
 
-/// How the adapter sees to it that each raise is made once, and by one worker at a time.
+/// The adapter's safeguards against duplicate and concurrent raises.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Form {
-    /// It makes sure that the card is its own, and then orders. An order is known by the id of the request.
+    /// Buggy: checks the lease and then writes, with the request id as the idempotency key.
     ChecksFirst,
-    /// The same, but an order is known by its ticket.
+    /// Buggy: checks the lease and then writes, with the ticket as the idempotency key.
     KnowsTickets,
-    /// An order says under which lease it is, too, and billing refuses it when there is a newer one.
+    /// Fixed: also sends the lease epoch, which billing rejects if a newer lease exists.
     Fenced,
 }
 
@@ -56,19 +56,19 @@ pub struct Raised {
     pub limit: u64,
 }
 
-/// One worker of several that do the same.
+/// One of several identical workers.
 pub struct Adapter {
     worker: String,
     billing: String,
     form: Form,
     client: Client,
-    /// One raise at a time.
+    /// Serializes this worker's raises.
     turn: Mutex<()>,
 }
 
 #[tool_router(server_handler)]
 impl Adapter {
-    /// A worker with a name of its own, for billing at an address such as `http://billing`.
+    /// Creates a uniquely named worker that calls billing at a URL such as `http://billing`.
     pub fn new(worker: &str, billing: &str, form: Form) -> Self {
         let (worker, billing) = (worker.into(), billing.into());
         Self { worker, billing, form, client: Client::new(), turn: Mutex::new(()) }

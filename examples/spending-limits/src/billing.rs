@@ -1,6 +1,6 @@
-//! The service that has the limits. It changes one on `PUT /cards/{card}`, and lists its changes on `GET /changes`.
+//! The billing service. `PUT /cards/{card}` sets a limit and `GET /changes` lists the changes.
 //!
-//! Whoever wants to change the limit of a card takes a lease on it first: `POST /cards/{card}/lease`.
+//! A worker takes a lease with `POST /cards/{card}/lease` before it changes a limit.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,41 +14,41 @@ use axum::{Json, Router};
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpListener;
 
-/// How long a card is its worker's.
+/// The lease duration.
 const LEASE_LASTS: Duration = Duration::from_millis(500);
 
-/// The right to change a card, for a while.
+/// A time-limited right to change a card.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Lease {
-    /// Whose it is.
+    /// The lease holder.
     pub worker: String,
-    /// Each lease on a card has a higher one.
+    /// Increases with each lease on a card.
     pub epoch: u64,
-    /// The limit of the card when the lease was given.
+    /// The card's limit when the lease was granted.
     pub limit: u64,
 }
 
-/// A limit that is to be changed.
+/// A request to change a limit.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Order {
     /// The new limit.
     pub limit: u64,
-    /// For which ticket.
+    /// The approval ticket.
     pub ticket: String,
-    /// An order with a key that is known is not carried out again; it gets the change of the first.
+    /// The idempotency key. A repeated key returns the original change and has no effect.
     pub key: String,
-    /// Under which lease. Who does not say is trusted.
+    /// The lease epoch. An order without one is not fenced.
     pub epoch: Option<u64>,
 }
 
-/// A limit that was changed.
+/// An applied change.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Change {
     /// The card.
     pub card: String,
     /// Its new limit.
     pub limit: u64,
-    /// For which ticket.
+    /// The approval ticket.
     pub ticket: String,
 }
 
@@ -56,7 +56,7 @@ pub struct Change {
 struct Books {
     cards: BTreeMap<String, Card>,
     changes: Vec<Change>,
-    /// By the key of its order, the place of each change.
+    /// The index of each change, by idempotency key.
     known: BTreeMap<String, usize>,
 }
 
@@ -71,11 +71,11 @@ type Billing = Arc<Mutex<Books>>;
 
 type Answer<T> = Result<Json<T>, (StatusCode, String)>;
 
-/// Serves at this address, until something fails for good.
+/// Serves at this address until a fatal error occurs.
 ///
 /// # Errors
 ///
-/// When somebody else has the address.
+/// Fails if the address is in use.
 pub async fn serve(address: &str) -> io::Result<()> {
     let service = Router::new()
         .route("/cards/{card}/lease", post(lease))

@@ -1,9 +1,9 @@
-//! Spending limits of credit cards, raised by assistants.
+//! Credit card spending limits that agents raise through MCP.
 //!
-//! * [`billing`]: the service that has the limits, and knows which worker may change one.
-//! * [`adapter`]: an MCP server with a tool that raises a limit. It runs more than once.
+//! * [`billing`]: the service that stores the limits and grants leases on them.
+//! * [`adapter`]: a replicated MCP server with a tool that raises a limit.
 //!
-//! Services as anybody writes them. Nothing in here knows that there is a simulation; `tests` has that.
+//! This is ordinary production code. Only `tests/` depends on holdover.
 
 pub mod adapter;
 pub mod billing;

@@ -1,7 +1,6 @@
-//! The adapter under faults: the form that checks first is found out, the one that knows tickets, too, and the one that
-//! is fenced survives.
+//! Sweeps of the adapter: both check-then-act versions fail and the fenced version passes.
 //!
-//! `HOLDOVER_LONG=1` has them tried for longer.
+//! Set `HOLDOVER_LONG=1` for longer sweeps.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
@@ -17,9 +16,9 @@ use holdover::prelude::*;
 use holdover::shrink::Effort;
 use holdover::sweep::{Corpus, Example, Replayed};
 use holdover_mcp::trial::{Attempt, DONE_ONCE, OWN_ANSWER, Trial};
-use holdover_unchanged as _; // Sockets, files, clocks and threads are those of simulated hosts.
+use holdover_unchanged as _; // Simulates sockets, files, clocks and threads.
 
-/// All that has to be said about the adapter.
+/// The trial for one version of the adapter.
 fn limits(form: Form) -> Trial {
     holdover_mcp::trial("limits", move |worker| Adapter::new(worker, "http://billing", form))
         .host("billing", || serve("0.0.0.0:80"))
@@ -40,8 +39,8 @@ async fn changes() -> Vec<Change> {
 
 const ADDS_UP: &str = "raises-add-up";
 
-/// What only this system can know: each change adds to the limit that was there. Agents give their calls a name, and make
-/// up the same for the ticket.
+/// An application-specific rule: each change adds to the previous limit. Agents use the name of a
+/// call as its ticket, which links each change to its call.
 fn raises_add_up() -> Rule<BTreeMap<String, u64>> {
     Rule::new(ADDS_UP, "Each raise adds to the limit that a card has.", BTreeMap::new())
         .on(|raises, attempt: &Attempt| {
@@ -70,7 +69,7 @@ fn is_long() -> bool {
     std::env::var_os("HOLDOVER_LONG").is_some()
 }
 
-/// Wherever its seeds begin, a sweep needs no more than 200 runs, and two faults are enough.
+/// From each starting seed, the bugs are found within 200 runs and shrink to at most two faults.
 #[test]
 fn what_is_wrong_is_found_and_made_small() {
     if !is_long() {

@@ -1,4 +1,4 @@
-//! What holdover has to know about the service: who is there, what they do, what has to hold.
+//! The system under test: hosts, workload and rules.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -10,14 +10,14 @@ use holdover::prelude::*;
 use holdover::proptest::collection::vec;
 use holdover::system::Safeguard;
 
-/// The service in one of its forms, and shops that charge a customer.
+/// One version of the service, and the shops that charge a customer.
 pub(crate) struct Billing(pub(crate) Form);
 
-/// All timers are `holdover::time`'s, but for one of hyper's that nobody waits for. So a run is not
-/// stopped every millisecond to look for others.
+/// Disables polling for tokio's timers. All timers come from `holdover::time`, except one in hyper
+/// that nothing depends on.
 const ITS_TIMERS: HostOptions = HostOptions { plain_timers: false };
 
-/// A shop was told that its order is on the bill.
+/// A shop received confirmation that its order is on the bill.
 #[derive(Debug, serde::Serialize)]
 struct Charged {
     cents: u64,
@@ -57,7 +57,7 @@ impl System for Billing {
         }
     }
 
-    /// With what a failure of the first form is held against.
+    /// The fixed version, so that a report can say whether it prevents the failure.
     fn safeguards(&self) -> Vec<Safeguard> {
         match self.0 {
             Form::KeyAfterEffect => {
@@ -97,7 +97,7 @@ impl System for Billing {
     }
 }
 
-/// One order after the other.
+/// Submits orders sequentially.
 async fn order(shop: String, orders: Vec<u64>) -> Result<(), Problem> {
     for (number, cents) in orders.into_iter().enumerate() {
         client().charge(&format!("{shop}/order-{}", number + 1), cents).await?;

@@ -1,4 +1,4 @@
-//! The system under test: who is there, what is asked of it, what has to hold.
+//! The system under test: hosts, workload and rules.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -13,23 +13,24 @@ use serde::{Deserialize, Serialize};
 
 use crate::provider::{self, Mailed};
 
-/// A queue, its workers, a mail provider, and a shop that wants its invoices to be mailed.
+/// A queue, its workers, a mail provider, and a shop that submits invoices.
 pub(crate) struct Invoicing {
     pub(crate) form: Form,
 }
 
-/// What is asked of it in one run.
+/// The workload of one run.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Work {
     form: Form,
     workers: usize,
-    /// How many pages each invoice has.
+    /// The page count of each invoice.
     pages: Vec<u32>,
 }
 
 const WORKERS: [&str; 3] = ["worker-1", "worker-2", "worker-3"];
 
-/// All code here waits with `holdover::time`, so simulated time in which nothing happens costs nothing.
+/// Disables polling for tokio's timers. All timers come from `holdover::time`, so idle time is
+/// free.
 const TIMERS: HostOptions = HostOptions { plain_timers: false };
 
 impl System for Invoicing {
@@ -44,18 +45,18 @@ impl System for Invoicing {
             .prop_map(|(form, workers, pages)| Work { form, workers, pages })
     }
 
-    /// One worker may be gone for good, so a second one is always there, also in a work made small.
+    /// One worker may fail permanently, so even a shrunk workload needs two.
     fn admit(&self, work: &Work) -> Result<(), String> {
         let is_possible = (2..=WORKERS.len()).contains(&work.workers);
         holds(is_possible, || format!("there cannot be {} workers", work.workers))
     }
 
-    /// What is tested is not made simpler.
+    /// Shrinking must not change the version under test.
     fn fixed(&self) -> &[&str] {
         &["form"]
     }
 
-    /// What broke one form is tried on the others, too.
+    /// Lets a plan that broke one version be replayed against the others.
     fn renew(&self, work: &mut Work) {
         work.form = self.form;
     }
@@ -119,7 +120,7 @@ pub(crate) fn add_worker(world: &mut World, form: Form, name: &'static str) {
     world.host_with(name, TIMERS, move || worker::run(form, name, "queue:80"));
 }
 
-/// Adds a shop that wants invoices with so many pages to be mailed, and waits until they are.
+/// Adds a shop that submits invoices with these page counts and waits until they are mailed.
 pub(crate) fn add_shop(world: &mut World, pages: &[u32]) {
     let pages = pages.to_vec();
     world.client_with("shop", TIMERS, move || shop(pages.clone()));
@@ -135,7 +136,7 @@ async fn shop(pages: Vec<u32>) {
     }
 }
 
-/// The rule that matters. Its state is which invoices were mailed.
+/// The main rule. Its state is the set of mailed invoices.
 pub(crate) fn mailed_once() -> Rule<BTreeSet<u64>> {
     Rule::new("mailed-once", "Every invoice is mailed once.", BTreeSet::new()).on(
         |mailed, Mailed { invoice }| {

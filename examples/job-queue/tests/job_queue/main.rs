@@ -1,6 +1,6 @@
-//! The job queue on a simulated network, disk and clock: the fixed form holds, the broken ones fail.
+//! Sweeps of the job queue: the fixed version passes and the buggy versions fail.
 //!
-//! `HOLDOVER_LONG=1` has these tests do more of the same.
+//! Set `HOLDOVER_LONG=1` for longer sweeps.
 
 mod invoicing;
 mod provider;
@@ -15,7 +15,7 @@ use invoicing::Invoicing;
 
 const BROKEN: [Form; 2] = [Form::CompletesByJob, Form::BeatsForever];
 
-/// Where the plans are that broke one form or another.
+/// The regression corpus for all versions.
 const SEEDS: &str = "seeds";
 
 fn sweep(form: Form) -> Sweep {
@@ -32,7 +32,7 @@ fn every_invoice_is_mailed_once() {
     sweep(Form::Fixed).corpus(SEEDS).runs(runs).require_all().assert_holds();
 }
 
-/// The same without a type of one's own.
+/// The same system, defined with a closure instead of a `System` type.
 #[test]
 fn a_closure_is_enough_to_begin_with() {
     holdover::system("one invoice", |world| {
@@ -47,7 +47,7 @@ fn a_closure_is_enough_to_begin_with() {
     .assert_holds();
 }
 
-/// The first failure of a broken form among 200 seeds, made small.
+/// Finds and shrinks the first failure of a buggy version within 200 seeds.
 fn first_failure(form: Form, from_seed: u64) -> (Sweep, Shrunk) {
     let sweep = sweep(form).seeds(from_seed..from_seed + 200);
     let failure = sweep.clone().first_failure().expect("it is broken");
@@ -72,7 +72,7 @@ fn a_broken_form_is_found_within_200_runs_and_needs_two_faults_at_most() {
 fn what_broke_one_form_breaks_it_again_and_not_the_fixed_one() {
     let corpus = Corpus::load(Path::new(SEEDS)).expect("they can be read");
     assert_eq!(corpus.plans().len(), BROKEN.len());
-    // Which form it is says the work of each plan.
+    // Each plan's workload selects the version.
     let fixed = AnySystem::from(Invoicing { form: Form::Fixed });
     for replayed in corpus.replay(&|_| Ok(fixed.clone())).expect("they can be run") {
         assert!(replayed.standing().is_refound(), "{}", replayed.file.display());
@@ -82,7 +82,7 @@ fn what_broke_one_form_breaks_it_again_and_not_the_fixed_one() {
     }
 }
 
-/// How the files in `seeds` were made.
+/// Regenerates the plans in `seeds/`.
 #[test]
 #[ignore = "it writes files"]
 fn save_what_breaks_the_broken_forms() {

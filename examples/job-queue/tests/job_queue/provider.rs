@@ -1,4 +1,4 @@
-//! The mail provider, as far as the queue can see it: it is somebody else's.
+//! A stand-in for the third-party mail provider.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -12,7 +12,7 @@ pub(crate) struct Mailed {
     pub(crate) invoice: u64,
 }
 
-/// Delivers mails, each once: it drops those with an id that it has had.
+/// Delivers mails, deduplicating them by id.
 pub(crate) async fn run(port: u16) {
     let delivered = Arc::new(Mutex::new(BTreeSet::new()));
     let deliver = move |mail: Mail| {

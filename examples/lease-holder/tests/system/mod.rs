@@ -1,4 +1,4 @@
-//! What holdover has to know about the system: who is there, what they do, what is claimed.
+//! The system under test: hosts, workload and claims.
 
 use std::time::Duration;
 
@@ -16,19 +16,19 @@ use holdover_model::event::{Event, Outcome};
 use holdover_model::identity::OperationId;
 use holdover_model::receipt::Receipt;
 
-/// The system in one of its forms, and whoever wants rules to be changed.
+/// One version of the system, and the callers that request changes.
 pub(crate) struct Routing(pub(crate) Form);
 
 pub(crate) const WORKERS: [&str; 2] = ["worker-A", "worker-B"];
 
-/// There are few rules, so that workers want the same.
+/// Few rules, so that workers contend for them.
 const RULES: [&str; 2] = ["checkout", "search"];
 
-/// All timers are `holdover::time`'s, so a run is not stopped every millisecond to look for others.
+/// Disables polling for tokio's timers, because all timers come from `holdover::time`.
 const ITS_TIMERS: HostOptions = HostOptions { plain_timers: false };
 
-/// The rows that are about what this system claims. The others are about consents and ids that callers
-/// bring along, about leases that are taken back, and about workers that lie.
+/// The checklist rows that apply to this system's claims. The others cover approvals,
+/// caller-supplied ids, lease revocation and dishonest workers.
 const CLAIMED: [&str; 9] = [
     "pause-before-the-mutation",
     "expire-and-grant",
@@ -42,7 +42,7 @@ const CLAIMED: [&str; 9] = [
 ];
 
 impl System for Routing {
-    /// For each caller, which rules it wants to be changed, one after the other.
+    /// The rules that each caller changes, in order.
     type Work = Vec<Vec<usize>>;
 
     fn name(&self) -> String {
@@ -68,7 +68,7 @@ impl System for Routing {
         }
     }
 
-    /// With what a failure of the first form is held against.
+    /// The fixed version, so that a report can say whether it prevents the failure.
     fn safeguards(&self) -> Vec<Safeguard> {
         match self.0 {
             Form::AsksFirst => {
@@ -127,7 +127,7 @@ impl System for Routing {
     }
 }
 
-/// Wants one change after the other, and waits for each.
+/// Requests changes sequentially, waiting for each to complete.
 async fn call(caller: String, rules: Vec<usize>) {
     for (number, rule) in rules.into_iter().enumerate() {
         let change = Change {
