@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Draws the picture at the top of the README anew, from a saved run. Needs Chromium.
+# Regenerates the README's timeline image from a saved plan. Requires Chromium.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 page=$(mktemp --suffix .html)

@@ -1,38 +1,38 @@
-name: Something is wrong
-description: A run, a verdict or a message that is not as it should be
+name: Bug report
+description: An incorrect run, verdict or message
 body:
   - type: markdown
     attributes:
       value: |
-        The best report is a plan file: with it your run happens here again, to the last packet.
+        Include a plan file if you can. It lets us replay your run exactly.
   - type: textarea
     id: plan
     attributes:
-      label: The plan file
+      label: Plan file
       description: >
-        A sweep that fails ends with `saved as FILE`. Paste that file. If the system is not public, a plan of the
-        reference system or of a small one that shows the same helps as much. Without one, write `none`.
+        A failing sweep prints the path of its saved plan. Paste that file. If your system is private, a plan that shows
+        the problem in the reference system or a small example is just as useful. If you have no plan, write `none`.
       render: toml
     validations:
       required: true
   - type: textarea
     id: said
     attributes:
-      label: What was said
-      description: The command, and all that it printed.
+      label: Command and output
+      description: The command that you ran and its complete output.
       render: text
     validations:
       required: true
   - type: textarea
     id: expected
     attributes:
-      label: What should have happened
+      label: Expected behavior
     validations:
       required: true
   - type: input
     id: version
     attributes:
       label: Version
-      description: What `holdover --version` says, and the operating system.
+      description: The output of `holdover --version`, and your operating system.
     validations:
       required: true

@@ -1,16 +1,16 @@
-name: A design, a fault or a rule is missing
-description: Something that real systems do, or that happens to them, and that cannot be tried yet
+name: Missing design, fault or rule
+description: A behavior or failure of real systems that holdover cannot test yet
 body:
   - type: textarea
     id: what
     attributes:
-      label: What happens
-      description: Where it has happened, with a link if there is one.
+      label: Scenario
+      description: Describe the behavior and where it has occurred, with a link if you have one.
     validations:
       required: true
   - type: textarea
     id: design
     attributes:
-      label: The design or the plan, as far as it can be written
-      description: A design file (`holdover design` lists the settings), or a plan file with the nearest fault.
+      label: Closest design or plan
+      description: A design file (`holdover design` lists the settings), or a plan file with the most similar fault.
       render: toml

@@ -1,26 +1,26 @@
-name: Two runs of one seed differ
-description: A sweep or a replay said DIVERGES
+name: Nondeterministic run
+description: A sweep or replay reported DIVERGES
 body:
   - type: textarea
     id: plan
     attributes:
-      label: The plan file
-      description: What was saved, or the seed and the system.
+      label: Plan file
+      description: The saved plan, or the seed and the system.
       render: toml
     validations:
       required: true
   - type: textarea
     id: difference
     attributes:
-      label: The first difference
-      description: The line that begins with DIVERGES, from `sweep --check-determinism`.
+      label: First difference
+      description: The line that starts with DIVERGES in the output of `sweep --check-determinism`.
       render: text
     validations:
       required: true
   - type: textarea
     id: crates
     attributes:
-      label: What the code on the hosts uses
-      description: Crates that have threads, clocks or randomness of their own, with their versions.
+      label: Dependencies of the simulated code
+      description: Crates that use their own threads, clocks or randomness, with their versions.
     validations:
       required: true
