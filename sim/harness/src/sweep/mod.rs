@@ -22,6 +22,7 @@ mod collector;
 mod corpus;
 mod divergence;
 mod example;
+mod into_sweep;
 mod outcome;
 mod round;
 mod seeds;
@@ -42,6 +43,7 @@ use holdover_events::parallel;
 pub use corpus::{Corpus, Replayed, Standing, SystemOf};
 pub use divergence::{Difference, Divergence};
 pub use example::Example;
+pub use into_sweep::IntoSweep;
 pub use outcome::{Failure, Outcome};
 pub(crate) use seeds::from_environment;
 pub use seeds::{Asked, SeedsError, parse_seeds};
@@ -173,8 +175,8 @@ impl Sweep {
     /// # Panics
     ///
     /// When it cannot be run at all: see [`try_new`](Self::try_new).
-    pub fn new(system: impl Into<AnySystem>) -> Self {
-        Self::try_new(system).unwrap_or_else(|error| panic!("{error}"))
+    pub fn new<Marker>(system: impl IntoSweep<Marker>) -> Self {
+        system.into_sweep()
     }
 
     /// The same.
