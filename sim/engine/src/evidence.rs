@@ -1,8 +1,8 @@
-//! What hosts say has happened: events of the built-in vocabulary, or of any type of one's own.
+//! Events emitted by hosts.
 //!
-//! The vocabulary is [`holdover_events::event`]; whoever emits it has the built-in invariants and
-//! acceptance tables. Every other type that can be written down and shown will do as well: both are
-//! part of a run's digest, stand in its timeline, and can be what a fault waits for.
+//! Events of the [built-in schema](holdover_events::event) feed the built-in invariants and
+//! acceptance checklist. Any other `Serialize + Debug` type can be an event too. Both kinds enter
+//! the run's digest, appear in its timeline and can trigger faults.
 //!
 //! ```
 //! #[derive(Debug, serde::Serialize)]
@@ -25,41 +25,20 @@ use holdover_events::event::line::Field;
 use holdover_events::event::{Event, EventKind};
 use serde::{Deserialize, Serialize, Serializer};
 
-/// One event, of the vocabulary or of a type of one's own.
-///
-/// ```
-/// use holdover::evidence::Evidence;
-///
-/// # #[derive(Debug, serde::Serialize)] struct CardCharged { cents: u64 }
-/// let evidence = Evidence::new(CardCharged { cents: 4_200 });
-/// assert!(matches!(evidence, Evidence::Own(_)));
-/// assert_eq!(evidence.to_string(), "CardCharged { cents: 4200 }");
-/// assert_ne!(evidence, Evidence::new(CardCharged { cents: 1 }), "they do not say the same");
-/// ```
+/// An event of the built-in schema or of a user-defined type.
 #[derive(Clone)]
 #[expect(
     clippy::large_enum_variant,
     reason = "nearly all events of a system are of one of the two"
 )]
 pub enum Evidence {
-    /// An event of the vocabulary.
+    /// A built-in event.
     Known(Event),
     /// An event of any other type.
     Own(OwnEvent),
 }
 
-/// An event of a type that is not the vocabulary's.
-///
-/// ```
-/// use holdover::evidence::Evidence;
-///
-/// # #[derive(Debug, serde::Serialize)] struct CardCharged { cents: u64 }
-/// let told = match Evidence::new(CardCharged { cents: 4_200 }) {
-///     Evidence::Known(event) => format!("of the vocabulary: {event}"),
-///     Evidence::Own(event) => format!("of the shop: {event}"),
-/// };
-/// assert_eq!(told, "of the shop: CardCharged { cents: 4200 }");
-/// ```
+/// A type-erased, user-defined event.
 #[derive(Clone)]
 pub struct OwnEvent {
     kind: EventName,
@@ -82,18 +61,7 @@ impl<E: Serialize + fmt::Debug + Send + Sync + 'static> Own for E {
 }
 
 impl Evidence {
-    /// Takes an event for evidence.
-    ///
-    /// ```
-    /// use holdover::evidence::Evidence;
-    ///
-    /// #[derive(Debug, serde::Serialize)]
-    /// struct CardCharged { cents: u64 }
-    ///
-    /// let evidence = Evidence::new(CardCharged { cents: 4_200 });
-    /// assert_eq!(evidence.kind().as_str(), "card-charged");
-    /// assert_eq!(evidence.get::<CardCharged>().unwrap().cents, 4_200);
-    /// ```
+    /// Wraps an event.
     pub fn new<E: Serialize + fmt::Debug + Send + Sync + 'static>(event: E) -> Self {
         let mut event = Some(event);
         let slot: &mut dyn Any = &mut event;
@@ -105,7 +73,7 @@ impl Evidence {
         Self::Own(OwnEvent { kind, event: Arc::new(event) })
     }
 
-    /// What kind of event it is: of a type of one's own its name, of an enum that of its variant.
+    /// Returns the event's type name, or its variant name for an enum, in kebab case.
     ///
     /// ```
     /// use holdover::evidence::{EventName, Evidence};
@@ -124,17 +92,7 @@ impl Evidence {
         }
     }
 
-    /// The event, if it is of this type.
-    ///
-    /// ```
-    /// use holdover::evidence::Evidence;
-    ///
-    /// # #[derive(Debug, serde::Serialize)] struct CardCharged { cents: u64 }
-    /// # #[derive(Debug, serde::Serialize)] struct CardDeclined;
-    /// let evidence = Evidence::new(CardCharged { cents: 4_200 });
-    /// assert!(evidence.get::<CardCharged>().is_some_and(|charged| charged.cents == 4_200));
-    /// assert!(evidence.get::<CardDeclined>().is_none());
-    /// ```
+    /// Downcasts the event to `E`.
     pub fn get<E: 'static>(&self) -> Option<&E> {
         let event: &dyn Any = match self {
             Self::Known(event) => event,
@@ -143,17 +101,7 @@ impl Evidence {
         event.downcast_ref()
     }
 
-    /// The event, if it is one of the vocabulary.
-    ///
-    /// ```
-    /// use holdover::evidence::Evidence;
-    /// use holdover_events::event::Event;
-    ///
-    /// # #[derive(Debug, serde::Serialize)] struct CardCharged { cents: u64 }
-    /// let unknown = Event::OutcomeUnknown { operation_id: "op-1".into(), attempt_id: Default::default() };
-    /// assert_eq!(Evidence::new(unknown.clone()).known(), Some(&unknown));
-    /// assert_eq!(Evidence::new(CardCharged { cents: 4_200 }).known(), None);
-    /// ```
+    /// Returns the event if it is a built-in one.
     pub fn known(&self) -> Option<&Event> {
         match self {
             Self::Known(event) => Some(event),
@@ -161,7 +109,7 @@ impl Evidence {
         }
     }
 
-    /// Adds it to what a digest is made of.
+    /// Appends the event's digest input to `buffer`.
     pub(crate) fn write(&self, buffer: Vec<u8>) -> Vec<u8> {
         match self {
             Self::Known(event) => postcard::to_extend(event, buffer)
@@ -227,7 +175,7 @@ impl fmt::Display for OwnEvent {
     }
 }
 
-/// What an event that code has [logged](crate::world::emit()) does not say, although some invariants ask for it.
+/// Fields that some invariants need but a [logged](crate::world::emit()) event omits.
 ///
 /// ```
 /// let shop = holdover::system("shop", |world| world.client("till", || async {
@@ -238,50 +186,25 @@ impl fmt::Display for OwnEvent {
 /// assert_eq!(unsaid.fields[0].as_str(), "expires_at_ns");
 /// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(alias = "MissingField")]
 pub struct Unsaid {
     /// The fields that are missing.
     pub fields: Vec<Field>,
-    /// The place in the code: file and line.
+    /// The file and line that logged the event.
     pub source: String,
 }
 
-/// The rule that evidence breaks which does not say what it is about.
+/// The rule that is broken by an event without its identifying fields.
 #[doc(hidden)]
 pub const EVIDENCE_IS_WHOLE: &str = "evidence-is-whole";
 
-/// The kind of an event, by the name that plans and reports have for it: `effect-committed`, or
-/// `card-charged` for a type `CardCharged`.
-///
-/// ```
-/// use holdover::fault::{Fault, PlannedFault, Trigger};
-/// # use holdover::{run::run, search::quiet, system::AnySystem};
-/// # #[derive(Debug, serde::Serialize)] struct CardCharged { cents: u64 }
-/// # let shop = AnySystem::from(holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::emit(CardCharged { cents: 4_200 }) });
-/// # }));
-/// # let mut plan = quiet(shop.simplest());
-///
-/// // The buyer crashes as soon as the card is charged.
-/// let trigger = Trigger::Event { kind: "card-charged".into(), nth: 1, host: None };
-/// let fault = Fault::Crash { host: "buyer".into(), restart_after_us: 5_000 };
-/// plan.faults.push(PlannedFault { trigger, fault });
-/// assert_eq!(run(&shop, &plan)?.faults_fired[0].after_events, 1);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// An event kind as plans and reports name it: `card-charged` for a type `CardCharged`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct EventName(Cow<'static, str>);
 
 impl EventName {
     /// The name.
-    ///
-    /// ```
-    /// use holdover::evidence::Evidence;
-    ///
-    /// # #[derive(Debug, serde::Serialize)] struct CardCharged { cents: u64 }
-    /// let kind = Evidence::new(CardCharged { cents: 4_200 }).kind();
-    /// assert!(kind.as_str().starts_with("card-"), "it is about a card");
-    /// ```
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -323,8 +246,7 @@ impl fmt::Debug for EventName {
     }
 }
 
-/// The name with which an event begins when it is shown, in kebab case; that of its type if it
-/// begins with none.
+/// The first word of the event's `Debug` output, or else its type name, in kebab case.
 fn kind_of(event: &dyn fmt::Debug, type_name: &str) -> String {
     let mut first = FirstWord(String::new());
     // It ends with an error as soon as the word does.

@@ -12,6 +12,8 @@ pub mod message;
 pub mod net;
 pub mod point;
 pub mod random;
+#[cfg(test)]
+mod testing;
 pub mod time;
 pub mod world;
 

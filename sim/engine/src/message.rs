@@ -1,8 +1,7 @@
-//! Messages of a named kind, which a fault can lose or repeat.
+//! Application-level messages that faults can drop or redeliver.
 //!
-//! A network knows bytes. Where a queue loses one kind of message, or hands the same job out
-//! twice, the code under test has to say what it is about to send: once, at the place where
-//! it sends. Outside of a simulation every message is delivered once.
+//! The network only sees bytes. To simulate a queue that loses one kind of message or delivers a
+//! job twice, call [`delivery`] where the message is sent.
 //!
 //! ```
 //! use holdover::message::{Delivery, delivery};
@@ -37,13 +36,19 @@
 pub use crate::world::Delivery;
 use crate::world::context;
 
-/// Asks what becomes of a message of this kind that is about to be sent to a host.
+/// Returns how to deliver a message of this `kind` to the host `to`.
 ///
-/// ```
-/// use holdover::message::{Delivery, delivery};
-///
-/// assert_eq!(delivery("worker-A", "perform"), Delivery::Once);
-/// ```
+/// Outside a simulation, always returns [`Delivery::Once`].
 pub fn delivery(to: &str, kind: &str) -> Delivery {
     context::with_current(|core, host| core.delivery(host, to, kind)).unwrap_or(Delivery::Once)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn messages_are_delivered_once_outside_a_simulation() {
+        assert_eq!(delivery("worker", "job"), Delivery::Once);
+    }
 }

@@ -1,8 +1,7 @@
-//! Named points in the code under test, where a fault can strike exactly.
+//! Failpoints: named places in the code under test where faults can be injected.
 //!
-//! A freeze at a point stops the task right there, along with its host; a stall stops the
-//! task alone; after a crash the task never gets past it. Outside a simulation a point is
-//! always passed at once and costs nearly nothing.
+//! A freeze at a failpoint pauses the task and its host, a stall pauses only the task, and a crash
+//! ends the task there.
 //!
 //! ```
 //! # use std::time::Duration;
@@ -20,7 +19,7 @@
 //! # let fault = Fault::Crash { host: "worker".into(), restart_after_us: 1_000_000 };
 //! # world.plan(PlannedFault { trigger, fault })?;
 //! # assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
-//! // With a crash at the point the worker begins anew: it reserves twice and charges once.
+//! // After a crash at the failpoint the worker restarts: it reserves twice and charges once.
 //! let records = world.records();
 //! let events = records.iter().map(|record| record.event.kind().to_string());
 //! assert!(events.eq(["reserved", "reserved", "charged"]));
@@ -34,41 +33,15 @@ use std::task::{Context, Poll};
 use crate::time::ready_in_turn;
 use crate::world::{StallId, context};
 
-/// Marks a moment that a plan can name, for example `point("before-effect").await`.
+/// Marks a failpoint, for example `point("before-effect").await`.
 ///
-/// ```
-/// use holdover::fault::{Fault, PlannedFault, Trigger};
-/// use holdover::point;
-/// # use std::time::Duration;
-/// # use holdover::{random::Seed, world::{RunEnd, World}};
-/// # #[derive(Debug, serde::Serialize)] struct Charged;
-/// # let mut world = World::new(Seed(1), Default::default());
-///
-/// world.client("worker", || async {
-///     point("before-charge").await;
-///     holdover::emit(Charged);
-/// });
-/// let trigger = Trigger::Point { host: "worker".into(), name: "before-charge".into(), nth: 1 };
-/// let fault = Fault::Freeze { host: "worker".into(), for_us: 5_000_000 };
-/// world.plan(PlannedFault { trigger, fault })?;
-/// # assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
-/// assert_eq!(world.records()[0].at_ns, 5_000_000_000);
-/// # Ok::<(), holdover::world::UnknownHost>(())
-/// ```
+/// Outside a simulation the future is always ready, so the call can stay in production code.
+#[doc(alias = "failpoint")]
 pub fn point(name: &str) -> Point<'_> {
     Point { name, reached: false, stall: None }
 }
 
-/// The future of [`point`].
-///
-/// ```
-/// use std::pin::pin;
-/// use std::task::{Context, Waker};
-///
-/// // Outside of a simulation nothing waits for it, so it can stay in what is shipped.
-/// let mut context = Context::from_waker(Waker::noop());
-/// assert!(pin!(holdover::point("before-charge")).poll(&mut context).is_ready());
-/// ```
+/// The future returned by [`point`].
 #[derive(Debug)]
 #[must_use = "a point is only reached when it is awaited"]
 pub struct Point<'a> {
@@ -96,5 +69,16 @@ impl Future for Point<'_> {
             }
         })
         .unwrap_or(Poll::Ready(()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_point_is_ready_outside_a_simulation() {
+        let mut context = Context::from_waker(std::task::Waker::noop());
+        assert!(Pin::new(&mut point("any")).poll(&mut context).is_ready());
     }
 }

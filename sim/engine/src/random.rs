@@ -1,36 +1,14 @@
-//! Labelled random streams: all randomness of a run comes from here.
+//! Labelled random streams, the source of all randomness in a run.
 //!
-//! Every purpose has a stream of its own, keyed by the run's seed and a label. A new draw in
-//! one place therefore shifts no other place, and a saved seed keeps its meaning while the
-//! code around it grows.
-//!
-//! ```
-//! use holdover::random::{Seed, between};
-//!
-//! let delay_us = |loses_packets: bool| {
-//!     if loses_packets {
-//!         between(&mut Seed(7).stream("losses"), 1, 9);
-//!     }
-//!     between(&mut Seed(7).stream("delays"), 0, 1_000_000)
-//! };
-//! assert_eq!(delay_us(false), delay_us(true), "one more draw elsewhere changes nothing");
-//! ```
+//! Each stream is keyed by the run's seed and a label. Sampling from one stream does not affect
+//! another, so saved seeds stay meaningful as the code changes.
 
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-/// What a run's randomness grows from.
-///
-/// ```
-/// use holdover::random::Seed;
-///
-/// # let sweep = holdover::system("shop", |world| world.client("buyer", || async {})).sweep();
-/// let run = sweep.run_seed(Seed(7));
-/// assert_eq!(run.digest, sweep.run_seed(Seed(7)).digest, "the same run, to the last packet");
-/// assert_eq!(format!("seed {}", Seed(7)), "seed 7");
-/// ```
+/// The seed of all random streams in a run.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
@@ -38,7 +16,7 @@ use sha2::{Digest as _, Sha256};
 pub struct Seed(pub u64);
 
 impl Seed {
-    /// The stream of one purpose: the same seed and label give the same draws, always.
+    /// Returns the stream for `label`. The same seed and label always yield the same values.
     ///
     /// ```
     /// use holdover::random::Seed;
@@ -62,40 +40,37 @@ impl std::fmt::Display for Seed {
     }
 }
 
-/// A number from `min` to `max`, both included, by multiply and shift.
+/// Samples uniformly from `min..=max`.
 ///
-/// The bias is below 2⁻³² for every range that a simulation uses; a draw takes exactly one
-/// word of the stream, so streams stay aligned whatever the range is.
-///
-/// ```
-/// use holdover::random::{Seed, between};
-///
-/// let mut dice = Seed(7).stream("dice");
-/// let thrown: Vec<_> = (0..100).map(|_| between(&mut dice, 1, 6)).collect();
-/// assert_eq!((thrown.iter().min(), thrown.iter().max()), (Some(&1), Some(&6)));
-/// ```
+/// Consumes exactly one word of the stream, so streams stay aligned for any range. The bias of the
+/// multiply-and-shift method is below 2⁻³² for the ranges a simulation uses.
 pub fn between(rng: &mut ChaCha8Rng, min: u64, max: u64) -> u64 {
     let width = u128::from(max.saturating_sub(min)) + 1;
     let offset = (u128::from(rng.next_u64()) * width) >> 64;
     min + u64::try_from(offset).expect("the offset is below the width")
 }
 
-/// One of several, each as likely as the others.
-///
-/// ```
-/// use holdover::random::{Seed, choose};
-///
-/// let mut payments = Seed(7).stream("payments");
-/// let ways = ["cash", "card", "voucher"];
-/// let chosen: Vec<_> = (0..100).map(|_| *choose(&mut payments, &ways)).collect();
-/// assert!(ways.iter().all(|way| chosen.contains(way)));
-/// ```
+/// Chooses an element uniformly.
 ///
 /// # Panics
 ///
-/// When there is none.
+/// Panics if `among` is empty.
 pub fn choose<'a, T>(rng: &mut ChaCha8Rng, among: &'a [T]) -> &'a T {
     let last = among.len().checked_sub(1).expect("there is something to choose from");
     let index = between(rng, 0, last as u64);
     &among[usize::try_from(index).expect("it is at most the length of a slice")]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sampling_covers_exactly_the_given_values() {
+        let mut rng = Seed(7).stream("test");
+        let numbers: Vec<_> = (0..100).map(|_| between(&mut rng, 1, 6)).collect();
+        assert_eq!((numbers.iter().min(), numbers.iter().max()), (Some(&1), Some(&6)));
+        let letters: Vec<_> = (0..100).map(|_| *choose(&mut rng, b"abc")).collect();
+        assert!(b"abc".iter().all(|letter| letters.contains(letter)));
+    }
 }

@@ -1,8 +1,7 @@
-//! Timers whose deadlines the engine knows, so that idle time costs nothing.
+//! Timers that let the engine skip idle time.
 //!
-//! The same functions as in `tokio::time`, and outside of a simulation they are tokio's own
-//! timers. Inside, a deadline is kept to the nanosecond; tokio's own timers are rounded up to
-//! the next millisecond.
+//! These mirror `tokio::time` and delegate to it outside a simulation. Inside one, deadlines are
+//! exact to the nanosecond, whereas tokio rounds up to the next millisecond.
 //!
 //! ```
 //! // use tokio::time::sleep;
@@ -11,7 +10,7 @@
 //! # use holdover::{random::Seed, world::{HostOptions, RunEnd, World}};
 //!
 //! # let mut world = World::new(Seed(1), Default::default());
-//! let timers = HostOptions { plain_timers: false }; // There are none but those of this module.
+//! let timers = HostOptions { plain_timers: false }; // No tokio timers.
 //! world.client_with("worker", timers, || sleep(Duration::from_secs(86_400)));
 //! assert_eq!(world.run_until_clients_end(Duration::MAX), RunEnd::Stopped);
 //! assert!(world.steps() < 10); // For a whole day.
@@ -29,47 +28,16 @@ pub use tokio::time::Instant;
 
 use crate::world::{TimerId, context};
 
-/// As good as never, and still far from what an [`Instant`] can hold.
+/// Effectively never, but well within the range of [`Instant`].
 const FAR: Duration = Duration::from_secs(86_400 * 365 * 30);
 
-/// Waits for a time.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{random::Seed, world::{HostOptions, RunEnd, World}};
-/// use holdover::time::{Instant, sleep};
-///
-/// # let mut world = World::new(Seed(1), Default::default());
-/// # world.client_with("worker", HostOptions { plain_timers: false }, || async {
-/// let started = Instant::now();
-/// for attempt in 0..3 {
-///     sleep(Duration::from_secs(1 << attempt)).await; // Longer before each attempt.
-/// }
-/// assert_eq!(started.elapsed(), Duration::from_secs(7));
-/// # });
-/// # assert_eq!(world.run_until_clients_end(Duration::from_secs(600)), RunEnd::Stopped);
-/// ```
+/// Waits until `duration` has elapsed.
 pub fn sleep(duration: Duration) -> Sleep {
     let now = Instant::now();
     sleep_until(now.checked_add(duration).unwrap_or(now + FAR))
 }
 
-/// Waits until the monotonic clock of this host shows `deadline`.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{random::Seed, world::{HostOptions, RunEnd, World}};
-/// use holdover::time::{Instant, sleep, sleep_until};
-///
-/// # let mut world = World::new(Seed(1), Default::default());
-/// # world.client_with("worker", HostOptions { plain_timers: false }, || async {
-/// let next_report = Instant::now() + Duration::from_secs(60);
-/// sleep(Duration::from_secs(7)).await; // However long the work takes.
-/// sleep_until(next_report).await;
-/// assert_eq!(Instant::now(), next_report);
-/// # });
-/// # assert_eq!(world.run_until_clients_end(Duration::from_secs(600)), RunEnd::Stopped);
-/// ```
+/// Waits until this host's monotonic clock reaches `deadline`.
 pub fn sleep_until(deadline: Instant) -> Sleep {
     let timer = if context::is_simulated() {
         Timer::Simulated(None)
@@ -80,27 +48,6 @@ pub fn sleep_until(deadline: Instant) -> Sleep {
 }
 
 /// The future of [`sleep`] and [`sleep_until`].
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{random::Seed, world::{HostOptions, RunEnd, World}};
-/// use holdover::time::sleep;
-///
-/// # let mut world = World::new(Seed(1), Default::default());
-/// # world.client_with("worker", HostOptions { plain_timers: false }, || async {
-/// let mut closing_time = std::pin::pin!(sleep(Duration::from_secs(5)));
-/// let mut served = 0;
-/// loop {
-///     tokio::select! {
-///         biased;
-///         () = &mut closing_time => break,
-///         () = sleep(Duration::from_secs(2)) => served += 1,
-///     }
-/// }
-/// assert_eq!(served, 2);
-/// # });
-/// # assert_eq!(world.run_until_clients_end(Duration::from_secs(600)), RunEnd::Stopped);
-/// ```
 #[derive(Debug)]
 #[must_use = "nothing waits until this is awaited"]
 pub struct Sleep {
@@ -116,21 +63,7 @@ enum Timer {
 }
 
 impl Sleep {
-    /// When it ends.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{random::Seed, world::{HostOptions, RunEnd, World}};
-    /// use holdover::time::{Instant, sleep};
-    ///
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client_with("worker", HostOptions { plain_timers: false }, || async {
-    /// let closing_time = sleep(Duration::from_secs(5));
-    /// sleep(Duration::from_secs(2)).await;
-    /// assert_eq!(closing_time.deadline() - Instant::now(), Duration::from_secs(3));
-    /// # });
-    /// # assert_eq!(world.run_until_clients_end(Duration::from_secs(600)), RunEnd::Stopped);
-    /// ```
+    /// Returns the instant at which the future completes.
     pub fn deadline(&self) -> Instant {
         self.deadline
     }
@@ -155,8 +88,8 @@ impl Future for Sleep {
     }
 }
 
-/// Ready, but not for ever without a break: a task that waits only for what has come already
-/// would otherwise never give way, and nobody could tell that it makes no progress.
+/// Ready, subject to tokio's cooperative budget. Otherwise a task that only awaits ready futures
+/// would never yield, and the engine could not detect the livelock.
 pub(crate) fn ready_in_turn(cx: &mut Context<'_>) -> Poll<()> {
     coop::poll_proceed(cx).map(|turn| turn.made_progress())
 }
@@ -169,7 +102,7 @@ impl Drop for Sleep {
     }
 }
 
-/// Gives up on a future after a time. The time runs from this call, not from the first poll.
+/// Requires `future` to complete within `duration`, counted from this call.
 ///
 /// ```
 /// # use std::time::Duration;
@@ -190,7 +123,7 @@ impl Drop for Sleep {
 ///
 /// # Errors
 ///
-/// [`Elapsed`] when the time is up first.
+/// Returns [`Elapsed`] if the deadline passes first.
 pub fn timeout<F: IntoFuture>(
     duration: Duration,
     future: F,
@@ -206,75 +139,24 @@ pub fn timeout<F: IntoFuture>(
     }
 }
 
-/// The time was up.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{random::Seed, world::{HostOptions, RunEnd, World}};
-/// use holdover::time::timeout;
-///
-/// # let mut world = World::new(Seed(1), Default::default());
-/// # world.client_with("worker", HostOptions { plain_timers: false }, || async {
-/// async fn ask() -> std::io::Result<u32> {
-///     let answer = std::future::pending(); // Nobody answers.
-///     timeout(Duration::from_secs(1), answer).await?
-/// }
-/// assert_eq!(ask().await.unwrap_err().kind(), std::io::ErrorKind::TimedOut);
-/// # });
-/// # assert_eq!(world.run_until_clients_end(Duration::from_secs(600)), RunEnd::Stopped);
-/// ```
+/// The error returned by [`timeout`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("the time was up")]
+#[error("deadline has elapsed")]
 pub struct Elapsed;
 
-/// As of tokio's own, so `?` works where a timeout is one of several errors of a connection.
+/// Converts to [`io::ErrorKind::TimedOut`], as tokio's error does.
 impl From<Elapsed> for io::Error {
     fn from(elapsed: Elapsed) -> Self {
         Self::new(io::ErrorKind::TimedOut, elapsed)
     }
 }
 
-/// Ticks at once and then once per period. Ticks that were missed follow without a pause.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{random::Seed, world::{HostOptions, RunEnd, World}};
-/// use holdover::time::{Instant, interval};
-///
-/// # let mut world = World::new(Seed(1), Default::default());
-/// # world.client_with("worker", HostOptions { plain_timers: false }, || async {
-/// let started = Instant::now();
-/// let mut heartbeat = interval(Duration::from_secs(10));
-/// for _ in 0..4 {
-///     heartbeat.tick().await;
-/// }
-/// assert_eq!(started.elapsed(), Duration::from_secs(30));
-/// # });
-/// # assert_eq!(world.run_until_clients_end(Duration::from_secs(600)), RunEnd::Stopped);
-/// ```
+/// Ticks immediately and then once per `period`. Missed ticks fire in a burst.
 pub fn interval(period: Duration) -> Interval {
     Interval { next: Instant::now(), period }
 }
 
 /// See [`interval`].
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{random::Seed, world::{HostOptions, RunEnd, World}};
-/// use holdover::time::{Instant, interval, sleep};
-///
-/// # let mut world = World::new(Seed(1), Default::default());
-/// # world.client_with("worker", HostOptions { plain_timers: false }, || async {
-/// let started = Instant::now();
-/// let mut heartbeat = interval(Duration::from_secs(10));
-/// sleep(Duration::from_secs(35)).await; // Three ticks are missed, and the first.
-/// for _ in 0..4 {
-///     heartbeat.tick().await;
-/// }
-/// assert_eq!(started.elapsed(), Duration::from_secs(35));
-/// # });
-/// # assert_eq!(world.run_until_clients_end(Duration::from_secs(600)), RunEnd::Stopped);
-/// ```
 #[derive(Debug)]
 pub struct Interval {
     next: Instant,
@@ -282,22 +164,7 @@ pub struct Interval {
 }
 
 impl Interval {
-    /// Waits for the next tick; gives the time for which it was due.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{random::Seed, world::{HostOptions, RunEnd, World}};
-    /// use holdover::time::{interval, sleep};
-    ///
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client_with("worker", HostOptions { plain_timers: false }, || async {
-    /// let mut heartbeat = interval(Duration::from_secs(10));
-    /// sleep(Duration::from_secs(2)).await;
-    /// let due = heartbeat.tick().await;
-    /// assert_eq!(due.elapsed(), Duration::from_secs(2)); // So late is it.
-    /// # });
-    /// # assert_eq!(world.run_until_clients_end(Duration::from_secs(600)), RunEnd::Stopped);
-    /// ```
+    /// Waits for the next tick and returns the instant for which it was scheduled.
     pub async fn tick(&mut self) -> Instant {
         let due = self.next;
         sleep_until(due).await;
@@ -306,21 +173,7 @@ impl Interval {
     }
 }
 
-/// What the wall clock of this host shows.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{random::Seed, world::{HostOptions, RunEnd, World}};
-/// use holdover::time::{sleep, unix_now};
-///
-/// # let mut world = World::new(Seed(1), Default::default());
-/// # world.client_with("worker", HostOptions { plain_timers: false }, || async {
-/// let ordered = unix_now();
-/// sleep(Duration::from_secs(2)).await;
-/// assert_eq!(unix_now().unix_ms() - ordered.unix_ms(), 2_000);
-/// # });
-/// # assert_eq!(world.run_until_clients_end(Duration::from_secs(600)), RunEnd::Stopped);
-/// ```
+/// Returns this host's wall-clock time.
 pub fn unix_now() -> Timestamp {
     context::with_current(|core, host| core.wall_clock(host)).unwrap_or_else(|| {
         let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -332,6 +185,37 @@ pub fn unix_now() -> Timestamp {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::simulate;
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    #[test]
+    fn a_sleep_keeps_its_deadline_across_polls() {
+        simulate(|| async {
+            let (start, wall) = (Instant::now(), unix_now());
+            let mut long = sleep(5 * SECOND);
+            assert_eq!(timeout(2 * SECOND, &mut long).await, Err(Elapsed));
+            assert_eq!(long.deadline() - Instant::now(), 3 * SECOND);
+            long.await;
+            assert_eq!(start.elapsed(), 5 * SECOND);
+            assert_eq!(unix_now().unix_ms() - wall.unix_ms(), 5_000);
+            Ok(())
+        });
+    }
+
+    #[test]
+    fn missed_ticks_fire_in_a_burst() {
+        simulate(|| async {
+            let start = Instant::now();
+            let mut ticks = interval(10 * SECOND);
+            sleep(15 * SECOND).await;
+            for (due, fired) in [(0, 15), (10, 15), (20, 20)] {
+                assert_eq!(ticks.tick().await - start, due * SECOND);
+                assert_eq!(start.elapsed(), fired * SECOND);
+            }
+            Ok(())
+        });
+    }
 
     #[test]
     fn a_timeout_is_an_error_of_input_and_output_as_it_is_with_tokio() {

@@ -1,13 +1,13 @@
-//! Where a link is cut, and what becomes of the packets on it.
+//! Variants of the one-way partition.
 
 use serde::{Deserialize, Serialize};
 
-/// What becomes of packets where a [one-way partition](super::Fault::PartitionOneWay) is on.
+/// How a [one-way partition](super::Fault::PartitionOneWay) treats packets.
 ///
 /// ```
 /// use holdover::fault::{Cut, Fault};
 ///
-/// // As it stands in a plan that was written by hand.
+/// // The syntax of saved plans.
 /// let fault: Fault = toml::from_str(r#"
 ///     partition-one-way = { from = "shop", to = "anna", for_us = 5_000, cut = "held" }
 /// "#)?;
@@ -20,18 +20,18 @@ use serde::{Deserialize, Serialize};
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Cut {
-    /// What is sent meanwhile does not pass: a TCP segment arrives after the end, a datagram is lost.
-    /// What is on its way arrives.
+    /// Blocks new packets: TCP segments arrive after the partition and datagrams are dropped.
+    /// In-flight packets are delivered.
     #[default]
     Ahead,
-    /// The same happens to what is on its way.
+    /// Like `Ahead`, but also blocks in-flight packets.
     Whole,
-    /// The link keeps everything, datagrams and what is on its way, too, and goes on with it at the end.
+    /// Holds all packets, including datagrams and in-flight packets, and delivers them afterwards.
     Held,
 }
 
 impl Cut {
-    /// What plans do not have to say.
+    /// Saved plans omit the default.
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks so")]
     pub(super) fn is_ahead(&self) -> bool {
         *self == Self::Ahead

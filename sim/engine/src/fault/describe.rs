@@ -1,4 +1,4 @@
-//! Faults in words, for timelines and reports.
+//! Fault descriptions for timelines and reports.
 
 use std::fmt;
 
@@ -6,25 +6,11 @@ use Microseconds as Us;
 
 use super::{Cut, Fault};
 
-/// A time in microseconds, as a person writes it.
-///
-/// ```
-/// use holdover::fault::Microseconds;
-///
-/// assert_eq!(Microseconds(2_000_000).to_string(), "2 s");
-/// assert_eq!(Microseconds(1_500).to_string(), "1.500 ms");
-/// ```
+/// Displays microseconds in a readable unit, such as `2 s` or `1.500 ms`.
 #[derive(Clone, Copy, Debug)]
 pub struct Microseconds(pub u64);
 
-/// How long a fault lasts that goes on until somebody ends it, or all heals.
-///
-/// ```
-/// use holdover::fault::{FOR_EVER_US, Fault};
-///
-/// let fault = Fault::Freeze { host: "shop".into(), for_us: FOR_EVER_US };
-/// assert_eq!(fault.to_string(), "freeze shop for ever");
-/// ```
+/// The duration of a fault that lasts until it is ended manually or the world heals.
 pub const FOR_EVER_US: u64 = i64::MAX as u64; // More cannot stand in a saved plan.
 
 impl fmt::Display for Microseconds {
@@ -126,5 +112,23 @@ impl fmt::Display for Fault {
                 write!(f, "deliver the next {kind} {from} -> {to} again after {}", Us(*after_us))
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn durations_use_a_readable_unit() {
+        let shown = [7, 1_500, 20_000, 2_000_000, FOR_EVER_US].map(|us| Us(us).to_string());
+        assert_eq!(shown, ["7 us", "1.500 ms", "20 ms", "2 s", "ever"]);
+    }
+
+    #[test]
+    fn a_lost_response_is_described_from_server_to_client() {
+        let fault = Fault::LoseResponse { from: "client".into(), to: "server".into() };
+        assert_eq!(fault.to_string(), "lose a response server -> client");
+        assert!(fault.past().starts_with("the response from server to client was lost"));
     }
 }

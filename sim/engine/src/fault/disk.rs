@@ -1,8 +1,7 @@
-//! What can go wrong with a disk.
+//! Disk faults.
 //!
-//! A disk without any of these is honest but forgetful: what was synced survives a
-//! [crash](super::Fault::Crash), and all else is lost. That alone is the most common of all disk
-//! faults: the write that was acknowledged from the page cache.
+//! Even without them, a [crash](super::Fault::Crash) loses all unsynced data. That alone exposes
+//! the most common storage bug: acknowledging a write that is only in the page cache.
 
 use std::fmt;
 
@@ -10,7 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::describe::Microseconds;
 
-/// One thing that goes wrong with the disk of one host. Times are in simulated microseconds.
+/// A fault in one host's disk. Times are in simulated microseconds.
+///
+/// The [catalogue](super::catalogue) gives real-world causes.
 ///
 /// ```
 /// use holdover::fault::{DiskFault, Fault, PlannedFault, Trigger};
@@ -33,85 +34,65 @@ use super::describe::Microseconds;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum DiskFault {
-    /// The machine loses power in the middle of a write, and later boots again.
+    /// Cuts the power during a write and reboots later.
     ///
-    /// A crash in which the first bytes of the last write survive although it was not synced,
-    /// but never all of them; all other unsynced writes are lost. If the last write was synced,
-    /// or changed a file that is not there after the crash, this is a crash like any other.
-    ///
-    /// In the world: a write of several sectors is not atomic, so logs end in half a record
-    /// after a power failure; a store that does not look for that reads garbage, or refuses
-    /// to start.
+    /// A prefix of the last unsynced write survives, but never all of it. Other unsynced writes are
+    /// lost. If the last write was synced, or its file does not survive, this is an ordinary crash.
     Tear {
-        /// Who crashes.
+        /// The host.
         host: String,
-        /// How many bytes of the write survive, if it has more.
+        /// The maximum number of bytes that survive.
         kept_bytes: u64,
-        /// How long it is down.
+        /// The downtime.
         restart_after_us: u64,
     },
-    /// Writes and syncs fail with an input/output error (`EIO`); reads work.
+    /// Fails writes and syncs with `EIO`. Reads succeed.
     ///
-    /// Nothing of a failed write is in the file. What was written before and could not be
-    /// synced stays readable, and is lost in a crash.
-    ///
-    /// In the world: a dying device, or a volume that lost its path. `PostgreSQL` used to retry a
-    /// failed `fsync` and believe its second, empty success (2018); the only safe answer is
-    /// to stop and to start again from what is really there.
+    /// A failed write changes nothing. Earlier unsynced data stays readable and is lost in a crash.
+    /// The only safe response to a failed sync is to restart from the data on disk.
     Fail {
-        /// Whose disk.
+        /// The host.
         host: String,
-        /// For how long.
+        /// The duration.
         for_us: u64,
     },
-    /// Each write and each sync blocks the process that asks for it.
+    /// Blocks the calling process on every write and sync.
     ///
-    /// The process stops as in a freeze, one call after the other: its heartbeats stop with
-    /// it, while its kernel acknowledges what arrives.
-    ///
-    /// In the world: a noisy neighbour, a full write cache, a RAID rebuild. A lease holder
-    /// that hangs in `fsync` is the pause from which stale writes come; etcd loses its
-    /// leaders to it.
+    /// The whole process pauses, including its heartbeats. The kernel still acknowledges packets.
     Slow {
-        /// Whose disk.
+        /// The host.
         host: String,
-        /// How long each call takes longer.
+        /// The extra latency of each call.
         by_us: u64,
-        /// For how long.
+        /// The duration.
         for_us: u64,
     },
-    /// The disk has only so much room left; what does not fit fails (`ENOSPC`).
+    /// Limits the free space. Writes beyond it fail with `ENOSPC`.
     ///
-    /// A write that fits in part is written in part, as `write` may, so a record is cut
-    /// short without any crash. What is in a file already can be overwritten and synced.
-    ///
-    /// In the world: logs that nobody rotates. The disk is full until somebody makes room.
+    /// A write that partly fits is a short write, so a record can be truncated without a crash.
+    /// Existing data can still be overwritten and synced.
     Fill {
-        /// Whose disk.
+        /// The host.
         host: String,
-        /// How many bytes still fit.
+        /// The remaining space.
         free_bytes: u64,
-        /// For how long.
+        /// The duration.
         for_us: u64,
     },
-    /// The machine is lost and its disk is replaced by an older backup of it.
+    /// Crashes the machine and replaces its disk with a backup.
     ///
-    /// A crash after which the disk is as it was when the newest backup was taken that is at
-    /// least this old; it is empty if there is none. The world takes them on a schedule,
-    /// [`backup_every_us`](crate::world::WorldConfig::backup_every_us), of what is synced by
-    /// then. Whoever runs a restore knows about it, and tells the process: see
-    /// [`restores`](crate::world::restores).
+    /// The newest backup that is at least `age_us` old is used, or an empty disk if there is none.
+    /// Backups contain synced data and are taken every
+    /// [`backup_every_us`](crate::world::WorldConfig::backup_every_us). The process can detect a
+    /// restore with [`restores`](crate::world::restores).
     ///
-    /// In the world: a corrupted volume, an operator's mistake, a cluster rebuilt from its
-    /// snapshot. An authority that counts on from an old snapshot issues again the epochs
-    /// that it had issued since (etcd-io/etcd#16028). A ledger or a destination that is
-    /// restored has forgotten effects and claims that others have been told of: no design
-    /// can make good for that, and generated plans restore only an authority that has its
-    /// store for itself. Any other host can be restored by hand.
+    /// A restored authority may reissue epochs. A restored ledger or destination forgets
+    /// acknowledged claims and effects, which no design can repair, so the reference system's
+    /// generated plans restore only an authority with its own store.
     Restore {
-        /// Who crashes.
+        /// The host.
         host: String,
-        /// How old the backup is, at least.
+        /// The minimum age of the backup.
         age_us: u64,
         /// How long the restore takes.
         restart_after_us: u64,
@@ -119,13 +100,7 @@ pub enum DiskFault {
 }
 
 impl DiskFault {
-    /// Whose disk it is.
-    ///
-    /// ```
-    /// # use holdover::fault::DiskFault;
-    /// let fault = DiskFault::Fail { host: "shop".into(), for_us: 1_000_000 };
-    /// assert_eq!(fault.host(), "shop");
-    /// ```
+    /// Returns the affected host.
     pub fn host(&self) -> &str {
         match self {
             Self::Tear { host, .. }
@@ -146,13 +121,7 @@ impl DiskFault {
         }
     }
 
-    /// How long it lasts.
-    ///
-    /// ```
-    /// # use holdover::fault::DiskFault;
-    /// let slow = DiskFault::Slow { host: "shop".into(), by_us: 50_000, for_us: 2_000_000 };
-    /// assert_eq!(slow.lasts_us(), 2_000_000); // Not how long each call takes.
-    /// ```
+    /// Returns the fault's duration.
     pub fn lasts_us(&self) -> u64 {
         match *self {
             Self::Tear { restart_after_us: for_us, .. }

@@ -1,14 +1,13 @@
-//! What never comes back.
+//! Permanent failures.
 //!
-//! Every other fault is over at some time, at the latest when everything heals. These are not: a
-//! takeover is for the worker that is gone, and what was asked for has to come to its end without
-//! it. A plan can take away one worker so, and nobody whom the others cannot do without.
+//! Healing ends every other fault. After one of these, the workload must complete without the lost
+//! host. A plan may remove one host, and only one that the environment declares expendable.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// One way in which a host is lost to all others. No heal ends it.
+/// A permanent failure of a host. Healing does not end it.
 ///
 /// ```
 /// use holdover::fault::{Fault, GoneFault, PlannedFault, Trigger};
@@ -28,42 +27,33 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum GoneFault {
-    /// The machine loses power and nobody starts it again.
+    /// Cuts the machine's power. It never reboots.
     Crash {
-        /// Who crashes.
+        /// The host.
         host: String,
     },
-    /// The process stops and never goes on, nor does one that is started after a crash. Its kernel
-    /// lives: it acknowledges what arrives.
+    /// Pauses the process permanently, even across a crash. The kernel still acknowledges packets.
     Freeze {
-        /// Who stops.
+        /// The host.
         host: String,
     },
-    /// Nothing passes any more between a host and all others, in either direction. It works on.
+    /// Blocks all traffic to and from the host, which keeps running.
     CutOff {
-        /// Who is cut off.
+        /// The host.
         host: String,
     },
-    /// The next task of a host that reaches a named point never gets beyond it, while all other
-    /// tasks of the process live on: it answers its supervisor, and renews what it holds.
-    ///
-    /// Only a crash ends it, together with the process.
+    /// Blocks the next task that reaches a failpoint until its process crashes. Other tasks keep
+    /// answering health checks and renewing leases.
     Stall {
-        /// On which host.
+        /// The host.
         host: String,
-        /// At which point.
+        /// The failpoint's name.
         point: String,
     },
 }
 
 impl GoneFault {
-    /// Who is lost.
-    ///
-    /// ```
-    /// # use holdover::fault::GoneFault;
-    /// let fault = GoneFault::Stall { host: "shop".into(), point: "before-answer".into() };
-    /// assert_eq!(fault.host(), "shop");
-    /// ```
+    /// Returns the affected host.
     pub fn host(&self) -> &str {
         match self {
             Self::Crash { host }
@@ -86,11 +76,11 @@ impl GoneFault {
 impl fmt::Display for GoneFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Crash { host } => write!(f, "crash {host} for good"),
-            Self::Freeze { host } => write!(f, "freeze {host} for good"),
-            Self::CutOff { host } => write!(f, "cut {host} off from everybody for good"),
+            Self::Crash { host } => write!(f, "crash {host} permanently"),
+            Self::Freeze { host } => write!(f, "freeze {host} permanently"),
+            Self::CutOff { host } => write!(f, "isolate {host} permanently"),
             Self::Stall { host, point } => {
-                write!(f, "stall the next task of {host} at point {point} for good")
+                write!(f, "stall the next task of {host} at point {point} permanently")
             }
         }
     }

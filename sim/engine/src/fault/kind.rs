@@ -1,4 +1,4 @@
-//! The kinds of fault, by name.
+//! Fault kinds and their names.
 
 use std::fmt;
 
@@ -12,17 +12,7 @@ macro_rules! kinds {
         disk: $($disk:ident = $disk_name:literal),* $(,)?;
         gone: $($gone:ident, $gone_kind:ident = $gone_name:literal),* $(,)?
     ) => {
-        /// A kind of fault: what it is, without whom it strikes and how hard.
-        ///
-        /// ```
-        /// use holdover::fault::FaultKind;
-        /// use holdover::system::Environment;
-        ///
-        /// // No clock of the shop drifts, but somebody may set one.
-        /// let environment = Environment::default().without([FaultKind::ClockDrift]);
-        /// assert!(!environment.has(FaultKind::ClockDrift));
-        /// assert!(environment.has(FaultKind::ClockStep));
-        /// ```
+        /// A kind of fault, without its target and parameters.
         #[derive(
             Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize,
         )]
@@ -35,28 +25,10 @@ macro_rules! kinds {
 
         impl FaultKind {
             /// Every kind.
-            ///
-            /// ```
-            /// use holdover::fault::FaultKind;
-            /// use holdover::system::Environment;
-            ///
-            /// // All that can happen to a shop without a disk.
-            /// let all = FaultKind::ALL.iter().copied();
-            /// let of_disks = all.filter(|kind| kind.name().starts_with("disk."));
-            /// let shop = Environment::default().without(of_disks);
-            /// assert!(!shop.has(FaultKind::Tear) && shop.has(FaultKind::Crash));
-            /// ```
             pub const ALL: &'static [Self] =
                 &[$(Self::$kind,)* $(Self::$disk,)* $(Self::$gone_kind),*];
 
-            /// The name, as plans have it: a dot leads into a table of its own.
-            ///
-            /// ```
-            /// use holdover::fault::FaultKind;
-            ///
-            /// assert_eq!(FaultKind::LoseResponse.name(), "lose-response");
-            /// assert_eq!(FaultKind::Tear.name(), "disk.tear"); // In a plan: `fault.disk.tear`.
-            /// ```
+            /// Returns the name used in plans, such as `lose-response` or `disk.tear`.
             pub fn name(self) -> &'static str {
                 match self {
                     $(Self::$kind => $name,)*
@@ -65,28 +37,14 @@ macro_rules! kinds {
                 }
             }
 
-            /// Whether no heal ends it.
-            ///
-            /// ```
-            /// use holdover::fault::FaultKind;
-            ///
-            /// assert!(!FaultKind::Crash.is_for_good()); // The machine boots again.
-            /// assert!(FaultKind::GoneCrash.is_for_good());
-            /// ```
+            /// Returns `true` for permanent failures, which healing does not end.
             pub fn is_for_good(self) -> bool {
                 matches!(self, $(Self::$gone_kind)|*)
             }
         }
 
         impl Fault {
-            /// Which kind of fault it is.
-            ///
-            /// ```
-            /// use holdover::fault::{Fault, FaultKind};
-            ///
-            /// let fault = Fault::Crash { host: "shop".into(), restart_after_us: 500_000 };
-            /// assert_eq!(fault.kind(), FaultKind::Crash);
-            /// ```
+            /// Returns the fault's kind.
             pub fn kind(&self) -> FaultKind {
                 match self {
                     $(Self::$kind { .. } => FaultKind::$kind,)*
@@ -97,28 +55,14 @@ macro_rules! kinds {
         }
 
         impl DiskFault {
-            /// Which kind of fault it is.
-            ///
-            /// ```
-            /// use holdover::fault::{DiskFault, FaultKind};
-            ///
-            /// let fault = DiskFault::Fail { host: "shop".into(), for_us: 1_000_000 };
-            /// assert_eq!(fault.kind(), FaultKind::Fail);
-            /// ```
+            /// Returns the fault's kind.
             pub fn kind(&self) -> FaultKind {
                 match self { $(Self::$disk { .. } => FaultKind::$disk),* }
             }
         }
 
         impl GoneFault {
-            /// Which kind of fault it is.
-            ///
-            /// ```
-            /// use holdover::fault::{FaultKind, GoneFault};
-            ///
-            /// let fault = GoneFault::Crash { host: "shop".into() };
-            /// assert_eq!(fault.kind(), FaultKind::GoneCrash); // It does not boot again.
-            /// ```
+            /// Returns the fault's kind.
             pub fn kind(&self) -> FaultKind {
                 match self { $(Self::$gone { .. } => FaultKind::$gone_kind),* }
             }

@@ -1,8 +1,7 @@
-//! What can go wrong and when, as data: the vocabulary of plans.
+//! Faults and their triggers.
 //!
-//! A fault says what happens, a [`Trigger`] says when. Both are plain serde data without any
-//! behaviour, so a plan can be generated, shrunk, saved and replayed; the world gives them
-//! their meaning.
+//! A [`Fault`] describes a failure and a [`Trigger`] says when to inject it. Both are plain
+//! serializable data, so plans can be generated, shrunk, saved and replayed.
 //!
 //! ```
 //! use holdover::fault::{Fault, PlannedFault, Trigger};
@@ -56,272 +55,245 @@ pub use gone::GoneFault;
 pub use kind::FaultKind;
 pub use trigger::Trigger;
 
-/// One thing that goes wrong. Hosts are named; times are in simulated microseconds.
-///
-/// ```
-/// use holdover::fault::{Fault, PlannedFault, Trigger};
-/// use holdover::time::{sleep, unix_now};
-/// # use std::time::Duration;
-/// # use holdover::{random::Seed, world::{RunEnd, World}};
-/// # let mut world = World::new(Seed(1), Default::default());
-///
-/// world.client("anna", || async {
-///     let ordered = unix_now();
-///     sleep(Duration::from_secs(2)).await;
-///     assert!(unix_now() < ordered, "the clock was set back meanwhile");
-/// });
-/// let fault = Fault::ClockStep { host: "anna".into(), by_us: -60_000_000 };
-/// world.plan(PlannedFault { trigger: Trigger::At { at_us: 1_000_000 }, fault })?;
-/// # assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
-/// # Ok::<(), holdover::world::UnknownHost>(())
-/// ```
+/// A failure to inject. Hosts are identified by name; times are in simulated microseconds.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Fault {
-    /// The process is stopped as by SIGSTOP and later continued.
+    /// Pauses the process, as `SIGSTOP` does, and resumes it later.
     ///
-    /// While stopped no code of it runs and nothing that it writes leaves. Its kernel lives
-    /// on: it acknowledges segments and completes handshakes. On thaw all overdue timers
-    /// fire at once.
+    /// No code runs and no written data is sent meanwhile. The kernel still acknowledges segments
+    /// and completes handshakes. Overdue timers fire when the process resumes.
     Freeze {
-        /// Who stops.
+        /// The host.
         host: String,
-        /// For how long.
+        /// The duration.
         for_us: u64,
     },
-    /// The machine loses power and later boots again.
+    /// Cuts the machine's power and reboots it later.
     ///
-    /// Its peers see silence, not a reset, until it is up again and answers. Memory and
-    /// unsynced writes are gone; what it had sent before is still on its way.
+    /// Peers see silence, not a reset, until it is back. Memory and unsynced writes are lost.
+    /// Packets already sent are still delivered.
     Crash {
-        /// Who crashes.
+        /// The host.
         host: String,
-        /// How long it is down.
+        /// The downtime.
         restart_after_us: u64,
     },
-    /// Nothing passes between two groups of hosts, in either direction.
+    /// Blocks traffic between two groups of hosts in both directions.
     ///
-    /// A TCP segment that would cross is held until the end, as if its retransmissions were
-    /// lost until then; a datagram that would cross is lost.
+    /// TCP segments arrive after the partition ends, as if retransmitted. Datagrams are dropped.
     Partition {
         /// One side.
         a: Vec<String>,
         /// The other side.
         b: Vec<String>,
-        /// For how long.
+        /// The duration.
         for_us: u64,
     },
-    /// Nothing passes from one host to another; the other direction is not affected.
+    /// Blocks traffic from one host to another. The reverse direction is unaffected.
     PartitionOneWay {
-        /// Who is not heard.
+        /// The sender.
         from: String,
-        /// Who does not hear.
+        /// The receiver.
         to: String,
-        /// For how long.
+        /// The duration.
         for_us: u64,
-        /// What becomes of packets meanwhile.
+        /// The treatment of blocked and in-flight packets.
         #[serde(default, skip_serializing_if = "Cut::is_ahead")]
         cut: Cut,
     },
-    /// The next data that a client sends on a connection that it opened vanishes, and both
-    /// ends find the connection reset: the server never saw the request, the client does not
-    /// know.
+    /// Drops the next data a client sends and resets the connection at both ends. The server never
+    /// sees the request, and the client cannot tell.
     LoseRequest {
-        /// The client: who opened the connection.
+        /// The client, which opened the connection.
         from: String,
         /// The server.
         to: String,
     },
-    /// The next data that a server sends back vanishes, and both ends find the connection
-    /// reset: the server did the work, the client does not know.
+    /// Drops the next data a server sends and resets the connection at both ends. The server has
+    /// processed the request, and the client cannot tell.
     LoseResponse {
-        /// The client: who opened the connection.
+        /// The client, which opened the connection.
         from: String,
-        /// The server, whose answer is lost.
+        /// The server, whose response is lost.
         to: String,
     },
-    /// Everything from one host to another takes longer.
+    /// Adds latency to all traffic from one host to another.
     Delay {
-        /// Who sends.
+        /// The sender.
         from: String,
-        /// Who receives later.
+        /// The receiver.
         to: String,
-        /// How much later.
+        /// The extra delay.
         extra_us: u64,
-        /// For how long.
+        /// The duration.
         for_us: u64,
     },
 
     // Processes.
-    /// The next task of a host that reaches a named point stops there for a time, while all
-    /// other tasks of the process live on: a heartbeat that goes on masks a stuck worker.
+    /// Blocks the next task that reaches a failpoint. Other tasks keep running, so heartbeats hide
+    /// the stuck worker.
     Stall {
-        /// On which host.
+        /// The host.
         host: String,
-        /// At which point.
+        /// The failpoint's name.
         point: String,
-        /// For how long, from when the task gets there.
+        /// The duration, counted from when the task reaches the failpoint.
         for_us: u64,
     },
-    /// The machine crashes several times in a row, as one does that cannot bear what it
-    /// finds when it boots. See `crash`.
+    /// Crashes the machine several times in a row. See [`Crash`](Self::Crash).
     CrashLoop {
-        /// Who crashes.
+        /// The host.
         host: String,
-        /// How often.
+        /// The number of crashes.
         times: u32,
-        /// How long it is down each time.
+        /// The downtime after each crash.
         down_us: u64,
-        /// How long it is up in between.
+        /// The uptime between crashes.
         up_us: u64,
     },
 
     // Clocks.
-    /// The wall clock of a host is set forward or back. Its timers do not notice.
-    ///
-    /// It stays so: nothing sets a clock right again, not even healing.
+    /// Steps the wall clock forward or back. Timers are unaffected, and healing does not undo the
+    /// step.
     ClockStep {
-        /// Whose.
+        /// The host.
         host: String,
-        /// By how much; negative sets it back.
+        /// The offset; negative values set the clock back.
         by_us: i64,
     },
-    /// The clocks of a host run fast or slow for a time, the monotonic one and the wall clock
-    /// alike. What they have gained or lost by the end, they keep.
+    /// Makes the monotonic clock and the wall clock run fast or slow. The accumulated offset
+    /// remains afterwards.
     ClockDrift {
-        /// Whose.
+        /// The host.
         host: String,
-        /// By how many millionths they are fast; negative if they are slow. They never stop:
-        /// the slowest is a tenth of the true rate.
+        /// The drift in parts per million; negative is slow. Clocks never run below a tenth of the
+        /// true rate.
         ppm: i32,
-        /// For how long, in true time.
+        /// The duration in true time.
         for_us: u64,
     },
 
     // The network.
-    /// The network falls into several parts: nothing passes between hosts of different
-    /// groups. Hosts in no group are heard by all. See `partition`.
+    /// Blocks traffic between hosts in different groups. Hosts in no group stay connected to all.
+    /// See [`Partition`](Self::Partition).
     PartitionGroups {
-        /// The parts.
+        /// The groups.
         groups: Vec<Vec<String>>,
-        /// For how long.
+        /// The duration.
         for_us: u64,
     },
-    /// The next packet with data from one host to another arrives much later. What follows
-    /// on the same connection waits for it; all else overtakes it.
+    /// Delays the next data packet. Later data on the same connection waits behind it; other
+    /// traffic overtakes it.
     Late {
-        /// Who sends.
+        /// The sender.
         from: String,
-        /// Who receives late.
+        /// The receiver.
         to: String,
-        /// How much later.
+        /// The extra delay.
         extra_us: u64,
     },
-    /// All established connections between two hosts are reset: both ends find them broken.
+    /// Resets all established connections between two hosts, at both ends.
     Reset {
         /// One end.
         a: String,
         /// The other end.
         b: String,
     },
-    /// Packets from one host to another pass one after the other, each in the time that its
-    /// size takes. Where several are on, the slowest counts.
+    /// Limits the bandwidth from one host to another. If limits overlap, the lowest applies.
     SlowLink {
-        /// Who sends.
+        /// The sender.
         from: String,
-        /// Who receives slowly.
+        /// The receiver.
         to: String,
-        /// How much passes in a second, headers included.
+        /// The bandwidth, including headers.
         bytes_per_s: u64,
-        /// For how long.
+        /// The duration.
         for_us: u64,
     },
-    /// Some datagrams from one host to another vanish.
+    /// Drops some datagrams from one host to another.
     LoseDatagrams {
-        /// Who sends.
+        /// The sender.
         from: String,
-        /// Who does not receive them.
+        /// The receiver.
         to: String,
-        /// How many in a hundred.
+        /// The percentage of datagrams affected.
         percent: u64,
-        /// For how long.
+        /// The duration.
         for_us: u64,
     },
-    /// Some datagrams from one host to another arrive twice.
+    /// Delivers some datagrams from one host to another twice.
     DuplicateDatagrams {
-        /// Who sends.
+        /// The sender.
         from: String,
-        /// Who receives them twice.
+        /// The receiver.
         to: String,
-        /// How many in a hundred.
+        /// The percentage of datagrams affected.
         percent: u64,
-        /// For how long.
+        /// The duration.
         for_us: u64,
     },
-    /// Some datagrams from one host to another take longer, and are overtaken by others.
+    /// Delays some datagrams from one host to another, so that others overtake them.
     ReorderDatagrams {
-        /// Who sends.
+        /// The sender.
         from: String,
-        /// Who receives them out of order.
+        /// The receiver.
         to: String,
-        /// How many in a hundred.
+        /// The percentage of datagrams affected.
         percent: u64,
-        /// How much longer they take, at most.
+        /// The maximum extra delay.
         extra_us: u64,
-        /// For how long.
+        /// The duration.
         for_us: u64,
     },
 
     // Messages, where the code under test says what they are. See `crate::message`.
-    /// The next messages of a kind from one host to another vanish, and neither end is told:
-    /// the connection lives on.
+    /// Silently drops the next [messages](crate::message) of one kind. The connection stays open.
     LoseMessage {
-        /// Who sends.
+        /// The sender.
         from: String,
-        /// Who does not receive it.
+        /// The receiver.
         to: String,
-        /// Which kind of message.
+        /// The message kind.
         kind: String,
-        /// How many of them.
+        /// The number of messages to drop.
         times: u32,
     },
-    /// The next message of a kind from one host to another is delivered, and some time later
-    /// delivered again.
+    /// Delivers the next [message](crate::message) of one kind twice.
     Redeliver {
-        /// Who sends.
+        /// The sender.
         from: String,
-        /// Who receives it twice.
+        /// The receiver.
         to: String,
-        /// Which kind of message.
+        /// The message kind.
         kind: String,
-        /// How much later it comes again.
+        /// The delay before the second delivery.
         after_us: u64,
     },
-    /// Something is wrong with a disk.
+    /// A disk fault.
     Disk(DiskFault),
-    /// Somebody never comes back.
+    /// A permanent failure.
     Gone(GoneFault),
 
     // The hash of a saved plan counts the variants, so new ones stand last.
-    /// A process does not get the processor when it wants it, as in a container that has used up
-    /// its quota: whenever it has something to do it waits for its turn, and then does all that has
-    /// come up meanwhile. Its kernel lives.
+    /// Starves the process of CPU, like a container over its quota. Whenever it becomes runnable it
+    /// waits, then handles everything pending. The kernel keeps running.
     Throttle {
-        /// Whose process.
+        /// The host.
         host: String,
-        /// For how long it waits each time, at most.
+        /// The maximum length of each wait.
         by_us: u64,
-        /// For how long that goes on, also if it boots anew.
+        /// The duration. A reboot does not end the fault.
         for_us: u64,
     },
 }
 
-/// A fault and the moment at which it strikes, once.
+/// A fault and the trigger that injects it, once.
 ///
 /// ```
 /// use holdover::fault::{Fault, PlannedFault};
 ///
-/// // As it stands in a saved plan.
+/// // The syntax of saved plans.
 /// let planned: PlannedFault = toml::from_str(r#"
 ///     trigger.before-packet = { from = "shop", to = "anna", nth = 1 }
 ///     fault.lose-response = { from = "anna", to = "shop" }
@@ -333,21 +305,14 @@ pub enum Fault {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct PlannedFault {
-    /// When.
+    /// When to inject the fault.
     pub trigger: Trigger,
-    /// What.
+    /// The fault to inject.
     pub fault: Fault,
 }
 
 impl Fault {
     /// Every host that this fault names.
-    ///
-    /// ```
-    /// use holdover::fault::Fault;
-    ///
-    /// let fault = Fault::Reset { a: "anna".into(), b: "shop".into() };
-    /// assert_eq!(fault.hosts(), ["anna", "shop"]);
-    /// ```
     pub fn hosts(&self) -> Vec<&str> {
         match self {
             Self::Freeze { host, .. }
@@ -378,16 +343,7 @@ impl Fault {
         }
     }
 
-    /// Who never comes back because of it.
-    ///
-    /// ```
-    /// use holdover::fault::{Fault, GoneFault};
-    ///
-    /// let for_good = Fault::Gone(GoneFault::Crash { host: "shop".into() });
-    /// assert_eq!(for_good.takes_away(), Some("shop"));
-    /// let for_a_second = Fault::Crash { host: "shop".into(), restart_after_us: 1_000_000 };
-    /// assert_eq!(for_a_second.takes_away(), None);
-    /// ```
+    /// Returns the host that this fault removes permanently, if any.
     pub fn takes_away(&self) -> Option<&str> {
         match self {
             Self::Gone(fault) => Some(fault.host()),
@@ -395,7 +351,7 @@ impl Fault {
         }
     }
 
-    /// Whether it keeps one of two hosts from hearing the other.
+    /// Whether the fault blocks traffic between two hosts in either direction.
     #[doc(hidden)]
     pub fn parts(&self, one: &str, other: &str) -> bool {
         let pair = [one, other];
@@ -413,7 +369,7 @@ impl Fault {
         }
     }
 
-    /// Every host that this fault names, to be changed.
+    /// Mutable references to every host name in the fault.
     #[doc(hidden)]
     pub fn hosts_mut(&mut self) -> Vec<&mut String> {
         match self {

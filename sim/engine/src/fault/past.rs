@@ -1,22 +1,15 @@
-//! Faults as what has happened: for those who read a run as a story.
+//! Past-tense fault descriptions for failure explanations.
 
 use super::{Cut, DiskFault, FOR_EVER_US, Fault, GoneFault, Microseconds as Us};
 
 impl Fault {
-    /// What has happened once it has struck, as a clause in the past.
-    ///
-    /// ```
-    /// use holdover::fault::Fault;
-    ///
-    /// let fault = Fault::LoseResponse { from: "anna".into(), to: "office".into() };
-    /// assert_eq!(fault.past(), "the answer of office to anna was lost, and their connection broke");
-    /// ```
+    /// Describes the fault as a past-tense clause, such as `shop was paused for 2 s`.
     pub fn past(&self) -> String {
         match self {
-            Self::Freeze { host, for_us } => format!("{host} stood still for {}", Us(*for_us)),
+            Self::Freeze { host, for_us } => format!("{host} was paused for {}", Us(*for_us)),
             Self::Crash { host, restart_after_us: FOR_EVER_US } => format!("{host} crashed"),
             Self::Crash { host, restart_after_us } => {
-                format!("{host} crashed and was back after {}", Us(*restart_after_us))
+                format!("{host} crashed and restarted after {}", Us(*restart_after_us))
             }
             Self::Partition { a, b, for_us } => {
                 format!(
@@ -28,30 +21,39 @@ impl Fault {
             }
             Self::PartitionGroups { groups, for_us } => {
                 let groups: Vec<_> = groups.iter().map(|group| all(group)).collect();
-                format!("the network fell apart for {}: {}", Us(*for_us), groups.join(" | "))
+                format!("the network was partitioned for {}: {}", Us(*for_us), groups.join(" | "))
             }
             Self::PartitionOneWay { from, to, for_us, cut } => match cut {
-                Cut::Ahead | Cut::Whole => format!("{to} did not hear {from} for {}", Us(*for_us)),
-                Cut::Held => format!("{to} heard {from} only {} later", Us(*for_us)),
+                Cut::Ahead | Cut::Whole => {
+                    format!("traffic from {from} to {to} was blocked for {}", Us(*for_us))
+                }
+                Cut::Held => format!("traffic from {from} to {to} was held for {}", Us(*for_us)),
             },
             Self::LoseRequest { from, to } => {
-                format!("the request of {from} to {to} was lost, and their connection broke")
+                format!("the request from {from} to {to} was lost, and the connection was reset")
             }
             Self::LoseResponse { from, to } => {
-                format!("the answer of {to} to {from} was lost, and their connection broke")
+                format!("the response from {to} to {from} was lost, and the connection was reset")
             }
             Self::Delay { from, to, extra_us, for_us } => {
-                format!("{to} heard {from} {} later, for {}", Us(*extra_us), Us(*for_us))
+                format!(
+                    "traffic from {from} to {to} was delayed by {} for {}",
+                    Us(*extra_us),
+                    Us(*for_us)
+                )
             }
             Self::Late { from, to, extra_us } => {
-                format!("what {from} sent to {to} was under way for {} more", Us(*extra_us))
+                format!("a packet from {from} to {to} was delayed by {}", Us(*extra_us))
             }
-            Self::Reset { a, b } => format!("the connections between {a} and {b} broke"),
+            Self::Reset { a, b } => format!("the connections between {a} and {b} were reset"),
             Self::SlowLink { from, to, bytes_per_s, for_us } => {
-                format!("{from} got {bytes_per_s} bytes/s to {to}, for {}", Us(*for_us))
+                format!(
+                    "traffic from {from} to {to} was limited to {bytes_per_s} bytes/s for {}",
+                    Us(*for_us)
+                )
             }
             Self::LoseDatagrams { from, to, percent: 100, for_us } => {
-                format!("{to} got no datagram of {from} for {}", Us(*for_us))
+                format!("all datagrams from {from} to {to} were lost for {}", Us(*for_us))
             }
             Self::LoseDatagrams { from, to, percent, for_us } => {
                 format!("{to} missed {percent} % of {from}'s datagrams for {}", Us(*for_us))
@@ -66,10 +68,13 @@ impl Fault {
                 format!("the next {kind} from {from} to {to} was lost")
             }
             Self::LoseMessage { from, to, kind, times } => {
-                format!("the next {times} of {kind} from {from} to {to} were lost")
+                format!("the next {times} {kind} messages from {from} to {to} were lost")
             }
             Self::Redeliver { from, to, kind, after_us } => {
-                format!("{to} got the next {kind} of {from} once more, {} later", Us(*after_us))
+                format!(
+                    "the next {kind} from {from} to {to} was redelivered after {}",
+                    Us(*after_us)
+                )
             }
             Self::Stall { host, point, for_us } => {
                 format!("a task of {host} was stuck at {point} for {}", Us(*for_us))
@@ -77,7 +82,7 @@ impl Fault {
             Self::CrashLoop { host, times, .. } => format!("{host} crashed {times} times in a row"),
             Self::Throttle { host, by_us, for_us } => {
                 let (by, within) = (Us(*by_us), Us(*for_us));
-                format!("{host} had to wait up to {by} for the processor each time, for {within}")
+                format!("{host} was throttled for {within}, with pauses of up to {by}")
             }
             Self::ClockStep { host, by_us } => {
                 let way = if *by_us < 0 { "back" } else { "forward" };
@@ -87,20 +92,20 @@ impl Fault {
                 let pace = if *ppm < 0 { "slow" } else { "fast" };
                 format!("the clocks of {host} were {pace} by {ppm:+} ppm for {}", Us(*for_us))
             }
-            Self::Disk(fault) => of_a_disk(fault),
-            Self::Gone(fault) => of_the_gone(fault),
+            Self::Disk(fault) => disk_clause(fault),
+            Self::Gone(fault) => permanent_clause(fault),
         }
     }
 }
 
-fn of_a_disk(fault: &DiskFault) -> String {
+fn disk_clause(fault: &DiskFault) -> String {
     match fault {
         DiskFault::Tear { host, .. } => format!("{host} crashed in the middle of a write"),
         DiskFault::Fail { host, for_us } => {
             format!("the disk of {host} failed for {}", Us(*for_us))
         }
         DiskFault::Slow { host, by_us, for_us } => {
-            format!("the disk of {host} took {} more each time, for {}", Us(*by_us), Us(*for_us))
+            format!("each write and sync on {host} took {} longer for {}", Us(*by_us), Us(*for_us))
         }
         DiskFault::Fill { host, for_us, .. } => {
             format!("the disk of {host} was full for {}", Us(*for_us))
@@ -111,13 +116,13 @@ fn of_a_disk(fault: &DiskFault) -> String {
     }
 }
 
-fn of_the_gone(fault: &GoneFault) -> String {
+fn permanent_clause(fault: &GoneFault) -> String {
     match fault {
-        GoneFault::Crash { host } => format!("{host} crashed for good"),
-        GoneFault::Freeze { host } => format!("{host} stood still for good"),
-        GoneFault::CutOff { host } => format!("{host} was cut off from everybody for good"),
+        GoneFault::Crash { host } => format!("{host} crashed permanently"),
+        GoneFault::Freeze { host } => format!("{host} was paused permanently"),
+        GoneFault::CutOff { host } => format!("{host} was isolated permanently"),
         GoneFault::Stall { host, point } => {
-            format!("a task of {host} was stuck at {point} for good")
+            format!("a task of {host} was stuck at {point} permanently")
         }
     }
 }

@@ -1,9 +1,8 @@
-//! Which kinds of faults are simpler forms of which: what a reader understands sooner.
+//! Simpler forms of faults, for the shrinker.
 //!
-//! A simpler form does less of the same. A loop of crashes is more than a crash; a crash
-//! is a pause that also forgets; two groups that do not hear each other are more than one
-//! host that does not hear another; what never ends is more than the same for a while; and a host
-//! that is cut off for good looks to all others like one that is down.
+//! A simpler form has a subset of the effects. A crash is simpler than a crash loop, a pause than a
+//! crash, a one-way partition than a full one, and a temporary fault than a permanent one. To its
+//! peers, a permanently isolated host looks like a crashed one.
 
 use super::catalogue::LASTS_US;
 use super::{Cut, DiskFault, Fault, FaultKind, GoneFault};

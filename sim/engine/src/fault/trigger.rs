@@ -1,7 +1,6 @@
-//! When a fault strikes: at a time, at a point in the code, before a packet, at an event.
+//! Fault triggers: a time, a failpoint, a packet or an event.
 //!
-//! The last three follow what the system under test does, so a fault hits the same moment
-//! in every run however the latencies fall.
+//! The last three follow the system's progress, so they hit the same step regardless of latency.
 
 use std::fmt;
 
@@ -10,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::describe::Microseconds;
 use crate::evidence::EventName;
 
-/// The moment at which a planned fault strikes. Counts start at 1.
+/// When to inject a planned fault. Counts start at 1.
 ///
 /// ```
 /// use holdover::fault::{Fault, PlannedFault, Trigger};
@@ -41,48 +40,48 @@ pub enum Trigger {
         /// The time.
         at_us: u64,
     },
-    /// When a host reaches a named point for the n-th time.
+    /// When a host reaches a failpoint for the `nth` time.
     Point {
-        /// Which host.
+        /// The host.
         host: String,
-        /// Which point.
+        /// The failpoint's name.
         name: String,
-        /// The how-many-th time.
+        /// The occurrence, counted from 1.
         nth: u64,
     },
-    /// Just before the n-th packet with data leaves one host for another: the packet is
-    /// subject to the fault.
+    /// Just before one host sends its `nth` data packet to another. The fault applies to that
+    /// packet.
     ///
-    /// A packet with data is a TCP segment with a payload, or a datagram. Handshakes, bare
-    /// acknowledgements and closes do not count. The code that wrote the data has run on to
-    /// its next await, but nothing of that has left.
+    /// Datagrams and TCP segments with a payload count; handshakes, bare acknowledgements and
+    /// closes do not. The sending task has already run to its next `await`, but none of its output
+    /// has left the host.
     BeforePacket {
-        /// Who is about to send.
+        /// The sender.
         from: String,
-        /// To whom.
+        /// The receiver.
         to: String,
-        /// The how-many-th packet.
+        /// The occurrence, counted from 1.
         nth: u64,
     },
-    /// At the n-th event of a kind: right after it is recorded.
+    /// Right after the `nth` event of a kind is recorded.
     ///
-    /// The task that emitted it runs on to its next await. Of what it still does, nothing
-    /// leaves if its host freezes or crashes, and nothing reaches the disk if it crashes.
-    /// Use a point to stop a task on the spot.
+    /// The emitting task runs on to its next `await`. If its host freezes or crashes, it sends
+    /// nothing; after a crash, its writes do not reach the disk either. Use a failpoint to stop a
+    /// task immediately.
     Event {
         /// The kind.
         kind: EventName,
-        /// The how-many-th event.
+        /// The occurrence, counted from 1.
         nth: u64,
         /// Only events of this host count; all if `None`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         host: Option<String>,
     },
     // The hash of a saved plan counts the variants, so new ones stand last.
-    /// When all has happened that happens until a time since the start of the run: where a test
-    /// stands that has run until then, and [strikes by hand](crate::world::World::by_hand).
+    /// After everything up to and including a time has happened. [Manually
+    /// injected](crate::world::World::by_hand) faults are recorded with this trigger.
     After {
-        /// The time; `None` if nothing has happened yet: then the fault is there when the hosts boot.
+        /// The time since the start, or `None` for before the hosts boot.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         at_us: Option<u64>,
     },
@@ -90,13 +89,6 @@ pub enum Trigger {
 
 impl Trigger {
     /// Every host that this trigger names.
-    ///
-    /// ```
-    /// # use holdover::fault::Trigger;
-    /// let answer = Trigger::BeforePacket { from: "shop".into(), to: "anna".into(), nth: 1 };
-    /// assert_eq!(answer.hosts(), ["shop", "anna"]);
-    /// assert!(Trigger::At { at_us: 1_000_000 }.hosts().is_empty());
-    /// ```
     pub fn hosts(&self) -> Vec<&str> {
         match self {
             Self::At { .. } | Self::After { .. } | Self::Event { host: None, .. } => vec![],

@@ -1,4 +1,4 @@
-//! What is in a folder.
+//! Directory listings.
 
 use std::ffi::OsString;
 use std::io;
@@ -7,22 +7,7 @@ use std::vec::IntoIter;
 
 use super::{FileType, Metadata, symlink_metadata};
 
-/// All that is in a folder, in the order of the names. [`read_dir`](super::read_dir) gives it.
-///
-/// ```
-/// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-/// # let mut world = World::new(Seed(1), Default::default());
-/// # world.client("store", || async {
-/// fs::create_dir("/shop")?;
-/// for segment in ["/shop/journal.2", "/shop/journal.1"] {
-///     fs::write(segment, "paid 7")?;
-/// }
-/// let names = fs::read_dir("/shop")?.map(|entry| Ok(entry?.file_name()));
-/// let names = names.collect::<std::io::Result<Vec<_>>>()?;
-/// assert_eq!(names, ["journal.1", "journal.2"]); // In the order in which they are to be read.
-/// # std::io::Result::Ok(()) });
-/// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-/// ```
+/// An iterator over a directory's entries, sorted by name. See [`read_dir`](super::read_dir).
 #[derive(Debug)]
 pub struct ReadDir(IntoIter<DirEntry>);
 
@@ -41,18 +26,7 @@ impl Iterator for ReadDir {
     }
 }
 
-/// One of them.
-///
-/// ```
-/// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-/// # let mut world = World::new(Seed(1), Default::default());
-/// # world.client("store", || async {
-/// fs::write("/tmp/journal", "paid 7")?;
-/// let entry = fs::read_dir("/tmp")?.next().unwrap()?;
-/// assert_eq!(entry.path(), std::path::Path::new("/tmp/journal"));
-/// # std::io::Result::Ok(()) });
-/// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-/// ```
+/// An entry returned by [`ReadDir`].
 #[derive(Debug)]
 pub struct DirEntry {
     folder: PathBuf,
@@ -65,72 +39,30 @@ impl DirEntry {
         Self { folder: folder.to_owned(), name, what }
     }
 
-    /// Its path: that of the folder, as it was asked for, and its name.
-    ///
-    /// ```
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// fs::write("/tmp/journal", "paid 7")?;
-    /// let entry = fs::read_dir("/tmp/..")?.next().unwrap()?;
-    /// assert_eq!(entry.path(), std::path::Path::new("/tmp/../tmp"));
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns the path given to `read_dir`, joined with this entry's name.
     pub fn path(&self) -> PathBuf {
         self.folder.join(&self.name)
     }
 
-    /// Its name.
-    ///
-    /// ```
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// let entry = fs::read_dir("/")?.next().unwrap()?;
-    /// assert_eq!(entry.file_name(), "tmp");
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns the entry's name.
     pub fn file_name(&self) -> OsString {
         self.name.clone()
     }
 
-    /// What it is.
-    ///
-    /// ```
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// let entry = fs::read_dir("/")?.next().unwrap()?;
-    /// assert!(entry.file_type()?.is_dir());
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns the entry's type.
     ///
     /// # Errors
     ///
-    /// None; `std` has some on a few systems.
+    /// Never fails. The signature matches `std`.
     pub fn file_type(&self) -> io::Result<FileType> {
         Ok(self.what)
     }
 
-    /// What is known about it; if it is a link, about the link.
-    ///
-    /// ```
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// fs::write("/tmp/journal", "paid 7")?;
-    /// let entry = fs::read_dir("/tmp")?.next().unwrap()?;
-    /// assert_eq!(entry.metadata()?.len(), 6);
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns the entry's metadata without following symbolic links.
     ///
     /// # Errors
     ///
-    /// When it is not there any more.
+    /// Fails if the entry no longer exists.
     pub fn metadata(&self) -> io::Result<Metadata> {
         symlink_metadata(self.path())
     }

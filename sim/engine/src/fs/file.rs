@@ -2,29 +2,12 @@
 
 use std::io::{self, IoSlice, IoSliceMut, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::FileExt;
-use std::path::Path;
 use std::time::SystemTime;
 
-use super::{Metadata, OpenOptions, nanoseconds, on_host};
+use super::{Metadata, nanoseconds, on_host};
 use crate::world::syscall::{self, file as call};
 
-/// An open file.
-///
-/// ```
-/// # use std::io::{Read as _, Seek as _, SeekFrom, Write as _};
-/// # use holdover::{fs::OpenOptions, random::Seed, world::{RunEnd, World}};
-/// # let mut world = World::new(Seed(1), Default::default());
-/// # world.client("store", || async {
-/// let mut journal = OpenOptions::new().read(true).write(true).create(true).open("/journal")?;
-/// journal.write_all(b"paid 7, paid 8")?;
-///
-/// let mut last = String::new();
-/// journal.seek(SeekFrom::Start(8))?;
-/// journal.read_to_string(&mut last)?;
-/// assert_eq!(last, "paid 8");
-/// # std::io::Result::Ok(()) });
-/// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-/// ```
+/// An open file, like [`std::fs::File`].
 #[derive(Debug)]
 pub struct File(Handle);
 
@@ -34,7 +17,7 @@ enum Handle {
     Real(std::fs::File),
 }
 
-/// A number by which the calling process knows what it has opened.
+/// A file descriptor of the calling host.
 #[derive(Debug)]
 struct Descriptor(i32);
 
@@ -54,89 +37,7 @@ impl File {
         Self(Handle::Real(file))
     }
 
-    /// Opens a file for reading.
-    ///
-    /// ```
-    /// # use std::io::{ErrorKind, Read as _};
-    /// # use holdover::{fs::{self, File}, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// let missing = File::open("/journal").unwrap_err();
-    /// assert_eq!(missing.kind(), ErrorKind::NotFound); // This is the first start.
-    ///
-    /// fs::write("/journal", "paid 7")?;
-    /// let mut journal = String::new();
-    /// File::open("/journal")?.read_to_string(&mut journal)?;
-    /// assert_eq!(journal, "paid 7");
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
-    ///
-    /// # Errors
-    ///
-    /// When it is not there.
-    pub fn open(path: impl AsRef<Path>) -> io::Result<Self> {
-        OpenOptions::new().read(true).open(path)
-    }
-
-    /// Opens a file for writing; it is made if it is not there, and emptied if it is.
-    ///
-    /// ```
-    /// # use std::io::Write as _;
-    /// # use holdover::{fs::{self, File}, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// fs::write("/balance", "100")?;
-    /// File::create("/balance")?.write_all(b"70")?;
-    /// assert_eq!(fs::read("/balance")?, b"70");
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
-    ///
-    /// # Errors
-    ///
-    /// When its folder is not there.
-    pub fn create(path: impl AsRef<Path>) -> io::Result<Self> {
-        OpenOptions::new().write(true).create(true).truncate(true).open(path)
-    }
-
-    /// Makes a file, for reading and writing; fails if there is one.
-    ///
-    /// ```
-    /// # use std::io::{ErrorKind, Write as _};
-    /// # use holdover::{fs::{self, File}, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// File::create_new("/lock")?.write_all(b"worker 7")?;
-    /// let taken = File::create_new("/lock").unwrap_err();
-    /// assert_eq!(taken.kind(), ErrorKind::AlreadyExists);
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
-    ///
-    /// # Errors
-    ///
-    /// When it is there, or its folder is not.
-    pub fn create_new(path: impl AsRef<Path>) -> io::Result<Self> {
-        OpenOptions::new().read(true).write(true).create_new(true).open(path)
-    }
-
-    /// The same as [`OpenOptions::new`].
-    ///
-    /// ```
-    /// # use holdover::{fs::{self, File}, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// assert!(File::options().append(true).open("/journal").is_err()); // It is not there.
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
-    pub fn options() -> OpenOptions {
-        OpenOptions::new()
-    }
-
-    /// Makes all that was written to the file durable. A new file also needs its folder
-    /// synced: [`sync_dir`](super::sync_dir).
+    /// Makes the file's contents durable. A new file also needs [`sync_dir`](super::sync_dir).
     ///
     /// ```
     /// # use std::io::Write as _;
@@ -159,8 +60,8 @@ impl File {
     ///
     /// # Errors
     ///
-    /// When the disk fails. Nothing is known then of what was written: do not try again, but
-    /// start anew from what is there.
+    /// Fails if the disk does. The state of unsynced data is then unknown: recover from the disk
+    /// instead of retrying.
     pub fn sync_all(&self) -> io::Result<()> {
         match &self.0 {
             Handle::Real(file) => file.sync_all(),
@@ -168,29 +69,12 @@ impl File {
         }
     }
 
-    /// The same, without what is not needed to read the data again.
-    ///
-    /// ```
-    /// # use std::io::Write as _;
-    /// # use std::time::Duration;
-    /// # use holdover::{fs::{self, File}, random::Seed, world::{RunEnd, World, fail_stop}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// if !fs::exists("/journal") {
-    ///     let mut journal = File::create("/journal")?;
-    ///     fs::sync_dir("/")?; // Once. From now on each record needs one sync.
-    ///     journal.write_all(b"paid 7")?;
-    ///     journal.sync_data()?;
-    ///     fail_stop(Duration::from_secs(1)).await;
-    /// }
-    /// assert_eq!(fs::read("/journal")?, b"paid 7");
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Like [`sync_all`](Self::sync_all), but may skip metadata that is not needed to read the
+    /// data.
     ///
     /// # Errors
     ///
-    /// As for [`sync_all`](Self::sync_all).
+    /// Fails if the disk does.
     pub fn sync_data(&self) -> io::Result<()> {
         match &self.0 {
             Handle::Real(file) => file.sync_data(),
@@ -198,22 +82,11 @@ impl File {
         }
     }
 
-    /// Cuts the file off, or extends it with zeros.
-    ///
-    /// ```
-    /// # use holdover::{fs::{self, OpenOptions}, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// fs::write("/journal", "paid 7, pa")?; // A crash has torn the second record.
-    /// OpenOptions::new().write(true).open("/journal")?.set_len(6)?;
-    /// assert_eq!(fs::read("/journal")?, b"paid 7");
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Truncates the file or extends it with zeros.
     ///
     /// # Errors
     ///
-    /// When it is not open for writing, or the disk fails.
+    /// Fails if the file is not open for writing, or the disk fails.
     pub fn set_len(&self, size: u64) -> io::Result<()> {
         match &self.0 {
             Handle::Real(file) => file.set_len(size),
@@ -221,47 +94,22 @@ impl File {
         }
     }
 
-    /// What is known about the file.
-    ///
-    /// ```
-    /// # use std::io::Write as _;
-    /// # use holdover::{fs::File, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// let mut journal = File::create("/journal")?;
-    /// journal.write_all(b"paid 7")?;
-    /// assert_eq!(journal.metadata()?.len(), 6); // Where the next record begins.
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns the file's metadata.
     ///
     /// # Errors
     ///
-    /// When the system does not tell.
+    /// Returns the operating system's error.
     pub fn metadata(&self) -> io::Result<Metadata> {
         match &self.0 {
             Handle::Real(file) => file.metadata().map(Metadata::real),
             Handle::Simulated(file) => on_host(call::stat(file.0)).map(Metadata::simulated),
         }
     }
-    /// Another handle for the same open file: both read and write at the same place.
-    ///
-    /// ```
-    /// # use std::io::Write as _;
-    /// # use holdover::{fs::{self, File}, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// let mut journal = File::create("/journal")?;
-    /// journal.try_clone()?.write_all(b"paid 7")?;
-    /// journal.write_all(b", paid 8")?;
-    /// assert_eq!(fs::read("/journal")?, b"paid 7, paid 8");
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns a second handle that shares this file's cursor.
     ///
     /// # Errors
     ///
-    /// When too many files are open.
+    /// Fails if too many files are open.
     pub fn try_clone(&self) -> io::Result<Self> {
         match &self.0 {
             Handle::Real(file) => file.try_clone().map(Self::real),
@@ -269,25 +117,11 @@ impl File {
         }
     }
 
-    /// Says who may do what with it. On a simulated host nobody is kept from anything.
-    ///
-    /// ```
-    /// # use std::os::unix::fs::PermissionsExt as _;
-    /// # use holdover::{fs::{self, File}, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// let key = File::create("/key")?;
-    /// let mut permissions = key.metadata()?.permissions();
-    /// permissions.set_mode(0o600);
-    /// key.set_permissions(permissions)?;
-    /// assert_eq!(fs::metadata("/key")?.permissions().mode() & 0o777, 0o600);
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Sets the file's permissions. Simulated hosts do not enforce them.
     ///
     /// # Errors
     ///
-    /// When the system refuses it.
+    /// Returns the operating system's error.
     pub fn set_permissions(&self, permissions: std::fs::Permissions) -> io::Result<()> {
         match &self.0 {
             Handle::Real(file) => file.set_permissions(permissions),
@@ -297,24 +131,11 @@ impl File {
         }
     }
 
-    /// Says when it was written to last.
-    ///
-    /// ```
-    /// # use std::time::{Duration, UNIX_EPOCH};
-    /// # use holdover::{fs::{self, File}, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// let unpacked = File::create("/readme")?;
-    /// let written = UNIX_EPOCH + Duration::from_secs(1_000_000_000); // So says the archive.
-    /// unpacked.set_modified(written)?;
-    /// assert_eq!(fs::metadata("/readme")?.modified()?, written);
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Sets the file's modification time.
     ///
     /// # Errors
     ///
-    /// When the system refuses it.
+    /// Returns the operating system's error.
     pub fn set_modified(&self, time: SystemTime) -> io::Result<()> {
         match &self.0 {
             Handle::Real(file) => file.set_modified(time),
@@ -380,7 +201,7 @@ impl Write for File {
     }
 }
 
-/// Reads and writes at a place, wherever the file is.
+/// Positioned reads and writes, which ignore the cursor.
 impl FileExt for File {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         match &self.0 {

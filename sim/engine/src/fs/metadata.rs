@@ -1,4 +1,4 @@
-//! What is known about a file, folder or link.
+//! File metadata.
 
 use std::fs::Permissions;
 use std::io;
@@ -9,19 +9,7 @@ use libc::{S_IFDIR, S_IFLNK, S_IFREG};
 
 use crate::kernel::file::{Stat, Type};
 
-/// What is known about a file or folder.
-///
-/// ```
-/// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-/// # let mut world = World::new(Seed(1), Default::default());
-/// # world.client("store", || async {
-/// fs::write("/journal", "paid 7")?;
-/// let before = fs::metadata("/journal")?;
-/// fs::write("/journal", "paid 7, paid 8")?;
-/// assert_ne!(fs::metadata("/journal")?.len(), before.len()); // There is something new to read.
-/// # std::io::Result::Ok(()) });
-/// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-/// ```
+/// Metadata of a file, directory or symbolic link, like [`std::fs::Metadata`].
 #[derive(Clone, Debug)]
 pub struct Metadata(Known);
 
@@ -40,17 +28,7 @@ impl Metadata {
         Self(Known::Real(metadata))
     }
 
-    /// How many bytes are in the file.
-    ///
-    /// ```
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// fs::write("/journal", "paid 7")?;
-    /// assert_eq!(fs::metadata("/journal")?.len(), 6);
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns the size in bytes.
     #[expect(clippy::len_without_is_empty, reason = "it is `std::fs::Metadata`'s")]
     pub fn len(&self) -> u64 {
         match &self.0 {
@@ -59,61 +37,21 @@ impl Metadata {
         }
     }
 
-    /// Whether it is a folder.
-    ///
-    /// ```
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// fs::create_dir("/shop")?;
-    /// assert!(fs::metadata("/shop")?.is_dir());
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns `true` for a directory.
     pub fn is_dir(&self) -> bool {
         self.file_type().is_dir()
     }
 
-    /// Whether it is a file.
-    ///
-    /// ```
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// fs::write("/journal", "paid 7")?;
-    /// assert!(fs::metadata("/journal")?.is_file());
-    /// assert!(!fs::metadata("/")?.is_file());
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns `true` for a regular file.
     pub fn is_file(&self) -> bool {
         self.file_type().is_file()
     }
-    /// Whether it is a symbolic link, which only [`symlink_metadata`](super::symlink_metadata) sees.
-    ///
-    /// ```
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// fs::symlink("/releases/7", "/current")?;
-    /// assert!(fs::symlink_metadata("/current")?.is_symlink());
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns `true` for a symbolic link. See [`symlink_metadata`](super::symlink_metadata).
     pub fn is_symlink(&self) -> bool {
         self.file_type().is_symlink()
     }
 
-    /// What it is.
-    ///
-    /// ```
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// assert!(fs::metadata("/")?.file_type().is_dir());
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns the file type.
     pub fn file_type(&self) -> FileType {
         match &self.0 {
             Known::Simulated(stat) => FileType(Some(stat.what)),
@@ -121,42 +59,16 @@ impl Metadata {
         }
     }
 
-    /// Who may do what with it.
-    ///
-    /// ```
-    /// # use std::os::unix::fs::PermissionsExt as _;
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// fs::write("/journal", "paid 7")?;
-    /// assert_eq!(fs::metadata("/journal")?.permissions().mode() & 0o777, 0o644);
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns the permissions.
     pub fn permissions(&self) -> Permissions {
         Permissions::from_mode(self.mode())
     }
 
-    /// When it was written to last, by the clock of its host.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// fs::write("/journal", "paid 7")?;
-    /// let before = fs::metadata("/journal")?.modified()?;
-    /// holdover::time::sleep(Duration::from_secs(2)).await;
-    /// fs::write("/journal", "paid 7, paid 8")?;
-    /// let passed = fs::metadata("/journal")?.modified()?.duration_since(before).unwrap();
-    /// assert_eq!(passed, Duration::from_secs(2));
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns the modification time, by the host's clock.
     ///
     /// # Errors
     ///
-    /// On a system that does not know.
+    /// Fails on platforms that do not record it.
     pub fn modified(&self) -> io::Result<SystemTime> {
         match &self.0 {
             Known::Simulated(stat) => Ok(time(stat.modified_ns)),
@@ -164,23 +76,11 @@ impl Metadata {
         }
     }
 
-    /// When it was read last. On a simulated host reading does not count, as if its disk were mounted with
-    /// `noatime`.
-    ///
-    /// ```
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// fs::write("/journal", "paid 7")?;
-    /// let journal = fs::metadata("/journal")?;
-    /// assert_eq!(journal.accessed()?, journal.created()?);
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns the access time. Simulated reads do not update it, as with `noatime`.
     ///
     /// # Errors
     ///
-    /// On a system that does not know.
+    /// Fails on platforms that do not record it.
     pub fn accessed(&self) -> io::Result<SystemTime> {
         match &self.0 {
             Known::Simulated(stat) => Ok(time(stat.accessed_ns)),
@@ -188,25 +88,11 @@ impl Metadata {
         }
     }
 
-    /// When it was made.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// fs::write("/journal", "")?;
-    /// let made = fs::metadata("/journal")?.created()?;
-    /// holdover::time::sleep(Duration::from_secs(2)).await;
-    /// fs::write("/journal", "paid 7")?;
-    /// assert_eq!(fs::metadata("/journal")?.created()?, made);
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns the creation time.
     ///
     /// # Errors
     ///
-    /// On a system that does not know.
+    /// Fails on platforms that do not record it.
     pub fn created(&self) -> io::Result<SystemTime> {
         match &self.0 {
             Known::Simulated(stat) => Ok(time(stat.created_ns)),
@@ -222,7 +108,7 @@ fn time(ns: u64) -> SystemTime {
 
 macro_rules! numbers {
     ($($name:ident -> $type:ty: $simulated:expr;)+) => {
-        /// What Unix systems say. Of a simulated host everything belongs to root, and to one disk.
+        /// On a simulated host, all files belong to root and are on one device.
         impl MetadataExt for Metadata {
             $(fn $name(&self) -> $type {
                 match &self.0 {
@@ -271,17 +157,7 @@ fn rest(ns: u64) -> i64 {
     (ns % 1_000_000_000).cast_signed()
 }
 
-/// What something with a name is.
-///
-/// ```
-/// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-/// # let mut world = World::new(Seed(1), Default::default());
-/// # world.client("store", || async {
-/// fs::create_dir("/shop")?;
-/// assert!(fs::metadata("/shop")?.file_type().is_dir());
-/// # std::io::Result::Ok(()) });
-/// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-/// ```
+/// The type of a directory entry, like [`std::fs::FileType`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct FileType(
     /// `None` for devices and the like, which are on real machines only.
@@ -302,46 +178,17 @@ impl FileType {
         Self(known.into_iter().find(|(is_it, _)| *is_it).map(|(_, what)| what))
     }
 
-    /// Whether it is a file.
-    ///
-    /// ```
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// fs::write("/journal", "paid 7")?;
-    /// assert!(fs::metadata("/journal")?.file_type().is_file());
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns `true` for a regular file.
     pub fn is_file(&self) -> bool {
         self.0 == Some(Type::File)
     }
 
-    /// Whether it is a folder.
-    ///
-    /// ```
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// assert!(fs::metadata("/")?.file_type().is_dir());
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns `true` for a directory.
     pub fn is_dir(&self) -> bool {
         self.0 == Some(Type::Folder)
     }
 
-    /// Whether it is a symbolic link.
-    ///
-    /// ```
-    /// # use holdover::{fs, random::Seed, world::{RunEnd, World}};
-    /// # let mut world = World::new(Seed(1), Default::default());
-    /// # world.client("store", || async {
-    /// fs::symlink("/releases/7", "/current")?;
-    /// assert!(fs::symlink_metadata("/current")?.file_type().is_symlink());
-    /// # std::io::Result::Ok(()) });
-    /// # assert_eq!(world.run_until_clients_end(std::time::Duration::MAX), RunEnd::Stopped);
-    /// ```
+    /// Returns `true` for a symbolic link.
     pub fn is_symlink(&self) -> bool {
         self.0 == Some(Type::Link)
     }

@@ -7,41 +7,14 @@ use smallvec::smallvec;
 
 use crate::world::context;
 
-/// What a socket can be connected or bound to: an address, or the name of a host with a port.
-///
-/// ```
-/// # use holdover::{net::lookup_host, system};
-/// let shop = system("shop", |world| {
-///     world.host("till", || async {});
-///     world.client("buyer", || async {
-///         for till in ["till:80", "192.168.0.1:80"] {
-///             assert!(lookup_host(till).await?.eq(["192.168.0.1:80".parse().unwrap()]));
-///         }
-///         assert!(lookup_host("cellar:80").await.is_err());
-///         std::io::Result::Ok(())
-///     });
-/// });
-/// assert!(shop.sweep().runs(1).run().holds());
-/// ```
+/// A socket address, or a host name with a port.
 pub trait ToSocketAddrs: sealed::Addresses {}
 
-/// The addresses that a name stands for.
-///
-/// ```
-/// # use holdover::{net::lookup_host, system};
-/// let shop = system("shop", |world| {
-///     world.client("till", || async {
-///         let addresses: Vec<_> = lookup_host(("till", 80)).await?.collect();
-///         assert_eq!(addresses, ["192.168.0.1:80".parse().unwrap()]);
-///         std::io::Result::Ok(())
-///     });
-/// });
-/// assert!(shop.sweep().runs(1).run().holds());
-/// ```
+/// Resolves a host name.
 ///
 /// # Errors
 ///
-/// When no host has that name, or it is none.
+/// Fails if the address is malformed or the host is unknown.
 pub async fn lookup_host(host: impl ToSocketAddrs) -> io::Result<impl Iterator<Item = SocketAddr>> {
     host.addresses().map(Found::into_iter)
 }
@@ -71,7 +44,7 @@ mod sealed {
     /// Hardly ever more than one.
     pub(super) type Found = SmallVec<[SocketAddr; 1]>;
 
-    /// Only what is known here, so that it can become another trait.
+    /// Sealed, so that its methods can change.
     pub trait Addresses {
         fn addresses(&self) -> io::Result<Found>;
     }
@@ -81,9 +54,8 @@ use sealed::{Addresses, Found};
 fn resolve(name: &str, port: u16) -> io::Result<Found> {
     // One is enough: whoever is told of more tries them all, one after the other, at each fault.
     let address = context::with_current(|core, _| core.lookup(name).first().copied()).flatten();
-    let address = address.ok_or_else(|| {
-        io::Error::new(ErrorKind::NotFound, format!("no host is called `{name}`"))
-    })?;
+    let address = address
+        .ok_or_else(|| io::Error::new(ErrorKind::NotFound, format!("unknown host `{name}`")))?;
     Ok(smallvec![SocketAddr::new(address, port)])
 }
 
@@ -94,7 +66,7 @@ impl Addresses for str {
         }
         let parts = self.rsplit_once(':').and_then(|(name, port)| Some((name, port.parse().ok()?)));
         let (name, port) = parts.ok_or_else(|| {
-            let message = format!("`{self}` is no address: a name or an address, `:` and a port");
+            let message = format!("invalid socket address `{self}`: expected HOST:PORT");
             io::Error::new(ErrorKind::InvalidInput, message)
         })?;
         // Also an address of IPv6 without brackets, whose last number is the port then.
@@ -137,7 +109,7 @@ impl<T: Addresses + ?Sized> Addresses for &T {
 
 impl<T: Addresses + ?Sized> ToSocketAddrs for T {}
 
-/// Those that are an address already.
+/// Implements the trait for types that need no lookup.
 macro_rules! addresses {
     ($($kind:ty),+) => {$(
         impl Addresses for $kind {
@@ -148,3 +120,21 @@ macro_rules! addresses {
     )+};
 }
 addresses!(SocketAddr, SocketAddrV4, SocketAddrV6, (IpAddr, u16), (Ipv4Addr, u16), (Ipv6Addr, u16));
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::simulate;
+
+    #[test]
+    fn names_and_literal_addresses_resolve() {
+        simulate(|| async {
+            let address: SocketAddr = "192.168.0.1:80".parse().unwrap();
+            assert!(lookup_host("host:80").await?.eq([address]));
+            assert!(lookup_host(("host", 80)).await?.eq([address]));
+            assert!(lookup_host("192.168.0.1:80").await?.eq([address]));
+            assert!(lookup_host("unknown:80").await.is_err());
+            Ok(())
+        });
+    }
+}

@@ -1,4 +1,4 @@
-//! What all sockets have in common: they belong to a host, wait, and are closed when they are dropped.
+//! The handle behind every socket type: host ownership, waiting, and closing on drop.
 
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
@@ -20,19 +20,19 @@ pub(super) struct Handle {
 }
 
 impl Handle {
-    /// A new one of the calling host, for addresses like this one.
+    /// Opens a socket on the calling host, in the address family of `like`.
     pub(super) fn open(kind: Kind, like: SocketAddr) -> io::Result<Self> {
         let family = if like.is_ipv4() { Family::V4 } else { Family::V6 };
         context::with_current(|core, host| Self { host, id: core.sockets(host).open(kind, family) })
             .ok_or_else(nowhere)
     }
 
-    /// One of the same host that the operating system has just made.
+    /// Wraps a socket that the kernel has just created on the same host.
     pub(super) fn of_same_host(&self, id: SocketId) -> Self {
         Self { host: self.host, id }
     }
 
-    /// Asks the operating system for something that needs no waiting.
+    /// Makes a kernel call that cannot block.
     pub(super) fn ask<R>(
         &self,
         call: impl FnOnce(&mut Sockets, SocketId) -> io::Result<R>,
@@ -45,7 +45,7 @@ impl Handle {
         answer.ok_or_else(nowhere)?
     }
 
-    /// The same for what may have to wait.
+    /// Polls a kernel call that can block.
     pub(super) fn poll<R>(
         &self,
         cx: &mut Context<'_>,
@@ -163,9 +163,9 @@ impl Drop for Handle {
     }
 }
 
-/// Why there is no socket.
+/// The error for use outside a simulated host.
 fn nowhere() -> io::Error {
-    let message = "holdover::net is for code on a simulated host; on a machine take tokio::net";
+    let message = "holdover::net works only on a simulated host; use tokio::net elsewhere";
     io::Error::new(ErrorKind::Unsupported, message)
 }
 
@@ -176,17 +176,17 @@ macro_rules! options {
         ///
         /// # Errors
         ///
-        /// When the host has crashed since.
+        /// Fails if the host has crashed.
         pub fn $get(&self) -> ::std::io::Result<$kind> {
             let value = self.handle().option($level, $name)?;
             Ok($crate::net::handle::Number::from_number(value))
         }
 
-        /// Sets what the method of the same name without `set_` gives.
+        /// Sets the option that the getter of the same name returns.
         ///
         /// # Errors
         ///
-        /// When the host has crashed since.
+        /// Fails if the host has crashed.
         pub fn $set(&self, value: $kind) -> ::std::io::Result<()> {
             self.handle().set_option($level, $name, $crate::net::handle::Number::number(value))
         }
@@ -194,7 +194,7 @@ macro_rules! options {
 }
 pub(super) use options;
 
-/// What options are made of.
+/// Conversion to and from an option's integer value.
 pub(super) trait Number {
     fn number(self) -> i32;
     fn from_number(number: i32) -> Self;

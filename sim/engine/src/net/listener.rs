@@ -1,4 +1,4 @@
-//! Where connections arrive.
+//! TCP listeners.
 
 use std::future::poll_fn;
 use std::io;
@@ -15,30 +15,16 @@ use crate::kernel::socket::{Direction, Kind, Sockets};
 /// How many connections wait to be accepted, as with tokio.
 const BACKLOG: usize = 1_024;
 
-/// As `tokio::net::TcpListener`.
-///
-/// ```
-/// # use holdover::{net::{TcpListener, TcpStream}, system};
-/// let shop = system("shop", |world| {
-///     world.host("till", || async {
-///         let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
-///         while let Ok((_, buyer)) = listener.accept().await {
-///             assert_eq!(buyer.ip().to_string(), "192.168.0.2");
-///         }
-///     });
-///     world.client("buyer", || async { TcpStream::connect("till:80").await.map(drop) });
-/// });
-/// assert!(shop.sweep().runs(1).run().holds());
-/// ```
+/// A simulated [`tokio::net::TcpListener`].
 #[derive(Debug)]
 pub struct TcpListener(Handle);
 
 impl TcpListener {
-    /// Listens at an address of this host; port 0 is any that is free.
+    /// Listens on a local address. Port 0 selects a free port.
     ///
     /// # Errors
     ///
-    /// When the port is taken, or the address is none of this host's.
+    /// Fails if the port is in use or the address is not local.
     pub async fn bind(address: impl ToSocketAddrs) -> io::Result<Self> {
         first(address, async |address| {
             let handle = Handle::open(Kind::Stream, address)?;
@@ -58,11 +44,11 @@ impl TcpListener {
         &self.0
     }
 
-    /// Waits for the next connection, and says whose it is.
+    /// Accepts the next connection and returns it with the peer's address.
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         poll_fn(|cx| self.poll_accept(cx)).await
     }
@@ -71,23 +57,23 @@ impl TcpListener {
     ///
     /// # Errors
     ///
-    /// As there.
+    /// The same as for that method.
     pub fn poll_accept(&self, cx: &mut Context<'_>) -> Poll<io::Result<(TcpStream, SocketAddr)>> {
         let (id, peer) = ready!(self.0.poll(cx, Direction::Read, Sockets::accept))?;
         Poll::Ready(Ok((TcpStream::new(self.0.of_same_host(id)), peer)))
     }
 
-    /// Where it listens.
+    /// Returns the local address.
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.0.local_address()
     }
 
     options! {
-        /// Over how many hops packets go.
+        /// Returns `IP_TTL`.
         ttl, set_ttl: u32 = (IPPROTO_IP, IP_TTL);
     }
 }

@@ -1,6 +1,6 @@
-//! The simulated network as `tokio::net`: change one import and the same code runs here.
+//! A replacement for `tokio::net` that uses the simulated network.
 //!
-//! A host's name is its address: `TcpStream::connect("server:80")`.
+//! Host names resolve to addresses: `TcpStream::connect("server:80")`.
 //!
 //! ```
 //! // use tokio::net::{TcpListener, TcpStream, UdpSocket};
@@ -15,13 +15,13 @@
 //! });
 //! world.client("client", || async {
 //!     assert!(TcpStream::connect("server:80").await.is_ok());
-//!     assert!(TcpStream::connect("server:81").await.is_err()); // Nobody listens there.
+//!     assert!(TcpStream::connect("server:81").await.is_err()); // Connection refused.
 //! });
 //! # assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
 //! ```
 //!
-//! These sockets are there in a simulation only. Code that is also to run on a machine takes them by a
-//! feature of its crate, which only its tests switch on:
+//! These sockets work only inside a simulation. For code that also runs in production, use
+//! `holdover-unchanged`, or select the import with a feature that only tests enable:
 //!
 //! ```text
 //! #[cfg(feature = "simulated")]
@@ -30,10 +30,9 @@
 //! use tokio::net::{TcpListener, TcpStream};
 //! ```
 //!
-//! They have the methods of tokio's, and do the same: where theirs are not said to differ, see
-//! [there](https://docs.rs/tokio/latest/tokio/net/index.html). What differs: a connection leaves no
-//! `TIME_WAIT` behind, and who has one with a machine that is gone waits for ever, where a real one gives up
-//! after a quarter of an hour.
+//! Methods behave like those of [`tokio::net`] unless documented otherwise. Closed connections
+//! leave no `TIME_WAIT` state, and a connection to a permanently failed host waits indefinitely,
+//! whereas a real one times out after about 15 minutes.
 
 mod address;
 mod handle;

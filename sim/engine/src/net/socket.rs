@@ -13,7 +13,7 @@ use super::handle::{Handle, options};
 use super::{TcpListener, TcpStream};
 use crate::kernel::socket::Kind;
 
-/// As `tokio::net::TcpSocket`: for who wants to bind or set something before connecting.
+/// A simulated [`tokio::net::TcpSocket`], for binding or setting options before connecting.
 ///
 /// ```
 /// # use holdover::{net::{TcpListener, TcpSocket}, system};
@@ -36,20 +36,20 @@ use crate::kernel::socket::Kind;
 pub struct TcpSocket(Handle);
 
 impl TcpSocket {
-    /// One for IPv4.
+    /// Creates an IPv4 socket.
     ///
     /// # Errors
     ///
-    /// When this is no simulated host.
+    /// Fails outside a simulated host.
     pub fn new_v4() -> io::Result<Self> {
         Handle::open(Kind::Stream, (Ipv4Addr::UNSPECIFIED, 0).into()).map(Self)
     }
 
-    /// One for IPv6.
+    /// Creates an IPv6 socket.
     ///
     /// # Errors
     ///
-    /// When this is no simulated host.
+    /// Fails outside a simulated host.
     pub fn new_v6() -> io::Result<Self> {
         Handle::open(Kind::Stream, (Ipv6Addr::UNSPECIFIED, 0).into()).map(Self)
     }
@@ -58,81 +58,81 @@ impl TcpSocket {
         &self.0
     }
 
-    /// Gives it an address of this host.
+    /// Binds the socket to a local address.
     ///
     /// # Errors
     ///
-    /// When the port is taken, or the address is none of this host's.
+    /// Fails if the port is in use or the address is not local.
     pub fn bind(&self, address: SocketAddr) -> io::Result<()> {
         self.0.ask(|sockets, id| sockets.bind(id, address))
     }
 
-    /// Connects it.
+    /// Connects to `address`.
     ///
     /// # Errors
     ///
-    /// When nobody listens there.
+    /// Fails if the connection is refused.
     pub async fn connect(self, address: SocketAddr) -> io::Result<TcpStream> {
         TcpStream::connect_to(self.0, address).await
     }
 
-    /// Listens, with room for so many connections that were not accepted yet.
+    /// Listens with a queue of `backlog` pending connections.
     ///
     /// # Errors
     ///
-    /// When its port is taken.
+    /// Fails if the port is in use.
     pub fn listen(self, backlog: u32) -> io::Result<TcpListener> {
         TcpListener::listen(self.0, usize::try_from(backlog).unwrap_or(usize::MAX))
     }
 
-    /// Its address; that of nobody as long as it has none.
+    /// Returns the local address, which is unspecified until the socket is bound.
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.0.local_address()
     }
 
-    /// Why it is of no use, if so.
+    /// Returns and clears the pending error (`SO_ERROR`).
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub fn take_error(&self) -> io::Result<Option<io::Error>> {
         self.0.take_error()
     }
 
-    /// For how long a close waits for what was written.
+    /// Returns `SO_LINGER`.
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub fn linger(&self) -> io::Result<Option<Duration>> {
         self.0.linger()
     }
 
-    /// Has a close wait, which costs nothing here; with no time at all it resets the connection.
+    /// Sets `SO_LINGER`. Closing never blocks; with zero, it resets the connection.
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub fn set_linger(&self, linger: Option<Duration>) -> io::Result<()> {
         self.0.set_linger(linger)
     }
 
     options! {
-        /// Whether its port may still be in use by connections.
+        /// Returns `SO_REUSEADDR`.
         reuseaddr, set_reuseaddr: bool = (SOL_SOCKET, SO_REUSEADDR);
-        /// Whether others that want the same may have the same port.
+        /// Returns `SO_REUSEPORT`.
         reuseport, set_reuseport: bool = (SOL_SOCKET, SO_REUSEPORT);
-        /// Whether a silent peer is asked now and then. Here nobody is.
+        /// Returns `SO_KEEPALIVE`. The simulation sends no probes.
         keepalive, set_keepalive: bool = (SOL_SOCKET, SO_KEEPALIVE);
-        /// Whether small writes leave at once. Here all do.
+        /// Returns `TCP_NODELAY`. The simulation never delays small writes.
         nodelay, set_nodelay: bool = (IPPROTO_TCP, TCP_NODELAY);
-        /// The size of a buffer; the world has its own.
+        /// Returns `SO_RCVBUF`. The world's configuration sets the actual capacity.
         recv_buffer_size, set_recv_buffer_size: u32 = (SOL_SOCKET, SO_RCVBUF);
-        /// The size of a buffer; the world has its own.
+        /// Returns `SO_SNDBUF`. The world's configuration sets the actual capacity.
         send_buffer_size, set_send_buffer_size: u32 = (SOL_SOCKET, SO_SNDBUF);
     }
 }

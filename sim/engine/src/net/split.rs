@@ -1,4 +1,4 @@
-//! The two halves of a connection, for who reads and writes in different places.
+//! Splitting a TCP stream into read and write halves.
 
 use std::io::{self, IoSlice};
 use std::net::SocketAddr;
@@ -10,37 +10,49 @@ use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf, Ready};
 
 use super::TcpStream;
 
-/// The half of a connection that reads, for one task: see [`TcpStream::split`].
-#[derive(Debug)]
-pub struct ReadHalf<'a>(pub(super) &'a TcpStream);
+impl TcpStream {
+    /// Borrows the stream as a read half and a write half.
+    pub fn split(&mut self) -> (ReadHalf<'_>, WriteHalf<'_>) {
+        (ReadHalf(self), WriteHalf(self))
+    }
 
-/// The half of a connection that writes, for one task: see [`TcpStream::split`].
-#[derive(Debug)]
-pub struct WriteHalf<'a>(pub(super) &'a TcpStream);
+    /// Splits the stream into owned halves that can move to different tasks.
+    pub fn into_split(self) -> (OwnedReadHalf, OwnedWriteHalf) {
+        let stream = Arc::new(self);
+        (OwnedReadHalf(Arc::clone(&stream)), OwnedWriteHalf::new(stream))
+    }
+}
 
-/// The half of a connection that reads: see [`TcpStream::into_split`].
+/// The borrowed read half from [`TcpStream::split`].
 #[derive(Debug)]
-pub struct OwnedReadHalf(pub(super) Arc<TcpStream>);
+pub struct ReadHalf<'a>(&'a TcpStream);
 
-/// The half of a connection that writes: see [`TcpStream::into_split`]. When it is dropped, its direction
-/// ends.
+/// The borrowed write half from [`TcpStream::split`].
+#[derive(Debug)]
+pub struct WriteHalf<'a>(&'a TcpStream);
+
+/// The owned read half from [`TcpStream::into_split`].
+#[derive(Debug)]
+pub struct OwnedReadHalf(Arc<TcpStream>);
+
+/// The owned write half from [`TcpStream::into_split`]. Dropping it shuts down writing.
 #[derive(Debug)]
 pub struct OwnedWriteHalf {
     stream: Arc<TcpStream>,
     ends_with_it: bool,
 }
 
-/// Two halves that are not of the same connection.
+/// The error for reuniting halves of different streams.
 #[derive(Debug, thiserror::Error)]
 #[error("these are halves of different connections")]
 pub struct ReuniteError(pub OwnedReadHalf, pub OwnedWriteHalf);
 
 impl OwnedReadHalf {
-    /// Puts the two halves together again.
+    /// Reassembles the stream.
     ///
     /// # Errors
     ///
-    /// When they are not of the same connection; they come back with the error.
+    /// Returns both halves if they belong to different streams.
     pub fn reunite(self, other: OwnedWriteHalf) -> Result<TcpStream, ReuniteError> {
         if !Arc::ptr_eq(&self.0, &other.stream) {
             return Err(ReuniteError(self, other));
@@ -55,16 +67,16 @@ impl OwnedWriteHalf {
         Self { stream, ends_with_it: true }
     }
 
-    /// Puts the two halves together again.
+    /// Reassembles the stream.
     ///
     /// # Errors
     ///
-    /// When they are not of the same connection; they come back with the error.
+    /// Returns both halves if they belong to different streams.
     pub fn reunite(self, other: OwnedReadHalf) -> Result<TcpStream, ReuniteError> {
         other.reunite(self)
     }
 
-    /// Drops it without an end of its direction.
+    /// Drops this half without shutting down writing.
     pub fn forget(mut self) {
         self.ends_with_it = false;
     }
@@ -79,33 +91,33 @@ impl Drop for OwnedWriteHalf {
     }
 }
 
-/// What every half has.
+/// Methods common to all halves.
 macro_rules! half {
     ($half:ty, |$it:ident| $stream:expr) => {
         impl $half {
-            /// Its own address.
+            /// Returns the local address.
             ///
             /// # Errors
             ///
-            /// When the host has crashed since.
+            /// Fails if the host has crashed.
             pub fn local_addr(&self) -> io::Result<SocketAddr> {
                 self.stream().local_addr()
             }
 
-            /// Who is at the other end.
+            /// Returns the peer's address.
             ///
             /// # Errors
             ///
-            /// When nobody is any more.
+            /// Fails if the stream is no longer connected.
             pub fn peer_addr(&self) -> io::Result<SocketAddr> {
                 self.stream().peer_addr()
             }
 
-            /// Waits until it is worth a try.
+            /// Waits for any of the requested readiness states.
             ///
             /// # Errors
             ///
-            /// When the host has crashed since.
+            /// Fails if the host has crashed.
             pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {
                 self.stream().ready(interest).await
             }
@@ -131,7 +143,7 @@ macro_rules! reads {
             ///
             /// # Errors
             ///
-            /// As there.
+            /// The same as for that method.
             pub fn try_read(&self, buffer: &mut [u8]) -> io::Result<usize> {
                 self.stream().try_read(buffer)
             }
@@ -140,7 +152,7 @@ macro_rules! reads {
             ///
             /// # Errors
             ///
-            /// As there.
+            /// The same as for that method.
             pub async fn peek(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
                 self.stream().peek(buffer).await
             }
@@ -149,7 +161,7 @@ macro_rules! reads {
             ///
             /// # Errors
             ///
-            /// As there.
+            /// The same as for that method.
             pub async fn readable(&self) -> io::Result<()> {
                 self.stream().readable().await
             }
@@ -174,7 +186,7 @@ macro_rules! writes {
             ///
             /// # Errors
             ///
-            /// As there.
+            /// The same as for that method.
             pub fn try_write(&self, buffer: &[u8]) -> io::Result<usize> {
                 self.stream().try_write(buffer)
             }
@@ -183,7 +195,7 @@ macro_rules! writes {
             ///
             /// # Errors
             ///
-            /// As there.
+            /// The same as for that method.
             pub async fn writable(&self) -> io::Result<()> {
                 self.stream().writable().await
             }

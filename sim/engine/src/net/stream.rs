@@ -1,9 +1,8 @@
-//! A connection.
+//! TCP streams.
 
 use std::io::{self, IoSlice, IoSliceMut};
 use std::net::SocketAddr;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -11,12 +10,12 @@ use bytes::BufMut;
 use libc::{IP_TTL, IPPROTO_IP, IPPROTO_TCP, TCP_NODELAY};
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf, Ready};
 
+use super::ToSocketAddrs;
 use super::address::first;
 use super::handle::{Handle, options};
-use super::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, ToSocketAddrs, WriteHalf};
 use crate::kernel::socket::{Direction, Ended, Kind};
 
-/// As `tokio::net::TcpStream`.
+/// A simulated [`tokio::net::TcpStream`].
 ///
 /// ```
 /// # use holdover::{net::{TcpListener, TcpStream}, system};
@@ -49,11 +48,11 @@ impl TcpStream {
         &self.0
     }
 
-    /// Connects to an address, or to the first of several that answers.
+    /// Connects to the first of the addresses that accepts.
     ///
     /// # Errors
     ///
-    /// When nobody listens there.
+    /// Returns the last error if none does.
     pub async fn connect(address: impl ToSocketAddrs) -> io::Result<Self> {
         first(address, async |address| {
             Self::connect_to(Handle::open(Kind::Stream, address)?, address).await
@@ -75,38 +74,38 @@ impl TcpStream {
         }
     }
 
-    /// Its own address.
+    /// Returns the local address.
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.0.local_address()
     }
 
-    /// Who is at the other end.
+    /// Returns the peer's address.
     ///
     /// # Errors
     ///
-    /// When nobody is any more.
+    /// Fails if the stream is no longer connected.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
         self.0.peer_address()
     }
 
-    /// Why the next call would have failed.
+    /// Returns and clears the pending error (`SO_ERROR`).
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub fn take_error(&self) -> io::Result<Option<io::Error>> {
         self.0.take_error()
     }
 
-    /// Waits for data and looks at them; the next read gives them again.
+    /// Waits for data and reads it without consuming it.
     ///
     /// # Errors
     ///
-    /// When the connection was reset.
+    /// Fails if the connection was reset.
     pub async fn peek(&self, buffer: &mut [u8]) -> io::Result<usize> {
         self.0
             .wait(Direction::Read, |sockets, id| {
@@ -119,7 +118,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// As there.
+    /// The same as for that method.
     pub fn poll_peek(
         &self,
         cx: &mut Context<'_>,
@@ -133,20 +132,20 @@ impl TcpStream {
         })
     }
 
-    /// Waits until it is worth a try.
+    /// Waits for any of the requested readiness states.
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {
         self.0.ready(interest).await
     }
 
-    /// Waits until there is something to read, or an end.
+    /// Waits for data or the end of the stream.
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub async fn readable(&self) -> io::Result<()> {
         self.0.ready(Interest::READABLE).await.map(drop)
     }
@@ -155,7 +154,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub async fn writable(&self) -> io::Result<()> {
         self.0.ready(Interest::WRITABLE).await.map(drop)
     }
@@ -164,7 +163,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// As there.
+    /// The same as for that method.
     pub fn poll_read_ready(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.0.poll_ready(cx, Direction::Read).map_ok(drop)
     }
@@ -173,34 +172,34 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// As there.
+    /// The same as for that method.
     pub fn poll_write_ready(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.0.poll_ready(cx, Direction::Write).map_ok(drop)
     }
 
-    /// Reads what is there.
+    /// Reads without waiting.
     ///
     /// # Errors
     ///
-    /// `WouldBlock` when there is nothing; and when the connection was reset.
+    /// Returns `WouldBlock` if no data is available. Fails if the connection was reset.
     pub fn try_read(&self, buffer: &mut [u8]) -> io::Result<usize> {
         self.try_read_vectored(&mut [IoSliceMut::new(buffer)])
     }
 
-    /// Reads what is there, into several buffers.
+    /// Reads into several buffers without waiting.
     ///
     /// # Errors
     ///
-    /// As for [`try_read`](Self::try_read).
+    /// See [`try_read`](Self::try_read).
     pub fn try_read_vectored(&self, buffers: &mut [IoSliceMut<'_>]) -> io::Result<usize> {
         self.0.ask(|sockets, id| sockets.receive(id, buffers, false))
     }
 
-    /// Reads what is there, and appends it.
+    /// Appends available data to `buffer` without waiting.
     ///
     /// # Errors
     ///
-    /// As for [`try_read`](Self::try_read).
+    /// See [`try_read`](Self::try_read).
     pub fn try_read_buf(&self, buffer: &mut impl BufMut) -> io::Result<usize> {
         let mut room = vec![0; buffer.remaining_mut().min(64 << 10)];
         let length = self.try_read(&mut room)?;
@@ -208,58 +207,47 @@ impl TcpStream {
         Ok(length)
     }
 
-    /// Writes what there is room for.
+    /// Writes without waiting.
     ///
     /// # Errors
     ///
-    /// `WouldBlock` when there is none; and when the connection has ended.
+    /// Returns `WouldBlock` if the send buffer is full. Fails if the connection is closed.
     pub fn try_write(&self, buffer: &[u8]) -> io::Result<usize> {
         self.try_write_vectored(&[IoSlice::new(buffer)])
     }
 
-    /// Writes what there is room for, from several buffers.
+    /// Writes from several buffers without waiting.
     ///
     /// # Errors
     ///
-    /// As for [`try_write`](Self::try_write).
+    /// See [`try_write`](Self::try_write).
     pub fn try_write_vectored(&self, buffers: &[IoSlice<'_>]) -> io::Result<usize> {
         self.0.ask(|sockets, id| sockets.send(id, buffers))
     }
 
-    /// For how long a close waits for what was written.
+    /// Returns `SO_LINGER`.
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub fn linger(&self) -> io::Result<Option<Duration>> {
         self.0.linger()
     }
 
-    /// Has a close wait, which costs nothing here; with no time at all it resets the connection.
+    /// Sets `SO_LINGER`. Closing never blocks; with zero, it resets the connection.
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub fn set_linger(&self, linger: Option<Duration>) -> io::Result<()> {
         self.0.set_linger(linger)
     }
 
     options! {
-        /// Whether small writes leave at once. Here all do.
+        /// Returns `TCP_NODELAY`. The simulation never delays small writes.
         nodelay, set_nodelay: bool = (IPPROTO_TCP, TCP_NODELAY);
-        /// Over how many hops packets go.
+        /// Returns `IP_TTL`.
         ttl, set_ttl: u32 = (IPPROTO_IP, IP_TTL);
-    }
-
-    /// One half that reads and one that writes, for one task.
-    pub fn split(&mut self) -> (ReadHalf<'_>, WriteHalf<'_>) {
-        (ReadHalf(self), WriteHalf(self))
-    }
-
-    /// The same for two tasks.
-    pub fn into_split(self) -> (OwnedReadHalf, OwnedWriteHalf) {
-        let stream = Arc::new(self);
-        (OwnedReadHalf(Arc::clone(&stream)), OwnedWriteHalf::new(stream))
     }
 
     pub(super) fn poll_read_shared(
@@ -328,8 +316,7 @@ impl AsyncWrite for TcpStream {
     }
 }
 
-/// The part of a buffer into which so much fits. It has to be initialised, which would cost more than all else if it were
-/// done to the whole of a large buffer for a few bytes.
+/// Initialises only `length` bytes: zeroing a whole large buffer would dominate a small read.
 fn room_for<'a>(buffer: &'a mut ReadBuf<'_>, length: usize) -> &'a mut [u8] {
     // Where nothing has arrived, it still has to be asked for something.
     let length = length.max(1).min(buffer.remaining());

@@ -1,4 +1,4 @@
-//! Datagrams.
+//! UDP sockets.
 
 use std::io::{self, IoSlice, IoSliceMut};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -15,7 +15,7 @@ use super::address::first;
 use super::handle::{Handle, options};
 use crate::kernel::socket::{Direction, Kind, Received, SocketId, Sockets};
 
-/// As `tokio::net::UdpSocket`.
+/// A simulated [`tokio::net::UdpSocket`].
 ///
 /// ```
 /// # use holdover::{prelude::*, net::UdpSocket, world::{RunEnd, World}};
@@ -49,11 +49,11 @@ fn receive(
 }
 
 impl UdpSocket {
-    /// Takes an address of this host; port 0 is any that is free.
+    /// Binds to a local address. Port 0 selects a free port.
     ///
     /// # Errors
     ///
-    /// When the port is taken, or the address is none of this host's.
+    /// Fails if the port is in use or the address is not local.
     pub async fn bind(address: impl ToSocketAddrs) -> io::Result<Self> {
         first(address, async |address| {
             let handle = Handle::open(Kind::Datagram, address)?;
@@ -67,84 +67,84 @@ impl UdpSocket {
         &self.0
     }
 
-    /// Its own address.
+    /// Returns the local address.
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.0.local_address()
     }
 
-    /// To whom it is connected.
+    /// Returns the peer's address.
     ///
     /// # Errors
     ///
-    /// When it is not.
+    /// Fails if the socket is not connected.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
         self.0.peer_address()
     }
 
-    /// From now on it sends to this address, and hears of nobody else.
+    /// Sets the default destination and ignores datagrams from other addresses.
     ///
     /// # Errors
     ///
-    /// When there is no such host.
+    /// Fails if the host is unknown.
     pub async fn connect(&self, address: impl ToSocketAddrs) -> io::Result<()> {
         first(address, async |address| self.0.ask(|sockets, id| sockets.connect(id, address))).await
     }
 
-    /// Sends a datagram to whom it is connected.
+    /// Sends a datagram to the connected peer.
     ///
     /// # Errors
     ///
-    /// When it is not; and when an earlier one has found nobody.
+    /// Fails if the socket is not connected, or an earlier datagram was refused.
     pub async fn send(&self, buffer: &[u8]) -> io::Result<usize> {
         self.0.wait(Direction::Write, |sockets, id| send(sockets, id, buffer, None)).await
     }
 
-    /// Sends a datagram to an address.
+    /// Sends a datagram to `target`.
     ///
     /// # Errors
     ///
-    /// When there is no such host, or it is too long.
+    /// Fails if the host is unknown or the datagram is too long.
     pub async fn send_to(&self, buffer: &[u8], target: impl ToSocketAddrs) -> io::Result<usize> {
         let target = target.addresses()?.first().copied().ok_or(io::ErrorKind::InvalidInput)?;
         self.0.wait(Direction::Write, |sockets, id| send(sockets, id, buffer, Some(target))).await
     }
 
-    /// Waits for a datagram. What there is no room for is lost.
+    /// Receives a datagram, discarding bytes that do not fit in `buffer`.
     ///
     /// # Errors
     ///
-    /// When an earlier one has found nobody.
+    /// Fails if an earlier datagram was refused.
     pub async fn recv(&self, buffer: &mut [u8]) -> io::Result<usize> {
         Ok(self.recv_from(buffer).await?.0)
     }
 
-    /// Waits for a datagram, and says whose it is.
+    /// Receives a datagram and its sender's address.
     ///
     /// # Errors
     ///
-    /// As for [`recv`](Self::recv).
+    /// See [`recv`](Self::recv).
     pub async fn recv_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
         self.0.wait(Direction::Read, receive(buffer, false)).await
     }
 
-    /// Waits for a datagram and looks at it; the next call gives it again.
+    /// Receives a datagram without consuming it.
     ///
     /// # Errors
     ///
-    /// As for [`recv`](Self::recv).
+    /// See [`recv`](Self::recv).
     pub async fn peek(&self, buffer: &mut [u8]) -> io::Result<usize> {
         Ok(self.peek_from(buffer).await?.0)
     }
 
-    /// The same, and says whose it is.
+    /// Receives a datagram and its sender's address without consuming it.
     ///
     /// # Errors
     ///
-    /// As for [`recv`](Self::recv).
+    /// See [`recv`](Self::recv).
     pub async fn peek_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
         self.0.wait(Direction::Read, receive(buffer, true)).await
     }
@@ -153,7 +153,7 @@ impl UdpSocket {
     ///
     /// # Errors
     ///
-    /// As there.
+    /// The same as for that method.
     pub fn poll_recv_from(
         &self,
         cx: &mut Context<'_>,
@@ -170,7 +170,7 @@ impl UdpSocket {
     ///
     /// # Errors
     ///
-    /// As there.
+    /// The same as for that method.
     pub fn poll_send_to(
         &self,
         cx: &mut Context<'_>,
@@ -180,83 +180,83 @@ impl UdpSocket {
         self.0.poll(cx, Direction::Write, |sockets, id| send(sockets, id, buffer, Some(target)))
     }
 
-    /// Waits until it is worth a try.
+    /// Waits for any of the requested readiness states.
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {
         self.0.ready(interest).await
     }
 
-    /// Waits until a datagram is there.
+    /// Waits until a datagram is available.
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub async fn readable(&self) -> io::Result<()> {
         self.0.ready(Interest::READABLE).await.map(drop)
     }
 
-    /// Waits until one can be sent.
+    /// Waits until a datagram can be sent.
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub async fn writable(&self) -> io::Result<()> {
         self.0.ready(Interest::WRITABLE).await.map(drop)
     }
 
-    /// Sends a datagram to whom it is connected.
+    /// Sends a datagram to the connected peer without waiting.
     ///
     /// # Errors
     ///
-    /// As for [`send`](Self::send).
+    /// See [`send`](Self::send).
     pub fn try_send(&self, buffer: &[u8]) -> io::Result<usize> {
         self.0.ask(|sockets, id| send(sockets, id, buffer, None))
     }
 
-    /// Sends a datagram to an address.
+    /// Sends a datagram to `target` without waiting.
     ///
     /// # Errors
     ///
-    /// As for [`send_to`](Self::send_to).
+    /// See [`send_to`](Self::send_to).
     pub fn try_send_to(&self, buffer: &[u8], target: SocketAddr) -> io::Result<usize> {
         self.0.ask(|sockets, id| send(sockets, id, buffer, Some(target)))
     }
 
-    /// Takes a datagram that is there.
+    /// Receives a datagram without waiting.
     ///
     /// # Errors
     ///
-    /// `WouldBlock` when there is none.
+    /// Returns `WouldBlock` if none is available.
     pub fn try_recv(&self, buffer: &mut [u8]) -> io::Result<usize> {
         Ok(self.try_recv_from(buffer)?.0)
     }
 
-    /// The same, and says whose it is.
+    /// Receives a datagram and its sender's address without waiting.
     ///
     /// # Errors
     ///
-    /// `WouldBlock` when there is none.
+    /// Returns `WouldBlock` if none is available.
     pub fn try_recv_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
         self.0.ask(receive(buffer, false))
     }
 
-    /// Joins a group, to which others can send. The host has one network, so the interface does not matter.
+    /// Joins a multicast group. Hosts have one network, so the interface is ignored.
     ///
     /// # Errors
     ///
-    /// When the address is not one of a group.
+    /// Fails if `group` is not a multicast address.
     pub fn join_multicast_v4(&self, group: Ipv4Addr, _interface: Ipv4Addr) -> io::Result<()> {
         self.set_member(group.into(), true)
     }
 
-    /// Leaves a group.
+    /// Leaves a multicast group.
     ///
     /// # Errors
     ///
-    /// When the address is not one of a group.
+    /// Fails if `group` is not a multicast address.
     pub fn leave_multicast_v4(&self, group: Ipv4Addr, _interface: Ipv4Addr) -> io::Result<()> {
         self.set_member(group.into(), false)
     }
@@ -265,16 +265,16 @@ impl UdpSocket {
     ///
     /// # Errors
     ///
-    /// When the address is not one of a group.
+    /// Fails if `group` is not a multicast address.
     pub fn join_multicast_v6(&self, group: &Ipv6Addr, _interface: u32) -> io::Result<()> {
         self.set_member((*group).into(), true)
     }
 
-    /// Leaves a group.
+    /// Leaves a multicast group.
     ///
     /// # Errors
     ///
-    /// When the address is not one of a group.
+    /// Fails if `group` is not a multicast address.
     pub fn leave_multicast_v6(&self, group: &Ipv6Addr, _interface: u32) -> io::Result<()> {
         self.set_member((*group).into(), false)
     }
@@ -283,25 +283,25 @@ impl UdpSocket {
         self.0.ask(|sockets, id| sockets.set_member(id, group, is_member))
     }
 
-    /// Why the next call would have failed.
+    /// Returns and clears the pending error (`SO_ERROR`).
     ///
     /// # Errors
     ///
-    /// When the host has crashed since.
+    /// Fails if the host has crashed.
     pub fn take_error(&self) -> io::Result<Option<io::Error>> {
         self.0.take_error()
     }
 
     options! {
-        /// Whether it may send to all hosts at once.
+        /// Returns `SO_BROADCAST`.
         broadcast, set_broadcast: bool = (SOL_SOCKET, SO_BROADCAST);
-        /// Whether what it sends to a group is heard on its own host.
+        /// Returns `IP_MULTICAST_LOOP`.
         multicast_loop_v4, set_multicast_loop_v4: bool = (IPPROTO_IP, IP_MULTICAST_LOOP);
-        /// Whether what it sends to a group is heard on its own host.
+        /// Returns `IPV6_MULTICAST_LOOP`.
         multicast_loop_v6, set_multicast_loop_v6: bool = (IPPROTO_IPV6, IPV6_MULTICAST_LOOP);
-        /// Over how many hops what is sent to a group goes.
+        /// Returns `IP_MULTICAST_TTL`.
         multicast_ttl_v4, set_multicast_ttl_v4: u32 = (IPPROTO_IP, IP_MULTICAST_TTL);
-        /// Over how many hops packets go.
+        /// Returns `IP_TTL`.
         ttl, set_ttl: u32 = (IPPROTO_IP, IP_TTL);
     }
 }
