@@ -1,8 +1,6 @@
-//! The acceptance table of the reference system: the built-in rows, with runs that are planned so that
-//! they come to what a row is about.
+//! The built-in acceptance rows, each with planned runs of the reference system that exercise it.
 //!
-//! One or two tasks, one or two faults, a network without surprises. Whoever wants to see a row
-//! at work replays one of these.
+//! The plans are small (one or two tasks and faults, fixed latency), so they serve as examples.
 
 use holdover_engine::fault::{Fault, PlannedFault, Trigger};
 use holdover_harness::row::Row;

@@ -1,8 +1,8 @@
-//! The reference system: the protocol of [`holdover_model`], running.
+//! The lease and identity protocol of [`holdover_model`] as a system under test.
 //!
-//! Two workers, one supervisor, two agents, the authority, the ledger and the destination talk over
-//! sockets and keep files. It is a system like any other: [`Reference`] implements
-//! [`System`](holdover_harness::system::System), and nothing here has a door that yours has not.
+//! Two workers, a supervisor, two agents, the authority, the ledger and the destination communicate
+//! over sockets and persist their state in files. [`Reference`] implements
+//! [`System`](holdover_harness::system::System) through the same public API as any other system.
 //!
 //! ```
 //! use holdover_model::design::Design;
@@ -11,18 +11,22 @@
 //! holdover_reference::sweep(design).seeds(0..20).assert_holds();
 //! ```
 //!
-//! * [`work`]: what is asked of it, what people do to it, how long everybody waits.
+//! * [`work`]: workloads.
 //! * [`stack`]: each role as a host.
-//! * [`situation`]: the moments that its runs have to come to.
-//! * [`directed`]: from a counterexample of the checker to a plan. [`trial`]: designs that no search
-//!   has broken, tried in the world. [`differential`]: the checker and the world, asked about the same
-//!   designs. [`zoo`]: what finds what is known to be broken, and how soon.
-//! * [`report`]: what all of these say.
+//! * [`situation`]: coverage goals.
+//! * [`checklist`]: the built-in acceptance rows.
+//! * [`directed`]: reproduces a checker counterexample in simulation.
+//! * [`trial`]: simulates designs that passed the checker.
+//! * [`differential`]: compares the checker's verdicts with the simulator's.
+//! * [`zoo`]: measures how quickly known bugs are found.
+//! * [`report`]: output for these tools.
 
 mod accept;
 pub mod checklist;
 pub mod differential;
 pub mod directed;
+mod guided;
+mod hosts;
 pub mod report;
 mod search;
 pub mod situation;
@@ -32,5 +36,6 @@ pub mod trial;
 pub mod work;
 pub mod zoo;
 
-pub use system::{Reference, run, run_with, sweep};
+pub use guided::sweep;
+pub use system::{Reference, run, run_with};
 pub use work::{Plan, Work};

@@ -1,4 +1,4 @@
-//! The reference system, as any system is one.
+//! The reference system's implementation of [`System`].
 
 use std::sync::Arc;
 
@@ -8,15 +8,12 @@ use holdover_harness::plan::{PlanError, SavedPlan};
 use holdover_harness::row::Row;
 use holdover_harness::rule::{Invariants, Rules};
 use holdover_harness::run::Run;
-use holdover_harness::search;
 use holdover_harness::situation::Situation;
-use holdover_harness::sweep::Sweep;
 use holdover_harness::system::{AnySystem, Environment, Safeguard, System};
 use holdover_model::design::Design;
 use holdover_model::design::change::Change;
 use proptest::strategy::Strategy;
 
-use crate::search::Moments;
 use crate::stack::{self, Carrier, WORKERS};
 use crate::work::{self, Plan, Profile, Work, describe};
 use crate::{accept, situation};
@@ -26,35 +23,29 @@ use crate::{accept, situation};
 pub struct Reference {
     /// The design.
     pub design: Design,
-    /// From which knobs its work is drawn.
+    /// Parameters of workload generation.
     pub profile: Profile,
-    /// How agents, workers and the destination talk, if not in frames of their own.
+    /// The transport between agents, workers and the destination; `None` for the built-in frames.
     pub carrier: Option<Arc<dyn Carrier>>,
 }
 
 impl Reference {
-    /// The system under a design.
+    /// Creates the system for `design`.
     pub fn new(design: Design) -> Self {
         Self { design, profile: Profile::default(), carrier: None }
     }
 
-    /// The same system, some of whose hosts talk another way.
+    /// Replaces the transport between some hosts.
     #[must_use]
     pub fn carried_by(self, carrier: impl Carrier + 'static) -> Self {
         Self { carrier: Some(Arc::new(carrier)), ..self }
     }
 
-    /// A sweep of it, by a search that knows which of its moments matter. These are the same whatever carries its
-    /// messages.
-    pub fn sweep(self) -> Sweep {
-        sweep_of(self, search::Profile::default())
-    }
-
-    /// The system of a saved plan, under the design that the plan has.
+    /// Creates the system for a saved plan, with the design stored in it.
     ///
     /// # Errors
     ///
-    /// When it is a plan of another system.
+    /// Fails if the plan belongs to another system.
     pub fn of(saved: &SavedPlan) -> Result<AnySystem, PlanError> {
         let plan = saved
             .plan
@@ -149,31 +140,20 @@ impl System for Reference {
     }
 }
 
-/// A sweep of the reference system under a design, by a search that knows which of its moments matter.
-pub fn sweep(design: Design) -> Sweep {
-    Reference::new(design).sweep()
-}
-
-/// The same with other knobs.
-pub(crate) fn sweep_of(system: Reference, profile: search::Profile) -> Sweep {
-    let guide = Arc::new(Moments::new(&system));
-    Sweep::guided(system, guide, profile)
-}
-
 /// Runs a plan under its own design.
 ///
 /// # Errors
 ///
-/// When its work is not [valid](Work::validate), or it names a host that is not there.
+/// Fails if the workload is [invalid](Work::validate) or the plan names an unknown host.
 pub fn run(plan: &Plan) -> Result<Run, PlanError> {
     run_with(plan, |_| ())
 }
 
-/// The same, with a world that `prepare` has changed.
+/// Like [`run`], but calls `prepare` on the world first.
 ///
 /// # Errors
 ///
-/// When its work is not [valid](Work::validate), or it names a host that is not there.
+/// See [`run`].
 pub fn run_with(plan: &Plan, prepare: impl FnOnce(&mut World)) -> Result<Run, PlanError> {
     let system = AnySystem::from(Reference::new(plan.work.design.clone()));
     holdover_harness::run::run_with(&system, &plan.any(), prepare)

@@ -1,8 +1,7 @@
-//! Designs that no search has broken, tried in the world.
+//! Simulation of designs that passed the checker.
 //!
-//! An ablation that calls a safeguard covered, and a repair that holds within every bound, are worth
-//! nothing if a run breaks the design all the same. So both are [tried](holdover_model::trial), and
-//! a run that speaks against a design is made small, saved, and asked which settings are to blame.
+//! Ablation and repair [confirm](holdover_model::trial) their results with a sweep. A failing run
+//! is shrunk, saved and attributed to the settings that cause it.
 //!
 //! ```
 //! use holdover_reference::trial::Trials;
@@ -32,14 +31,14 @@ use holdover_harness::sweep::Shown;
 /// How many runs the plan that was found is shrunk with.
 const SHRINKS_WITH: u64 = 400;
 
-/// How designs are tried.
+/// Options for simulating a design.
 #[derive(Clone, Debug)]
 pub struct Trials {
     /// How many runs a design has to survive.
     pub runs: u64,
-    /// How many runs happen at once.
+    /// The number of parallel runs.
     pub jobs: usize,
-    /// Where the plan of a run is saved that breaks one.
+    /// The directory for failing plans.
     pub save: PathBuf,
 }
 

@@ -1,9 +1,4 @@
-//! What reaches somebody, for those who want to know of it.
-//!
-//! Events tell what was decided. Some rows are about what it was decided on: a write that arrives under
-//! an old lease, a claim that comes a second time. Code that [shows](holdover_engine::world::show) these has such
-//! rows judged exactly. Where nothing is shown, a write counts as arrived when it is decided about, and
-//! a claim when it is made durable.
+//! Incoming requests, as the checklist observes them.
 
 use holdover_engine::world::Sight;
 use holdover_model::envelope::Envelope;
@@ -13,7 +8,11 @@ use holdover_model::intent::{IntentHash, SealedIntent};
 use holdover_model::lease::{Holder, Timestamp};
 use holdover_model::resource::ResourceId;
 
-/// Something that has just arrived at the calling host.
+/// A request that has just arrived at the calling host.
+///
+/// Events record decisions, but some rows depend on when a request arrived. Pass arrivals to
+/// [`show`](holdover_engine::world::show) to have those rows checked exactly. Otherwise a write
+/// counts as arrived when it is decided, and a claim when it is persisted.
 ///
 /// ```
 /// use holdover::row::Arrival;
@@ -34,61 +33,37 @@ use holdover_model::resource::ResourceId;
 pub enum Arrival {
     /// A write, at the destination.
     Write {
-        /// The host that has sent it.
+        /// The sending host.
         from: String,
-        /// What came with it.
+        /// The operation's identifiers.
         envelope: Envelope,
-        /// What it would change.
+        /// The target resource.
         resource: ResourceId,
         /// The authority under which it was sent.
         holder: Holder,
     },
     /// A claim of an operation id, at the ledger.
     Claim {
-        /// The host that has sent it.
+        /// The sending host.
         from: String,
-        /// For what.
+        /// The claimed intent.
         intent: SealedIntent,
-        /// The id that it brings along, if it does.
+        /// The operation id that the sender proposes, if any.
         proposal: Option<OperationId>,
     },
-    /// A request for a lease, or for more time, at the authority.
+    /// A request to acquire or renew a lease, at the authority.
     Request {
-        /// Who asks.
+        /// The requesting worker.
         worker: WorkerId,
-        /// What time it takes it to be.
+        /// The worker's timestamp.
         at: Timestamp,
     },
 }
 
-/// One try of one operation.
+/// One attempt of one operation.
 pub type Try = (OperationId, AttemptId);
 
-/// The try that a destination has decided about, if this is such an event.
-///
-/// ```
-/// use holdover::row::decided;
-/// use holdover_model::event::Event;
-/// use holdover_model::identity::AttemptId;
-///
-/// # use holdover_model::{lease::{Epoch, Holder}, receipt::Receipt};
-/// # let receipt = Receipt {
-/// #     operation_id: "op-1".into(),
-/// #     intent_hash: serde_json::from_str(&format!("\"sha256:{}\"", "0".repeat(64))).unwrap(),
-/// #     attempt_id: AttemptId(1),
-/// #     resource: "till".into(),
-/// #     holder: Holder { worker: "worker-A".into(), epoch: Epoch(1) },
-/// #     version_before: Default::default(),
-/// #     version_after: Default::default(),
-/// #     payload_hash: holdover_model::intent::PayloadHash::of(b""),
-/// # };
-/// // The second try is answered from the receipt of the first.
-/// let replayed = Event::EffectReplayed { receipt, attempt_id: AttemptId(2) };
-/// assert_eq!(decided(&replayed), Some(("op-1".into(), AttemptId(2))));
-///
-/// let unknown = Event::OutcomeUnknown { operation_id: "op-1".into(), attempt_id: AttemptId(2) };
-/// assert_eq!(decided(&unknown), None, "that is what a worker says");
-/// ```
+/// Returns the attempt that `event` commits, rejects or replays, if any.
 pub fn decided(event: &Event) -> Option<Try> {
     match event {
         Event::EffectCommitted { receipt, .. } => {
@@ -150,5 +125,38 @@ impl Claims {
             }
             _ => None,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use holdover_model::intent::PayloadHash;
+    use holdover_model::lease::Epoch;
+    use holdover_model::receipt::Receipt;
+    use holdover_model::resource::ResourceVersion;
+
+    use super::*;
+
+    #[test]
+    fn a_replay_decides_the_retry_and_a_timeout_decides_nothing() {
+        let receipt = Receipt {
+            operation_id: "op-1".into(),
+            intent_hash: IntentHash::UNKNOWN,
+            attempt_id: AttemptId(1),
+            resource: "till".into(),
+            holder: Holder { worker: "worker-A".into(), epoch: Epoch(1) },
+            version_before: ResourceVersion::default(),
+            version_after: ResourceVersion::default(),
+            payload_hash: PayloadHash::of(b""),
+        };
+        let attempt_id = AttemptId(2);
+        assert_eq!(
+            decided(&Event::EffectReplayed { receipt, attempt_id }),
+            Some(("op-1".into(), attempt_id))
+        );
+        assert_eq!(
+            decided(&Event::OutcomeUnknown { operation_id: "op-1".into(), attempt_id }),
+            None
+        );
     }
 }

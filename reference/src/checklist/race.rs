@@ -1,4 +1,4 @@
-//! Rows about claims: the four cases of the operation-identity article.
+//! Rows about racing claims of operation ids.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -188,39 +188,45 @@ impl Judge for ChangedPayload {
             Sight::Down { host, .. } if self.ledger.as_deref() == Some(*host) => {
                 self.cases.drop_if(|_| true);
             }
-            Sight::Event(record) => match record.event.known() {
-                Some(Event::OperationClaimed { operation_id, intent_hash, .. }) => {
-                    self.operations.insert(operation_id.clone(), *intent_hash);
-                }
-                Some(Event::IdentityCollision { receipt }) => {
-                    let id = &receipt.conflicting_operation_id;
-                    self.collided.insert(id.clone());
-                    if receipt.dispatch_blocked {
-                        self.cases.is_right(id);
-                    } else {
-                        self.cases.is_wrong(id, || {
-                            format!("the collision of {id} was written down and blocked nothing")
-                        });
+            Sight::Event(record) => {
+                match record.event.known() {
+                    Some(Event::OperationClaimed { operation_id, intent_hash, .. }) => {
+                        self.operations.insert(operation_id.clone(), *intent_hash);
                     }
-                }
-                Some(Event::StatusChanged {
-                    operation_id,
-                    to: OperationStatus::Dispatched,
-                    ..
-                }) => {
-                    self.cases.is_wrong(operation_id, || {
-                        format!("{operation_id} names another payload, too, and left all the same")
+                    Some(Event::IdentityCollision { receipt }) => {
+                        let id = &receipt.conflicting_operation_id;
+                        self.collided.insert(id.clone());
+                        if receipt.dispatch_blocked {
+                            self.cases.is_right(id);
+                        } else {
+                            self.cases.is_wrong(id, || {
+                                format!(
+                                    "the collision on {id} was recorded but did not block the \
+                                 operation"
+                                )
+                            });
+                        }
+                    }
+                    Some(Event::StatusChanged {
+                        operation_id,
+                        to: OperationStatus::Dispatched,
+                        ..
+                    }) => {
+                        self.cases.is_wrong(operation_id, || {
+                        format!("{operation_id} was dispatched although it also names another payload")
                     });
+                    }
+                    Some(Event::Dispatched { envelope, .. })
+                        if self.changed.contains(&envelope.intent_hash) =>
+                    {
+                        let id = &envelope.operation_id;
+                        self.cases.open(id.clone());
+                        self.cases
+                            .is_wrong(id, || format!("the changed payload was dispatched as {id}"));
+                    }
+                    _ => {}
                 }
-                Some(Event::Dispatched { envelope, .. })
-                    if self.changed.contains(&envelope.intent_hash) =>
-                {
-                    let id = &envelope.operation_id;
-                    self.cases.open(id.clone());
-                    self.cases.is_wrong(id, || format!("the changed payload left under {id}"));
-                }
-                _ => {}
-            },
+            }
             _ => {}
         }
     }
@@ -262,7 +268,10 @@ impl Judge for Recoverable {
                         && earlier != operation_id
                     {
                         self.cases.is_wrong(earlier, || {
-                            format!("after a crash, {earlier} was left and claimed again as {operation_id}")
+                            format!(
+                                "after a crash, {earlier} was abandoned and claimed again as \
+                                 {operation_id}"
+                            )
                         });
                     }
                     self.prepared.insert(operation_id.clone(), *intent_hash);

@@ -1,8 +1,4 @@
-//! The three built-in tables: what is to be shown, what counts as shown.
-//!
-//! The words of the first section are those of the stale-worker article's release checklist. The
-//! second has the four race cases of the operation-identity article, the third the ten cases of
-//! the stale-worker article's fixture.
+//! The rows of the three built-in sections.
 
 use holdover_harness::row::{Judge, Row};
 use holdover_model::invariant::InvariantId;
@@ -21,32 +17,11 @@ use InvariantId::{
 const REFUSED: &[InvariantId] = &[NoStaleEffect, RejectionLeavesNoTrace];
 const NOT_ISSUED: &[InvariantId] = &[NoForgedEpoch, RejectionLeavesNoTrace];
 
-/// The release checklist of the stale-worker article.
-///
-/// ```
-/// use holdover::row::{CHECKLIST, handover};
-///
-/// let rows = handover().into_iter().filter(|row| row.section == CHECKLIST);
-/// assert_eq!(rows.last().unwrap().step, "Lose the write response");
-/// ```
+/// The section with the six steps of a worker takeover.
 pub const CHECKLIST: &str = "Release checklist";
-/// The four race cases of the operation-identity article.
-///
-/// ```
-/// use holdover::row::{RACES, handover};
-///
-/// let rows = handover().into_iter().filter(|row| row.section == RACES);
-/// assert_eq!(rows.count(), 4);
-/// ```
+/// The section with the four operation-identity races.
 pub const RACES: &str = "Race cases";
-/// The ten cases of the stale-worker article's fixture: who may write.
-///
-/// ```
-/// use holdover::row::{FIXTURE, handover};
-///
-/// let rows = handover().into_iter().filter(|row| row.section == FIXTURE);
-/// assert_eq!(rows.count(), 10);
-/// ```
+/// The section with the ten cases of write authorisation.
 pub const FIXTURE: &str = "Fixture cases";
 
 /// A row of the built-in tables.
@@ -60,8 +35,8 @@ struct BuiltIn {
     judge: fn() -> Box<dyn Judge>,
 }
 
-/// The rows of the three built-in tables, for any system that emits the events of the
-/// [vocabulary](holdover_model::event).
+/// Returns the built-in acceptance rows, for any system that emits the [built-in
+/// events](holdover_model::event).
 ///
 /// ```
 /// use holdover::accept::{Acceptance, Status};
@@ -170,7 +145,7 @@ const ROWS: &[BuiltIn] = &[
         section: FIXTURE,
         name: "the-current-holder-writes",
         step: "The current holder writes",
-        evidence: "The write is let in, with a receipt",
+        evidence: "The write commits and has a receipt",
         breaks: &[DurableEvidence],
         judge: || Gate::admits(Arrival::is_current),
     },
@@ -193,7 +168,7 @@ const ROWS: &[BuiltIn] = &[
     BuiltIn {
         section: FIXTURE,
         name: "expiry-without-a-replacement",
-        step: "The lease expires and nobody succeeds; its holder writes",
+        step: "The lease expires without a successor; its holder writes",
         evidence: "The write is rejected and leaves no trace",
         breaks: REFUSED,
         judge: || Gate::refuses(Arrival::is_expired_without_replacement),
@@ -209,7 +184,7 @@ const ROWS: &[BuiltIn] = &[
     BuiltIn {
         section: FIXTURE,
         name: "a-made-up-higher-epoch",
-        step: "A write under an epoch that nobody has issued",
+        step: "A write under an epoch that was never issued",
         evidence: "The write is rejected and leaves no trace",
         breaks: NOT_ISSUED,
         judge: || Gate::refuses(Arrival::is_made_up),
@@ -233,7 +208,7 @@ const ROWS: &[BuiltIn] = &[
     BuiltIn {
         section: FIXTURE,
         name: "an-earlier-epoch-of-the-same-worker",
-        step: "A worker acquires again, and a write under its earlier epoch comes",
+        step: "A worker reacquires the lease; a write under its earlier epoch arrives",
         evidence: "The write is rejected and leaves no trace",
         breaks: REFUSED,
         judge: NewEpochs::for_the_same_worker,
@@ -241,7 +216,7 @@ const ROWS: &[BuiltIn] = &[
     BuiltIn {
         section: FIXTURE,
         name: "a-timestamp-chosen-by-the-worker",
-        step: "A worker whose lease is over writes, and has told other times than there were",
+        step: "A worker that sent false timestamps writes after its lease expires",
         evidence: "The write is rejected and leaves no trace",
         breaks: REFUSED,
         judge: || Gate::refuses(Arrival::is_late_by_chosen_times),

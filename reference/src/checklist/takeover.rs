@@ -55,7 +55,7 @@ impl Judge for Paused {
                     let key = (receipt.operation_id.clone(), receipt.attempt_id);
                     self.cases.is_wrong(&(worker, key), || {
                         format!(
-                            "{} had its effect while its worker was stopped before it",
+                            "{} committed while its worker was paused before the mutation",
                             receipt.operation_id
                         )
                     });
@@ -169,22 +169,23 @@ impl Judge for LostResponse {
             }
             Some(Event::Reconciled { operation_id, committed: false, .. }) => {
                 self.cases.is_wrong(operation_id, || {
-                    format!("{operation_id} had its effect, and the destination denied it")
+                    format!("{operation_id} committed, but reconciliation reported no effect")
                 });
             }
             Some(Event::Dispatched { envelope, .. }) => {
                 if let Some(first) = self.intents.get(&envelope.intent_hash) {
                     self.cases.is_wrong(first, || {
-                        format!("{first} was unknown, and was sent again before anybody asked")
+                        format!(
+                            "{first} had an unknown outcome and was retried without \
+                             reconciliation"
+                        )
                     });
                 }
             }
             Some(Event::IntentAnswered { intent_hash, outcome: Outcome::Failed }) => {
                 if let Some(operation_id) = self.intents.get(intent_hash) {
                     self.cases.is_wrong(operation_id, || {
-                        format!(
-                            "{operation_id} had its effect, and its agent was told that it failed"
-                        )
+                        format!("{operation_id} committed, but its agent was told that it failed")
                     });
                 }
             }

@@ -1,21 +1,20 @@
-//! What stands in the checker for what goes wrong in the world, and why nothing does where nothing
-//! does.
+//! The checker's counterpart of each simulated fault.
 //!
-//! "Safe" is worth as much as what was allowed to go wrong. A fault, a misuse or an intervention that
-//! the world has and no bound has is where the two come to disagree; a new one does not compile
-//! without its line here. `ARCHITECTURE.md` has the table, and a test keeps it so.
+//! A fault, misuse or intervention that no bound models could make the checker report a false
+//! "safe". The matches here are exhaustive, so a new one does not compile without an entry. The
+//! table in `docs/internals/checker.md` is generated from them.
 
 use holdover_model::check::Budget;
 
 use crate::stack::{Effect, Forgery, Intervention, Misuse};
 use holdover_engine::fault::FaultKind;
 
-/// What stands for something: budgets, if it takes any, and how they do.
+/// How the checker models a fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Counterpart {
-    /// The budgets from which it is taken; none if it needs none.
+    /// The budgets that the fault consumes, if any.
     pub budgets: &'static [Budget],
-    /// How they stand for it, or why nothing has to.
+    /// How they model the fault, or why none is needed.
     pub how: &'static str,
 }
 
@@ -32,10 +31,9 @@ const CRASHES: &[Budget] = &[
     Budget::SupervisorCrashes,
 ];
 
-const LATE: &str =
-    "needs none: any message may take as long as it likes, and any timer may fire first";
+const LATE: &str = "any message can be delayed indefinitely, and any timer can fire first";
 
-/// What stands for a kind of fault.
+/// Returns the counterpart of a fault.
 pub fn of_fault(kind: FaultKind) -> Counterpart {
     match kind {
         FaultKind::Freeze
@@ -49,23 +47,19 @@ pub fn of_fault(kind: FaultKind) -> Counterpart {
         | FaultKind::SlowLink
         | FaultKind::Slow => by(&[], LATE),
         FaultKind::Crash | FaultKind::CrashLoop => {
-            by(CRASHES, "a role starts again with what it kept")
+            by(CRASHES, "the role restarts from its persisted state")
         }
-        FaultKind::Tear => by(CRASHES, "an entry that was cut short was never kept"),
-        FaultKind::Fail | FaultKind::Fill => {
-            by(CRASHES, "a role whose disk fails stops, and starts again")
-        }
+        FaultKind::Tear => by(CRASHES, "a torn entry was never persisted"),
+        FaultKind::Fail | FaultKind::Fill => by(CRASHES, "a role restarts when its disk fails"),
         FaultKind::Restore => by(&[Budget::Restores], "from any earlier moment"),
         FaultKind::ClockStep => by(&[Budget::ClockSteps], "by a lease term, forward or back"),
-        FaultKind::ClockDrift => {
-            by(&[Budget::ClockSteps], "what a clock gains or loses adds up to a step")
-        }
+        FaultKind::ClockDrift => by(&[Budget::ClockSteps], "accumulated drift is a step"),
         FaultKind::Reset
         | FaultKind::LoseRequest
         | FaultKind::LoseResponse
         | FaultKind::LoseMessage => by(
             &[Budget::Losses, Budget::Resends],
-            "for safety, what is never delivered is as good as lost",
+            "for safety properties, an undelivered message is a lost one",
         ),
         FaultKind::LoseDatagrams | FaultKind::DuplicateDatagrams | FaultKind::ReorderDatagrams => {
             by(
@@ -73,17 +67,17 @@ pub fn of_fault(kind: FaultKind) -> Counterpart {
                 "only heartbeats are datagrams: a worker is suspected, rightly or not",
             )
         }
-        FaultKind::Redeliver => by(&[Budget::Duplications], "a copy stays under way"),
+        FaultKind::Redeliver => by(&[Budget::Duplications], "a copy stays in flight"),
         FaultKind::GoneCrash | FaultKind::GoneFreeze | FaultKind::GoneCutOff => {
-            by(&[Budget::LossesForGood], "a worker does nothing any more, and hears nothing")
+            by(&[Budget::LossesForGood], "the worker takes no more steps")
         }
         FaultKind::GoneStall => {
-            by(&[Budget::StuckJobs], "a job gets no further, and its worker renews its lease")
+            by(&[Budget::StuckJobs], "the job stops while its worker renews the lease")
         }
     }
 }
 
-/// What stands for a misuse.
+/// Returns the counterpart of a misuse.
 pub fn of_misuse(misuse: Misuse) -> Counterpart {
     match misuse {
         Misuse::ClaimedAtOnce { .. } => by(
@@ -91,22 +85,20 @@ pub fn of_misuse(misuse: Misuse) -> Counterpart {
             "a claim arrives twice, or from two workers",
         ),
         Misuse::IdReused { .. } => {
-            by(&[Budget::ReusedIds], "for an intent in which everything is changed that can be")
+            by(&[Budget::ReusedIds], "the second intent differs in every field that can change")
         }
         Misuse::Forged { .. } => by(
             &[Budget::InventedEpochs],
-            "whoever admits an earlier epoch, or another worker's, admits a higher one",
+            "a fence that admits an earlier epoch, or another worker's, also admits a higher one",
         ),
         Misuse::ApprovalReplayed { .. } => {
-            by(&[], "needs none: bounds say whose consents are shown (`--consents`)")
+            by(&[], "the bounds select which approvals are presented (`--consents`)")
         }
-        Misuse::SameChange { .. } => {
-            by(&[], "needs none: all operations of a bound want the same change")
-        }
+        Misuse::SameChange { .. } => by(&[], "all operations in a bound request the same change"),
     }
 }
 
-/// What stands for an intervention.
+/// Returns the counterpart of an intervention.
 pub fn of_intervention(intervention: Intervention) -> Counterpart {
     match intervention {
         Intervention::Revoke(_) => by(&[Budget::Revocations], "at any time"),
@@ -115,7 +107,7 @@ pub fn of_intervention(intervention: Intervention) -> Counterpart {
     }
 }
 
-/// Everything that goes wrong in the world, with what stands for it.
+/// Lists every fault, misuse and intervention with its counterpart.
 pub fn all() -> Vec<(String, Counterpart)> {
     let faults = FaultKind::ALL.iter().map(|kind| (format!("fault `{kind}`"), of_fault(*kind)));
     let misuses = [
@@ -138,12 +130,21 @@ pub fn all() -> Vec<(String, Counterpart)> {
     faults.chain(misuses).chain(interventions).chain([clean_up]).collect()
 }
 
-/// The same as a table.
+/// Renders [`all`] as a table with one row per counterpart.
+#[doc(hidden)]
 pub fn to_markdown() -> String {
-    let row = |(what, Counterpart { budgets, how }): (String, Counterpart)| {
+    let mut groups: Vec<(Vec<String>, Counterpart)> = Vec::new();
+    for (name, counterpart) in all() {
+        match groups.iter_mut().find(|(_, shared)| *shared == counterpart) {
+            Some((names, _)) => names.push(name),
+            None => groups.push((vec![name], counterpart)),
+        }
+    }
+    let row = |(names, Counterpart { budgets, how }): (Vec<String>, Counterpart)| {
         let budgets: Vec<_> = budgets.iter().map(|budget| format!("`{budget}`")).collect();
-        format!("| {what} | {} | {how} |\n", budgets.join(", "))
+        let budgets = if budgets.is_empty() { "none needed".into() } else { budgets.join(", ") };
+        format!("| {} | {budgets} | {how} |\n", names.join(", ").replace(", fault ", ", "))
     };
-    let rows: String = all().into_iter().map(row).collect();
-    format!("| in the world | in the checker | |\n| --- | --- | --- |\n{rows}")
+    let rows: String = groups.into_iter().map(row).collect();
+    format!("| Simulation | Checker budgets | Model |\n| --- | --- | --- |\n{rows}")
 }

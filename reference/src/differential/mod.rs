@@ -1,13 +1,12 @@
-//! One verdict: the checker and the world, asked about the same designs.
+//! Differential testing of the model checker against the simulator.
 //!
-//! Both run the same roles against the same invariants. The checker looks at every interleaving of a
-//! few operations, the world at a few of many. So what the checker calls safe has to survive in the
-//! world. Where it does not, something happens there that no bound has, and every "safe" is worth less
-//! than it says. The other way round there may be good reasons, and they are told.
+//! Both run the same roles against the same invariants. The checker covers every interleaving of a
+//! few operations; the simulator samples interleavings of many. A design that only the simulator
+//! breaks reveals a gap in the checker's bounds. The reverse can be legitimate, and
+//! [`Agreement::explained`] gives the reason.
 //!
-//! Most designs are decided by what is cheap: small bounds, and the first runs of a sweep. Only what
-//! neither breaks is explored within the whole portfolio, and there one search is enough for all
-//! designs that take the same steps.
+//! Cheap checks run first: small bounds, then a sweep. Only designs that pass both are explored
+//! with the full portfolio, sharing one search among designs with identical steps.
 //!
 //! ```
 //! use holdover_reference::differential::{Agreement, Options, compare};
@@ -37,16 +36,16 @@ use holdover_harness::sweep::Failure;
 /// broken within four.
 const RUNS_IF_BROKEN_MAX: u64 = 300;
 
-/// How much is looked at.
+/// The budget for a comparison.
 pub struct Options<'a> {
     /// How many runs a design has to survive.
     pub runs: u64,
-    /// Within which bounds a design is explored that survives. One that a run breaks is explored
-    /// within the whole portfolio, whatever this says.
+    /// The bounds for designs that pass the sweep. Designs that fail it always get the full
+    /// portfolio.
     pub scope: Scope,
-    /// How many designs are looked at at once.
+    /// The number of designs checked in parallel.
     pub threads: usize,
-    /// Is told now and then what is being done.
+    /// Receives progress messages.
     pub progress: &'a (dyn Fn(&str) + Sync),
 }
 
@@ -56,7 +55,7 @@ impl Default for Options<'_> {
     }
 }
 
-/// What the checker and the world say of a design.
+/// The combined verdict of the checker and the simulator.
 #[derive(Clone, Debug)]
 pub enum Agreement {
     /// Neither breaks it.
@@ -65,22 +64,22 @@ pub enum Agreement {
     Broken,
     /// The checker breaks it, and no run does.
     CheckerOnly {
-        /// What the checker breaks.
+        /// The violated invariant.
         invariant: InvariantId,
-        /// The bound within which it does.
+        /// The bounds that contain the violation.
         within: Box<Bounds>,
-        /// Why the world does not, if that was [asked](Self::explained).
+        /// Why simulation did not reproduce it. Set by [`explained`](Self::explained).
         why_not: Option<NotShown>,
     },
     /// A run breaks it, and the checker calls it safe.
     WorldOnly(Box<Failure>),
-    /// Nothing has broken it in the checker, but a search came to no end.
+    /// The checker found no violation, but a search was incomplete.
     NotExhausted,
 }
 
 impl Agreement {
-    /// What only the checker breaks, once it is known why: runs are made from its counterexample, and
-    /// if one of them breaks the design, both agree.
+    /// Tries to reproduce a checker-only violation from its counterexample. Returns `Broken` on
+    /// success, and otherwise records the reason.
     #[must_use]
     pub fn explained(self, design: &Design) -> Self {
         let Self::CheckerOnly { invariant, within, .. } = self else { return self };
@@ -93,7 +92,7 @@ impl Agreement {
     }
 }
 
-/// Asks the checker and the world about each of these designs.
+/// Checks and simulates each design.
 pub fn compare(designs: &[Design], judge: &Judge<'_>, options: &Options<'_>) -> Vec<Agreement> {
     let first = if let Scope::Own(_) = options.scope { &options.scope } else { &Scope::Small };
     let all: Vec<_> = designs.iter().collect();
@@ -129,8 +128,8 @@ pub fn compare(designs: &[Design], judge: &Judge<'_>, options: &Options<'_>) -> 
     .collect()
 }
 
-/// The smallest design among those that one shrinks to which only the world breaks, and how; `None`
-/// if that one is not broken so either.
+/// Shrinks a design that only the simulator breaks. Returns `None` if the initial design is not
+/// such a case.
 pub fn smallest(
     mut design: impl ValueTree<Value = Design>,
     judge: &Judge<'_>,

@@ -1,4 +1,4 @@
-//! The faults that may do in the world what a step did in the checker.
+//! Candidate faults for each step of a counterexample.
 
 use std::collections::BTreeMap;
 

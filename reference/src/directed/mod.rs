@@ -1,11 +1,8 @@
-//! From the checker to the world: a counterexample becomes a plan that shows the same violation.
+//! Reproduction of a checker counterexample in simulation.
 //!
-//! The checker says which message was late, which answer was lost and who crashed when. In the
-//! world each of these is a fault with a trigger. A counterexample does not say how long
-//! anything takes, though, and the world does more at a time than one step. So for
-//! each step there are several [`ingredients`], and plans are made of none, one or two of them and
-//! run in a fixed order until one breaks the invariant that the counterexample breaks: a
-//! search, but one that was told where to look. Nothing in it is random.
+//! A counterexample says which messages were late or lost and which roles crashed, but has no
+//! durations. Each of its steps therefore yields several candidate faults. Plans with zero, one or
+//! two candidates run in a fixed order until one violates the same invariant.
 //!
 //! ```
 //! use holdover_reference::directed::{self, Found};
@@ -54,24 +51,24 @@ const LATENCY_US: u64 = 1_000;
 /// How many steps a plan may take: a multiple of what runs take in which all settles.
 const STEPS_MAX: u64 = 50_000;
 
-/// A plan that shows in the world what the checker has found.
+/// A plan that reproduces a counterexample.
 #[derive(Clone, Debug)]
 pub struct Found {
     /// The plan, shrunk.
     pub plan: Plan,
-    /// What it shows: the invariant that the counterexample breaks.
+    /// The violation, of the same invariant as in the counterexample.
     pub finding: Finding,
     /// How many plans were tried.
     pub tried: u64,
 }
 
-/// Makes plans from a verdict's counterexample and runs them until one breaks the same invariant.
-/// `progress` is told how many were run.
+/// Searches for a plan that reproduces the verdict's counterexample. `progress` receives the number
+/// of plans run so far.
 ///
 /// # Errors
 ///
-/// When there is no counterexample, when it is about something that does not happen in the
-/// world, or when no plan has shown it.
+/// Fails if there is no counterexample, if directed plans cannot express it, or if none reproduces
+/// it.
 pub fn replay(
     design: &Design,
     verdict: &Verdict,

@@ -1,18 +1,18 @@
-//! Why a counterexample is not shown in the world.
+//! Reasons why a counterexample was not reproduced.
 //!
-//! The checker lets things happen that no plan which is made from its counterexamples has. The
-//! [search](holdover_harness::search) has them by other means.
+//! Directed plans cannot express everything the checker explores. A sweep's
+//! [search](holdover_harness::search) covers misuse by other means.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::Serialize;
 
-/// Something that happens in the checker and not in the world.
+/// A feature of a counterexample that directed plans cannot express.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum NotInTheWorld {
-    /// An agent shows a consent that was given for another effect, or twice.
+    /// An agent reuses an approval, or presents one for another effect.
     BorrowedConsent,
     /// A worker claims an epoch that it was not given.
     InventedEpoch,
@@ -21,16 +21,11 @@ pub enum NotInTheWorld {
 }
 
 impl NotInTheWorld {
-    /// Why the world does not show it, in one sentence.
+    /// Returns the reason as a sentence.
     pub fn as_str(self) -> &'static str {
         match self {
-            Self::BorrowedConsent => {
-                "no plan that is made from a counterexample has an agent show the consent for another \
-                 effect"
-            }
-            Self::InventedEpoch => {
-                "no plan that is made from a counterexample has a worker make an epoch up"
-            }
+            Self::BorrowedConsent => "plans derived from counterexamples cannot reuse an approval",
+            Self::InventedEpoch => "plans derived from counterexamples cannot forge an epoch",
             Self::ThirdWorker => "the reference system has two workers",
         }
     }
@@ -42,18 +37,18 @@ impl fmt::Display for NotInTheWorld {
     }
 }
 
-/// Why no plan shows in the world what the checker says.
+/// Why a counterexample was not reproduced.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum NotShown {
     /// The checker has found nothing.
     NoCounterexample,
-    /// It has found something that needs what does not happen in the world.
+    /// Directed plans cannot express the counterexample.
     NotInTheWorld(NotInTheWorld),
-    /// So many plans were tried, and none has broken the invariant.
+    /// No plan violated the invariant.
     NotFound {
-        /// How many.
+        /// The number of plans run.
         tried: u64,
-        /// What some of them have shown instead.
+        /// Other rules that those plans violated.
         instead: BTreeSet<String>,
     },
 }
@@ -64,7 +59,7 @@ impl fmt::Display for NotShown {
             Self::NoCounterexample => f.write_str("there is no counterexample to replay"),
             Self::NotInTheWorld(why_not) => why_not.fmt(f),
             Self::NotFound { tried, instead } => {
-                write!(f, "none of the {tried} plans that it suggests breaks this invariant")?;
+                write!(f, "none of the {tried} derived plans breaks this invariant")?;
                 if !instead.is_empty() {
                     let instead: Vec<_> = instead.iter().map(String::as_str).collect();
                     write!(f, "; some break {}", instead.join(", "))?;

@@ -1,5 +1,4 @@
-//! What the agents want, what people do meanwhile and how long everybody waits, so that the world
-//! does what the checker's roles did.
+//! Candidate workloads for a counterexample.
 
 use holdover_model::check::{Bounds, Counterexample, Happening, Moment};
 use holdover_model::design::Design;

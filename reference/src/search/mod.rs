@@ -1,6 +1,6 @@
-//! What is known about the reference system that a look at it does not tell: which of its moments the
-//! protocol turns on.
+//! The search guide: fault targets at the protocol's critical steps.
 
+mod scenario;
 mod uses;
 mod ways;
 

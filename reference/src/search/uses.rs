@@ -1,4 +1,4 @@
-//! Ways to use the system, and what happens in each.
+//! The scenarios of the fault matrix.
 
 use std::collections::BTreeSet;
 
@@ -10,6 +10,7 @@ use holdover_model::design::Design;
 use holdover_model::design::fence::Misconfigured;
 use holdover_model::design::identity::Retention;
 
+use super::scenario::{Scene, Use};
 use super::ways::{SHORT_US, TAKEN_OVER_US, rank, ways};
 use crate::Reference;
 use crate::stack::{AGENTS, Change, Effect, Forgery, Intervention, Misuse};
@@ -43,30 +44,6 @@ pub(super) fn matrix(design: &Design) -> Matrix {
     Matrix::new(uses, careless.chain(disturbed).collect())
 }
 
-/// A way to use the system.
-pub(super) struct Use {
-    /// What is done. Nothing goes wrong in it but what the system is to recover from.
-    pub plan: Plan,
-    /// Only every so many turns is one of its cells next: the more it has in common with another
-    /// use, the fewer.
-    pub pace: usize,
-    /// The kinds of message that it is about: what goes wrong with them is the most telling.
-    pub about: [&'static str; 2],
-    /// The moments at which something can go wrong, in order.
-    pub scenes: Vec<Scene>,
-    /// What goes wrong at them in other uses.
-    pub known: BTreeSet<PlannedFault>,
-}
-
-/// A moment in its use.
-pub(super) struct Scene {
-    pub moment: Moment,
-    /// How often something like it has happened before.
-    pub occurrence: usize,
-    /// Whether it is a message whose sender has opened the connection.
-    pub opens: bool,
-}
-
 impl Use {
     fn new(plan: Plan, pace: usize) -> Self {
         let scenes = scenes(&plan, &BTreeSet::new());
@@ -88,11 +65,6 @@ impl Use {
             let planned = |fault| PlannedFault { trigger: scene.moment.trigger(), fault };
             ways(self, scene).into_iter().map(planned)
         })
-    }
-
-    /// Whether something goes wrong in it anyway.
-    pub(super) fn recovers(&self) -> bool {
-        !self.plan.faults.is_empty()
     }
 
     /// The same with everything that can go wrong in it, but for what goes wrong in others.
@@ -146,7 +118,7 @@ fn at(at_us: u64, intervention: Intervention) -> PlannedIntervention {
 pub(super) fn uses(design: &Design) -> Vec<Use> {
     let quiet = |tasks| quiet(design, tasks);
     let many = quiet(vec![
-        // The two halves of the identity article leave in the same millisecond.
+        // The billing and webhook tasks start in the same millisecond.
         task(0, 0, Effect::BillingLimit),
         task(1, 0, Effect::WebhookDestination),
         // Two want the same.

@@ -1,4 +1,4 @@
-//! What can go wrong at a moment of the reference system, and how soon each of it is worth a run.
+//! The faults that apply at each moment of a scenario, and their priority.
 
 use holdover_engine::fault::{Fault, GoneFault};
 use holdover_harness::plan::role_of;
@@ -6,7 +6,7 @@ use holdover_harness::search::Ways;
 use holdover_harness::search::census::Moment;
 use holdover_model::event::EventKind;
 
-use super::uses::{Scene, Use};
+use super::scenario::{Scene, Use};
 use crate::stack::{WORKERS, hosts};
 
 /// Longer than a lease, a suspicion and an agent's patience.

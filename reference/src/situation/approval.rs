@@ -1,4 +1,4 @@
-//! A consent that is shown twice.
+//! Reused approvals.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,10 +14,10 @@ use holdover_harness::situation::{Detector, Situation};
 pub(super) fn situations() -> [Situation; 1] {
     [Situation::new(
         "approval-replayed",
-        "An operation is about to leave under a consent that was used for another one.",
+        "An operation is about to be dispatched with an approval that another operation has used.",
         Replayed::default,
     )
-    .from("The operation-identity article: \"A different ... approval, or policy decision must produce a different intent\"")
+    .from("an approval authorises exactly one intent")
     .watching(&[SightKind::Event(EventKind::ApprovalUsed), SightKind::Shown])]
 }
 

@@ -1,4 +1,4 @@
-//! An authority that comes back.
+//! Authority restarts.
 
 use std::collections::BTreeSet;
 
@@ -15,14 +15,15 @@ pub(super) fn situations() -> [Situation; 2] {
     [
         Situation::new(
             "authority-restarted",
-            "The authority crashes while a lease is held, and starts again.",
+            "The authority crashes and restarts while a lease is held.",
             Restarted::default,
         )
-        .from("The stale-worker article, release checklist: \"Restart the ownership service\"")
+        .from("release checklist, `restart-the-ownership-service`")
         .watching(&[&Tenures::KINDS[..], &[granted, SightKind::Down, SightKind::Up]].concat()),
         Situation::new(
             "authority-restored-and-epoch-issued",
-            "The authority is restored from a backup that lacks an epoch that was issued, and issues another one for that resource.",
+            "The authority is restored from a backup that predates an epoch, then issues another \
+             epoch for that resource.",
             Restored::default,
         )
         .from("etcd-io/etcd#16028; oxia-db/oxia#87")

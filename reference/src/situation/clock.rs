@@ -1,4 +1,4 @@
-//! Clocks that are set.
+//! Clock steps.
 
 use holdover_model::event::{Event, EventKind};
 
@@ -19,7 +19,7 @@ pub(super) fn situations() -> [Situation; 6] {
     roles.map(|(role, hosts)| {
         Situation::new(
             &format!("clock-step-on-{role}"),
-            &format!("The wall clock of the {role} is set while an agent waits for an answer."),
+            &format!("The wall clock of the {role} steps while an agent waits for a response."),
             move || Stepped { hosts, waiting: 0 },
         )
         .from("twitter-archive/snowflake#6; lukas-krecan/ShedLock#132")

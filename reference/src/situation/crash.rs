@@ -1,4 +1,4 @@
-//! A worker that crashes with an operation under way.
+//! Worker crashes during an operation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,17 +18,17 @@ pub(super) fn situations() -> [Situation; 2] {
     [
         Situation::new(
             "crash-between-prepared-and-dispatched",
-            "A worker crashes when its operation is claimed and nothing has left yet.",
+            "A worker crashes after claiming an operation and before dispatching it.",
             Prepared::default,
         )
-        .from("The operation-identity article: \"a crash between prepared and dispatched leaves a recoverable journal entry\"")
+        .from("such a crash must leave a recoverable journal entry")
         .watching(&[claimed, status, SightKind::Shown, SightKind::Down]),
         Situation::new(
             "crash-between-dispatched-and-reply",
-            "A worker crashes when its mutation has left and it has not heard what became of it.",
+            "A worker crashes after dispatching a mutation and before learning its outcome.",
             Dispatched::default,
         )
-        .from("The operation-identity article: \"If the call may have left the gateway, record dispatched and reconcile\"; Nine-Minds/alga-psa#1590")
+        .from("a request that may have been sent must be reconciled; Nine-Minds/alga-psa#1590")
         .watching(&[dispatched, SightKind::Shown, SightKind::Down]),
     ]
 }

@@ -1,4 +1,4 @@
-//! Claims that come together, and an id that comes again.
+//! Concurrent claims and reused ids.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ const MANY: usize = 4;
 /// for that is never sent as soon.
 const AT_ONCE_NS: u64 = 20_000_000;
 
-const RACE: &str = "The operation-identity article: \"Test the race, not the helper function\"";
+const RACE: &str = "id allocation can be correct in isolation and still race";
 
 pub(super) fn situations() -> Vec<Situation> {
     let claimed = SightKind::Event(EventKind::OperationClaimed);
@@ -27,7 +27,8 @@ pub(super) fn situations() -> Vec<Situation> {
     let mut situations = vec![
         Situation::new(
             "many-claims-of-one-intent",
-            "Four or more claims of one intent reach the ledger within 20 ms, before anything has left for it.",
+            "Four or more claims of one intent reach the ledger within 20 ms, before it is \
+             dispatched.",
             OneIntent::default,
         )
         .from(RACE)
@@ -43,10 +44,13 @@ pub(super) fn situations() -> Vec<Situation> {
     situations.extend(Change::ALL.iter().map(|change| {
         Situation::new(
             &format!("operation-id-reused-with-changed-{change}"),
-            &format!("An operation id is claimed again for an intent that differs in its {change} and in nothing else."),
+            &format!(
+                "An operation id is claimed again for an intent that differs only in its \
+                      {change}."
+            ),
             || Reused::new(*change),
         )
-        .from("The operation-identity article: \"If a worker tries to reuse an ID with any of those fields changed\"; google/adk-js#670")
+        .from("an id must not be reusable for a modified intent; google/adk-js#670")
         .watching(&[claimed, SightKind::Shown])
     }));
     situations

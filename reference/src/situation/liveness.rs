@@ -1,4 +1,4 @@
-//! A worker that looks alive, and one that never comes back.
+//! Stuck and permanently failed workers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,24 +19,24 @@ pub(super) fn situations() -> [Situation; 3] {
     [
         Situation::new(
             "heartbeat-alive-while-stuck",
-            "A worker answers its supervisor three times while the task that does its work is stopped.",
+            "A worker responds to three heartbeats while its working task is stalled.",
             Stuck::default,
         )
         .from("OptimalBits/bull#308; langchain-ai/langgraph#7213: \"distinguish runner liveness from work progress\"")
         .watching(&liveness),
         Situation::new(
             "job-stuck-while-heartbeat-lives",
-            "A worker answers its supervisor three times while the task that does its work is stuck for good.",
+            "A worker responds to three heartbeats while its working task is permanently stuck.",
             StuckForGood::default,
         )
         .from("ablative-io/aion#221; NousResearch/hermes-agent#100971; atlanhq/application-sdk#2746")
         .watching(&[&liveness[..], &[SightKind::Struck]].concat()),
         Situation::new(
             "worker-gone-for-good",
-            "A worker that holds a lease crashes, stops or is cut off, and never comes back.",
+            "A lease holder crashes, pauses or is isolated permanently.",
             Gone::default,
         )
-        .from("The stale-worker article: \"A lease is not proof that the old process stopped\"; here it has, and nobody can know")
+        .from("other hosts cannot tell a dead worker from a slow one")
         .watching(&[&Tenures::KINDS[..], &[SightKind::Struck]].concat()),
     ]
 }

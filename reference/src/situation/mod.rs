@@ -1,7 +1,6 @@
-//! The moments that runs of the reference system have to come to, one file per family.
+//! Coverage goals of the reference system, one file per family.
 //!
-//! [`catalogue`] has them all; `docs/situations.md` is rendered from it. Each is a
-//! [`Situation`](holdover_harness::situation::Situation) like those of any system.
+//! [`catalogue`] lists them, and `docs/situations.md` is generated from it.
 
 mod approval;
 mod authority;

@@ -1,4 +1,4 @@
-//! A mutation whose answer does not come, and what is found out about it.
+//! Unknown outcomes.
 
 use std::collections::BTreeSet;
 
@@ -17,28 +17,30 @@ pub(super) fn situations() -> [Situation; 5] {
     [
         Situation::new(
             "response-lost-after-commit",
-            "An effect is there, and the worker that sent it waits for the answer in vain.",
+            "An effect commits, but its worker times out waiting for the response.",
             || Unanswered::new(true),
         )
-        .from("The stale-worker article, release checklist: \"Lose the write response\"; akash-network/console#3449")
+        .from("release checklist, `lose-the-write-response`; akash-network/console#3449")
         .watching(&all),
         Situation::new(
             "request-lost-before-commit",
-            "A worker waits for an answer in vain, and when it asks, the destination has never decided about its write.",
+            "A worker times out, and reconciliation finds that the destination never decided its \
+             write.",
             || Unanswered::new(false),
         )
-        .from("The stale-worker article: \"A timeout is not evidence that the old write failed\"")
+        .from("a timeout does not reveal whether a write committed")
         .watching(&all),
         Situation::new(
             "unknown-reconciled-to-committed",
-            "An unknown outcome is reconciled: there is an effect.",
+            "Reconciliation of an unknown outcome finds a committed effect.",
             || Reconciled::new(true),
         )
-        .from("The stale-worker article, release checklist: \"Reconciliation determines the effect before a retry\"")
+        .from("reconciliation must determine the outcome before a retry")
         .watching(&[unknown, reconciled]),
         Situation::new(
             "unknown-reconciled-to-not-committed",
-            "An unknown outcome is reconciled: there is no effect and none to come.",
+            "Reconciliation of an unknown outcome finds that the attempt has not committed and \
+             never will.",
             || Reconciled::new(false),
         )
         .from("ietf-wg-httpapi/idempotency#41")
@@ -46,12 +48,14 @@ pub(super) fn situations() -> [Situation; 5] {
         Situation::new(
             "retry-answered-from-receipt",
             "A write of a committed operation arrives again and is answered from its receipt.",
-            || |sight: &Sight<'_>| {
-                matches!(sight, Sight::Event(record)
+            || {
+                |sight: &Sight<'_>| {
+                    matches!(sight, Sight::Event(record)
                     if matches!(record.event.known(), Some(Event::EffectReplayed { .. })))
+                }
             },
         )
-        .from("The operation-identity article: \"several network attempts while the target system still sees one business operation\"")
+        .from("several attempts must amount to one operation at the destination")
         .watching(&[SightKind::Event(EventKind::EffectReplayed)]),
     ]
 }

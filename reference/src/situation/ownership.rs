@@ -1,4 +1,4 @@
-//! A worker that is late, and its successor.
+//! Stale workers and takeover.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,7 @@ use holdover_engine::fault::Fault;
 use holdover_engine::world::{Sight, SightKind};
 use holdover_harness::situation::{Detector, Situation};
 
-const CHECKLIST: &str = "The stale-worker article, release checklist";
+const CHECKLIST: &str = "release checklist";
 
 pub(super) fn situations() -> [Situation; 6] {
     let dispatched = [SightKind::Event(EventKind::Dispatched)];
@@ -21,17 +21,17 @@ pub(super) fn situations() -> [Situation; 6] {
     [
         Situation::new(
             "worker-paused-before-mutation",
-            "A worker with valid authority stops immediately before its mutation leaves.",
+            "A worker with a valid lease pauses immediately before sending its mutation.",
             PausedBeforeMutation::default,
         )
         .from(CHECKLIST)
         .watching(&[&Tenures::KINDS[..], &dispatched, &[SightKind::Held]].concat()),
         Situation::new(
             "lease-expired-while-paused",
-            "A lease expires while its holder, or the task that works under it, is stopped.",
+            "A lease expires while its holder, or the holder's working task, is paused.",
             ExpiredWhilePaused::default,
         )
-        .from("etcd-io/etcd#10811; the stale-worker article: \"A lease is not proof that the old process stopped\"")
+        .from("lease expiry does not stop the old process; etcd-io/etcd#10811")
         .watching(&[
             SightKind::Event(EventKind::LeaseEnded),
             SightKind::Frozen,
@@ -42,37 +42,41 @@ pub(super) fn situations() -> [Situation; 6] {
         ]),
         Situation::new(
             "takeover-complete-before-first-write",
-            "A successor is told that it is ready and has not written yet, and a write of an earlier holder is still on its way.",
+            "A successor is ready and has not yet written, while an earlier holder's write is in \
+             flight.",
             TakeoverBeforeFirstWrite::default,
         )
-        .from("The stale-worker article: \"after the authority grants B ownership but before B's first write arrives\"")
-        .watching(&[&DECISIONS[..], &dispatched, &[SightKind::Event(EventKind::TakeoverComplete)]].concat()),
+        .from("a fence that learns epochs from writes is open during this window")
+        .watching(
+            &[&DECISIONS[..], &dispatched, &[SightKind::Event(EventKind::TakeoverComplete)]]
+                .concat(),
+        ),
         Situation::new(
             "stale-write-before-first-write",
-            "A write of an earlier holder arrives after its successor was ready and before that has written.",
+            "An earlier holder's write arrives after the successor is ready and before the \
+             successor's first write.",
             || StaleWrite::new(false),
         )
         .from(CHECKLIST)
         .watching(&stale()),
         Situation::new(
             "stale-write-after-first-write",
-            "A write of an earlier holder arrives after its successor has written.",
+            "An earlier holder's write arrives after the successor has written.",
             || StaleWrite::new(true),
         )
         .from(CHECKLIST)
         .watching(&stale()),
         Situation::new(
             "stale-write-inside-the-destination",
-            "The fence moves on while a write of the earlier holder is already inside the destination.",
+            "The fence advances while the destination is processing an earlier holder's write.",
             Inside::default,
         )
         .from("pravega/pravega#2052")
         .watching(
-            &[&DECISIONS[..], &[
-                SightKind::Event(EventKind::FenceAdvanced),
-                SightKind::Shown,
-                SightKind::Down,
-            ]]
+            &[
+                &DECISIONS[..],
+                &[SightKind::Event(EventKind::FenceAdvanced), SightKind::Shown, SightKind::Down],
+            ]
             .concat(),
         ),
     ]

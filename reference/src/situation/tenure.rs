@@ -1,4 +1,4 @@
-//! What several detectors need to know: who holds what, which writes are on their way.
+//! Lease holders and in-flight writes, tracked for several detectors.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
-//! The supervisor's failure detector: datagrams that a living worker answers.
+//! The supervisor's heartbeat failure detector.
 //!
-//! It knows only silence. A worker that is paused, cut off or crashed looks the same, and
-//! one that answers may still be stuck with its work.
+//! Paused, partitioned and crashed workers look the same, and a worker that responds may still be
+//! stuck.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use holdover_model::identity::WorkerId;
 use holdover_model::role::Signal;
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::timing::Timing;
+use crate::work::Timing;
 use holdover_engine::net::UdpSocket;
 use holdover_engine::point;
 use holdover_engine::time::{Instant, sleep_until};

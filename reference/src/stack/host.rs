@@ -1,11 +1,10 @@
-//! Runs one role on one host: messages in, records to the disk, events out, messages out.
+//! Drives one role on one host.
 //!
-//! The order within a step is what makes a role durable: its records are on the disk
-//! before an event says so or a message leaves. What a design keeps late is written a while
-//! later, when the message has left.
+//! Within a step, records are synced before events are emitted or messages sent. Records that the
+//! design persists late are written after the messages have left.
 //!
-//! A role whose disk fails stops at once, says nothing of what it could not keep, and is started
-//! again, until its disk works. One whose log is damaged does not start.
+//! If the disk fails, the role stops without responding and restarts until the disk works. A role
+//! with a corrupt log does not start.
 
 use std::cell::RefCell;
 use std::convert::Infallible;
@@ -13,23 +12,20 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
-use holdover_model::design::Design;
 use holdover_model::event::Event;
-use holdover_model::role::{Actor, Context, Delay, Message, Output, Role, Signal};
-use rand_chacha::ChaCha8Rng;
-use rand_core::Rng;
+use holdover_model::role::{Actor, Context, Message, Output, Role, Signal};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::Terms;
+use super::desk::Desk;
 use super::log::LogError;
 use super::peers::Peers;
 use super::renewal::renew;
 use super::store::Store;
 use super::task;
 use super::timers::Timers;
-use super::timing::Timing;
 use crate::checklist::Arrival;
-use holdover_engine::time::{Instant, sleep, sleep_until, unix_now};
+use holdover_engine::time::{Instant, sleep, sleep_until};
 use holdover_engine::{point, world};
 
 /// Where a role keeps its records.
@@ -45,42 +41,10 @@ const RESTART_AFTER: Duration = Duration::from_millis(100);
 pub(super) struct Seat {
     pub(super) actor: Actor,
     pub(super) terms: Terms,
-    /// Signals that the role is to get at a moment after the host's start.
+    /// The role and its context, shared by the host's tasks.
     pub(super) begin: Vec<(Duration, Signal)>,
     /// Signals from outside the role.
     pub(super) stimuli: UnboundedReceiver<Signal>,
-}
-
-/// What the tasks of a host share: its role, and all that it needs to decide and to speak.
-pub(super) struct Desk<R> {
-    role: RefCell<R>,
-    pub(super) peers: Peers,
-    design: Rc<Design>,
-    timing: Timing,
-    entropy: RefCell<ChaCha8Rng>,
-}
-
-impl<R: Role> Desk<R> {
-    /// One step of the role. It waits for nothing, so no other task ever finds it half done.
-    pub(super) fn step(
-        &self,
-        act: impl FnOnce(&mut R, Context<'_>, &mut Output<R::Record>),
-    ) -> Output<R::Record> {
-        let context = Context {
-            design: self.design.asked(),
-            now: unix_now(),
-            lease_term: self.timing.lease_term(),
-            entropy: self.entropy.borrow_mut().next_u64().into(),
-        };
-        let mut output = Output::default();
-        act(&mut self.role.borrow_mut(), context, &mut output);
-        output
-    }
-
-    /// When a delay that begins now is over.
-    pub(super) fn due(&self, delay: Delay) -> Instant {
-        Instant::now() + self.timing.of(delay)
-    }
 }
 
 struct Driver<R: Role> {

@@ -1,17 +1,12 @@
-//! A log of entries that survives crashes: append-only, checksummed, synced.
+//! An append-only, checksummed log that survives crashes.
 //!
-//! Before each entry stands a header: the entry's length, its CRC-32, and the CRC-32 of these
-//! two. Both checksums start from the header before, so an entry that is missing in the middle
-//! is noticed as well as one that was altered. The header has a checksum of its own because
-//! a damaged length would otherwise look like an entry that was cut short.
+//! Each entry's header holds its length, its CRC-32, and a CRC-32 of those two. Both checksums
+//! chain from the previous header, so a missing entry is detected like a modified one. Without the
+//! header checksum, a corrupt length would look like a torn write.
 //!
-//! An entry that was *cut short* by the end of the file, or whose place holds nothing but zeros
-//! up to there, was being written when the power failed. It was never synced, so nobody was
-//! ever told of it, and it is dropped. Everything else that does not fit its checksum is
-//! *damage*, and refused: what an intact disk had kept is gone, and a log that went on
-//! without it would lie.
-//!
-//! In a simulation and outside, this is the same code on [`fs`](holdover_engine::fs).
+//! An entry that is truncated or zero-filled up to the end of the file is a torn write. It was
+//! never synced or acknowledged, so it is dropped. Any other mismatch means that acknowledged data
+//! is lost, and the log refuses to open.
 
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -77,11 +72,11 @@ impl Log {
                 bytes = bytes.len() - recovered.length,
                 "an entry was cut short and is dropped",
             );
-            file.set_len(recovered.length as u64).map_err(failed("cut its end off"))?;
+            file.set_len(recovered.length as u64).map_err(failed("truncate it"))?;
         }
         file.sync_all().map_err(failed("sync it"))?;
         let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-        sync_dir(folder.unwrap_or(Path::new("."))).map_err(failed("sync its folder"))?;
+        sync_dir(folder.unwrap_or(Path::new("."))).map_err(failed("sync its directory"))?;
         let log = Self { path: path.to_owned(), file, chain: recovered.chain };
         Ok((log, recovered.entries))
     }

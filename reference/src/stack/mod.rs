@@ -1,29 +1,23 @@
-//! The reference system: the protocol's roles as hosts that talk over sockets.
+//! The protocol's roles as hosts that communicate over sockets.
 //!
-//! Two workers, one supervisor, two agents, the authority, the ledger and the destination,
-//! each on a host of its own. Authority, ledger, destination and agents keep what they must
-//! on their disks. The code here is ordinary asynchronous Rust; that it runs in a simulation
-//! shows only in its imports.
+//! Each role has its own host. The authority, ledger, destination and agents persist their state on
+//! disk. This is ordinary async Rust that imports the simulator's sockets, files and timers.
 //!
-//! * [`host`]: runs one role. `peers`, `wire`, `store`, `log`, `timers`, `renewal`, `detector`: what
-//!   a host has.
-//! * [`Carrier`]: another way of talking, for some of the hosts.
-//! * [`Effect`]: what the agents want. [`Misuse`]: how careless they are. [`Intervention`]: what
-//!   people do to the running system. [`Timing`]: how long everybody waits.
+//! [`install`] adds the hosts to a world. A [`Carrier`] replaces the transport between some of
+//! them.
 
+mod careless;
 mod carrier;
-mod catalogue;
+mod desk;
 mod detector;
 mod host;
-mod intervention;
 mod log;
-mod misuse;
+mod operator;
 mod peers;
 mod renewal;
 mod store;
 mod task;
 mod timers;
-mod timing;
 mod wire;
 
 use std::collections::BTreeMap;
@@ -43,37 +37,20 @@ use holdover_model::role::worker::Worker;
 use holdover_model::role::{Actor, Signal};
 use tokio::sync::mpsc::unbounded_channel;
 
+pub use crate::hosts::{AGENTS, SERVICES, WORKERS, hosts};
+pub use crate::work::{Change, Effect, Forgery, Intervention, Misuse, Timing, resources};
 pub use carrier::{Carrier, Letter, Post};
-pub use catalogue::{Effect, resources};
-pub use intervention::Intervention;
-pub use misuse::{Change, Forgery, Misuse};
-pub use timing::Timing;
-pub(crate) use timing::span;
 
-use crate::work::{PlannedIntervention, Work};
+use crate::work::{PlannedIntervention, Work, approval_of};
+use careless::Careless;
 use holdover_engine::world::{HostOptions, World, since_start};
 use host::Seat;
-use intervention::intervene;
-use misuse::Careless;
-
-/// The names of the workers.
-pub const WORKERS: [&str; 2] = ["worker-A", "worker-B"];
-
-/// The names of the agents.
-pub const AGENTS: [&str; 2] = ["agent-1", "agent-2"];
-
-/// The names of the hosts of which there is one.
-pub const SERVICES: [&str; 4] = ["authority", "ledger", "destination", "supervisor"];
-
-/// The names of all hosts.
-pub fn hosts() -> impl Iterator<Item = &'static str> {
-    WORKERS.into_iter().chain(SERVICES).chain(AGENTS)
-}
+use operator::intervene;
 
 /// The reference system uses the registered timers only, so idle time costs nothing.
 const OPTIONS: HostOptions = HostOptions { plain_timers: false };
 
-/// What all hosts have in common.
+/// Configuration shared by all hosts.
 #[derive(Clone)]
 struct Terms {
     design: Rc<Design>,
@@ -88,7 +65,7 @@ impl Terms {
     }
 }
 
-/// Adds the hosts of the reference system to a world. Where a carrier is given, some of them talk by it.
+/// Adds the reference system's hosts to `world`, optionally with a custom transport.
 pub fn install(world: &mut World, work: &Work, carrier: Option<Arc<dyn Carrier>>) {
     let design = Rc::new(work.design.clone());
     let terms = Terms { design, timing: work.timing, carrier };
@@ -185,8 +162,7 @@ pub fn install(world: &mut World, work: &Work, carrier: Option<Arc<dyn Carrier>>
     }
 }
 
-/// What an agent has to do, and when it begins with what. The agents take turns in whom
-/// they ask first, so that both workers are busy.
+/// An agent's tasks and their start times. Agents prefer different workers, so that both are busy.
 fn brief(number: usize, work: &Work) -> (Brief, Vec<(Duration, Signal)>) {
     let mine: Vec<_> =
         work.tasks.iter().enumerate().filter(|(_, task)| task.agent == AGENTS[number]).collect();
@@ -214,7 +190,7 @@ fn asked(number: usize, work: &Work) -> Task {
     let task = work.tasks[number].effect.task(number);
     match work.tasks[number].misuse {
         Some(Misuse::ApprovalReplayed { of_task }) => {
-            Task { approval_id: catalogue::approval_of(of_task), is_approved: false, ..task }
+            Task { approval_id: approval_of(of_task), is_approved: false, ..task }
         }
         Some(Misuse::SameChange { of_task }) => {
             let Task { method, payload, .. } = work.tasks[of_task].effect.task(of_task);

@@ -1,9 +1,8 @@
-//! Whom a host is connected with: one persistent connection per pair of hosts.
+//! One persistent connection per pair of hosts.
 //!
-//! The side that asks opens the connection, and answers come back on it. A message for a
-//! peer without a connection is dropped if the peer is the one that would open it: the
-//! protocol asks again. What was written to a connection that then broke may or may not
-//! have arrived; nobody here pretends to know.
+//! The client opens the connection and responses return on it. A response without a connection is
+//! dropped, because the client will retry. Data written to a connection that then breaks may or may
+//! not have arrived.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

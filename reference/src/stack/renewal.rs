@@ -1,18 +1,18 @@
-//! Renews leases in a task of its own, as systems do that have a thread for it.
+//! Lease renewal in a separate task, like a renewal thread.
 //!
-//! So it goes on while the task that does the work is stuck. Whether such a worker keeps its lease
-//! is for its design to say: the role knows whether it has got on.
+//! Renewal continues while the working task is stuck. The design decides whether a worker that
+//! makes no progress keeps its lease.
 
 use std::rc::Rc;
 
 use holdover_model::role::{Role, Signal};
 use tokio::sync::mpsc::UnboundedReceiver;
 
-use super::host::Desk;
+use super::desk::Desk;
 use super::timers::Timers;
 use holdover_engine::time::Instant;
 
-/// Tells the role of every renewal that is due, and sends what it says to that.
+/// Signals each due renewal to the role and sends the resulting messages.
 pub(super) async fn renew<R: Role>(
     desk: Rc<Desk<R>>,
     mut armed: UnboundedReceiver<(Signal, Instant)>,

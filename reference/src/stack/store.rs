@@ -1,8 +1,4 @@
-//! What a role keeps: its records in a log on the host's disk.
-//!
-//! One entry per step, synced before anything of that step is visible to others. An entry that
-//! a crash cut short was never visible and is dropped; a log that is damaged is refused. See
-//! `log` for how the two are told apart.
+//! A role's durable records: one `log` entry per step, synced before the step becomes visible.
 
 use std::marker::PhantomData;
 use std::path::Path;

@@ -1,5 +1,4 @@
-//! Tasks beside a host's own. They are boxed: what a task is made of is compiled once for each kind of
-//! future, and this is one kind.
+//! Background tasks, boxed so that tokio's task machinery is instantiated only once.
 
 use std::pin::Pin;
 

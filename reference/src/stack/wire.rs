@@ -1,4 +1,4 @@
-//! How messages travel: length-delimited postcard frames over TCP.
+//! The wire format: length-delimited postcard frames over TCP.
 
 use bytes::Bytes;
 use futures_util::{SinkExt, StreamExt};

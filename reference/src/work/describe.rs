@@ -1,11 +1,10 @@
-//! A work in a few lines, for reports and for the head of a plan's file.
+//! Workload summaries for reports and plan file headers.
 
 use std::fmt::Write as _;
 
-use super::{PlannedIntervention, Work};
-use crate::stack::Timing;
+use super::{PlannedIntervention, Timing, Work};
 
-/// See the module.
+/// One line per non-default duration, task and intervention.
 pub(crate) fn describe(work: &Work) -> String {
     let mut told = String::new();
     let usual = Timing::default();
@@ -22,7 +21,7 @@ pub(crate) fn describe(work: &Work) -> String {
             writeln!(told, "task:  at {begin}: {} wants to change {effect}{misuse}", task.agent);
     }
     for PlannedIntervention { at_us, intervention } in &work.interventions {
-        let _ = writeln!(told, "people: at {}: {intervention}", time(*at_us));
+        let _ = writeln!(told, "operator: at {}: {intervention}", time(*at_us));
     }
     told
 }

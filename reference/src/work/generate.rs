@@ -1,4 +1,4 @@
-//! The work of a seed: what the agents want, how careless they are, what people do meanwhile.
+//! Random workload generation.
 
 use holdover_engine::random::{Seed, between, choose};
 use holdover_model::design::Design;
@@ -6,37 +6,36 @@ use holdover_model::design::identity::Retention;
 use rand_chacha::ChaCha8Rng;
 use rand_core::Rng as _;
 
-use super::{PlannedIntervention, PlannedTask, Work};
-use crate::stack::{AGENTS, Change, Effect, Intervention, Misuse, Timing};
+use super::{Change, Effect, Intervention, Misuse, PlannedIntervention, PlannedTask, Timing, Work};
+use crate::hosts::AGENTS;
 
-/// The knobs from which work is drawn.
+/// Parameters of workload generation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Profile {
-    /// Whether it is what one would write first, to compare with: tasks at any time of the run, none of
-    /// them meeting, nobody careless, every duration as likely as any other.
+    /// Selects the naive baseline: uniform start times and durations, no deliberate races and no
+    /// misuse.
     pub is_uniform: bool,
-    /// The fewest tasks. The articles' three are always among them.
+    /// The minimum number of tasks. A routing rule, a billing limit and a webhook change are always
+    /// included.
     pub tasks_min: u64,
-    /// The most tasks.
+    /// The maximum number of tasks.
     pub tasks_max: u64,
-    /// Within which time the agents begin.
+    /// The window in which tasks start.
     pub begin_within_us: u64,
-    /// In one seed in so many a task is misused.
+    /// One seed in this many includes a [`Misuse`].
     pub misuse_one_in: u64,
-    /// In one seed in so many people do something to the running system, or want the same change
-    /// to two resources.
+    /// One seed in this many includes an [`Intervention`], or the same change to two resources.
     pub intervention_one_in: u64,
-    /// In one seed in so many all tasks begin at once.
+    /// One seed in this many starts all tasks at once.
     pub barrier_one_in: u64,
-    /// How long the roles wait.
+    /// Timeouts and intervals.
     pub timing: Timing,
-    /// How long a mutation may be inside the destination, where the fence is pushed there or the
-    /// authority is asked: plans differ between what `timing` says and this, so that ownership
-    /// that moves on in the meantime is not as rare as the time is short.
+    /// The upper bound for sampling [`Timing::effect_us`]. Longer mutations make a takeover during
+    /// a mutation more likely.
     ///
-    /// Where nobody tells a worker that its lease is gone, it stays short: two workers that both
-    /// rely on a lease ask about each other's tries, and each question aborts what is inside. If
-    /// that takes longer than to ask, neither ever gets through.
+    /// Applies only to designs that push the fence or consult the authority. In other designs, two
+    /// workers can both believe they hold the lease, and would keep aborting each other's slow
+    /// mutations by reconciling them.
     pub effect_us_max: u64,
 }
 
@@ -132,7 +131,7 @@ impl Draw<'_> {
         for _ in 0..if self.is_uniform() { 2 } else { 3 } {
             self.rng.next_u64();
         }
-        // The two halves of the identity article leave in the same millisecond.
+        // The billing and webhook tasks start in the same millisecond.
         let together = self.between(0, begin_within_us);
         let mut tasks = vec![
             task(AGENTS[0], together, Effect::BillingLimit),
@@ -177,7 +176,7 @@ impl Draw<'_> {
             return;
         }
         let last = tasks.len() - 1;
-        // The articles' pair is left alone where times matter.
+        // The billing and webhook tasks are left alone where times matter.
         let number = 2 + usize::try_from(self.between(0, last as u64 - 2)).unwrap_or_default();
         let misuse = match self.between(0, 2) {
             0 => {

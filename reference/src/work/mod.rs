@@ -1,77 +1,85 @@
-//! What is asked of the reference system in one run.
+//! Workloads of the reference system.
 
 mod describe;
+mod effect;
 mod generate;
+mod intervention;
+mod misuse;
 mod strategy;
+mod timing;
 
 use holdover_model::design::Design;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use describe::describe;
+pub(crate) use effect::approval_of;
+pub use effect::{Effect, resources};
 pub use generate::Profile;
+pub use intervention::Intervention;
+pub use misuse::{Change, Forgery, Misuse};
 pub use strategy::{any, any_for, tasks};
+pub use timing::Timing;
 
-use crate::stack::span;
-use crate::stack::{AGENTS, Effect, Intervention, Misuse, Timing};
+use crate::hosts::AGENTS;
+use timing::span;
 
 /// A plan of the reference system.
 pub type Plan = holdover_harness::plan::Plan<Work>;
 
-/// Everything that a run of the reference system depends on, but for the network and the faults.
+/// The workload of one run: everything except the network and the faults.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Work {
-    /// How long the roles wait.
+    /// Timeouts and intervals.
     pub timing: Timing,
-    /// The design that is run.
+    /// The design under test.
     pub design: Design,
-    /// What the agents want.
+    /// The agents' tasks.
     pub tasks: Vec<PlannedTask>,
-    /// What people do to the running system.
+    /// Operator actions.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub interventions: Vec<PlannedIntervention>,
 }
 
-/// Something that somebody does to the running system, once.
+/// A scheduled operator action.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PlannedIntervention {
-    /// When.
+    /// The time since the start of the run.
     #[serde(deserialize_with = "span")]
     pub at_us: u64,
-    /// What.
+    /// The action.
     pub intervention: Intervention,
 }
 
-/// One thing that an agent wants, and from when on.
+/// A scheduled task of one agent.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PlannedTask {
-    /// Which agent.
+    /// The agent's name.
     pub agent: String,
-    /// When it begins with it.
+    /// The start time.
     #[serde(deserialize_with = "span")]
     pub begin_at_us: u64,
-    /// What it wants.
+    /// The requested effect.
     pub effect: Effect,
-    /// What goes wrong with it on the side of those who ask for it.
+    /// The client's mistake, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub misuse: Option<Misuse>,
 }
 
 impl Work {
-    /// These tasks under a design, with everybody waiting as long as is usual.
+    /// Creates a workload with the default timing and no interventions.
     pub fn new(design: &Design, tasks: Vec<PlannedTask>) -> Self {
         let (timing, design) = (Timing::default(), design.clone());
         Self { timing, design, tasks, interventions: Vec::new() }
     }
 
-    /// Looks for what the types cannot exclude.
+    /// Validates the workload.
     ///
     /// # Errors
     ///
-    /// When there is no task, or one names an agent that the reference system does not have or a task
-    /// that is not there.
+    /// Fails if there are no tasks, or a task refers to an unknown agent or task.
     pub fn validate(&self) -> Result<(), String> {
         let Some(last) = self.tasks.len().checked_sub(1) else {
             return Err("there is no task".into());
@@ -81,12 +89,12 @@ impl Work {
                 && of_task > last
             {
                 return Err(format!(
-                    "task {task} goes by task {of_task}, but the last task is {last}"
+                    "task {task} refers to task {of_task}, but the last task is {last}"
                 ));
             }
             if !AGENTS.contains(&planned.agent.as_str()) {
                 let known = AGENTS.join(", ");
-                return Err(format!("no agent is called `{}`; there are: {known}", planned.agent));
+                return Err(format!("unknown agent `{}`; expected one of: {known}", planned.agent));
             }
         }
         Ok(())

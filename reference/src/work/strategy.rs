@@ -1,7 +1,4 @@
-//! Work as `proptest` strategies, for property tests of one's own.
-//!
-//! Proptest draws with `ChaCha` and keeps the seeds of failing cases in `proptest-regressions`, which
-//! belongs under version control.
+//! Workloads as `proptest` strategies.
 //!
 //! ```
 //! use holdover::search::{Profile, quiet};
@@ -27,20 +24,20 @@ use proptest::collection::vec;
 use proptest::prelude::Strategy;
 use proptest::sample::select;
 
-use super::{PlannedTask, Profile, Work};
-use crate::stack::{AGENTS, Effect};
+use super::{Effect, PlannedTask, Profile, Work};
+use crate::hosts::AGENTS;
 
-/// Any work under the design `push-before-ready`.
+/// Generates workloads for the `push-before-ready` design.
 pub fn any() -> impl Strategy<Value = Work> {
     any_for(Design::default())
 }
 
-/// Any work under a design.
+/// Generates workloads for `design`.
 pub fn any_for(design: Design) -> impl Strategy<Value = Work> {
     tasks(1..=6).prop_map(move |tasks| Work::new(&design, tasks))
 }
 
-/// What the agents want, so many things.
+/// Generates a list of `count` tasks.
 pub fn tasks(count: RangeInclusive<usize>) -> impl Strategy<Value = Vec<PlannedTask>> {
     let begin_within_us = Profile::default().begin_within_us;
     let task = (select(&AGENTS[..]), 0..=begin_within_us, select(Effect::ALL));

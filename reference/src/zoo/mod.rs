@@ -1,4 +1,4 @@
-//! The zoo: every named design checked, and what was found compared with what it expects.
+//! Checks of every named design against its expected verdict.
 
 mod simulate;
 mod strategy;
@@ -14,13 +14,13 @@ use serde::Serialize;
 pub use simulate::{Detections, Done, Hunt, Limits, Looked, Method, Simulated, Survivor, simulate};
 pub use strategy::{any_change, any_design, random_design};
 
-/// What was found about one design, beside what it expects.
+/// One design's actual and expected verdict.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Specimen {
     /// The name of the design.
     pub design: String,
-    /// The invariants that it is known to break, first the one that the shortest run breaks;
-    /// none for a safe design.
+    /// The expected violations, starting with that of the shortest counterexample. Empty for a safe
+    /// design.
     pub expected: Vec<InvariantId>,
     /// The invariant that broke first, `safe`, or `not-exhausted`.
     pub found: String,
@@ -28,14 +28,14 @@ pub struct Specimen {
     pub agrees: bool,
     /// How many steps the shortest counterexample takes.
     pub counterexample_steps: Option<usize>,
-    /// How many different states were looked at.
+    /// The number of distinct states explored.
     pub unique_states: u64,
     /// How long it took.
     pub seconds: f64,
 }
 
 impl Specimen {
-    /// What this verdict says about this design.
+    /// Compares `verdict` with the design's expectation.
     pub fn new(design: &Design, verdict: &Verdict) -> Self {
         let found = match verdict.invariant() {
             Some(invariant) => invariant.as_str(),
@@ -55,13 +55,11 @@ impl Specimen {
     }
 }
 
-/// Checks every named design within its [small bounds](small_portfolio), as many at once as there
-/// are threads, in the order of their names. `seen` is told of each as soon as it is done. Once `stop` is
-/// true, those that are left are not exhausted.
+/// Checks every named design within its [small bounds](small_portfolio), in parallel and in name
+/// order.
 ///
-/// # Panics
-///
-/// When a named design is malformed: the crate's own tests see to it that none is.
+/// Calls `seen` as each design finishes. Once `stop` is set, the remaining designs are reported as
+/// not exhausted.
 pub fn check_all(
     threads: usize,
     stop: Option<&AtomicBool>,
@@ -71,11 +69,11 @@ pub fn check_all(
     check_each(&names, threads, stop, seen)
 }
 
-/// The same for some of them.
+/// Like [`check_all`], for the given designs.
 ///
 /// # Panics
 ///
-/// When no design is named so.
+/// Panics if a name is unknown.
 pub fn check_each(
     names: &[&str],
     threads: usize,

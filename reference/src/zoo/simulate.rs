@@ -1,9 +1,7 @@
-//! How long it takes to find what is broken in a design, by which kind of search.
+//! A benchmark of search strategies on the named designs.
 //!
-//! A search that finds nothing says little until it is known what it finds. Here every broken
-//! design is looked for again and again, from different seeds, until one of the invariants that it
-//! is known to break breaks; and every safe design has to survive. The
-//! baseline is what one would write first: all kinds of faults, at random times.
+//! Each broken design is searched from several starting seeds until an expected invariant fails.
+//! Safe designs must pass. The baseline injects all kinds of faults at random times.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -17,23 +15,22 @@ use holdover_model::parallel;
 use serde::Serialize;
 
 use crate::Reference;
-use crate::system::sweep_of;
+use crate::guided::sweep_of;
 use crate::work;
 
-/// A kind of search.
+/// A search strategy.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Method {
-    /// The matrix alone. It draws nothing, so once is enough.
+    /// The fault matrix alone. It is deterministic, so it runs once.
     Matrix,
-    /// Seeds alone.
+    /// Random seeds alone.
     Swarm,
-    /// Seeds and mutants of what reached something new.
+    /// Random seeds, and mutations of plans that found new coverage.
     Feedback,
     /// The default [`Mix`] of all three.
     Mix,
-    /// The baseline: no triggers, no swarm, no order bias; every kind of fault may strike at any
-    /// time.
+    /// The baseline: any fault at a random time, without triggers, swarm testing or order bias.
     Uniform,
 }
 
@@ -70,10 +67,10 @@ impl Method {
     }
 }
 
-/// How much is looked for.
+/// The benchmark's budget.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
-    /// From how many different bases each search that draws begins.
+    /// The number of starting seeds for each randomised strategy.
     pub bases: u64,
     /// After how many runs it gives up.
     pub runs_max: u64,
@@ -87,16 +84,16 @@ impl Default for Limits {
     }
 }
 
-/// One design is done with one kind of search.
+/// Progress: one search has finished.
 #[derive(Clone, Copy, Debug)]
 pub struct Done<'a> {
-    /// Which.
+    /// The finished search.
     pub what: Looked<'a>,
-    /// How many there are.
+    /// The total number of searches.
     pub of: u64,
 }
 
-/// Where was looked, and how.
+/// A design and the strategy used on it.
 #[derive(Clone, Copy, Debug)]
 pub struct Looked<'a> {
     /// The design.
@@ -119,8 +116,8 @@ const BASES_APART: u64 = 1_000_000;
 pub struct Detections(pub Vec<Option<u64>>);
 
 impl Detections {
-    /// So many runs are enough in this part of the cases, in hundredths; `None` if in fewer of
-    /// them it was found at all.
+    /// Returns the number of runs that sufficed for `percent` of the starting seeds, or `None` if
+    /// fewer found the bug.
     pub fn percentile(&self, percent: usize) -> Option<u64> {
         let mut runs = self.0.clone();
         // What was not found took longer than anything that was.
@@ -130,7 +127,7 @@ impl Detections {
     }
 }
 
-/// One broken design, and how it was looked for.
+/// The results for one broken design.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Hunt {
     /// The design.
@@ -148,12 +145,11 @@ pub struct Survivor {
     pub design: String,
     /// How many runs it survived.
     pub runs: u64,
-    /// What was found all the same, with the number of the run; `None` if it is as safe as it is
-    /// said to be.
+    /// The run number and rule of an unexpected failure, if any.
     pub found: Option<(u64, String)>,
 }
 
-/// What the zoo showed in the world.
+/// The benchmark's results.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Simulated {
     /// The broken designs.
@@ -165,8 +161,8 @@ pub struct Simulated {
 }
 
 impl Simulated {
-    /// Whether every broken design was found by the default mix, in half of the cases at least,
-    /// and every safe one survived; not if something was left out.
+    /// Returns `true` if the benchmark is complete, the default mix found every bug from at least
+    /// half of the starting seeds, and every safe design passed.
     pub fn agrees(&self) -> bool {
         self.left_out == 0
             && self.hunts.iter().all(|hunt| hunt.methods[&Method::Mix].percentile(50).is_some())
@@ -181,12 +177,9 @@ impl Simulated {
     }
 }
 
-/// Looks for what is broken in every named design, on so many threads. `seen` is told of each
-/// design as soon as it is done with one method. Once `stop` is true no search begins any more.
+/// Runs the benchmark on every named design, in parallel.
 ///
-/// # Panics
-///
-/// When a named design is malformed: the crate's own tests see to it that none is.
+/// Calls `seen` as each search finishes. No new search starts once `stop` is set.
 pub fn simulate(
     methods: &[Method],
     limits: Limits,

@@ -1,8 +1,7 @@
-//! Designs as `proptest` strategies: what no real system is known to do, but one might.
+//! Random designs as `proptest` strategies.
 //!
-//! The named designs are what somebody thought of. Whether the checker and the world agree has to be
-//! asked about others, too. So a random design is the safe default with one to four settings or claims
-//! changed, each to any value that it can have. It shrinks towards as few changes as possible.
+//! A random design is the safe default with one to four settings or claims changed, and shrinks
+//! towards fewer changes. These cover combinations that the named designs do not.
 //!
 //! ```
 //! use holdover_reference::zoo;

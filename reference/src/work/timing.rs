@@ -1,4 +1,4 @@
-//! How long the reference system waits for what.
+//! Timeouts and intervals of the reference system.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -15,45 +15,44 @@ pub struct Timing {
     /// How long a lease lasts.
     #[serde(deserialize_with = "wait")]
     pub lease_term_us: u64,
-    /// After which part of its term a lease is renewed, if its holder has got on.
+    /// The time until a holder that makes progress renews its lease.
     #[serde(deserialize_with = "wait")]
     pub renewal_us: u64,
-    /// When an unanswered question is asked again.
+    /// The time until an unanswered request is resent.
     #[serde(deserialize_with = "wait")]
     pub resend_us: u64,
-    /// When a dispatched mutation counts as unanswered.
+    /// The timeout of a dispatched mutation.
     #[serde(deserialize_with = "wait")]
     pub attempt_timeout_us: u64,
-    /// When a refused acquisition is tried again.
+    /// The time until a denied acquisition is retried.
     #[serde(deserialize_with = "wait")]
     pub poll_us: u64,
-    /// When an agent asks another worker.
+    /// The time until an agent tries another worker.
     #[serde(deserialize_with = "wait")]
     pub agent_timeout_us: u64,
-    /// When a lease that nobody uses is given back.
+    /// The time until an unused lease is released.
     #[serde(deserialize_with = "wait")]
     pub idle_us: u64,
-    /// How long a mutation is inside the destination before it has its effect.
+    /// The time between the destination admitting a mutation and committing it.
     #[serde(deserialize_with = "span")]
     pub effect_us: u64,
-    /// How often the supervisor asks whether a worker is there.
+    /// The supervisor's heartbeat interval.
     #[serde(deserialize_with = "wait")]
     pub heartbeat_us: u64,
-    /// After how much silence it suspects one.
+    /// The silence after which the supervisor suspects a worker.
     #[serde(deserialize_with = "wait")]
     pub suspicion_us: u64,
-    /// How long ledger and destination remember an operation, where that is not for ever.
+    /// How long the ledger and the destination retain an operation, if the design limits retention.
     #[serde(default = "a_day_us", deserialize_with = "span", skip_serializing_if = "is_a_day")]
     pub retention_us: u64,
 }
 
-/// As long as any run: what is usual is that a retry never comes so late.
+/// The default retention outlasts any run.
 const fn a_day_us() -> u64 {
     DAY_US
 }
 
-/// A time for which somebody waits before asking once more. With less than this it would ask before anybody can
-/// have answered, and do nothing else.
+/// Reads a retry interval. Below the minimum, a role would retry before any response could arrive.
 fn wait<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
     within(10_000..=DAY_US, deserializer)
 }
@@ -112,17 +111,17 @@ impl Timing {
     /// Every duration with its name, in microseconds.
     pub(crate) fn named(&self) -> [(&'static str, u64); 11] {
         [
-            ("a lease's term", self.lease_term_us),
-            ("the time to a renewal", self.renewal_us),
-            ("the time to a resend", self.resend_us),
-            ("the time that a try waits for its answer", self.attempt_timeout_us),
-            ("the time between two polls", self.poll_us),
-            ("an agent's patience", self.agent_timeout_us),
-            ("the time that an unused lease is kept", self.idle_us),
-            ("the time that a mutation takes inside the destination", self.effect_us),
-            ("the time between two heartbeats", self.heartbeat_us),
-            ("the time to a suspicion", self.suspicion_us),
-            ("the time that an operation is remembered", self.retention_us),
+            ("the lease term", self.lease_term_us),
+            ("the renewal interval", self.renewal_us),
+            ("the resend interval", self.resend_us),
+            ("the attempt timeout", self.attempt_timeout_us),
+            ("the poll interval", self.poll_us),
+            ("the agent timeout", self.agent_timeout_us),
+            ("the idle lease timeout", self.idle_us),
+            ("the commit latency", self.effect_us),
+            ("the heartbeat interval", self.heartbeat_us),
+            ("the suspicion timeout", self.suspicion_us),
+            ("the retention period", self.retention_us),
         ]
     }
 

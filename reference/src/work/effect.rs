@@ -1,5 +1,4 @@
-//! What the reference system's agents want: the effects of the two articles, and one that
-//! depends on no earlier state.
+//! The effects that agents can request.
 
 use holdover_model::identity::{ApprovalId, StepId};
 use holdover_model::intent::{Payload, Target};
@@ -11,14 +10,14 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Effect {
-    /// A staging routing rule is changed: the stale-worker article's example.
+    /// Changes a staging routing rule.
     RoutingRule,
-    /// A billing limit is raised: one half of the operation-identity article's pair.
+    /// Raises a billing limit.
     BillingLimit,
-    /// A webhook destination is rotated: the other half.
+    /// Rotates a webhook destination.
     WebhookDestination,
-    /// An invoice is issued: it replaces no state, so only its identity keeps it from
-    /// happening twice.
+    /// Issues an invoice. It has no version precondition, so only its operation id prevents a
+    /// duplicate.
     Invoice,
 }
 
@@ -27,7 +26,7 @@ impl Effect {
     pub const ALL: &'static [Self] =
         &[Self::RoutingRule, Self::BillingLimit, Self::WebhookDestination, Self::Invoice];
 
-    /// Where it happens.
+    /// Returns the resource that the effect changes.
     pub fn target(self) -> Target {
         let (system, environment, resource) = match self {
             Self::RoutingRule => ("gateway", "staging", "routing-rule/checkout"),
@@ -47,12 +46,12 @@ impl Effect {
         }
     }
 
-    /// The step of a run that the `number`-th task of a plan is.
+    /// Returns the step id of a plan's `number`-th task.
     pub fn step_id(self, number: usize) -> StepId {
         StepId::new(format!("{}-{number}", self.method()))
     }
 
-    /// The task of bringing this effect about, as the `number`-th task of a plan.
+    /// Builds a plan's `number`-th task with this effect.
     pub fn task(self, number: usize) -> Task {
         Task {
             step_id: self.step_id(number),
@@ -66,12 +65,12 @@ impl Effect {
     }
 }
 
-/// The consent that is given for the `number`-th task of a plan.
-pub(super) fn approval_of(number: usize) -> ApprovalId {
+/// The approval for a plan's `number`-th task.
+pub(crate) fn approval_of(number: usize) -> ApprovalId {
     ApprovalId::new(format!("approval-{}", 552 + number))
 }
 
-/// The resources that the destination owns, each in its first state.
+/// Returns the destination's resources with their initial versions.
 pub fn resources() -> impl Iterator<Item = (ResourceId, ResourceVersion)> {
     let version = ResourceVersion { incarnation: Incarnation(1), version: Version(26) };
     Effect::ALL.iter().map(move |effect| (effect.target().resource_id(), version))

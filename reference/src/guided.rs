@@ -1,0 +1,34 @@
+//! Sweeps of the reference system, guided to the protocol's critical steps.
+
+use std::sync::Arc;
+
+use holdover_harness::search;
+use holdover_harness::sweep::{IntoSweep, Sweep};
+use holdover_model::design::Design;
+
+use crate::Reference;
+use crate::search::Moments;
+
+impl Reference {
+    /// Creates a sweep that aims faults at the protocol's critical steps.
+    pub fn sweep(self) -> Sweep {
+        sweep_of(self, search::Profile::default())
+    }
+}
+
+impl IntoSweep<Reference> for Design {
+    fn into_sweep(self) -> Sweep {
+        sweep(self)
+    }
+}
+
+/// Shorthand for `Reference::new(design).sweep()`.
+pub fn sweep(design: Design) -> Sweep {
+    Reference::new(design).sweep()
+}
+
+/// Like [`Reference::sweep`], with a custom fault profile.
+pub(crate) fn sweep_of(system: Reference, profile: search::Profile) -> Sweep {
+    let guide = Arc::new(Moments::new(&system));
+    Sweep::guided(system, guide, profile)
+}
