@@ -1,4 +1,4 @@
-//! Nothing goes wrong in the world for which nothing stands in the checker.
+//! Every simulated fault has a counterpart in the checker.
 
 use holdover_model::check::{Budget, portfolio};
 use holdover_model::design::Design;
@@ -18,11 +18,11 @@ fn what_stands_for_something_is_in_the_portfolio() {
     }
 }
 
-/// `HOLDOVER_RENDER=1` writes the table anew.
+/// `HOLDOVER_RENDER=1` regenerates the table.
 #[test]
-fn the_table_of_the_architecture_is_up_to_date() {
+fn the_counterpart_table_is_up_to_date() {
     const BEGIN: &str = "<!-- counterparts -->\n";
-    assert_rendered("ARCHITECTURE.md", |page| {
+    assert_rendered("docs/internals/checker.md", |page| {
         let (before, rest) = page.split_once(BEGIN).expect("the table has its place");
         let (_, after) = rest.split_once("<!-- end -->").expect("the table has its end");
         format!("{before}{BEGIN}{}<!-- end -->{after}", counterpart::to_markdown())
