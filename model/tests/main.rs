@@ -1,7 +1,6 @@
 //! What the model's public interface promises: in one program, because each takes its time to link.
 
 mod ablate;
-mod arrows;
 mod check;
 mod design;
 mod intent;

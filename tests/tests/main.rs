@@ -16,6 +16,7 @@ mod engine;
 mod faults;
 mod guide;
 mod http;
+mod import_cycles;
 mod interventions;
 mod pages;
 mod recorded;
