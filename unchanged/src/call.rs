@@ -5,6 +5,12 @@ use std::io::{self, IoSlice, IoSliceMut};
 
 use libc::{c_int, c_long, c_uint, c_ulong, iovec, size_t, ssize_t};
 
+/// The error code of the last failed call.
+pub(crate) fn errno() -> c_int {
+    // SAFETY: libc returns a location that this thread can read.
+    unsafe { libc::__errno_location().read() }
+}
+
 /// Sets the reason for which a call has failed, where C looks for it.
 pub(crate) fn set_errno(code: c_int) {
     // SAFETY: libc gives a place that this thread can write to.

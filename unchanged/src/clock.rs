@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use holdover_engine::world::machine;
 use holdover_engine::world::syscall::threads;
-use libc::{c_int, clockid_t, time_t, timespec, timeval, timezone};
+use libc::{c_int, c_uint, clockid_t, time_t, timespec, timeval, timezone};
 
+use crate::parking;
 use crate::stand_in::stand_in;
 
 /// What a clock shows on the calling host; `None` if there is no host, or the clock is none of its own.
@@ -18,6 +19,12 @@ fn shown(clock: clockid_t) -> Option<Duration> {
         | libc::CLOCK_BOOTTIME => machine::monotonic(),
         _ => None,
     }
+}
+
+/// Reads a clock for the program, which may be polling it in a loop.
+fn polled(clock: clockid_t) -> Option<Duration> {
+    threads::count_clock_read();
+    shown(clock).or_else(parking::clock_override)
 }
 
 pub(crate) fn seconds(time: Duration) -> time_t {
@@ -34,7 +41,7 @@ pub(crate) fn duration(time: timespec) -> Option<Duration> {
 ///
 /// The time can be written to.
 unsafe fn read_clock(clock: clockid_t, time: *mut timespec) -> Option<c_int> {
-    let now = shown(clock)?;
+    let now = polled(clock)?;
     let now = timespec { tv_sec: seconds(now), tv_nsec: now.subsec_nanos().into() };
     // SAFETY: the caller says so.
     unsafe { time.write(now) };
@@ -45,7 +52,7 @@ unsafe fn read_clock(clock: clockid_t, time: *mut timespec) -> Option<c_int> {
 ///
 /// The time can be written to.
 unsafe fn read_wall_clock(time: *mut timeval) -> Option<c_int> {
-    let now = machine::wall()?;
+    let now = polled(libc::CLOCK_REALTIME)?;
     let now = timeval { tv_sec: seconds(now), tv_usec: now.subsec_micros().into() };
     // SAFETY: the caller says so.
     unsafe { time.write(now) };
@@ -56,7 +63,7 @@ unsafe fn read_wall_clock(time: *mut timeval) -> Option<c_int> {
 ///
 /// The time can be written to, or is null.
 unsafe fn read_seconds(time: *mut time_t) -> Option<time_t> {
-    let now = seconds(machine::wall()?);
+    let now = seconds(polled(libc::CLOCK_REALTIME)?);
     if !time.is_null() {
         // SAFETY: the caller says so, and it is not null.
         unsafe { time.write(now) };
@@ -69,7 +76,7 @@ unsafe fn read_seconds(time: *mut time_t) -> Option<time_t> {
 /// # Safety
 ///
 /// The time can be read.
-unsafe fn sleep(until: Option<clockid_t>, time: *const timespec) -> Option<c_int> {
+unsafe fn suspend(until: Option<clockid_t>, time: *const timespec) -> Option<c_int> {
     // SAFETY: the caller says so.
     let time = duration(unsafe { time.read() })?;
     let time = match until {
@@ -83,8 +90,10 @@ stand_in! {
     clock_gettime(clock: clockid_t, time: *mut timespec) -> c_int = read_clock(clock, time);
     gettimeofday(time: *mut timeval, _zone: *mut timezone) -> c_int = read_wall_clock(time);
     time(time: *mut time_t) -> time_t = read_seconds(time);
-    nanosleep(wanted: *const timespec, _left: *mut timespec) -> c_int = sleep(None, wanted);
+    sleep(seconds: c_uint) -> c_uint = threads::sleep(Duration::from_secs(seconds.into())).then_some(0);
+    usleep(time_us: c_uint) -> c_int = threads::sleep(Duration::from_micros(time_us.into())).then_some(0);
+    nanosleep(wanted: *const timespec, _left: *mut timespec) -> c_int = suspend(None, wanted);
     clock_nanosleep(
         clock: clockid_t, flags: c_int, wanted: *const timespec, _left: *mut timespec
-    ) -> c_int = sleep((flags & libc::TIMER_ABSTIME != 0).then_some(clock), wanted);
+    ) -> c_int = suspend((flags & libc::TIMER_ABSTIME != 0).then_some(clock), wanted);
 }

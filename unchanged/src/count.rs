@@ -8,7 +8,7 @@ use std::sync::{Mutex, PoisonError};
 use holdover_engine::world::machine;
 use holdover_engine::world::syscall::host_name;
 
-use crate::call::set_errno;
+use crate::call::{errno, set_errno};
 
 /// Set once, before `main`.
 static IS_ON: AtomicBool = AtomicBool::new(false);
@@ -37,8 +37,7 @@ pub(crate) fn note(name: &'static str, is_answered: bool) {
 fn count(name: &'static str, is_answered: bool) {
     // Whoever is on no host is none of our business.
     let Some(host) = host_name() else { return };
-    // SAFETY: libc gives a place that this thread can read. There may be the reason for which the call has failed.
-    let reason = unsafe { libc::__errno_location().read() };
+    let reason = errno();
     // Not as the host: else who waits for the lock gives his turn away, and the run is another one.
     machine::aside(|| {
         let mut counts = COUNTS.lock().unwrap_or_else(PoisonError::into_inner);

@@ -12,6 +12,7 @@ use libc::{
 use crate::block::{Awaited, patiently};
 use crate::call::{Word, done, given, input, inputs, length, output, outputs};
 use crate::file::{is_about_locks, lock_range};
+use crate::guard::{fcntl_has_effect, ioctl_has_effect, read_has_effect, write_has_effect};
 use crate::stand_in::{about, fails, stand_in};
 
 fn read_all(descriptor: c_int, buffers: &mut [IoSliceMut<'_>]) -> Option<ssize_t> {
@@ -40,8 +41,9 @@ unsafe fn control(descriptor: c_int, command: c_int, argument: c_long) -> Option
     let number = c_int::try_from(argument).unwrap_or(0);
     about(descriptor, || match command {
         F_DUPFD | F_DUPFD_CLOEXEC => given(syscall::duplicate(descriptor, number)),
-        // No host starts other programs.
-        F_GETFD => given(is_open(descriptor).map(|open| open.map(|()| libc::FD_CLOEXEC))),
+        // With debug assertions, `std` aborts if this fails for a descriptor that it is about to close. A simulated
+        // descriptor can outlive its process, in a static or in a value that hosts share.
+        F_GETFD => Some(libc::FD_CLOEXEC),
         F_SETFD => done(is_open(descriptor)),
         F_GETFL => {
             let opened = syscall::file::flags(descriptor).and_then(Result::ok);
@@ -82,13 +84,17 @@ unsafe fn control_device(
 
 stand_in! {
     read(descriptor: c_int, buffer: *mut c_void, size: size_t) -> ssize_t =
-        about(descriptor, || read_all(descriptor, &mut [IoSliceMut::new(output(buffer, size))]));
+        about(descriptor, || read_all(descriptor, &mut [IoSliceMut::new(output(buffer, size))])),
+        has_effect = read_has_effect(descriptor);
     readv(descriptor: c_int, pieces: *const iovec, count: c_int) -> ssize_t =
-        about(descriptor, || read_all(descriptor, &mut outputs(pieces, count)));
+        about(descriptor, || read_all(descriptor, &mut outputs(pieces, count))),
+        has_effect = read_has_effect(descriptor);
     write(descriptor: c_int, buffer: *const c_void, size: size_t) -> ssize_t =
-        about(descriptor, || write_all(descriptor, &[IoSlice::new(input(buffer, size))]));
+        about(descriptor, || write_all(descriptor, &[IoSlice::new(input(buffer, size))])),
+        has_effect = write_has_effect(descriptor);
     writev(descriptor: c_int, pieces: *const iovec, count: c_int) -> ssize_t =
-        about(descriptor, || write_all(descriptor, &inputs(pieces, count)));
+        about(descriptor, || write_all(descriptor, &inputs(pieces, count))),
+        has_effect = write_has_effect(descriptor);
     close(descriptor: c_int) -> c_int = about(descriptor, || done(syscall::close(descriptor)));
     dup(descriptor: c_int) -> c_int =
         about(descriptor, || given(syscall::duplicate(descriptor, 0)));
@@ -96,9 +102,12 @@ stand_in! {
     // Libc's take a third argument of a type that depends on the second. On the machines that Rust has Linux for, a
     // call with a variable number of arguments passes them like any other.
     fcntl(descriptor: c_int, command: c_int, argument: c_long) -> c_int =
-        control(descriptor, command, argument);
+        control(descriptor, command, argument),
+        has_effect = fcntl_has_effect(command, argument);
     fcntl64(descriptor: c_int, command: c_int, argument: c_long) -> c_int =
-        control(descriptor, command, argument);
+        control(descriptor, command, argument),
+        has_effect = fcntl_has_effect(command, argument);
     ioctl(descriptor: c_int, request: c_ulong, argument: *mut c_void) -> c_int =
-        control_device(descriptor, request, argument);
+        control_device(descriptor, request, argument),
+        has_effect = ioctl_has_effect(request);
 }

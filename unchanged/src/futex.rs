@@ -8,9 +8,11 @@ use holdover_engine::world::machine;
 use holdover_engine::world::syscall::threads::{self, Awaits, Waited};
 use libc::{EAGAIN, ETIMEDOUT, c_int, c_long, timespec};
 
-use crate::call::set_errno;
+use crate::call::{errno, set_errno};
 use crate::clock::duration;
+use crate::parking::{self, Contended};
 use crate::real::real;
+use crate::runnable::RunnableThreads;
 
 /// Which waits end with a call that names no bits.
 pub(crate) const ANY: u32 = !0;
@@ -21,6 +23,9 @@ pub(crate) const A_MOMENT: Duration = Duration::from_millis(10);
 
 /// After so many moments in vain nobody outside holds the lock: the threads of the host keep each other from going on.
 const MOMENTS_MAX: u32 = 20;
+
+/// The command and expected value with which `parking_lot` parks a thread.
+const PARKING_LOT_WAIT: (c_int, u32) = (libc::FUTEX_WAIT, 1);
 
 /// The real call.
 fn really(
@@ -34,14 +39,15 @@ fn really(
         as unsafe extern "C" fn(c_long, ...) -> c_long)
 }
 
-/// Waits in real time while there is this value.
-pub(crate) fn wait_really(word: &AtomicU32, value: u32, at_most: Option<Duration>) {
+/// Waits in real time while there is this value. Returns `false` if the wait timed out.
+pub(crate) fn wait_really(word: &AtomicU32, value: u32, at_most: Option<Duration>) -> bool {
     let timeout = at_most.map(|time| timespec {
         tv_sec: time.as_secs().try_into().unwrap_or(libc::time_t::MAX),
         tv_nsec: time.subsec_nanos().into(),
     });
     let timeout = timeout.as_ref().map_or(null(), |timeout| &raw const *timeout);
-    really(word, libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG, value, timeout, 0);
+    really(word, libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG, value, timeout, 0) == 0
+        || errno() != ETIMEDOUT
 }
 
 /// Wakes who waits so.
@@ -74,6 +80,9 @@ pub(crate) unsafe fn futex(
         // Somebody outside of the world may wait there, too.
         let left = u32::try_from(at_most - woken).unwrap_or(0);
         let others = if left > 0 { really(address, operation, left, null(), bits) } else { 0 };
+        if woken == 0 && others == 0 {
+            threads::missed_wake(address.addr());
+        }
         return Some(c_long::try_from(woken).unwrap_or(c_long::MAX).saturating_add(others.max(0)));
     }
     let now = machine::monotonic()?;
@@ -102,7 +111,15 @@ pub(crate) unsafe fn futex(
             return None; // Only somebody outside of the world can wake him.
         }
         if is_of_a_lock(value) {
-            return wait_for_lock(word, value, bits);
+            return wait_for_lock(word, value, bits, threads::knows(address.addr())?);
+        }
+        if (command, value) == PARKING_LOT_WAIT {
+            match parking::contended() {
+                Some(Contended::Bucket) => return None,
+                // The word belongs to the thread, so earlier waits on it say nothing about this lock.
+                Some(Contended::Lock) => return wait_for_lock(word, value, bits, false),
+                None => {}
+            }
         }
     }
     match threads::wait(Awaits::Wake { address: address.addr(), bits }, until)? {
@@ -114,16 +131,20 @@ pub(crate) unsafe fn futex(
 
 /// Waits until a lock has another value. Nobody knows who holds it: a thread of this world, which lets go in simulated
 /// time, or somebody outside, who does so in real time and wakes nobody here. So it waits in both, by turns.
-fn wait_for_lock(word: &AtomicU32, value: u32, bits: u32) -> Option<c_long> {
+/// A lock that `is_known` was held inside this world before, so the simulated wait comes first.
+fn wait_for_lock(word: &AtomicU32, value: u32, bits: u32, mut is_known: bool) -> Option<c_long> {
     let address = word.as_ptr().addr();
-    let mut is_known = threads::knows(address)?;
     let mut moments = 0;
     let mut patience = Duration::from_millis(1);
     loop {
         if !std::mem::take(&mut is_known) {
             if moments < MOMENTS_MAX {
                 moments += 1;
-                wait_really(word, value, Some(A_MOMENT));
+                if wait_really(word, value, Some(A_MOMENT))
+                    || moments == 1 && wait_for_preempted_holder(word, value)
+                {
+                    return Some(0);
+                }
             }
             if word.load(Ordering::SeqCst) != value {
                 return Some(0);
@@ -135,6 +156,20 @@ fn wait_for_lock(word: &AtomicU32, value: u32, bits: u32) -> Option<c_long> {
         }
         patience = patience.saturating_mul(2);
     }
+}
+
+/// Waits in real time for as long as the lock's holder may be waiting for a CPU. Returns whether it was released.
+fn wait_for_preempted_holder(word: &AtomicU32, value: u32) -> bool {
+    // The second round covers a waiter that the holder woke, which has to wake this thread in turn.
+    for _ in 0..2 {
+        let mut others = RunnableThreads::now();
+        while !others.have_progressed() {
+            if wait_really(word, value, Some(Duration::from_millis(1))) {
+                return true;
+            }
+        }
+    }
+    false
 }
 
 /// Whether whoever waits while there is this value waits for a lock of `std`: a mutex for which others wait, something

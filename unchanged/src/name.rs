@@ -1,18 +1,19 @@
 //! Names of hosts.
 
-use std::ffi::{CStr, c_char};
+use std::ffi::{CStr, c_char, c_void};
 use std::mem::size_of;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ptr::null_mut;
 
 use holdover_engine::world::syscall::{self, Address};
 use libc::{
-    AF_INET, AF_INET6, AF_UNSPEC, AI_NUMERICHOST, AI_PASSIVE, EAI_FAMILY, EAI_MEMORY, EAI_NONAME,
-    EAI_SERVICE, ENAMETOOLONG, SOCK_DGRAM, SOCK_STREAM, addrinfo, c_int, size_t, sockaddr_storage,
-    socklen_t,
+    AF_INET, AF_INET6, AF_UNSPEC, AI_NUMERICHOST, AI_PASSIVE, EAI_FAIL, EAI_FAMILY, EAI_MEMORY,
+    EAI_NONAME, EAI_SERVICE, ENAMETOOLONG, NI_NUMERICHOST, SOCK_DGRAM, SOCK_STREAM, addrinfo,
+    c_int, hostent, size_t, sockaddr, sockaddr_storage, socklen_t,
 };
 
 use crate::address;
+use crate::process::refuse;
 use crate::stand_in::{fails, stand_in};
 
 /// What an answer is made of: libc frees each entry in one piece.
@@ -123,4 +124,24 @@ stand_in! {
         answer: *mut *mut addrinfo
     ) -> c_int = look_up(node, service, hints, answer);
     gethostname(name: *mut c_char, size: size_t) -> c_int = tell_own(name, size);
+
+    // These would use the machine's resolver.
+    gethostbyname(_name: *const c_char) -> *mut hostent =
+        refuse("gethostbyname", "`getaddrinfo`", null_mut());
+    gethostbyname2(_name: *const c_char, _family: c_int) -> *mut hostent =
+        refuse("gethostbyname2", "`getaddrinfo`", null_mut());
+    gethostbyname_r(
+        _name: *const c_char, _entry: *mut hostent, _buffer: *mut c_char, _size: size_t,
+        result: *mut *mut hostent, _error: *mut c_int
+    ) -> c_int = refuse("gethostbyname_r", "`getaddrinfo`", libc::ENOSYS).inspect(|_| result.write(null_mut()));
+    gethostbyaddr(_address: *const c_void, _size: socklen_t, _family: c_int) -> *mut hostent =
+        refuse("gethostbyaddr", "the numeric address", null_mut());
+    getnameinfo(
+        _address: *const sockaddr, _size: socklen_t, host: *mut c_char, _host_size: socklen_t,
+        _service: *mut c_char, _service_size: socklen_t, flags: c_int
+    ) -> c_int = if host.is_null() || flags & NI_NUMERICHOST != 0 {
+        None
+    } else {
+        refuse("getnameinfo", "`NI_NUMERICHOST`", EAI_FAIL)
+    };
 }

@@ -128,5 +128,6 @@ stand_in! {
     ) -> c_int = get(descriptor, level, name, value, length);
     setsockopt(
         descriptor: c_int, level: c_int, name: c_int, value: *const c_void, length: socklen_t
-    ) -> c_int = set(descriptor, level, name, value, length);
+    ) -> c_int = set(descriptor, level, name, value, length),
+        has_effect = true;
 }

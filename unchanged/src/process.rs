@@ -15,6 +15,7 @@ use libc::{
 use crate::call::set_errno;
 use crate::real::real;
 use crate::stand_in::{about, fails, stand_in};
+use crate::trap::timestamp::untrapped;
 
 /// Refuses a call on a host, and has it give this. Elsewhere nothing is done but to ask whether it is one, because a
 /// process that has just been forked must not do more.
@@ -35,7 +36,10 @@ fn wait_for_child() -> Option<pid_t> {
 }
 
 stand_in! {
-    fork() -> pid_t = start("fork", -1);
+    getpid() -> pid_t = machine::process_id();
+
+    fork() -> pid_t = start("fork", -1),
+        through = untrapped;
     clone(
         _begin: extern "C" fn(*mut c_void) -> c_int, _stack: *mut c_void, _flags: c_int,
         _argument: *mut c_void, _parent: *mut pid_t, _local: *mut c_void, _child: *mut pid_t
@@ -47,12 +51,14 @@ stand_in! {
         _process: *mut pid_t, _path: *const c_char, _actions: *const posix_spawn_file_actions_t,
         _attributes: *const posix_spawnattr_t, _arguments: *const *mut c_char,
         _environment: *const *mut c_char
-    ) -> c_int = start("posix_spawn", ENOSYS);
+    ) -> c_int = start("posix_spawn", ENOSYS),
+        through = untrapped;
     posix_spawnp(
         _process: *mut pid_t, _path: *const c_char, _actions: *const posix_spawn_file_actions_t,
         _attributes: *const posix_spawnattr_t, _arguments: *const *mut c_char,
         _environment: *const *mut c_char
-    ) -> c_int = start("posix_spawnp", ENOSYS);
+    ) -> c_int = start("posix_spawnp", ENOSYS),
+        through = untrapped;
     // Libc knows no descriptor of a host. It would say so before the program is started, and nobody else would.
     posix_spawn_file_actions_adddup2(
         _actions: *mut posix_spawn_file_actions_t, from: c_int, _to: c_int
@@ -72,8 +78,10 @@ stand_in! {
 
     // Without a command it is the question whether there is a shell.
     system(command: *const c_char) -> c_int =
-        if command.is_null() { is_on_host().then_some(0) } else { start("system", -1) };
-    popen(_command: *const c_char, _mode: *const c_char) -> *mut FILE = start("popen", null_mut());
+        if command.is_null() { is_on_host().then_some(0) } else { start("system", -1) },
+        through = untrapped;
+    popen(_command: *const c_char, _mode: *const c_char) -> *mut FILE = start("popen", null_mut()),
+        through = untrapped;
 
     wait(_status: *mut c_int) -> pid_t = wait_for_child();
     waitpid(_process: pid_t, _status: *mut c_int, _options: c_int) -> pid_t = wait_for_child();
@@ -107,13 +115,13 @@ pub unsafe extern "C" fn exit(status: c_int) -> ! {
     const FAILURE: c_int = 101;
     let end = |status| real!(exit(status) as unsafe extern "C" fn(c_int) -> !);
     let Some(host) = host_name() else { end(status) };
-    let by = machine::caller().map(|caller| format!(", asked for by {caller}")).unwrap_or_default();
+    let by = machine::caller().map(|caller| format!(" from {caller}")).unwrap_or_default();
     machine::aside(|| {
         // Past whoever captures what tests print, for nobody will show it.
         let _ = writeln!(
             std::io::stderr(),
-            "on {host}: its code asks for `exit({status})`{by}, which ends the process of all hosts; \
-             return from the host's function instead"
+            "on {host}: the code calls `exit({status})`{by}. All hosts share one process, so this ends the test; \
+             return from the host's function or call `holdover::world::fail_stop` instead"
         );
         end(FAILURE)
     })

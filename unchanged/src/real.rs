@@ -53,22 +53,11 @@ macro_rules! real {
             // SAFETY: a literal with a zero at its end, and none before.
             unsafe { ::std::ffi::CStr::from_bytes_with_nul_unchecked(concat!(stringify!($name), "\0").as_bytes()) },
         );
-        // SAFETY: libc declares the function of this name with this type. What it demands of its arguments,
-        // our caller has to keep as well: they are passed on as they came.
-        unsafe { ::std::mem::transmute::<*mut ::std::ffi::c_void, $type>(REAL.address())($($argument),*) }
+        ::holdover_engine::world::machine::natively(|| {
+            // SAFETY: libc declares the function of this name with this type. What it demands of its arguments,
+            // our caller has to keep as well: they are passed on as they came.
+            unsafe { ::std::mem::transmute::<*mut ::std::ffi::c_void, $type>(REAL.address())($($argument),*) }
+        })
     }};
 }
 pub(crate) use real;
-
-/// Whoever links this crate has the world know that it is asked.
-extern "C" fn begin() {
-    holdover_engine::world::machine::is_asked_from_now_on();
-    crate::count::begin();
-}
-
-/// The loader calls each function in this section before `main`.
-// SAFETY: the section holds pointers to functions of this type, and `begin` needs nothing that is not there
-// before `main`: it sets flags, and looks at the environment, which glibc has set up by then.
-#[used]
-#[unsafe(link_section = ".init_array")]
-static BEGIN: extern "C" fn() = begin;

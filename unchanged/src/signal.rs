@@ -10,22 +10,17 @@ use std::time::Duration;
 use holdover_engine::world::syscall::threads::{self, Awaits, Waited};
 use holdover_engine::world::syscall::{self, is_on_host};
 use libc::{
-    EAGAIN, ESRCH, SFD_NONBLOCK, SIG_DFL, SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS,
-    SIGTRAP, c_int, c_uint, itimerval, pid_t, sigaction as Action, sighandler_t, siginfo_t,
-    sigset_t, timespec,
+    EAGAIN, ESRCH, SFD_NONBLOCK, SIG_DFL, c_int, c_uint, itimerval, pid_t, sigaction as Action,
+    sighandler_t, siginfo_t, sigset_t, timespec,
 };
 
 use crate::block::deadline;
 use crate::call::given;
 use crate::clock::duration;
+use crate::guard::is_fault;
 use crate::process::refuse;
 use crate::real::real;
 use crate::stand_in::{fails, stand_in};
-
-/// Whether a signal tells a thread what it has done wrong itself.
-pub(crate) fn is_fault(signal: c_int) -> bool {
-    matches!(signal, SIGABRT | SIGBUS | SIGFPE | SIGILL | SIGSEGV | SIGSYS | SIGTRAP)
-}
 
 /// What a host wants to do at a signal is heard and forgotten. The process that runs all hosts is to end at a signal as
 /// it always does. Who runs them and wants to handle one with tokio does so before the first run: tokio tells the system
@@ -48,13 +43,13 @@ fn send(name: &str, process: pid_t, signal: c_int) -> Option<c_int> {
     }
     let is_own = process == own();
     if is_own && is_fault(signal) {
-        return None;
+        return Some(real!(raise(signal) as unsafe extern "C" fn(c_int) -> c_int));
     }
     // Without a signal it is the question whether there is such a process. On a host there is one.
     if signal == 0 {
         return if is_own { Some(0) } else { fails(ESRCH) };
     }
-    refuse(name, "`world::by_hand`, or a message", -1)
+    refuse(name, "a channel or a message in place of the signal", -1)
 }
 
 /// Waits for a signal, or until so much time has passed. `None` where there is no host, or where nothing else can go on:

@@ -232,43 +232,55 @@ stand_in! {
     socketpair(domain: c_int, kind: c_int, _protocol: c_int, pair: *mut c_int) -> c_int =
         open_pair(domain, kind, pair);
     bind(descriptor: c_int, address: *const sockaddr, size: socklen_t) -> c_int =
-        with_address(descriptor, address, size, |address| syscall::bind(descriptor, address));
+        with_address(descriptor, address, size, |address| syscall::bind(descriptor, address)),
+        has_effect = true;
     connect(descriptor: c_int, address: *const sockaddr, size: socklen_t) -> c_int =
-        with_address(descriptor, address, size, |address| connect_to(descriptor, address));
+        with_address(descriptor, address, size, |address| connect_to(descriptor, address)),
+        has_effect = true;
     // As with Linux, a negative backlog is as much as there can be.
     listen(descriptor: c_int, backlog: c_int) -> c_int = about(descriptor, || {
         done(syscall::listen(descriptor, usize::try_from(backlog).unwrap_or(4_096)))
-    });
+    }),
+        has_effect = true;
     accept(descriptor: c_int, address: *mut sockaddr, size: *mut socklen_t) -> c_int =
-        accept_next(descriptor, address, size, 0);
+        accept_next(descriptor, address, size, 0),
+        has_effect = true;
     accept4(
         descriptor: c_int, address: *mut sockaddr, size: *mut socklen_t, flags: c_int
-    ) -> c_int = accept_next(descriptor, address, size, flags);
-    shutdown(descriptor: c_int, how: c_int) -> c_int = end(descriptor, how);
+    ) -> c_int = accept_next(descriptor, address, size, flags),
+        has_effect = true;
+    shutdown(descriptor: c_int, how: c_int) -> c_int = end(descriptor, how),
+        has_effect = true;
     getsockname(descriptor: c_int, address: *mut sockaddr, size: *mut socklen_t) -> c_int =
         tell(descriptor, syscall::local_address, address, size);
     getpeername(descriptor: c_int, address: *mut sockaddr, size: *mut socklen_t) -> c_int =
         tell(descriptor, syscall::peer_address, address, size);
 
     send(descriptor: c_int, buffer: *const c_void, size: size_t, flags: c_int) -> ssize_t =
-        send_to(descriptor, &[IoSlice::new(input(buffer, size))], flags, null(), 0);
+        send_to(descriptor, &[IoSlice::new(input(buffer, size))], flags, null(), 0),
+        has_effect = true;
     sendto(
         descriptor: c_int, buffer: *const c_void, size: size_t, flags: c_int,
         target: *const sockaddr, target_size: socklen_t
     ) -> ssize_t =
-        send_to(descriptor, &[IoSlice::new(input(buffer, size))], flags, target, target_size);
+        send_to(descriptor, &[IoSlice::new(input(buffer, size))], flags, target, target_size),
+        has_effect = true;
     sendmsg(descriptor: c_int, message: *const msghdr, flags: c_int) -> ssize_t =
-        send_message(descriptor, message, flags);
+        send_message(descriptor, message, flags),
+        has_effect = true;
     recv(descriptor: c_int, buffer: *mut c_void, size: size_t, flags: c_int) -> ssize_t =
         receive_from(
             descriptor, &mut [IoSliceMut::new(output(buffer, size))], flags, null_mut(), null_mut()
-        );
+        ),
+        has_effect = true;
     recvfrom(
         descriptor: c_int, buffer: *mut c_void, size: size_t, flags: c_int,
         source: *mut sockaddr, source_size: *mut socklen_t
     ) -> ssize_t = receive_from(
         descriptor, &mut [IoSliceMut::new(output(buffer, size))], flags, source, source_size
-    );
+    ),
+        has_effect = true;
     recvmsg(descriptor: c_int, message: *mut msghdr, flags: c_int) -> ssize_t =
-        receive_message(descriptor, message, flags);
+        receive_message(descriptor, message, flags),
+        has_effect = true;
 }

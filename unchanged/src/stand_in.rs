@@ -7,8 +7,12 @@ use crate::call::set_errno;
 
 /// Defines functions that stand in for those of libc with the same names and types. Where one has no answer,
 /// the real one is called.
+///
+/// The real call bypasses the kernel's trap, so a function that can change the machine must say when, with
+/// `has_effect`; on a host such a call is blocked. `through` wraps the real call.
 macro_rules! stand_in {
-    ($($name:ident($($argument:ident: $type:ty),* $(,)?) -> $gives:ty = $answer:expr;)+) => {$(
+    ($($name:ident($($argument:ident: $type:ty),* $(,)?) -> $gives:ty = $answer:expr
+        $(, has_effect = $has_effect:expr)? $(, through = $wrapper:path)?;)+) => {$(
         /// Stands in for libc's.
         ///
         /// # Safety
@@ -19,11 +23,17 @@ macro_rules! stand_in {
             // SAFETY: the answer demands of the arguments what libc does: that its strings end, that what is
             // read can be read, and what is written can be written.
             #[allow(unused_unsafe, reason = "some take and give numbers only")]
-            let answer: Option<$gives> = unsafe { $answer };
+            let answer: Option<$gives> = unsafe {
+                $answer $(.or_else(|| {
+                    $crate::guard::blocks(stringify!($name), || $has_effect).then(|| $crate::call::Word::of(-1))
+                }))?
+            };
             $crate::count::note(stringify!($name), answer.is_some());
-            answer.unwrap_or_else(|| {
+            let real = || {
                 $crate::real::real!($name($($argument),*) as unsafe extern "C" fn($($type),*) -> $gives)
-            })
+            };
+            $(let real = || $wrapper(real);)?
+            answer.unwrap_or_else(real)
         }
     )+};
 }

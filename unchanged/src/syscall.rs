@@ -2,16 +2,18 @@
 
 #![expect(clippy::many_single_char_names, reason = "a call has up to six words, from `a` to `f`")]
 
+use holdover_engine::world::machine;
 use holdover_engine::world::syscall::{is_on_host, is_simulated};
 use libc::{ENOSYS, c_int, c_long, c_ulong};
+use syscalls::Sysno;
 
 use crate::call::Word;
 use crate::descriptor::{fcntl, ioctl};
 use crate::file::{mremap, openat};
 use crate::futex::futex;
+use crate::guard::{is_fault, is_harmless};
 use crate::process::refuse;
 use crate::real::real;
-use crate::signal::is_fault;
 use crate::stand_in::fails;
 
 /// Makes the call of this number by the function of libc that does the same, for which this crate stands in; `None` if
@@ -20,18 +22,6 @@ macro_rules! by_name {
     ($number:expr; $($call:ident => $function:ident($($word:expr),*);)+) => {
         match $number {
             $(libc::$call => Some(libc::$function($(Word::of($word)),*).word()),)+
-            _ => None,
-        }
-    };
-}
-
-/// Refuses these calls by their names.
-macro_rules! refused {
-    ($number:expr; $($call:ident)+) => {
-        match $number {
-            $(libc::$call => {
-                refuse(concat!("syscall(", stringify!($call), ")"), "what `holdover-unchanged` answers", -1)
-            })+
             _ => None,
         }
     };
@@ -134,6 +124,7 @@ unsafe fn answer(number: c_long, [a, b, c, d, e, f]: [c_long; 6]) -> Option<c_lo
             SYS_lsetxattr => lsetxattr(a, b, c, d, e);
             SYS_inotify_init1 => inotify_init1(a);
 
+            SYS_getpid => getpid();
             SYS_execve => execve(a, b, c);
             SYS_waitid => waitid(a, b, c, d);
             SYS_wait4 => wait4(a, b, c, d);
@@ -145,7 +136,7 @@ unsafe fn answer(number: c_long, [a, b, c, d, e, f]: [c_long; 6]) -> Option<c_lo
     by_name
         .or_else(|| unsafe { differently(number, [a, b, c, d, e]) })
         .or_else(|| unsafe { by_older_name(number, [a, b, c, d]) })
-        .or_else(|| leave(number, a))
+        .or_else(|| unsupported(number, [a, b, c, d, e, f]))
 }
 
 /// Calls that say or take something else than the function of their name.
@@ -191,6 +182,9 @@ unsafe fn differently(number: c_long, [a, b, c, d, e]: [c_long; 5]) -> Option<c_
             libc::SYS_openat => {
                 Some(openat(Word::of(a), Word::of(b), Word::of(c), Word::of(d)).word())
             }
+            libc::SYS_exit_group => libc::exit(Word::of(a)),
+            // The mask belongs to the real process; a host's is fixed.
+            libc::SYS_umask => Some(0o022),
             libc::SYS_sync => {
                 libc::sync();
                 Some(0)
@@ -201,7 +195,6 @@ unsafe fn differently(number: c_long, [a, b, c, d, e]: [c_long; 5]) -> Option<c_
 }
 
 /// Calls that newer machines do not have, because another one does the same and more.
-#[cfg(target_arch = "x86_64")]
 unsafe fn by_older_name(number: c_long, [a, b, c, d]: [c_long; 4]) -> Option<c_long> {
     // SAFETY: the caller says that these are the arguments.
     unsafe {
@@ -239,29 +232,25 @@ unsafe fn by_older_name(number: c_long, [a, b, c, d]: [c_long; 4]) -> Option<c_l
     }
 }
 
-#[cfg(not(target_arch = "x86_64"))]
-unsafe fn by_older_name(_number: c_long, _arguments: [c_long; 4]) -> Option<c_long> {
-    None
-}
-
-/// What has no function here, and would leave the simulation.
-fn leave(number: c_long, first: c_long) -> Option<c_long> {
-    let is_missing = match number {
-        // As on a system that is older. Whoever asks has another way.
-        libc::SYS_close_range | libc::SYS_epoll_pwait2 | libc::SYS_openat2 => true,
-        libc::SYS_getdents64 | libc::SYS_preadv2 | libc::SYS_pwritev2 => {
-            is_simulated(Word::of(first))
-        }
-        _ => false,
+/// Refuses a call that has no simulation, unless it is harmless.
+fn unsupported(number: c_long, arguments: [c_long; 6]) -> Option<c_long> {
+    use libc::{
+        SYS_close_range, SYS_epoll_pwait2, SYS_fchmodat2, SYS_openat2, SYS_preadv2, SYS_pwritev2,
     };
-    if is_missing {
-        return fails::<c_int>(ENOSYS).map(Word::word);
+    // Callers of these newer calls fall back to older ones.
+    if [SYS_close_range, SYS_epoll_pwait2, SYS_fchmodat2, SYS_openat2, SYS_preadv2, SYS_pwritev2]
+        .contains(&number)
+    {
+        return fails(ENOSYS);
     }
-    refused! { number;
-        SYS_bpf SYS_chroot SYS_clone SYS_clone3 SYS_execveat SYS_fanotify_init SYS_io_setup SYS_io_uring_setup
-        SYS_mknodat SYS_mount SYS_mq_open SYS_msgget SYS_pidfd_send_signal SYS_pivot_root SYS_ptrace SYS_reboot
-        SYS_rt_sigqueueinfo SYS_semget SYS_sethostname SYS_setns SYS_shmget SYS_timer_create SYS_umount2 SYS_unshare
+    let lists_host_directory =
+        number == libc::SYS_getdents64 && is_simulated(Word::of(arguments[0]));
+    if !lists_host_directory && machine::natively(|| is_harmless(number, arguments)) {
+        return None;
     }
+    let name = Sysno::new(Word::of(number))
+        .map_or_else(|| number.to_string(), |call| format!("SYS_{}", call.name()));
+    refuse(&format!("syscall({name})"), "a call that `holdover-unchanged` supports", -1)
 }
 
 /// Stands in for libc's, which takes as many arguments as the call has. On the machines that Rust has Linux for, a call
@@ -281,7 +270,18 @@ pub unsafe extern "C" fn syscall(
     e: c_long,
     f: c_long,
 ) -> c_long {
-    // SAFETY: the caller says that these are the arguments of the call.
+    // SAFETY: guaranteed by the caller.
+    unsafe { simulate(number, [a, b, c, d, e, f]) }
+}
+
+/// Answers, refuses or passes on a system call. Errors are reported as by libc.
+///
+/// # Safety
+///
+/// The arguments must be valid for the call.
+pub(crate) unsafe fn simulate(number: c_long, arguments: [c_long; 6]) -> c_long {
+    let [a, b, c, d, _, f] = arguments;
+    // SAFETY: guaranteed by the caller.
     let answer = unsafe {
         match number {
             // The first asked, because all locks of `std` are made of it.
@@ -292,7 +292,7 @@ pub unsafe extern "C" fn syscall(
             }
             _ if !is_on_host() => None,
             _ => {
-                let answer = answer(number, [a, b, c, d, e, f]);
+                let answer = answer(number, arguments);
                 if answer.is_none() {
                     crate::count::note("syscall", false);
                 }
@@ -300,7 +300,15 @@ pub unsafe extern "C" fn syscall(
             }
         }
     };
-    answer.unwrap_or_else(|| {
-        real!(syscall(number, a, b, c, d, e, f) as unsafe extern "C" fn(c_long, ...) -> c_long)
-    })
+    // SAFETY: guaranteed by the caller.
+    answer.unwrap_or_else(|| unsafe { pass_on(number, arguments) })
+}
+
+/// Makes the real system call.
+///
+/// # Safety
+///
+/// The arguments must be valid for the call.
+pub(crate) unsafe fn pass_on(number: c_long, [a, b, c, d, e, f]: [c_long; 6]) -> c_long {
+    real!(syscall(number, a, b, c, d, e, f) as unsafe extern "C" fn(c_long, ...) -> c_long)
 }

@@ -11,13 +11,15 @@ use std::ptr::null_mut;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use holdover_engine::world::machine;
 use holdover_engine::world::syscall::is_on_host;
 use holdover_engine::world::syscall::threads::{self, Awaits, Place, Seat};
 use libc::{c_int, pthread_attr_t, pthread_t, stack_t};
 
-use crate::futex;
 use crate::real::real;
 use crate::stand_in::stand_in;
+use crate::trap::timestamp::untrapped;
+use crate::{futex, parking};
 
 /// The thread holds still, and the world's has the turn.
 const HOLDS_STILL: u32 = 0;
@@ -161,6 +163,7 @@ struct Last {
 
 impl Drop for Last {
     fn drop(&mut self) {
+        machine::finish_thread();
         self.baton.pass(HAS_ENDED);
     }
 }
@@ -190,6 +193,7 @@ unsafe extern "C-unwind" fn begin(start: *mut c_void) -> *mut c_void {
     LAST.with(|last| {
         last.get_or_init(|| Last { baton, _signal_stack: SignalStack::new() }).baton.begin_turn();
     });
+    machine::prepare_thread();
     threads::introduce(number());
     // A thread of C may end in the middle of it. So nothing is left here that would have to be dropped.
     let result = routine(argument);
@@ -219,8 +223,8 @@ unsafe fn start(
     let left_behind = LEFT_BEHIND.load(Ordering::Relaxed);
     if left_behind >= LEFT_BEHIND_MAX {
         let explanation = format!(
-            "{left_behind} threads have not ended with the processes that started them, so there can be no more: \
-             let each of them end when nobody needs it any more, such as when its channel is closed"
+            "{left_behind} threads outlived their hosts, so no more can be started; \
+             make each thread exit when it is no longer needed, for example when its channel closes"
         );
         holdover_engine::world::broken("threads-end", explanation);
         return Some(libc::EAGAIN);
@@ -244,7 +248,7 @@ unsafe fn start(
 /// By which the machine knows the calling thread.
 fn number() -> c_int {
     // SAFETY: it only says that.
-    unsafe { libc::gettid() }
+    machine::natively(|| unsafe { libc::gettid() })
 }
 
 fn name(thread: pthread_t) -> threads::Name {
@@ -259,11 +263,20 @@ fn join(thread: pthread_t, result: *mut *mut c_void) -> Option<c_int> {
     ))
 }
 
+fn yield_turn() -> Option<c_int> {
+    // The number of spins on a lock depends on other worlds, so they must not affect the schedule.
+    if threads::is_alone()? || parking::contended().is_some() {
+        return None;
+    }
+    threads::wait(Awaits::Turn, None).map(|_| 0)
+}
+
 stand_in! {
     pthread_create(
         thread: *mut pthread_t, attributes: *const pthread_attr_t, routine: Routine,
         argument: *mut c_void
-    ) -> c_int = start(thread, attributes, routine, argument);
+    ) -> c_int = start(thread, attributes, routine, argument),
+        through = untrapped;
     pthread_join(thread: pthread_t, result: *mut *mut c_void) -> c_int = join(thread, result);
-    sched_yield() -> c_int = threads::wait(Awaits::Turn, None).map(|_| 0);
+    sched_yield() -> c_int = yield_turn();
 }

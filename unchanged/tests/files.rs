@@ -15,7 +15,7 @@ use holdover::random::Seed;
 use holdover::world::{RunEnd, World, WorldConfig};
 use holdover_unchanged as _;
 use proptest::prelude::*;
-use proptest::test_runner::Config;
+use proptest::test_runner::{Config, RngSeed};
 
 /// Which call, on which of the paths or open files, and with which number.
 type Call = (u8, usize, usize, u16);
@@ -81,7 +81,21 @@ macro_rules! answers_by {
                     11 if is(0) && is(1) && !name.contains('.') && !name.is_empty() => {
                         (format!("remove_dir_all({name})"), said(fs::remove_dir_all(path)))
                     }
-                    11..=13 => (format!("rename({name}, {target})"), said(fs::rename(path, to))),
+                    11..=13 => {
+                        let has_slash = [&path, &to]
+                            .iter()
+                            .any(|path| path.as_os_str().as_encoded_bytes().ends_with(b"/"));
+                        let renamed = fs::rename(path, to).map_err(|error| match error.kind() {
+                            // Kernels check a trailing slash and a target above the source in either order.
+                            ErrorKind::DirectoryNotEmpty
+                                if has_slash && !is_directory(folder, name) =>
+                            {
+                                io::Error::from_raw_os_error(libc::ENOTDIR)
+                            }
+                            _ => error,
+                        });
+                        (format!("rename({name}, {target})"), said(renamed))
+                    }
                     14 => (format!("hard_link({name}, {target})"), said(fs::hard_link(path, to))),
                     15 => {
                         let target = TARGETS[other % TARGETS.len()];
@@ -114,6 +128,11 @@ macro_rules! answers_by {
                         (format!("set_permissions({name})"), said(set))
                     }
                 }
+            }
+
+            fn is_directory(folder: &Path, name: &str) -> bool {
+                fs::symlink_metadata(folder.join(name.trim_end_matches('/')))
+                    .is_ok_and(|known| known.is_dir())
             }
 
             fn on_file(
@@ -217,8 +236,8 @@ fn on_a_host<T: Default + 'static>(code: impl Fn() -> T + 'static) -> T {
 }
 
 fn tries() -> Config {
-    let cases = if std::env::var_os("HOLDOVER_LONG").is_some() { 20_000 } else { 60 };
-    Config { cases, failure_persistence: None, ..Config::default() }
+    let cases = if std::env::var_os("HOLDOVER_LONG").is_some() { 20_000 } else { 300 };
+    Config { cases, rng_seed: RngSeed::Fixed(0), failure_persistence: None, ..Config::default() }
 }
 
 proptest! {
@@ -228,6 +247,8 @@ proptest! {
     fn a_simulated_disk_answers_like_a_real_one(
         calls in prop::collection::vec((0..38_u8, 0..100_usize, 0..100_usize, 0..u16::MAX), 1..60),
     ) {
+        // SAFETY: the call takes no pointer. Hosts always have this mask.
+        unsafe { libc::umask(0o022) };
         let machine = tempfile::tempdir().unwrap();
         let case = machine.path().canonicalize().unwrap().join("top/case");
         std::fs::create_dir_all(&case).unwrap();

@@ -10,7 +10,8 @@ use libc::{
 };
 
 use super::{Use, about, ask, error, fails, stand_in};
-use crate::call::{done, given, input, inputs, length, output, outputs};
+use crate::call::{done, errno, given, input, inputs, length, output, outputs};
+use crate::guard::{read_has_effect, write_has_effect};
 
 fn read_at(descriptor: c_int, buffers: &mut [IoSliceMut<'_>], offset: off_t) -> Option<ssize_t> {
     let Ok(offset) = u64::try_from(offset) else { return fails(EINVAL) };
@@ -79,8 +80,7 @@ fn allocate(descriptor: c_int, mode: c_int, offset: off_t, length: off_t) -> Opt
 /// `posix_fallocate` gives the reason itself.
 fn allocate_for_sure(descriptor: c_int, offset: off_t, length: off_t) -> Option<c_int> {
     let allocated = allocate(descriptor, 0, offset, length)?;
-    // SAFETY: libc gives a place that this thread can read.
-    Some(if allocated == 0 { 0 } else { unsafe { libc::__errno_location().read() } })
+    Some(if allocated == 0 { 0 } else { errno() })
 }
 
 fn either(one: c_int, other: c_int) -> c_int {
@@ -101,13 +101,17 @@ stand_in! {
     preadv64(descriptor: c_int, pieces: *const iovec, count: c_int, offset: off_t) -> ssize_t =
         about(descriptor, || read_at(descriptor, &mut outputs(pieces, count), offset));
     pwrite(descriptor: c_int, buffer: *const c_void, size: size_t, offset: off_t) -> ssize_t =
-        about(descriptor, || write_at(descriptor, &[IoSlice::new(input(buffer, size))], offset));
+        about(descriptor, || write_at(descriptor, &[IoSlice::new(input(buffer, size))], offset)),
+        has_effect = write_has_effect(descriptor);
     pwrite64(descriptor: c_int, buffer: *const c_void, size: size_t, offset: off_t) -> ssize_t =
-        about(descriptor, || write_at(descriptor, &[IoSlice::new(input(buffer, size))], offset));
+        about(descriptor, || write_at(descriptor, &[IoSlice::new(input(buffer, size))], offset)),
+        has_effect = write_has_effect(descriptor);
     pwritev(descriptor: c_int, pieces: *const iovec, count: c_int, offset: off_t) -> ssize_t =
-        about(descriptor, || write_at(descriptor, &inputs(pieces, count), offset));
+        about(descriptor, || write_at(descriptor, &inputs(pieces, count), offset)),
+        has_effect = write_has_effect(descriptor);
     pwritev64(descriptor: c_int, pieces: *const iovec, count: c_int, offset: off_t) -> ssize_t =
-        about(descriptor, || write_at(descriptor, &inputs(pieces, count), offset));
+        about(descriptor, || write_at(descriptor, &inputs(pieces, count), offset)),
+        has_effect = write_has_effect(descriptor);
 
     lseek(descriptor: c_int, offset: off_t, whence: c_int) -> off_t =
         seek(descriptor, offset, whence);
@@ -121,18 +125,26 @@ stand_in! {
     sync_file_range(descriptor: c_int, _offset: off_t, _length: off_t, _flags: c_uint) -> c_int =
         about(descriptor, || Some(0));
 
-    ftruncate(descriptor: c_int, length: off_t) -> c_int = set_length(descriptor, length);
-    ftruncate64(descriptor: c_int, length: off_t) -> c_int = set_length(descriptor, length);
-    truncate(path: *const c_char, length: off_t) -> c_int = set_length_of(path, length);
-    truncate64(path: *const c_char, length: off_t) -> c_int = set_length_of(path, length);
+    ftruncate(descriptor: c_int, length: off_t) -> c_int = set_length(descriptor, length),
+        has_effect = true;
+    ftruncate64(descriptor: c_int, length: off_t) -> c_int = set_length(descriptor, length),
+        has_effect = true;
+    truncate(path: *const c_char, length: off_t) -> c_int = set_length_of(path, length),
+        has_effect = true;
+    truncate64(path: *const c_char, length: off_t) -> c_int = set_length_of(path, length),
+        has_effect = true;
     fallocate(descriptor: c_int, mode: c_int, offset: off_t, length: off_t) -> c_int =
-        allocate(descriptor, mode, offset, length);
+        allocate(descriptor, mode, offset, length),
+        has_effect = true;
     fallocate64(descriptor: c_int, mode: c_int, offset: off_t, length: off_t) -> c_int =
-        allocate(descriptor, mode, offset, length);
+        allocate(descriptor, mode, offset, length),
+        has_effect = true;
     posix_fallocate(descriptor: c_int, offset: off_t, length: off_t) -> c_int =
-        allocate_for_sure(descriptor, offset, length);
+        allocate_for_sure(descriptor, offset, length),
+        has_effect = true;
     posix_fallocate64(descriptor: c_int, offset: off_t, length: off_t) -> c_int =
-        allocate_for_sure(descriptor, offset, length);
+        allocate_for_sure(descriptor, offset, length),
+        has_effect = true;
     posix_fadvise(descriptor: c_int, _offset: off_t, _length: off_t, _advice: c_int) -> c_int =
         about(descriptor, || Some(0));
     posix_fadvise64(descriptor: c_int, _offset: off_t, _length: off_t, _advice: c_int) -> c_int =
@@ -142,15 +154,19 @@ stand_in! {
     copy_file_range(
         from: c_int, _from_offset: *mut off_t, to: c_int, _to_offset: *mut off_t, _length: size_t,
         _flags: c_uint
-    ) -> ssize_t = about(either(from, to), || fails(EXDEV));
+    ) -> ssize_t = about(either(from, to), || fails(EXDEV)),
+        has_effect = write_has_effect(to) || read_has_effect(from);
     sendfile(to: c_int, from: c_int, _offset: *mut off_t, _length: size_t) -> ssize_t =
-        about(either(from, to), || fails(EINVAL));
+        about(either(from, to), || fails(EINVAL)),
+        has_effect = write_has_effect(to) || read_has_effect(from);
     sendfile64(to: c_int, from: c_int, _offset: *mut off_t, _length: size_t) -> ssize_t =
-        about(either(from, to), || fails(EINVAL));
+        about(either(from, to), || fails(EINVAL)),
+        has_effect = write_has_effect(to) || read_has_effect(from);
     splice(
         from: c_int, _from_offset: *mut off_t, to: c_int, _to_offset: *mut off_t, _length: size_t,
         _flags: c_uint
-    ) -> ssize_t = about(either(from, to), || fails(EINVAL));
+    ) -> ssize_t = about(either(from, to), || fails(EINVAL)),
+        has_effect = write_has_effect(to) || read_has_effect(from);
 }
 
 /// Makes everything on the disk of a host durable; gives nothing, so it cannot be a `stand_in`.

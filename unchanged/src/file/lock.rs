@@ -119,5 +119,6 @@ fn range(descriptor: c_int, wanted: &libc::flock) -> Option<Range<u64>> {
 }
 
 stand_in! {
-    flock(descriptor: c_int, operation: c_int) -> c_int = lock_file(descriptor, operation);
+    flock(descriptor: c_int, operation: c_int) -> c_int = lock_file(descriptor, operation),
+        has_effect = operation & LOCK_EX != 0;
 }

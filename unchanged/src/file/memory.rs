@@ -18,6 +18,7 @@ use libc::{
 
 use super::stand_in;
 use crate::call::{done, set_errno};
+use crate::guard::map_has_effect;
 use crate::real::real;
 
 /// Memory of the machine. It can be read and written for as long as this is there.
@@ -158,11 +159,13 @@ stand_in! {
     mmap(
         address: *mut c_void, length: size_t, access: c_int, flags: c_int, descriptor: c_int,
         offset: off_t
-    ) -> *mut c_void = map(length, flags, descriptor, offset);
+    ) -> *mut c_void = map(length, flags, descriptor, offset),
+        has_effect = map_has_effect(flags, descriptor);
     mmap64(
         address: *mut c_void, length: size_t, access: c_int, flags: c_int, descriptor: c_int,
         offset: off_t
-    ) -> *mut c_void = map(length, flags, descriptor, offset);
+    ) -> *mut c_void = map(length, flags, descriptor, offset),
+        has_effect = map_has_effect(flags, descriptor);
     munmap(address: *mut c_void, length: size_t) -> c_int = unmap(address, length);
     msync(address: *mut c_void, _length: size_t, flags: c_int) -> c_int =
         beginning(address).map(|from| done(file::sync_mapped(from, flags & MS_SYNC != 0)).unwrap_or(0));

@@ -12,10 +12,13 @@ mod open;
 mod refused;
 mod stat;
 
-use std::ffi::{CStr, c_char};
+use std::ffi::{CStr, OsStr, c_char};
 use std::io;
+use std::os::unix::ffi::OsStrExt as _;
+use std::path::Path;
 
-use holdover_engine::world::syscall::file::{HERE, is_shared};
+use holdover_engine::world::machine;
+use holdover_engine::world::syscall::file::{HERE, is_shared, stat_at};
 use holdover_engine::world::syscall::{Answer, is_simulated};
 use libc::{ENOENT, c_int};
 
@@ -29,8 +32,10 @@ pub(crate) use open::openat;
 enum Use {
     /// It can be read there.
     Read,
-    /// Nothing is changed there.
+    /// The call is meant for the real file, so it gets no answer here and the guard blocks it.
     Change,
+    /// The path does not exist. This lets `create_dir_all` shadow a shared directory on the host's disk.
+    HostOnly,
 }
 
 /// Asks the host about a path. There is no answer where the real call has to be made.
@@ -54,7 +59,26 @@ unsafe fn ask<T>(
     }
     let answer = call(path)?;
     let is_missing = matches!(&answer, Err(error) if error.raw_os_error() == Some(ENOENT));
-    if is_missing && used == Use::Read && is_shared(path) { None } else { Some(answer) }
+    let is_real = is_missing
+        && is_shared(path)
+        && match used {
+            Use::Read => true,
+            Use::Change => would_change_real_file(Path::new(OsStr::from_bytes(path))),
+            Use::HostOnly => false,
+        };
+    (!is_real).then_some(answer)
+}
+
+/// Whether a shared path that the host lacks names a real file, or a new file in a directory that only the machine has.
+fn would_change_real_file(path: &Path) -> bool {
+    // Libraries probe these, for example `/dev/tty`, and cope with their absence.
+    if ["/dev", "/proc", "/sys"].iter().any(|special| path.starts_with(special)) {
+        return false;
+    }
+    let is_real = |path: &Path| machine::natively(|| path.symlink_metadata().is_ok());
+    let is_on_disk =
+        |path: &Path| matches!(stat_at(HERE, path.as_os_str().as_bytes(), true), Some(Ok(_)));
+    is_real(path) || path.parent().is_some_and(|parent| is_real(parent) && !is_on_disk(parent))
 }
 
 fn error(code: c_int) -> io::Error {

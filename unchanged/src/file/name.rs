@@ -20,7 +20,7 @@ use crate::call::{done, length, output, set_errno};
 /// The path is a string that ends, or null. So it is for all that follow.
 unsafe fn make_folder(from: c_int, path: *const c_char, mode: mode_t) -> Option<c_int> {
     // SAFETY: the caller says so.
-    done(unsafe { ask(from, path, Use::Change, |path| file::make_folder(from, path, mode)) })
+    done(unsafe { ask(from, path, Use::HostOnly, |path| file::make_folder(from, path, mode)) })
 }
 
 unsafe fn remove_at(from: c_int, path: *const c_char, flags: c_int) -> Option<c_int> {
@@ -236,27 +236,40 @@ unsafe fn set_coarse_times(path: *const c_char, wanted: *const timeval) -> Optio
 }
 
 stand_in! {
-    mkdir(path: *const c_char, mode: mode_t) -> c_int = make_folder(HERE, path, mode);
+    mkdir(path: *const c_char, mode: mode_t) -> c_int = make_folder(HERE, path, mode),
+        has_effect = true;
     mkdirat(from: c_int, path: *const c_char, mode: mode_t) -> c_int =
-        make_folder(from, path, mode);
-    rmdir(path: *const c_char) -> c_int = remove_at(HERE, path, AT_REMOVEDIR);
-    unlink(path: *const c_char) -> c_int = remove_at(HERE, path, 0);
-    unlinkat(from: c_int, path: *const c_char, flags: c_int) -> c_int = remove_at(from, path, flags);
-    remove(path: *const c_char) -> c_int = remove_any(path);
+        make_folder(from, path, mode),
+        has_effect = true;
+    rmdir(path: *const c_char) -> c_int = remove_at(HERE, path, AT_REMOVEDIR),
+        has_effect = true;
+    unlink(path: *const c_char) -> c_int = remove_at(HERE, path, 0),
+        has_effect = true;
+    unlinkat(from: c_int, path: *const c_char, flags: c_int) -> c_int = remove_at(from, path, flags),
+        has_effect = true;
+    remove(path: *const c_char) -> c_int = remove_any(path),
+        has_effect = true;
 
-    rename(old: *const c_char, new: *const c_char) -> c_int = rename_at(HERE, old, HERE, new, 0);
+    rename(old: *const c_char, new: *const c_char) -> c_int = rename_at(HERE, old, HERE, new, 0),
+        has_effect = true;
     renameat(from: c_int, old: *const c_char, to: c_int, new: *const c_char) -> c_int =
-        rename_at(from, old, to, new, 0);
+        rename_at(from, old, to, new, 0),
+        has_effect = true;
     renameat2(
         from: c_int, old: *const c_char, to: c_int, new: *const c_char, flags: c_uint
-    ) -> c_int = rename_at(from, old, to, new, flags);
-    link(old: *const c_char, new: *const c_char) -> c_int = link_at(HERE, old, HERE, new, 0);
+    ) -> c_int = rename_at(from, old, to, new, flags),
+        has_effect = true;
+    link(old: *const c_char, new: *const c_char) -> c_int = link_at(HERE, old, HERE, new, 0),
+        has_effect = true;
     linkat(
         from: c_int, old: *const c_char, to: c_int, new: *const c_char, flags: c_int
-    ) -> c_int = link_at(from, old, to, new, flags);
-    symlink(target: *const c_char, path: *const c_char) -> c_int = make_link(target, HERE, path);
+    ) -> c_int = link_at(from, old, to, new, flags),
+        has_effect = true;
+    symlink(target: *const c_char, path: *const c_char) -> c_int = make_link(target, HERE, path),
+        has_effect = true;
     symlinkat(target: *const c_char, from: c_int, path: *const c_char) -> c_int =
-        make_link(target, from, path);
+        make_link(target, from, path),
+        has_effect = true;
     readlink(path: *const c_char, buffer: *mut c_char, size: size_t) -> ssize_t =
         read_link(HERE, path, buffer, size);
     readlinkat(from: c_int, path: *const c_char, buffer: *mut c_char, size: size_t) -> ssize_t =
@@ -269,29 +282,41 @@ stand_in! {
     access(path: *const c_char, mode: c_int) -> c_int = may_use(HERE, path, mode);
     faccessat(from: c_int, path: *const c_char, mode: c_int, _flags: c_int) -> c_int =
         may_use(from, path, mode);
-    chmod(path: *const c_char, mode: mode_t) -> c_int = set_permissions(HERE, path, mode);
+    chmod(path: *const c_char, mode: mode_t) -> c_int = set_permissions(HERE, path, mode),
+        has_effect = true;
     fchmodat(from: c_int, path: *const c_char, mode: mode_t, _flags: c_int) -> c_int =
-        set_permissions(from, path, mode);
+        set_permissions(from, path, mode),
+        has_effect = true;
     fchmod(descriptor: c_int, mode: mode_t) -> c_int =
-        about(descriptor, || done(file::set_permissions(descriptor, mode)));
-    chown(path: *const c_char, _user: uid_t, _group: gid_t) -> c_int = give_away(HERE, path, 0);
+        about(descriptor, || done(file::set_permissions(descriptor, mode))),
+        has_effect = true;
+    chown(path: *const c_char, _user: uid_t, _group: gid_t) -> c_int = give_away(HERE, path, 0),
+        has_effect = true;
     lchown(path: *const c_char, _user: uid_t, _group: gid_t) -> c_int =
-        give_away(HERE, path, AT_SYMLINK_NOFOLLOW);
+        give_away(HERE, path, AT_SYMLINK_NOFOLLOW),
+        has_effect = true;
     fchownat(
         from: c_int, path: *const c_char, _user: uid_t, _group: gid_t, flags: c_int
-    ) -> c_int = give_away(from, path, flags);
+    ) -> c_int = give_away(from, path, flags),
+        has_effect = true;
     fchown(descriptor: c_int, _user: uid_t, _group: gid_t) -> c_int =
-        about(descriptor, || done(file::stat(descriptor).map(|known| known.map(drop))));
+        about(descriptor, || done(file::stat(descriptor).map(|known| known.map(drop)))),
+        has_effect = true;
 
     utimensat(from: c_int, path: *const c_char, times: *const timespec, flags: c_int) -> c_int =
-        if path.is_null() { set_times_of(from, times) } else { set_times(from, path, times, flags) };
-    futimens(descriptor: c_int, times: *const timespec) -> c_int = set_times_of(descriptor, times);
-    utimes(path: *const c_char, times: *const timeval) -> c_int = set_coarse_times(path, times);
+        if path.is_null() { set_times_of(from, times) } else { set_times(from, path, times, flags) },
+        has_effect = true;
+    futimens(descriptor: c_int, times: *const timespec) -> c_int = set_times_of(descriptor, times),
+        has_effect = true;
+    utimes(path: *const c_char, times: *const timeval) -> c_int = set_coarse_times(path, times),
+        has_effect = true;
 
     chdir(path: *const c_char) -> c_int =
-        done(ask(HERE, path, Use::Change, file::change_folder));
+        done(ask(HERE, path, Use::HostOnly, file::change_folder)),
+        has_effect = true;
     fchdir(descriptor: c_int) -> c_int =
-        about(descriptor, || done(file::change_folder_to(descriptor)));
+        about(descriptor, || done(file::change_folder_to(descriptor))),
+        has_effect = true;
     getcwd(buffer: *mut c_char, size: size_t) -> *mut c_char =
         file::current_folder().map(|path| text(path, buffer, size));
 }

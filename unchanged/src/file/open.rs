@@ -1,14 +1,15 @@
 //! Opening.
 
-use std::ffi::c_char;
+use std::ffi::{CStr, c_char};
 use std::io;
 
 use holdover_engine::world::syscall::Answer;
 use holdover_engine::world::syscall::file::{self, HERE};
-use libc::{O_ACCMODE, O_CREAT, O_RDONLY, O_TRUNC, O_WRONLY, c_int, mode_t};
+use libc::{O_CREAT, O_TRUNC, O_WRONLY, c_int, mode_t};
 
 use super::{Use, ask, stand_in};
 use crate::call::given;
+use crate::guard::open_has_effect;
 
 /// What every machine has, and everybody may write to: nothing of it stays.
 const DEVICES: [&[u8]; 3] = [b"/dev/null", b"/dev/zero", b"/dev/full"];
@@ -19,10 +20,10 @@ const RANDOM: [&[u8]; 2] = [b"/dev/urandom", b"/dev/random"];
 ///
 /// The path is a string that ends, or null.
 unsafe fn open_at(from: c_int, path: *const c_char, flags: c_int, mode: mode_t) -> Option<c_int> {
-    let only_reads = flags & (O_ACCMODE | O_CREAT | O_TRUNC) == O_RDONLY;
-    let mut is_device = false;
+    let only_reads = !open_has_effect(flags);
+    // SAFETY: guaranteed by the caller.
+    let is_device = unsafe { is_device(path) };
     let open = |path: &[u8]| -> Answer<c_int> {
-        is_device = DEVICES.contains(&path);
         if RANDOM.contains(&path) {
             return file::open_random();
         }
@@ -35,24 +36,42 @@ unsafe fn open_at(from: c_int, path: *const c_char, flags: c_int, mode: mode_t) 
     given(opened.filter(|answer| !(is_device && is_missing(answer))))
 }
 
+/// # Safety
+///
+/// `path` must be a C string or null.
+pub(super) unsafe fn is_device(path: *const c_char) -> bool {
+    // SAFETY: guaranteed by the caller.
+    !path.is_null() && DEVICES.contains(&unsafe { CStr::from_ptr(path) }.to_bytes())
+}
+
 stand_in! {
     open(path: *const c_char, flags: c_int, mode: mode_t) -> c_int =
-        open_at(HERE, path, flags, mode);
+        open_at(HERE, path, flags, mode),
+        has_effect = open_has_effect(flags) && !is_device(path);
     open64(path: *const c_char, flags: c_int, mode: mode_t) -> c_int =
-        open_at(HERE, path, flags, mode);
+        open_at(HERE, path, flags, mode),
+        has_effect = open_has_effect(flags) && !is_device(path);
     openat(from: c_int, path: *const c_char, flags: c_int, mode: mode_t) -> c_int =
-        open_at(from, path, flags, mode);
+        open_at(from, path, flags, mode),
+        has_effect = open_has_effect(flags) && !is_device(path);
     openat64(from: c_int, path: *const c_char, flags: c_int, mode: mode_t) -> c_int =
-        open_at(from, path, flags, mode);
+        open_at(from, path, flags, mode),
+        has_effect = open_has_effect(flags) && !is_device(path);
     creat(path: *const c_char, mode: mode_t) -> c_int =
-        open_at(HERE, path, O_WRONLY | O_CREAT | O_TRUNC, mode);
+        open_at(HERE, path, O_WRONLY | O_CREAT | O_TRUNC, mode),
+        has_effect = !is_device(path);
     creat64(path: *const c_char, mode: mode_t) -> c_int =
-        open_at(HERE, path, O_WRONLY | O_CREAT | O_TRUNC, mode);
+        open_at(HERE, path, O_WRONLY | O_CREAT | O_TRUNC, mode),
+        has_effect = !is_device(path);
     // What C calls that was compiled with checks of its own.
-    __open_2(path: *const c_char, flags: c_int) -> c_int = open_at(HERE, path, flags, 0);
-    __open64_2(path: *const c_char, flags: c_int) -> c_int = open_at(HERE, path, flags, 0);
+    __open_2(path: *const c_char, flags: c_int) -> c_int = open_at(HERE, path, flags, 0),
+        has_effect = open_has_effect(flags) && !is_device(path);
+    __open64_2(path: *const c_char, flags: c_int) -> c_int = open_at(HERE, path, flags, 0),
+        has_effect = open_has_effect(flags) && !is_device(path);
     __openat_2(from: c_int, path: *const c_char, flags: c_int) -> c_int =
-        open_at(from, path, flags, 0);
+        open_at(from, path, flags, 0),
+        has_effect = open_has_effect(flags) && !is_device(path);
     __openat64_2(from: c_int, path: *const c_char, flags: c_int) -> c_int =
-        open_at(from, path, flags, 0);
+        open_at(from, path, flags, 0),
+        has_effect = open_has_effect(flags) && !is_device(path);
 }

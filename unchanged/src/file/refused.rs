@@ -8,6 +8,7 @@ use holdover_engine::world::machine;
 use holdover_engine::world::syscall::file::is_shared;
 use libc::{EACCES, EOPNOTSUPP, FILE, c_int, mode_t, size_t, ssize_t};
 
+use super::open::is_device;
 use super::{Use, ask, fails, stand_in};
 use crate::call::set_errno;
 
@@ -21,11 +22,20 @@ fn is_refused(name: &str) -> bool {
 
 /// # Safety
 ///
-/// The path is a string that ends, or null.
-unsafe fn stream<T>(name: &str, path: *const c_char) -> Option<*mut T> {
-    // SAFETY: the caller says so.
-    let is_machines = !path.is_null() && is_shared(unsafe { CStr::from_ptr(path) }.to_bytes());
-    (!is_machines && is_refused(name)).then(null_mut)
+/// `path` must be a C string or null, and `mode` a C string.
+unsafe fn stream(name: &str, path: *const c_char, mode: *const c_char) -> Option<*mut FILE> {
+    // SAFETY: guaranteed by the caller.
+    let is_harmless = unsafe {
+        let mode = CStr::from_ptr(mode).to_bytes();
+        let only_reads = mode.starts_with(b"r") && !mode.contains(&b'+');
+        is_device(path)
+            || only_reads && !path.is_null() && is_shared(CStr::from_ptr(path).to_bytes())
+    };
+    if is_harmless { None } else { pointer(name) }
+}
+
+fn pointer<T>(name: &str) -> Option<*mut T> {
+    is_refused(name).then(null_mut)
 }
 
 fn number(name: &str) -> Option<c_int> {
@@ -45,20 +55,22 @@ unsafe fn attribute<T: From<i8>>(path: *const c_char) -> Option<T> {
 }
 
 stand_in! {
-    fopen(path: *const c_char, _mode: *const c_char) -> *mut FILE = stream("fopen", path);
-    fopen64(path: *const c_char, _mode: *const c_char) -> *mut FILE = stream("fopen", path);
-    freopen(path: *const c_char, _mode: *const c_char, _file: *mut FILE) -> *mut FILE =
-        stream("freopen", path);
-    freopen64(path: *const c_char, _mode: *const c_char, _file: *mut FILE) -> *mut FILE =
-        stream("freopen", path);
-    tmpfile() -> *mut FILE = stream("tmpfile", null_mut());
-    tmpfile64() -> *mut FILE = stream("tmpfile", null_mut());
-    mkdtemp(_template: *mut c_char) -> *mut c_char = stream("mkdtemp", null_mut());
+    fopen(path: *const c_char, mode: *const c_char) -> *mut FILE = stream("fopen", path, mode);
+    fopen64(path: *const c_char, mode: *const c_char) -> *mut FILE = stream("fopen", path, mode);
+    freopen(path: *const c_char, mode: *const c_char, _file: *mut FILE) -> *mut FILE =
+        stream("freopen", path, mode);
+    freopen64(path: *const c_char, mode: *const c_char, _file: *mut FILE) -> *mut FILE =
+        stream("freopen", path, mode);
+    tmpfile() -> *mut FILE = pointer("tmpfile");
+    tmpfile64() -> *mut FILE = pointer("tmpfile");
+    mkdtemp(_template: *mut c_char) -> *mut c_char = pointer("mkdtemp");
     mkstemp(_template: *mut c_char) -> c_int = number("mkstemp");
     mkstemp64(_template: *mut c_char) -> c_int = number("mkstemp");
     mkostemp(_template: *mut c_char, _flags: c_int) -> c_int = number("mkostemp");
     mkostemp64(_template: *mut c_char, _flags: c_int) -> c_int = number("mkostemp");
     mkfifo(_path: *const c_char, _mode: mode_t) -> c_int = number("mkfifo");
+    shm_open(_name: *const c_char, _flags: c_int, _mode: mode_t) -> c_int = number("shm_open");
+    shm_unlink(_name: *const c_char) -> c_int = number("shm_unlink");
     inotify_init() -> c_int = number("inotify_init");
     inotify_init1(_flags: c_int) -> c_int = number("inotify_init1");
 
@@ -70,8 +82,10 @@ stand_in! {
     llistxattr(path: *const c_char, _list: *mut c_char, _size: size_t) -> ssize_t = attribute(path);
     setxattr(
         path: *const c_char, _name: *const c_char, _value: *const c_void, _size: size_t, _flags: c_int
-    ) -> c_int = attribute(path);
+    ) -> c_int = attribute(path),
+        has_effect = true;
     lsetxattr(
         path: *const c_char, _name: *const c_char, _value: *const c_void, _size: size_t, _flags: c_int
-    ) -> c_int = attribute(path);
+    ) -> c_int = attribute(path),
+        has_effect = true;
 }

@@ -2,6 +2,8 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
+mod clock;
+mod containment;
 mod count;
 mod number;
 mod outside;

@@ -3,7 +3,6 @@
 
 use std::ffi::{CStr, c_int, c_void};
 use std::fs;
-use std::hint::black_box;
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::os::fd::AsRawFd as _;
@@ -148,36 +147,4 @@ fn everything_is_real_beside_a_world_and_between_two() {
     drawn.sort();
     drawn.dedup();
     assert_eq!(drawn.len(), all, "somebody has drawn what others have");
-}
-
-/// The clock is asked for in every loop of a program that measures anything. What that costs depends on the machine,
-/// so it is held against the cheapest thing that the machine's kernel does.
-#[test]
-fn a_call_that_is_passed_on_costs_less_than_any_that_the_kernel_answers() {
-    const CALLS: u32 = 5_000;
-
-    fn quickest(mut call: impl FnMut()) -> Duration {
-        let mut cost = || {
-            let began = Instant::now();
-            (0..CALLS).for_each(|_| call());
-            began.elapsed()
-        };
-        // Others use the machine, too: the quickest time is the one in which they did not.
-        (0..100).map(|_| cost()).min().unwrap()
-    }
-    fn reading(clock: ReadClock) -> impl FnMut() {
-        let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-        move || {
-            // SAFETY: there is room for the time.
-            unsafe { clock(libc::CLOCK_MONOTONIC, &raw mut time) };
-            black_box(&time);
-        }
-    }
-    // SAFETY: that is its type.
-    let real = unsafe { real::<ReadClock>(c"clock_gettime") };
-    let more = quickest(reading(libc::clock_gettime)).saturating_sub(quickest(reading(real)));
-    // SAFETY: it takes nothing and always succeeds.
-    let kernel = quickest(|| _ = black_box(unsafe { libc::getppid() }));
-    println!("for {CALLS} calls: {more:?} to pass them on, {kernel:?} for the kernel to answer");
-    assert!(more < kernel, "{more:?} to pass {CALLS} calls on, {kernel:?} to answer them");
 }

@@ -83,8 +83,5 @@ fn whoever_ends_the_process_of_all_hosts_is_named() {
     let output = start("process::whoever_ends_the_process_of_all_hosts_is_named", &[]);
     assert_eq!(output.status.code(), Some(101));
     let printed = String::from_utf8(output.stderr).unwrap();
-    assert!(
-        printed.contains("on shop: its code asks for `exit(0)`, asked for by calls::"),
-        "{printed}"
-    );
+    assert!(printed.contains("on shop: the code calls `exit(0)` from calls::"), "{printed}");
 }

@@ -211,6 +211,14 @@ impl<S: Clone> Threads<S> {
         self.all.iter().filter_map(deadline).filter(|until_ns| *until_ns > monotonic_ns).min()
     }
 
+    /// The addresses at which threads are waiting to be woken.
+    pub(crate) fn awaited_addresses(&self) -> impl Iterator<Item = usize> {
+        self.all.iter().filter_map(|thread| match thread.state {
+            State::Waits { awaits: Awaits::Wake { address, .. }, .. } => Some(address),
+            _ => None,
+        })
+    }
+
     /// What gives turns to those that are left.
     pub(crate) fn seats(&self) -> impl Iterator<Item = &S> {
         self.all.iter().filter_map(|thread| thread.seat.as_ref())

@@ -5,7 +5,7 @@ use std::backtrace::Backtrace;
 use super::context;
 
 /// What stands between a host's own code and the world. Nobody looks for a mistake there.
-const BETWEEN: [&str; 10] = [
+const BETWEEN: [&str; 11] = [
     "alloc",
     "core",
     "holdover_engine",
@@ -14,6 +14,7 @@ const BETWEEN: [&str; 10] = [
     "holdover_unchanged",
     "libc",
     "mio",
+    "rustix",
     "std",
     "tokio",
 ];

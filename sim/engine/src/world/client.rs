@@ -67,7 +67,36 @@ impl<E: fmt::Display> Ended for Result<(), E> {
 #[doc(hidden)]
 pub const CLIENT_SUCCEEDS: &str = "client-succeeds";
 
+/// The rule that a host breaks when its main task returns an error.
+const HOST_SUCCEEDS: &str = "host-succeeds";
+
 impl World {
+    /// Adds a [host](Self::host) whose main task returns a `Result`, so that it can use `?`.
+    ///
+    /// An error breaks the rule `host-succeeds`. After `Ok`, the tasks that the host spawned keep running.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the name is taken.
+    // `host` itself cannot accept both: callers rely on it to infer `()`, as in `pending().await`.
+    pub fn try_host<F>(&mut self, name: &str, boot: impl Fn() -> F + 'static)
+    where
+        F: Future + 'static,
+        F::Output: Ended,
+    {
+        self.host(name, move || {
+            let main = boot();
+            async move {
+                if let Some(error) = main.await.error() {
+                    let explanation = format!("the main task returned an error: {error}");
+                    context::with_current(|core, host| {
+                        core.task_fails(host, HOST_SUCCEEDS, explanation)
+                    });
+                }
+            }
+        });
+    }
+
     /// Adds a client: a host whose main task is the workload. It ends, or it ends in an error,
     /// which is a finding, as is a panic.
     ///
@@ -198,7 +227,7 @@ impl Core {
             return; // The rest of a poll in which the host crashed.
         }
         if let Some(error) = error {
-            return self.is_broken(
+            return self.task_fails(
                 host,
                 CLIENT_SUCCEEDS,
                 format!("its work ended in an error: {error}"),
@@ -209,6 +238,13 @@ impl Core {
             self.stopped = true;
             self.interrupt(host);
         }
+    }
+
+    fn task_fails(&mut self, host: usize, rule: &str, mut explanation: String) {
+        if self.hosts[host].has_dialled_loopback {
+            explanation += "; note that localhost is the simulated host: servers on the real machine are unreachable";
+        }
+        self.is_broken(host, rule, explanation);
     }
 
     pub(super) fn has_busy_client(&self) -> bool {

@@ -7,6 +7,7 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Once;
+use std::sync::atomic::{Ordering, compiler_fence};
 use std::time::Duration;
 
 pub(crate) use super::engine::Core;
@@ -97,20 +98,41 @@ fn is_at_work() -> bool {
 /// Does something that is not the doing of the calling host: whatever it asks for, the machine answers, and no turn is
 /// given away meanwhile.
 pub(super) fn aside<R>(f: impl FnOnce() -> R) -> R {
-    struct Back(Current);
+    struct Back(Current, bool);
     impl Drop for Back {
         fn drop(&mut self) {
             if self.0.is_some() {
                 set_current(self.0.take());
+                IS_ON_HOST.set(self.1);
             }
         }
     }
     let current = |current: &RefCell<Current>| current.try_borrow_mut().ok()?.take();
-    let back = Back(CURRENT.try_with(current).ok().flatten());
+    let back = Back(CURRENT.try_with(current).ok().flatten(), IS_ON_HOST.get());
     if back.0.is_some() {
         IS_ON_HOST.set(false);
     }
     f()
+}
+
+/// Runs `f` with interposition and traps suspended. Cheaper than [`aside`], and never allocates.
+#[doc(hidden)]
+#[inline]
+pub fn natively<R>(f: impl FnOnce() -> R) -> R {
+    // No drop guard: the callers are C functions, in which a panic aborts.
+    let was_on_host = IS_ON_HOST.replace(false);
+    // The kernel reads the flag, which the compiler cannot know.
+    compiler_fence(Ordering::SeqCst);
+    let result = f();
+    compiler_fence(Ordering::SeqCst);
+    IS_ON_HOST.set(was_on_host);
+    result
+}
+
+/// The address of the calling thread's flag that is set while it runs host code.
+#[doc(hidden)]
+pub fn on_host_flag() -> *const bool {
+    IS_ON_HOST.with(Cell::as_ptr)
 }
 
 /// What the world, or whoever runs it, does to threads of hosts while no host can be asked: it calls a waker.
@@ -163,6 +185,9 @@ impl Place {
 
     /// Where the calling code runs, if it does on a host.
     pub(super) fn current() -> Option<Self> {
+        if !IS_ON_HOST.get() {
+            return None;
+        }
         let current = |current: &RefCell<Current>| {
             let current = current.try_borrow().ok()?;
             let (core, host) = current.as_ref()?;
@@ -254,7 +279,10 @@ pub(super) fn watch_panics() {
             let message = message.unwrap_or("(a payload that is not text)");
             // Tokio's own words, and they do not say what to do here.
             let hint = if message.contains("IO is disabled") {
-                "; this is a real socket: use holdover::net"
+                "; this is a real socket: use holdover::net, or add `use holdover_unchanged as _;`"
+            } else if message.contains("Cannot start a runtime from within a runtime") {
+                " A host already has a runtime: pass it an async function, or start a `#[tokio::main]` \
+                 function with `std::thread::spawn(main)`"
             } else {
                 ""
             };

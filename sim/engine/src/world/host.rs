@@ -19,6 +19,7 @@ use super::client::Workload;
 use super::clock::{BootClock, MachineClock};
 use super::disk::Disk;
 use super::machine;
+use super::polling::ClockPolling;
 use super::pulse::Pulse;
 use super::threads::Seat;
 use super::throttle::Throttle;
@@ -81,6 +82,9 @@ pub(super) struct Host {
     pub(super) timers: Timers,
     pub(super) throttle: Throttle,
     pub(super) clock: MachineClock,
+    pub(super) polling: ClockPolling,
+    /// Whether its code has connected to a loopback address, perhaps expecting a real server there.
+    pub(super) has_dialled_loopback: bool,
     /// Until when its process does nothing, because it said so.
     pub(super) stands_until_ns: u64,
     /// The randomness that the machine gives to a boot, and to which.
@@ -149,6 +153,8 @@ impl Host {
             timers: Timers::default(),
             throttle: Throttle::default(),
             clock: MachineClock::default(),
+            polling: ClockPolling::default(),
+            has_dialled_loopback: false,
             stands_until_ns: 0,
             random: None,
             process: None,

@@ -4,7 +4,7 @@
 //! Whoever listened before goes on to hear everything, and code that logs nothing pays nothing: there is one listener
 //! for the process, without a state of its own, which tells `tracing` that it wants to hear of nothing else.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::sync::{Arc, OnceLock};
 
 use tracing::dispatcher::{self, DefaultGuard, Dispatch};
@@ -62,6 +62,7 @@ fn alone() -> Dispatch {
 }
 
 thread_local! {
+    static IS_LOGGING: Cell<bool> = const { Cell::new(false) };
     /// On a thread of a host.
     static LISTENS: RefCell<Option<DefaultGuard>> = const { RefCell::new(None) };
 }
@@ -77,6 +78,26 @@ pub(super) fn listen_on_thread(listener: Option<&Dispatch>) {
 
 struct Listener {
     others: Option<Dispatch>,
+}
+
+impl Listener {
+    /// Calls the other subscriber, which may write to the test's real log file.
+    fn forward<R>(&self, call: impl FnOnce(&Dispatch) -> R) -> Option<R> {
+        struct Restore(bool);
+        impl Drop for Restore {
+            fn drop(&mut self) {
+                IS_LOGGING.set(self.0);
+            }
+        }
+        let others = self.others.as_ref()?;
+        let _restore = Restore(IS_LOGGING.replace(true));
+        Some(call(others))
+    }
+}
+
+/// Whether the calling thread is inside a `tracing` subscriber.
+pub fn is_logging() -> bool {
+    IS_LOGGING.get()
 }
 
 /// Whether this place in the code says what has happened. Whatever level others listen to, it has to be the same ones
@@ -117,30 +138,28 @@ impl Subscriber for Listener {
                 return;
             }
         }
-        if let Some(others) = &self.others {
-            others.event(event);
-        }
+        self.forward(|others| others.event(event));
     }
 
     fn new_span(&self, span: &Attributes<'_>) -> Id {
         // Where nobody else listens, none is enabled.
-        self.others.as_ref().map_or_else(|| Id::from_u64(1), |others| others.new_span(span))
+        self.forward(|others| others.new_span(span)).unwrap_or_else(|| Id::from_u64(1))
     }
 
     fn record(&self, span: &Id, values: &Record<'_>) {
-        self.others.iter().for_each(|others| others.record(span, values));
+        self.forward(|others| others.record(span, values));
     }
 
     fn record_follows_from(&self, span: &Id, follows: &Id) {
-        self.others.iter().for_each(|others| others.record_follows_from(span, follows));
+        self.forward(|others| others.record_follows_from(span, follows));
     }
 
     fn enter(&self, span: &Id) {
-        self.others.iter().for_each(|others| others.enter(span));
+        self.forward(|others| others.enter(span));
     }
 
     fn exit(&self, span: &Id) {
-        self.others.iter().for_each(|others| others.exit(span));
+        self.forward(|others| others.exit(span));
     }
 
     fn clone_span(&self, span: &Id) -> Id {
@@ -148,7 +167,7 @@ impl Subscriber for Listener {
     }
 
     fn try_close(&self, span: Id) -> bool {
-        self.others.as_ref().is_some_and(|others| others.try_close(span))
+        self.forward(|others| others.try_close(span)) == Some(true)
     }
 
     fn current_span(&self) -> Current {

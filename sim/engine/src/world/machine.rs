@@ -21,8 +21,8 @@
 //! ```
 
 use std::cell::RefCell;
-use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Once, OnceLock};
 use std::thread;
 use std::time::Duration;
 
@@ -31,6 +31,12 @@ use rand_core::Rng as _;
 
 pub use super::caller::caller;
 use super::{context, nanoseconds};
+#[doc(hidden)]
+pub use super::{
+    context::{natively, on_host_flag},
+    listener::is_logging,
+    orphans::orphan_waker,
+};
 use crate::random::Seed;
 
 /// What the monotonic clock of every machine shows at the start of a run: code takes times from it.
@@ -60,6 +66,55 @@ pub(super) fn is_asked() -> bool {
 /// ```
 pub fn is_asked_from_now_on() {
     IS_ASKED.store(true, Ordering::Relaxed);
+}
+
+struct ThreadHooks {
+    prepare: fn() -> bool,
+    finish: fn(),
+}
+
+static THREAD_HOOKS: OnceLock<ThreadHooks> = OnceLock::new();
+static LACKS_BACKSTOP: AtomicBool = AtomicBool::new(false);
+
+/// Sets the functions that run on a thread before its first and after its last host code. `prepare` returns whether
+/// the kernel traps the thread's raw system calls.
+#[doc(hidden)]
+pub fn set_thread_hooks(prepare: fn() -> bool, finish: fn()) {
+    THREAD_HOOKS.get_or_init(|| ThreadHooks { prepare, finish });
+}
+
+/// Prepares the calling thread for host code.
+#[doc(hidden)]
+pub fn prepare_thread() {
+    if THREAD_HOOKS.get().is_some_and(|hooks| !natively(hooks.prepare)) {
+        LACKS_BACKSTOP.store(true, Ordering::Relaxed);
+    }
+}
+
+/// Undoes [`prepare_thread`].
+#[doc(hidden)]
+pub fn finish_thread() {
+    if let Some(hooks) = THREAD_HOOKS.get() {
+        natively(hooks.finish);
+    }
+}
+
+/// Whether libc is interposed but host code has run with its raw system calls untrapped.
+#[doc(hidden)]
+pub fn lacks_backstop() -> bool {
+    LACKS_BACKSTOP.load(Ordering::Relaxed)
+}
+
+/// The process id of the calling host, which differs between hosts and between boots.
+#[doc(hidden)]
+pub fn process_id() -> Option<i32> {
+    /// Above Linux's limit of 2^22, so it never names a real process.
+    const FIRST: u64 = 5_000_000;
+    const PER_HOST: u64 = 10_000;
+    let id = context::if_free(|core, host| {
+        FIRST + PER_HOST * host as u64 + core.hosts[host].boots % PER_HOST
+    })?;
+    i32::try_from(id).ok()
 }
 
 /// What the monotonic clock of the calling host shows.
@@ -214,8 +269,11 @@ pub(super) fn world_begins(seed: Seed) {
 fn open_what_is_shared() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        drop(runtime.expect("a process can open what a runtime needs"));
+        // On another thread, because a runtime draws the hash keys of its thread.
+        on_its_own(|| {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+            drop(runtime.expect("a process can open what a runtime needs"));
+        });
     });
 }
 
@@ -230,6 +288,8 @@ pub fn on_its_own<R: Send>(run: impl FnOnce() -> R + Send) -> R {
     if !is_asked() {
         return run();
     }
+    let subscriber = tracing::dispatcher::get_default(Clone::clone);
+    let run = || tracing::dispatcher::with_default(&subscriber, run);
     thread::scope(|scope| scope.spawn(run).join())
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }

@@ -112,6 +112,8 @@ pub mod machine;
 mod names;
 mod network;
 mod order;
+mod orphans;
+mod polling;
 mod pulse;
 mod queue;
 mod record;

@@ -10,7 +10,7 @@ use super::budget::Exceeded;
 use super::context::{self, Lives};
 use super::engine::Core;
 use super::host::Process;
-use super::{RunEnd, World, listener, nanoseconds, threads};
+use super::{RunEnd, World, listener, machine, nanoseconds, threads};
 
 impl World {
     /// Runs for this long, if nothing ends the run before.
@@ -65,6 +65,7 @@ impl World {
     pub(super) fn run_until_ns(&mut self, deadline_ns: u64) -> RunEnd {
         if self.lives.is_none() {
             self.lives = Some(Lives::claim());
+            machine::prepare_thread();
         }
         let core = Rc::clone(&self.core);
         let (listener, _listens) = listener::listen();

@@ -21,10 +21,6 @@ impl World {
                 self.core.borrow_mut().forget_process(host); // It crashes while it is down.
                 continue;
             };
-            {
-                let core = &mut *self.core.borrow_mut();
-                (core.hosts[host].process, core.runtimes[host]) = (None, None);
-            }
             self.drop_process(host, process);
             // What its destructors have said goodbye to is not told: the power is off.
             let mut core = self.core.borrow_mut();
@@ -36,6 +32,11 @@ impl World {
 
     /// Drops a process where its destructors can do no harm.
     fn drop_process(&self, host: usize, process: Process) {
+        {
+            // These keep the runtime's descriptors open, which have to be closed on their host.
+            let core = &mut *self.core.borrow_mut();
+            (core.hosts[host].process, core.runtimes[host]) = (None, None);
+        }
         let _host = context::enter(&self.core, host);
         process.end();
         threads::end(&self.core, host);
@@ -57,6 +58,9 @@ impl Drop for World {
             if let Some(process) = self.machines[host].process.take() {
                 self.drop_process(host, process);
             }
+        }
+        if self.lives.is_some() {
+            machine::finish_thread();
         }
         machine::world_ends();
     }

@@ -17,6 +17,8 @@ pub use super::context::Place;
 use super::context::{self, Later};
 use super::engine::Core;
 use super::host::Host;
+use super::orphans;
+use super::polling::ClockPolling;
 use super::pulse::Pulse;
 use super::syscall::is_any_ready;
 use crate::kernel::descriptor::host_of;
@@ -107,6 +109,8 @@ pub(super) fn end(core: &Rc<RefCell<Core>>, host: usize) {
     }
     let host = &mut core.borrow_mut().hosts[host];
     host.stands_until_ns = 0;
+    host.polling = ClockPolling::default();
+    orphans::abandon(host.threads.awaited_addresses());
     std::mem::take(&mut host.threads).seats().for_each(|seat| seat.leave_behind());
 }
 

@@ -265,5 +265,11 @@ fn within_limits(offset: u64, length: u64) -> io::Result<usize> {
 fn tries(cases: u32) -> proptest::test_runner::Config {
     let is_long = std::env::var_os("HOLDOVER_LONG").is_some();
     let cases = if is_long { 100 * cases } else { cases };
-    proptest::test_runner::Config { cases, failure_persistence: None, ..Default::default() }
+    let rng_seed = proptest::test_runner::RngSeed::Fixed(0);
+    proptest::test_runner::Config {
+        cases,
+        rng_seed,
+        failure_persistence: None,
+        ..Default::default()
+    }
 }

@@ -67,9 +67,13 @@ pub fn listen(descriptor: i32, backlog: usize) -> Answer<()> {
 
 /// `connect`.
 pub fn connect(descriptor: i32, address: &Address) -> Answer<()> {
-    with(descriptor, |sockets, id| {
-        let address = address.on_network(sockets)?;
-        sockets.connect(id, address)
+    ask(|core, host| {
+        core.hosts[host].has_dialled_loopback |=
+            matches!(address, Address::Network(peer) if peer.ip().is_loopback());
+        core.with_socket(host, descriptor, |sockets, id| {
+            let address = address.on_network(sockets)?;
+            sockets.connect(id, address)
+        })
     })
 }
 

@@ -52,6 +52,24 @@ pub fn sleep(time: Duration) -> bool {
     until.is_some_and(|until| wait(Awaits::Deadline, Some(until)).is_some())
 }
 
+/// Counts a clock read by the calling thread, and lets time pass if it is polling in a loop.
+pub fn count_clock_read() {
+    let pause_ns = context::if_free(|core, host| {
+        let now_ns = core.monotonic_ns(host);
+        let host = &mut core.hosts[host];
+        // The runtime reads the clock between tasks. Charging for that would hide tasks that are stuck.
+        host.polling.count(now_ns, || !host.threads.is_first() || tokio::task::try_id().is_some())
+    });
+    if let Some(Some(pause_ns)) = pause_ns {
+        sleep(Duration::from_nanos(pause_ns));
+    }
+}
+
+/// Reports a wake-up that reached no thread, inside or outside the world.
+pub fn missed_wake(address: usize) {
+    crate::world::orphans::missed_wake(address);
+}
+
 /// Wakes so many at most of those who [wait](Awaits::Wake) at an address, on all hosts, for they may share memory. Gives
 /// how many it were. `None` where there is no host; if it is the world that wakes, it will see to that.
 pub fn wake(address: usize, bits: u32, at_most: usize) -> Option<usize> {

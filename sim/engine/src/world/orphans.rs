@@ -1,0 +1,32 @@
+//! Detection of global thread pools, whose threads end with the host that happened to start them.
+
+use std::collections::BTreeSet;
+use std::sync::{OnceLock, PoisonError, RwLock};
+
+use super::caller::caller;
+use super::context::natively;
+
+/// Where abandoned threads were waiting. Their memory is never freed, so the addresses are not reused.
+static ADDRESSES: RwLock<BTreeSet<usize>> = RwLock::new(BTreeSet::new());
+static FIRST_WAKER: OnceLock<String> = OnceLock::new();
+
+pub(super) fn abandon(addresses: impl Iterator<Item = usize>) {
+    for address in addresses {
+        natively(|| ADDRESSES.write().unwrap_or_else(PoisonError::into_inner).insert(address));
+    }
+}
+
+/// Notes a wake-up that reached no live thread.
+pub(super) fn missed_wake(address: usize) {
+    natively(|| {
+        if ADDRESSES.read().unwrap_or_else(PoisonError::into_inner).contains(&address) {
+            FIRST_WAKER.get_or_init(|| caller().unwrap_or_else(|| "host code".into()));
+        }
+    });
+}
+
+/// The first function in this process that tried to wake a thread of a host that had ended.
+#[doc(hidden)]
+pub fn orphan_waker() -> Option<&'static str> {
+    FIRST_WAKER.get().map(String::as_str)
+}
