@@ -320,3 +320,44 @@ fn a_process_whose_sweep_hangs_fails_and_says_why() {
 fn a_sweep_that_hangs() {
     sweep(100, never_awaits).hang_after(Duration::from_secs(1)).assert_holds();
 }
+
+/// A system whose client hangs whenever a fault delays its request.
+fn hangs_under_faults() -> Sweep {
+    let system = holdover::system("late", |world| {
+        world.client("client", || async {
+            holdover::point("request").await;
+            while holdover::world::since_start() != Some(Duration::ZERO) {
+                std::thread::park();
+            }
+        });
+    });
+    system.sweep().hang_after(Duration::from_secs(1))
+}
+
+#[test]
+fn a_hang_while_the_matrix_is_built_is_reported() {
+    let outcome = hangs_under_faults().run();
+    assert_eq!(outcome.runs, 1);
+    assert_eq!(outcome.failures[0].finding, Finding::Hang { host: "client".into(), after_s: 1 });
+    assert_eq!(outcome.failures[0].plan.faults.len(), 1);
+}
+
+#[test]
+fn a_hang_ends_an_acceptance_table() {
+    let table = holdover::accept::Acceptance::new(hangs_under_faults()).run().unwrap();
+    assert!(table.left_out > 0 && !table.is_accepted());
+}
+
+#[test]
+fn a_host_that_returns_an_error_is_a_finding() {
+    let end = |result: Result<(), &'static str>| {
+        let mut world = World::new(Seed(1), WorldConfig::default());
+        world.try_host("server", move || async move { result });
+        world.host("inferred", std::future::pending);
+        world.run_for(Duration::from_millis(10))
+    };
+    assert_eq!(end(Ok(())), RunEnd::Deadline);
+    let RunEnd::Broken { host, rule, explanation } = end(Err("no port")) else { panic!() };
+    assert_eq!((&*host, &*rule), ("server", "host-succeeds"));
+    assert!(explanation.ends_with("no port"));
+}

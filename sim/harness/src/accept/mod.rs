@@ -45,7 +45,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use holdover_events::parallel;
 use serde::Serialize;
@@ -56,10 +56,10 @@ pub use evidence::{Collision, Evidence, Unresolved};
 use crate::plan::{Plan, PlanError, SavedPlan};
 use crate::random::Seed;
 use crate::row::{Row, Verdict};
-use crate::run::{Finding, Run, run_with};
+use crate::run::{Finding, Run, watchdog};
 use crate::search::quiet;
 use crate::situation::{Lookout, Situation};
-use crate::sweep::{Sweep, save};
+use crate::sweep::{IntoSweep, Sweep, save};
 
 /// How many seeds are swept beside the planned runs, if nothing else is asked for: enough for
 /// most rows to be met by chance as well.
@@ -299,7 +299,8 @@ impl Acceptance {
     /// assert_eq!(acceptance.seeds, SEEDS);
     /// assert!(acceptance.rows.is_empty(), "a closure has none of its own");
     /// ```
-    pub fn new(sweep: Sweep) -> Self {
+    pub fn new<Marker>(sweep: impl IntoSweep<Marker>) -> Self {
+        let sweep = sweep.into_sweep();
         let rows = sweep.system.acceptance();
         Self { sweep, rows, seeds: SEEDS, jobs: parallel::cores() }
     }
@@ -397,11 +398,15 @@ impl Acceptance {
             .chain((0..self.seeds).map(|seed| Origin::Swept(Seed(seed))));
         let origins: Vec<_> = origins.collect();
         let over = Over::default();
+        let has_hung = AtomicBool::new(false);
         let outcomes = parallel::map(self.jobs, &origins, |origin| {
-            if self.sweep.is_stopped() {
+            // Each hung run keeps a thread spinning, so the first one ends the table.
+            if self.sweep.is_stopped() || has_hung.load(Ordering::Relaxed) {
                 return Ok::<_, PlanError>(None);
             }
             let outcome = self.judge(origin, &self.plan(origin, &planned), &situations)?;
+            has_hung
+                .fetch_or(matches!(outcome.finding, Some(Finding::Hang { .. })), Ordering::Relaxed);
             over.runs.fetch_add(1, Ordering::Relaxed);
             over.findings.fetch_add(usize::from(outcome.finding.is_some()), Ordering::Relaxed);
             progress(Progress {
@@ -448,20 +453,28 @@ impl Acceptance {
         plan: &Plan,
         situations: &[Situation],
     ) -> Result<Outcome, PlanError> {
-        let judges: Vec<_> = self.rows.iter().map(Row::judge).collect();
-        let judges = Rc::new(RefCell::new(judges));
-        let lookout = Lookout::new(situations);
-        let run = run_with(&self.sweep.system, plan, |world| {
-            lookout.watch(world);
-            let judges = Rc::clone(&judges);
-            world.watch(move |sight| {
-                judges.borrow_mut().iter_mut().for_each(|judge| judge.sees(sight));
-            });
-        })?;
+        let (rows, situations) = (self.rows.clone(), situations.to_vec());
+        let (run, seen) =
+            watchdog::observe(&self.sweep.system, plan, self.sweep.hang_after, move |world| {
+                let judges = Rc::new(RefCell::new(rows.iter().map(Row::judge).collect::<Vec<_>>()));
+                let lookout = Lookout::new(&situations);
+                lookout.watch(world);
+                let watchers = Rc::clone(&judges);
+                world.watch(move |sight| {
+                    watchers.borrow_mut().iter_mut().for_each(|judge| judge.sees(sight));
+                });
+                move || {
+                    (
+                        judges.borrow().iter().map(|judge| judge.verdict()).collect(),
+                        lookout.reached(),
+                    )
+                }
+            })?;
+        let (verdicts, reached) =
+            seen.unwrap_or_else(|| (vec![Verdict::NotExercised; self.rows.len()], Vec::new()));
         let evidence = Evidence::of(&run, &origin.to_string());
-        let verdicts = judges.borrow().iter().map(|judge| judge.verdict()).collect();
         let Run { finding, digest, .. } = run;
-        Ok(Outcome { verdicts, finding, digest, reached: lookout.reached(), evidence })
+        Ok(Outcome { verdicts, finding, digest, reached, evidence })
     }
 
     fn table(

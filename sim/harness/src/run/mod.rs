@@ -14,7 +14,8 @@
 //! ```
 
 mod finding;
-pub(crate) mod watchdog;
+#[doc(hidden)]
+pub mod watchdog;
 
 use std::cell::{Cell, RefCell};
 use std::ops::ControlFlow;
@@ -119,7 +120,7 @@ impl Run {
 ///
 /// When the system [does not admit](AnySystem::admits) it, or it names a host that is not there.
 pub fn run(system: &AnySystem, plan: &Plan) -> Result<Run, PlanError> {
-    run_with(system, plan, |_| ())
+    world::machine::on_its_own(|| run_with(system, plan, |_| ()))
 }
 
 /// The same, with a world that `prepare` has changed: it may add hosts, which the plan's

@@ -5,11 +5,12 @@
 //! seed and host it happened, and to go on without that thread. The thread itself goes on,
 //! too, until the process ends.
 
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::{Run, run_with};
+use super::{Finding, Run, run_with};
 use crate::plan::{Plan, PlanError};
 use crate::system::AnySystem;
 use crate::world::{Pulse, World};
@@ -19,7 +20,7 @@ pub(crate) const LOOKS_EVERY: Duration = Duration::from_millis(20);
 
 /// How long a pulse may pause in real time. Between two beats lies one poll of one task, so
 /// this is generous even on a machine that has much else to do.
-pub(crate) const HANG_AFTER: Duration = Duration::from_secs(30);
+pub const HANG_AFTER: Duration = Duration::from_secs(30);
 
 /// What a thread is busy with, for the watchdog to see.
 #[derive(Debug)]
@@ -83,35 +84,72 @@ impl Watchdog {
         }
         (self.since.elapsed() >= self.hang_after).then(|| Hung {
             with: with.clone(),
-            host: pulse.host().map_or_else(|| "(no host)".into(), |host| host.to_string()),
+            host: pulse
+                .host()
+                .map_or_else(|| "(the system's setup)".into(), |host| host.to_string()),
         })
     }
 }
 
-/// Runs a plan on a thread of its own, and gives up on it if it hangs.
-pub(crate) fn run(
+/// A plan whose run hung while a sweep was being prepared.
+#[derive(Clone, Debug)]
+pub struct HungPlan {
+    pub(crate) plan: Plan,
+    pub(crate) host: String,
+    pub(crate) after: Duration,
+}
+
+impl HungPlan {
+    pub(crate) fn of(plan: &Plan, run: &Run, after: Duration) -> Option<Self> {
+        let Some(Finding::Hang { host, .. }) = &run.finding else { return None };
+        Some(Self { plan: plan.clone(), host: host.clone(), after })
+    }
+}
+
+/// Runs a plan on its own thread, and abandons it if it hangs.
+///
+/// # Errors
+///
+/// Fails if the system does not admit the plan.
+pub fn run(
     system: &AnySystem,
     plan: &Plan,
     hang_after: Duration,
     prepare: impl FnOnce(&mut World) + Send + 'static,
 ) -> Result<Run, PlanError> {
+    let prepare = |world: &mut World| {
+        prepare(world);
+        || ()
+    };
+    observe(system, plan, hang_after, prepare).map(|(run, _)| run)
+}
+
+/// Like [`run`], but `prepare` returns a function that collects its observations. A hung run has none.
+pub(crate) fn observe<T: Send + 'static, Collect: FnOnce() -> T>(
+    system: &AnySystem,
+    plan: &Plan,
+    hang_after: Duration,
+    prepare: impl FnOnce(&mut World) -> Collect + Send + 'static,
+) -> Result<(Run, Option<T>), PlanError> {
     let busy = Arc::new(Busy::default());
+    busy.begin((), Arc::default());
+    let (running, ended) = mpsc::channel::<()>();
     let runner = thread::spawn({
         let (busy, system, plan) = (Arc::clone(&busy), system.clone(), plan.clone());
         move || {
-            run_with(&system, &plan, |world| {
+            let _running = running;
+            let mut collect = None;
+            let run = run_with(&system, &plan, |world| {
                 busy.begin((), world.pulse());
-                prepare(world);
-            })
+                collect = Some(prepare(world));
+            })?;
+            Ok((run, collect.map(|collect| collect())))
         }
     });
     let mut watchdog = Watchdog::new(hang_after);
-    let mut pause = Duration::from_micros(100);
-    while !runner.is_finished() {
-        thread::sleep(pause);
-        pause = (pause * 2).min(LOOKS_EVERY);
+    while ended.recv_timeout(LOOKS_EVERY) == Err(RecvTimeoutError::Timeout) {
         if let Some(Hung { host, .. }) = watchdog.look(&busy) {
-            return Ok(Run::hung(host, hang_after));
+            return Ok((Run::hung(host, hang_after), None));
         }
     }
     runner.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))

@@ -16,12 +16,13 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::time::Duration;
 
 use crate::evidence::EventName;
 use crate::fault::Trigger;
 use crate::fs::SYNC;
 use crate::plan::{Plan, PlanError, role_of};
-use crate::run::{INSPECTOR, Run, run_with};
+use crate::run::{INSPECTOR, Run, watchdog};
 use crate::system::AnySystem;
 use crate::world::Sight;
 
@@ -226,12 +227,22 @@ pub struct Census {
 ///
 /// When it cannot be run.
 pub fn of(system: &AnySystem, plan: &Plan) -> Result<(Run, Census), PlanError> {
-    let census = Rc::new(RefCell::new(Census::default()));
-    let watcher = Rc::clone(&census);
-    let run = run_with(system, plan, |world| {
+    within(system, plan, watchdog::HANG_AFTER)
+}
+
+/// Like [`of`], with the time after which the run counts as hung.
+pub(super) fn within(
+    system: &AnySystem,
+    plan: &Plan,
+    hang_after: Duration,
+) -> Result<(Run, Census), PlanError> {
+    let (run, census) = watchdog::observe(system, plan, hang_after, |world| {
+        let census = Rc::new(RefCell::new(Census::default()));
+        let watcher = Rc::clone(&census);
         world.watch(move |sight| watcher.borrow_mut().sees(sight));
+        move || census.take()
     })?;
-    let mut census = census.take();
+    let mut census = census.unwrap_or_default();
     // Who looks at the system in the end is not part of it.
     census.moments.retain(|moment| !moment.hosts().contains(&INSPECTOR));
     Ok((run, census))

@@ -41,12 +41,14 @@ mod ways;
 use std::collections::{BTreeSet, VecDeque};
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::Value;
 
 use crate::plan::Plan;
 use crate::random::{Seed, between};
 use crate::run::Run;
+use crate::run::watchdog::{HANG_AFTER, HungPlan};
 use crate::system::{AnySystem, Environment};
 use crate::world::{LinkProfile, Order};
 use mix::Slot;
@@ -154,6 +156,18 @@ pub trait Guide: Send + Sync {
     /// # Ok::<(), holdover::plan::PlanError>(())
     /// ```
     fn matrix(&self) -> Matrix;
+
+    /// The matrix, and the plan that hung while it was built, if one did.
+    #[doc(hidden)]
+    fn matrix_within(&self, _hang_after: Duration) -> (Matrix, Option<HungPlan>) {
+        (self.matrix(), None)
+    }
+
+    /// The plan that hung while this guide was built, if one did.
+    #[doc(hidden)]
+    fn hung(&self) -> Option<&HungPlan> {
+        None
+    }
 }
 
 impl Guide for Observed {
@@ -166,7 +180,32 @@ impl Guide for Observed {
     }
 
     fn matrix(&self) -> Matrix {
-        self.every_moment()
+        self.every_moment(HANG_AFTER).0
+    }
+
+    fn matrix_within(&self, hang_after: Duration) -> (Matrix, Option<HungPlan>) {
+        self.every_moment(hang_after)
+    }
+}
+
+/// The guide for a system that hangs without any fault.
+pub(crate) struct HungGuide(pub(crate) Observed, pub(crate) HungPlan);
+
+impl Guide for HungGuide {
+    fn targets(&self) -> Targets {
+        self.0.targets()
+    }
+
+    fn environment(&self) -> Environment {
+        self.0.environment()
+    }
+
+    fn matrix(&self) -> Matrix {
+        Matrix::default()
+    }
+
+    fn hung(&self) -> Option<&HungPlan> {
+        Some(&self.1)
     }
 }
 
@@ -290,16 +329,34 @@ impl Search {
         mix: Mix,
         first_seed: u64,
     ) -> Self {
+        Self::within(system, guide, profile, mix, first_seed, HANG_AFTER).0
+    }
+
+    /// Like [`new`](Self::new), and also returns the plan that hung during preparation, if one did.
+    pub(crate) fn within(
+        system: &AnySystem,
+        guide: &Arc<dyn Guide>,
+        profile: Profile,
+        mix: Mix,
+        first_seed: u64,
+        hang_after: Duration,
+    ) -> (Self, Option<HungPlan>) {
         let (targets, environment) = (guide.targets(), guide.environment());
-        Self {
+        let (matrix, hung) = if mix.matrix > 0 {
+            guide.matrix_within(hang_after)
+        } else {
+            (Matrix::default(), None)
+        };
+        let search = Self {
             swarm: Swarm { system: system.clone(), targets, environment },
             profile,
             mix,
-            matrix: if mix.matrix > 0 { guide.matrix() } else { Matrix::default() },
+            matrix,
             first_seed,
             known: BTreeSet::new(),
             kept: VecDeque::new(),
-        }
+        };
+        (search, hung.or_else(|| guide.hung().cloned()))
     }
 
     /// The matrix.

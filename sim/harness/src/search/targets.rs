@@ -4,6 +4,7 @@
 //! itself is a target. Who knows the system better can say it in [`Targets`].
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::census::{self, Moment};
 use super::ways::Ways;
@@ -13,6 +14,7 @@ use crate::fault::FaultKind;
 use crate::fs::SYNC;
 use crate::plan::PlanError;
 use crate::random::Seed;
+use crate::run::watchdog::{HANG_AFTER, HungPlan};
 use crate::run::{INSPECTOR, Run};
 use crate::system::{AnySystem, Environment};
 
@@ -133,6 +135,15 @@ impl Observed {
     ///
     /// When it cannot be run.
     pub fn new(system: &AnySystem) -> Result<Self, PlanError> {
+        Self::within(system, HANG_AFTER).map(|(observed, _)| observed)
+    }
+
+    /// Like [`new`](Self::new), and also returns the plan that hung, if one did.
+    pub(crate) fn within(
+        system: &AnySystem,
+        hang_after: Duration,
+    ) -> Result<(Self, Option<HungPlan>), PlanError> {
+        let mut hung = None;
         let drawn = (0..DRAWN).map(|seed| system.draw(Seed(seed)));
         let mut observed = Self {
             system: system.clone(),
@@ -144,11 +155,12 @@ impl Observed {
         let mut looks = Vec::new();
         for work in std::iter::once(system.simplest()).chain(drawn) {
             let plan = quiet(work);
-            let (run, census) = census::of(system, &plan)?;
+            let (run, census) = census::within(system, &plan, hang_after)?;
             observed.add(&run, &census.moments, census.waits_us);
             looks.push(run.hosts.iter().map(|host| host.name.clone()).collect::<Vec<_>>());
             if run.finding.is_some() {
                 // It is broken as it stands. A sweep will say so.
+                hung = HungPlan::of(&plan, &run, hang_after);
                 break;
             }
         }
@@ -159,7 +171,7 @@ impl Observed {
         observed.targets.replaceable = environment.losable().map(str::to_owned).collect();
         let is_other = |host: &&String| !observed.targets.replaceable.contains(host);
         observed.targets.others = observed.targets.hosts.iter().filter(is_other).cloned().collect();
-        Ok(observed)
+        Ok((observed, hung))
     }
 
     fn add(&mut self, run: &Run, moments: &[Moment], waits_us: BTreeSet<u64>) {

@@ -18,6 +18,7 @@
 //! Sweep::new(walk).runs(20).assert_holds();
 //! ```
 
+mod caveats;
 mod collector;
 mod corpus;
 mod divergence;
@@ -54,11 +55,11 @@ pub use tally::{Reached, Tally};
 use crate::plan::{Plan, PlanError};
 use crate::random::Seed;
 use crate::run::{Finding, Run, run_with, watchdog};
-use crate::search::{self, Guide, Mix, Observed, Profile, Search, Swarm};
+use crate::search::{self, Guide, HungGuide, Mix, Observed, Origin, Profile, Search, Swarm};
 use crate::situation::{Lookout, Situation};
 use crate::system::{AnySystem, Closure};
-use crate::world::World;
-use collector::Collector;
+use crate::world::{World, machine};
+use collector::{Collector, Summary};
 
 /// A sweep that is to be done.
 ///
@@ -193,9 +194,8 @@ impl Sweep {
     /// When the system cannot be run: it has no clients, or does not admit what its own strategy draws.
     pub fn try_new(system: impl Into<AnySystem>) -> Result<Self, PlanError> {
         let system = system.into();
-        let observed = Observed::new(&system)?;
-        let profile = observed.profile();
-        Ok(Self::guided(system, Arc::new(observed), profile))
+        let (guide, profile) = observe(&system, watchdog::HANG_AFTER)?;
+        Ok(Self::guided(system, guide, profile))
     }
 
     /// The same for a system about which somebody knows more than can be seen.
@@ -375,6 +375,12 @@ impl Sweep {
     /// ```
     #[must_use]
     pub fn hang_after(self, hang_after: Duration) -> Self {
+        // The fault-free runs were made under the default limit, and may only have been slow.
+        if self.guide.hung().is_some_and(|hung| hung.after < hang_after)
+            && let Ok((guide, profile)) = observe(&self.system, hang_after)
+        {
+            return Self { guide, profile, hang_after, ..self };
+        }
         Self { hang_after, ..self }
     }
 
@@ -520,7 +526,7 @@ impl Sweep {
         Swarm { system: self.system.clone(), targets, environment }.plan(seed, &self.profile)
     }
 
-    /// Runs one of its seeds, on this thread.
+    /// Runs one of its seeds, without a watchdog.
     ///
     /// ```
     /// # use holdover::random::Seed;
@@ -529,7 +535,7 @@ impl Sweep {
     /// assert!(run.finding.unwrap().explanation().ends_with("no money"));
     /// ```
     pub fn run_seed(&self, seed: Seed) -> Run {
-        self.run_plan(&self.plan(seed), |_| ()).0
+        machine::on_its_own(|| self.run_plan(&self.plan(seed), |_| ()).0)
     }
 
     /// Runs a plan; gives the places of the situations that were reached, too.
@@ -579,9 +585,21 @@ impl Sweep {
     pub fn run_with(&self, mut progress: impl FnMut(Progress)) -> Outcome {
         let began = Instant::now();
         let total = self.seeds.end.saturating_sub(self.seeds.start);
-        let mut search = Arc::new(self.search());
+        let (search, hung) = Search::within(
+            &self.system,
+            &self.guide,
+            self.profile,
+            self.mix,
+            self.seeds.start,
+            self.hang_after,
+        );
+        let mut search = Arc::new(search);
         let round = if search.is_learning() { search::ROUND } else { total.max(1) };
         let mut collector = Collector::new(self);
+        if let Some(watchdog::HungPlan { plan, host, after }) = hung {
+            collector.add(0, Summary::hung(Origin::Matrix { cell: 0 }, plan, host, after));
+            return collector.finish(self, 0, began.elapsed());
+        }
         let mut from = 0;
         while from < total {
             let runs = from..total.min(from + round);
@@ -608,6 +626,19 @@ impl Sweep {
     pub fn search(&self) -> Search {
         Search::new(&self.system, &self.guide, self.profile, self.mix, self.seeds.start)
     }
+}
+
+/// Runs a system without faults to find its fault targets.
+fn observe(
+    system: &AnySystem,
+    hang_after: Duration,
+) -> Result<(Arc<dyn Guide>, Profile), PlanError> {
+    let (observed, hung) = Observed::within(system, hang_after)?;
+    let profile = observed.profile();
+    Ok(match hung {
+        Some(hung) => (Arc::new(HungGuide(observed, hung)), profile),
+        None => (Arc::new(observed), profile),
+    })
 }
 
 impl fmt::Debug for Sweep {

@@ -107,6 +107,8 @@ impl Shared {
                 return;
             }
             let (origin, plan) = self.search.plan(run);
+            // The system's setup runs before its world has a pulse.
+            busy.begin(run, Arc::default());
             let summary = self.run(run, origin, plan, busy);
             busy.end();
             if summary.is_failure() {

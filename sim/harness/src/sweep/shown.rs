@@ -69,8 +69,8 @@ impl Shown {
     }
 
     pub(super) fn of_failure(sweep: &Sweep, failure: &Failure) -> Self {
-        if let Finding::Hang { host, .. } = &failure.finding {
-            let run = Run::hung(host.clone(), sweep.hang_after);
+        if let Finding::Hang { host, after_s } = &failure.finding {
+            let run = Run::hung(host.clone(), Duration::from_secs(*after_s));
             let saved = save(&sweep.system, &failure.plan, run.finding.as_ref(), run.digest);
             return Self { saved, run, divergence: None };
         }

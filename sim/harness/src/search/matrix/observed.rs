@@ -1,12 +1,15 @@
 //! The matrix of a system about which nobody has said anything: its moments are those of a few runs
 //! with which nothing is wrong, and of runs in which it has recovered from something.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::{Candidate, Matrix, Use};
 use crate::fault::{Fault, PlannedFault};
 use crate::plan::Plan;
 use crate::random::Seed;
+use crate::run::watchdog::HungPlan;
 use crate::search::census::{self, Moment};
 use crate::search::quiet;
 use crate::search::targets::Observed;
@@ -34,9 +37,14 @@ const ALIKE_MAX: usize = 12;
 
 impl Observed {
     /// Every moment that was seen, with everything that can go wrong at it.
-    pub(in crate::search) fn every_moment(&self) -> Matrix {
+    pub(in crate::search) fn every_moment(
+        &self,
+        hang_after: Duration,
+    ) -> (Matrix, Option<HungPlan>) {
         let make = Maker {
             observed: self,
+            hang_after,
+            hung: OnceCell::new(),
             environment: self.environment(),
             ways: self.ways(),
             // One of them has to remain, and any two faults can make a pair: it is always the same one.
@@ -55,12 +63,18 @@ impl Observed {
             make.used(plan, &moments, &BTreeSet::new(), DRAWN_PACE)
         });
         let drawn: Vec<_> = drawn.collect();
-        Matrix::new(std::iter::once(first).chain(drawn).chain(recoveries).collect(), Vec::new())
+        let matrix = Matrix::new(
+            std::iter::once(first).chain(drawn).chain(recoveries).collect(),
+            Vec::new(),
+        );
+        (matrix, make.hung.into_inner())
     }
 }
 
 struct Maker<'a> {
     observed: &'a Observed,
+    hang_after: Duration,
+    hung: OnceCell<HungPlan>,
     environment: Environment,
     ways: Ways,
     losable: Option<String>,
@@ -69,8 +83,16 @@ struct Maker<'a> {
 impl Maker<'_> {
     /// Every moment of a run that can be named, each under the best name that it has.
     fn moments(&self, plan: &Plan) -> Vec<Moment> {
+        if self.hung.get().is_some() {
+            return Vec::new();
+        }
         // A plan that cannot be run has no moments; the sweep says why.
-        let Ok((_, census)) = census::of(&self.observed.system, plan) else { return Vec::new() };
+        let Ok((run, census)) = census::within(&self.observed.system, plan, self.hang_after) else {
+            return Vec::new();
+        };
+        if let Some(hung) = HungPlan::of(plan, &run, self.hang_after) {
+            self.hung.get_or_init(|| hung);
+        }
         let named = &self.observed.targets.messages;
         let has_name = |a: &str, b: &str| {
             named.iter().any(|one| [(a, b), (b, a)].contains(&(&*one.from, &*one.to)))
