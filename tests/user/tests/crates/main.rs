@@ -18,6 +18,8 @@ mod receipts;
 mod redis;
 mod reqwest;
 mod rmcp;
+mod rusqlite;
+mod service;
 mod tokio_postgres;
 mod tonic;
 mod tower;

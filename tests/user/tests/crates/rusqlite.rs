@@ -1,7 +1,5 @@
 //! `SQLite`, as it comes with rusqlite, on the disk of a host that crashes.
 
-#![cfg(all(target_os = "linux", target_env = "gnu"))]
-
 use std::future::pending;
 use std::time::Duration;
 
@@ -14,7 +12,6 @@ use holdover::run::run;
 use holdover::search::quiet;
 use holdover::system::{AnySystem, Closure, system};
 use holdover::world;
-use holdover_unchanged as _;
 use rusqlite::Connection;
 use serde::Serialize;
 

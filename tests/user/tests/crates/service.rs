@@ -1,7 +1,5 @@
 //! A service as people write it, with the crates that they use: its runs are the same in every process.
 
-#![cfg(all(target_os = "linux", target_env = "gnu"))]
-
 use std::collections::HashMap;
 use std::env;
 use std::process::Command;
@@ -14,7 +12,6 @@ use axum::{Router, serve};
 use holdover::emit;
 use holdover::sweep::Outcome;
 use holdover::system::{Environment, system};
-use holdover_unchanged as _;
 use rusqlite::Connection;
 use serde::Serialize;
 use tokio::net::TcpListener;
@@ -111,7 +108,11 @@ fn equal_seeds_are_equal_runs_in_every_process() {
     let digest = || {
         let mut test = Command::new(env::current_exe().unwrap());
         let output = test
-            .args(["--exact", "equal_seeds_are_equal_runs_in_every_process", "--nocapture"])
+            .args([
+                "--exact",
+                "service::equal_seeds_are_equal_runs_in_every_process",
+                "--nocapture",
+            ])
             .env(RUNS, runs)
             .output()
             .unwrap();
