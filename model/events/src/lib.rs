@@ -21,4 +21,6 @@ pub mod parallel;
 pub mod receipt;
 pub mod resource;
 #[doc(hidden)]
+pub mod text;
+#[doc(hidden)]
 pub mod unordered;
