@@ -1,4 +1,4 @@
-//! What the checker finds in every interleaving, the world shows in one run of one plan.
+//! Directed plans reproduce the checker's counterexamples in simulation.
 //!
 //! `HOLDOVER_DIRECTED=1` tries every broken design and prints a table:
 //! `HOLDOVER_DIRECTED=1 cargo test --release -p holdover-tests --test world directed -- --nocapture`
@@ -37,29 +37,47 @@ const DESIGNS: [&str; 14] = [
     "visibility-timeout",
 ];
 
-/// With `HOLDOVER_DIRECTED=1`, of every broken design.
+/// The broken designs whose counterexamples no directed plan reproduces.
+const NOT_REPRODUCED: &[&str] = &[
+    // These need a reused approval or a forged epoch, which directed plans cannot express.
+    "approval-by-request-number",
+    "bearer-approval",
+    "invented-epoch",
+    "reusable-approval",
+    // None of the derived plans violates the same invariant.
+    "epoch-in-memory",
+    "grant-nobody-waits-for",
+    "heartbeat-by-job-id",
+    "pruned-key",
+    "released-by-earlier-self",
+    "row-version-alone",
+    "success-only-cached",
+    "timeout-means-failed",
+];
+
 #[test]
-fn the_world_shows_what_the_checker_finds() {
-    if std::env::var_os("HOLDOVER_DIRECTED").is_some() {
-        let broken = |name: &&str| !Design::named(name).unwrap().expect.is_empty();
-        let all: Vec<_> = NAMED.iter().map(|(name, _)| *name).filter(broken).collect();
-        let shown = all.iter().filter(|name| is_shown(name)).count();
-        println!("{shown} of {} are shown", all.len());
-        return;
-    }
-    for name in DESIGNS {
-        assert!(is_shown(name), "{name}");
-    }
+fn counterexamples_are_reproduced_in_simulation() {
+    let names: Vec<_> = if std::env::var_os("HOLDOVER_DIRECTED").is_some() {
+        let is_broken = |name: &&str| !Design::named(name).unwrap().expect.is_empty();
+        NAMED.iter().map(|(name, _)| *name).filter(is_broken).collect()
+    } else {
+        DESIGNS.into()
+    };
+    let missed: Vec<_> = names.iter().filter(|name| !is_reproduced(name)).collect();
+    println!("{} of {} are reproduced", names.len() - missed.len(), names.len());
+    assert!(missed.len() < names.len(), "no counterexample was reproduced");
+    let expected: Vec<_> = names.iter().filter(|name| NOT_REPRODUCED.contains(name)).collect();
+    assert_eq!(missed, expected, "the designs that were not reproduced");
 }
 
-/// Whether a plan shows what is broken about a design.
-fn is_shown(name: &str) -> bool {
+/// Whether a directed plan reproduces the design's counterexample.
+fn is_reproduced(name: &str) -> bool {
     let (verdict, found) = replay(name);
     let invariant = verdict.invariant().expect("the design is broken");
     let Found { plan, finding, tried } = match found {
         Ok(found) => found,
         Err(why) => {
-            println!("{name}: {invariant} is not shown: {why}");
+            println!("{name}: {invariant} is not reproduced: {why}");
             return false;
         }
     };
