@@ -1,5 +1,4 @@
-//! Takes the listings out of the guide, so that they are compiled and run as they stand there, but for
-//! the number of runs.
+//! Extracts the tutorial's listings for `tests/alone/guide.rs`, reducing only their number of runs.
 
 use std::path::Path;
 use std::{env, fs};
@@ -8,28 +7,31 @@ const GUIDE: &str = "../docs/your-own-system.md";
 
 fn main() {
     println!("cargo::rerun-if-changed={GUIDE}");
-    let guide = fs::read_to_string(GUIDE).expect("the guide is there");
-    let listing = |of: &str| {
-        let (_, rest) = guide.split_once(of).unwrap_or_else(|| panic!("there is no {of}"));
-        let (_, rest) = rest.split_once("```rust\n").expect("a listing follows");
-        rest.split_once("```").expect("it has an end").0.to_owned()
+    let guide = fs::read_to_string(GUIDE).expect("the tutorial is readable");
+    let listing = |caption: &str| {
+        let (_, rest) = guide
+            .split_once(&format!("\n{caption}\n\n```rust\n"))
+            .unwrap_or_else(|| panic!("{GUIDE} has no listing with the caption {caption}"));
+        rest.split_once("```").expect("the listing is closed").0.to_owned()
     };
-    let service = listing("\n`src/lib.rs`\n");
-    let (before, rest) = service.split_once("fn sell(").expect("there is a function to repair");
-    let (_, after) = rest.split_once("\n}\n").expect("it has an end");
-    let repaired = format!("{before}{}{after}", listing("`src/lib.rs`, in the place of `sell`\n"));
-    let test = |of| {
-        let test = listing(of).replace("#[test]\nfn", "pub fn");
+    let service = listing("`src/lib.rs`");
+    let (before, rest) = service.split_once("fn sell(").expect("the service defines `sell`");
+    let (_, after) = rest.split_once("\n}\n").expect("`sell` has a closing brace");
+    let fixed = format!("{before}{}{after}", listing("`src/lib.rs`, replacing `sell`"));
+    // The tests become plain functions, because some are expected to panic.
+    let test = |caption| {
+        let test = listing(caption).replace("#[test]\nfn", "pub fn");
         test.replace("runs(1_000)", "runs(200)").replace("runs(300)", "runs(60)")
     };
+    let crowd = test("`tests/crowd.rs`");
     for (name, text) in [
-        ("first.rs", service),
-        ("repaired.rs", repaired),
-        // Whoever includes them says when they run.
-        ("sweep.rs", test("\n`tests/sweep.rs`\n")),
-        ("crowd.rs", test("\n`tests/crowd.rs`\n")),
+        ("buggy.rs", service),
+        ("fixed.rs", fixed),
+        ("sweep.rs", test("`tests/sweep.rs`")),
+        ("crowd_with_crashes.rs", crowd.replace(".never_crashes(\"office\")", "")),
+        ("crowd.rs", crowd),
     ] {
-        let file = Path::new(&env::var_os("OUT_DIR").expect("cargo says where")).join(name);
-        fs::write(file, text).expect("it can be written there");
+        let file = Path::new(&env::var_os("OUT_DIR").expect("Cargo sets OUT_DIR")).join(name);
+        fs::write(file, text).expect("OUT_DIR is writable");
     }
 }

@@ -14,7 +14,6 @@ mod disks;
 mod durability;
 mod engine;
 mod faults;
-mod guide;
 mod http;
 mod import_cycles;
 mod interventions;
