@@ -1,7 +1,7 @@
-//! Finds out from which commit this is built, so that `--version` can say so.
+//! Records the source commit for `--version`.
 //!
-//! Git knows it in a checkout, and cargo has written it down in a package. Elsewhere nobody knows, and
-//! nothing is said.
+//! The commit comes from cargo's metadata in a package, or from git in a checkout. Otherwise it is
+//! omitted.
 
 use std::path::Path;
 use std::process::Command;
@@ -13,14 +13,14 @@ fn main() {
     println!("cargo::rustc-env=HOLDOVER_COMMIT={commit}");
 }
 
-/// What cargo writes beside the manifest when it makes a package.
+/// Reads the commit that `cargo package` records beside the manifest.
 fn of_the_package() -> Option<String> {
     let text = std::fs::read_to_string(".cargo_vcs_info.json").ok()?;
     commit(text.split("\"sha1\": \"").nth(1)?.split('"').next()?)
 }
 
 fn of_the_checkout() -> Option<String> {
-    // Only of a repository that is this one, and not of one that it was copied into.
+    // A vendored copy must not report the commit of the repository that contains it.
     if !Path::new("../ARCHITECTURE.md").exists() {
         return None;
     }

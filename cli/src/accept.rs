@@ -8,56 +8,54 @@ use holdover::report::case;
 use holdover::sweep::Sweep;
 
 use crate::cases::CaseFiles;
+use crate::jobs::Jobs;
 use crate::progress::Watch;
 use crate::{Problem, Verdict, interrupt};
 
-/// Runs what the rows of the acceptance table need, and says for each whether it passes, with
-/// the runs behind it.
+/// Run the acceptance checklist and report the result and evidence for each row.
 ///
-/// Exit code 0: every row passes and nothing else was found. 1: anything else.
+/// Exits with 0 if every row passes and no other failure was found, 1 otherwise, and 2 on invalid
+/// input.
 #[derive(clap::Args)]
 #[command(after_help = "\
-Examples, after the name of this program:
-  accept                          the table
-  accept --markdown > packet.md   with the evidence, for a review")]
+Examples (after the program name):
+  accept                          print the checklist
+  accept --markdown > packet.md   write a review packet with the evidence")]
 pub struct Arguments {
-    /// How many seeds are swept beside the runs that are planned for the rows.
+    /// Number of seeds to sweep in addition to the runs that the rows require.
     #[arg(long, value_name = "N", default_value_t = SEEDS)]
     seeds: u64,
-    /// How many runs happen at once; as many as there are cores, if not given.
-    #[arg(long, short, value_name = "N", alias = "threads")]
-    jobs: Option<usize>,
-    /// Save the plan of each row's example here, to be replayed.
+    #[command(flatten)]
+    jobs: Jobs,
+    /// Save the plan of each row's example run in this directory, for `replay`.
     #[arg(long, value_name = "DIR")]
     save: Option<PathBuf>,
     /// Print one JSON object instead of text.
     #[arg(long, conflicts_with = "markdown")]
     json: bool,
-    /// Print a packet for a review instead: the table, what was promised, findings, evidence.
+    /// Print a Markdown review packet: checklist, fault-model assumptions, findings and evidence.
     #[arg(long)]
     markdown: bool,
     #[command(flatten)]
     cases: CaseFiles,
 }
 
-/// Does what the arguments ask for, with the rows of the system that a sweep is about.
+/// Runs the acceptance checklist of the sweep's system.
 ///
 /// # Errors
 ///
-/// When they ask for what there is not, the system has no rows, or a plan cannot be saved.
+/// Returns an error if an argument is invalid, the system defines no rows, or a plan cannot be
+/// saved.
 pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     let mut acceptance = Acceptance::new(sweep).seeds(arguments.seeds);
     if acceptance.rows.is_empty() {
         let name = acceptance.sweep.system.name();
         return Err(format!(
-            "`{name}` has no acceptance table: `System::acceptance` gives its rows"
+            "`{name}` has no acceptance table; implement `System::acceptance` to define its rows"
         )
         .into());
     }
-    match arguments.jobs {
-        Some(0) => return Err("--jobs 0: at least one run has to happen at once".into()),
-        Some(jobs) => acceptance = acceptance.jobs(jobs),
-        None => {}
+    if let Some(jobs) = arguments.jobs.requested()? { acceptance = acceptance.jobs(jobs);
     }
     arguments.cases.check()?;
     acceptance.sweep = acceptance.sweep.stopped_by(interrupt::flag()?);

@@ -1,4 +1,4 @@
-//! What came of each rule, situation, plan and row, for build servers: as files, and as annotations.
+//! Test results for CI: JUnit XML, JSON Lines and GitHub Actions annotations.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,31 +8,31 @@ use holdover::report::{annotation, junit};
 
 use crate::Problem;
 
-/// Where cases are written.
+/// The `--junit` and `--jsonl` flags.
 #[derive(clap::Args, Clone, Default)]
 pub struct CaseFiles {
-    /// Write a case for each rule, situation, saved plan and row into this file, as JUnit XML.
+    /// Write JUnit XML, with one test case per rule, situation, saved plan or checklist row.
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
-    /// Write the same as JSON, one case a line.
+    /// Write the same test cases as JSON Lines.
     #[arg(long, value_name = "FILE")]
     jsonl: Option<PathBuf>,
 }
 
 impl CaseFiles {
-    /// Looks whether they can be written: better known before long work than after.
+    /// Validates the output paths, so that a long command can fail before it starts.
     ///
     /// # Errors
     ///
-    /// When the folder of one is not there.
+    /// Returns an error if a path is a directory or its parent directory does not exist.
     pub fn check(&self) -> Result<(), Problem> {
         for (flag, file) in [("--junit", &self.junit), ("--jsonl", &self.jsonl)] {
             let Some(file) = file else { continue };
             let folder = file.parent().filter(|folder| *folder != Path::new(""));
             let problem = match folder {
-                _ if file.is_dir() => "it is a folder".to_owned(),
+                _ if file.is_dir() => "is a directory".to_owned(),
                 Some(folder) if !folder.is_dir() => {
-                    format!("there is no folder {}", folder.display())
+                    format!("directory {} does not exist", folder.display())
                 }
                 _ => continue,
             };
@@ -41,18 +41,19 @@ impl CaseFiles {
         Ok(())
     }
 
-    /// Writes them where that is wanted. In a workflow of GitHub, what failed is an annotation, too.
+    /// Writes the requested files. Under GitHub Actions, also prints an annotation for each
+    /// failure.
     ///
     /// # Errors
     ///
-    /// When a file cannot be written.
+    /// Returns an error if a file cannot be written.
     pub fn write(&self, cases: impl FnOnce() -> Vec<Case>) -> Result<(), Problem> {
         if self.junit.is_none() && self.jsonl.is_none() && !annotation::are_wanted() {
             return Ok(());
         }
         let cases = cases();
         if annotation::are_wanted() {
-            // There they are read as well, and standard output may be JSON.
+            // GitHub also reads annotations from standard error, and standard output may be JSON.
             eprint!("{}", annotation::lines(&cases));
         }
         let write = |flag: &str, file: &Option<PathBuf>, text: &dyn Fn() -> String| {

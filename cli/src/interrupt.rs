@@ -1,4 +1,4 @@
-//! Ctrl-C: the first asks for what has been found so far, the second ends at once.
+//! Ctrl-C handling: the first signal requests partial results, and the second exits.
 
 use std::process;
 use std::sync::Arc;
@@ -6,14 +6,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::Problem;
 
-/// What a shell takes for "ended by an interrupt": 128 and the number of the signal.
+/// The conventional exit code after SIGINT: 128 plus the signal number.
 const INTERRUPTED: i32 = 130;
 
-/// Is true from the first interrupt on. A process asks for it once.
+/// Installs the Ctrl-C handler and returns a flag that the first signal sets.
 ///
 /// # Errors
 ///
-/// When the system does not let it hear of interrupts.
+/// Returns an error if the handler cannot be installed. A process can install it only once.
 pub fn flag() -> Result<Arc<AtomicBool>, Problem> {
     let flag = Arc::new(AtomicBool::new(false));
     let raised = Arc::clone(&flag);
@@ -21,7 +21,7 @@ pub fn flag() -> Result<Arc<AtomicBool>, Problem> {
         if raised.swap(true, Ordering::Relaxed) {
             process::exit(INTERRUPTED);
         }
-        eprintln!("\ninterrupted: what has been found so far follows; once more ends at once");
+        eprintln!("\ninterrupted: printing partial results; press Ctrl-C again to exit immediately");
     })?;
     Ok(flag)
 }

@@ -1,7 +1,7 @@
-//! The command line of a system: `sweep`, `replay`, `accept`, `situations`, and what a shell wants to know
-//! of them.
+//! A command-line interface for any system under test.
 //!
-//! A binary of your own is one line:
+//! [`main`] gives your binary the subcommands `sweep`, `replay`, `accept`, `situations`,
+//! `completions` and `man`:
 //!
 //! ```no_run
 //! # fn shop() -> holdover::system::Closure { holdover::system("shop", |_| ()) }
@@ -10,12 +10,16 @@
 //! }
 //! ```
 //!
-//! Exit codes: 0 all held, 1 something was found, 2 the input was wrong. The `holdover` command has the
-//! same four for the reference system, and others for its designs.
+//! The exit code is 0 if every rule held, 1 if a failure was found or the check was incomplete, and
+//! 2 on invalid input.
+//!
+//! This package also contains the `holdover` binary, which runs these subcommands on the reference
+//! system and adds others that check designs and audit logs.
 
 pub mod accept;
 pub mod cases;
 pub mod interrupt;
+pub mod jobs;
 pub mod manual;
 pub mod near;
 pub mod output;
@@ -24,6 +28,7 @@ pub mod progress;
 pub mod replay;
 pub mod situations;
 pub mod sweep;
+mod system_of;
 
 use std::process::ExitCode;
 
@@ -34,22 +39,22 @@ use holdover::sweep::Sweep;
 use holdover::system::AnySystem;
 pub use output::{note, page, say};
 
-/// What a command found.
+/// The result of a command, which determines its exit code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// Nothing.
+    /// Every check passed (exit code 0).
     Holds,
-    /// Something.
+    /// A failure was found, or the check was incomplete (exit code 1).
     Found,
 }
 
-/// Why a command could not do its work: one line for the reader.
+/// An error that stops a command. It is printed as one line, with exit code 2.
 pub type Problem = Box<dyn std::error::Error>;
 
-/// The version of this software, with the commit from which it was built where that is known.
+/// The crate version, followed by the source commit if it is known.
 pub const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), env!("HOLDOVER_COMMIT"));
 
-/// Sweeps a system through thousands of faulty runs, and shows each of them again.
+/// Deterministic simulation testing: run this system under injected faults and replay failures.
 #[derive(Parser)]
 #[command(version = VERSION, max_term_width = 100, after_help = EXIT_CODES)]
 struct Arguments {
@@ -59,9 +64,8 @@ struct Arguments {
     command: Command,
 }
 
-/// What stands at the end of each help that has no other end.
-pub const EXIT_CODES: &str = "Exit code 0: all held. 1: something was found, or not everything was \
-                              looked at. 2: the input was wrong.";
+/// The description of the exit codes at the end of the top-level help.
+pub const EXIT_CODES: &str = "Exit codes: 0 passed, 1 failed or incomplete, 2 invalid input.";
 
 #[derive(Subcommand)]
 enum Command {
@@ -73,7 +77,7 @@ enum Command {
     Man(manual::Man),
 }
 
-/// The whole of a binary that deals with one system.
+/// Parses the process arguments, runs the subcommand on `system` and returns the exit code.
 pub fn main(system: impl Into<AnySystem>) -> ExitCode {
     let arguments = parse::<Arguments>();
     arguments.loudness.apply();
@@ -95,7 +99,7 @@ pub fn main(system: impl Into<AnySystem>) -> ExitCode {
     })
 }
 
-/// Reads the arguments of this process. Help and versions are printed in full, wrong usage in one line.
+/// Parses the process arguments. Exits after printing help, the version or a one-line usage error.
 pub fn parse<A: Parser>() -> A {
     A::try_parse().unwrap_or_else(|error| refuse(&error))
 }
@@ -111,7 +115,7 @@ fn refuse(error: &clap::Error) -> ! {
     std::process::exit(2)
 }
 
-/// The exit code of what a command found; a problem is printed.
+/// Converts a command's result to an exit code, printing any error to standard error.
 pub fn end(result: Result<Verdict, Problem>) -> ExitCode {
     match result {
         Ok(Verdict::Holds) => ExitCode::SUCCESS,

@@ -1,4 +1,4 @@
-//! `completions` and `man`: what a shell and its users want to know of a command.
+//! `completions` and `man`: shell completion scripts and manual pages.
 
 use std::path::PathBuf;
 
@@ -7,7 +7,7 @@ use clap_complete::Shell;
 
 use crate::{Problem, Verdict};
 
-/// Prints what a shell needs to complete this command.
+/// Print a shell completion script.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -15,28 +15,28 @@ Examples:
   holdover completions zsh > ~/.zfunc/_holdover
   holdover completions fish > ~/.config/fish/completions/holdover.fish")]
 pub struct Completions {
-    /// For which shell.
+    /// Shell to generate the script for.
     #[arg(value_name = "SHELL")]
     shell: Shell,
 }
 
-/// Writes the manual pages, one for each command, into a folder.
+/// Write a manual page for each command.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Example:
   holdover man ~/.local/share/man/man1")]
 pub struct Man {
-    /// Which folder; it is made if it is not there.
+    /// Output directory, created if it does not exist.
     #[arg(value_name = "DIR", default_value = "man")]
     folder: PathBuf,
 }
 
 impl Completions {
-    /// Prints them for the command of this process.
+    /// Prints the completion script for `command`.
     ///
     /// # Errors
     ///
-    /// When they are no text, which they are.
+    /// Returns an error if the generated script is not valid UTF-8.
     pub fn run(&self, mut command: Command) -> Result<Verdict, Problem> {
         let (name, mut script) = (name_of(&command), Vec::new());
         clap_complete::generate(self.shell, &mut command, name, &mut script);
@@ -46,22 +46,22 @@ impl Completions {
 }
 
 impl Man {
-    /// Writes them for the command of this process.
+    /// Writes the manual pages for `command` and its subcommands.
     ///
     /// # Errors
     ///
-    /// When a file cannot be written.
+    /// Returns an error if a file cannot be written.
     pub fn run(&self, command: Command) -> Result<Verdict, Problem> {
         let failed = |error| format!("{}: {error}", self.folder.display());
         std::fs::create_dir_all(&self.folder).map_err(failed)?;
         let name = name_of(&command);
         clap_mangen::generate_to(command.name(name), &self.folder).map_err(failed)?;
-        crate::note(&format!("written to {}", self.folder.display()));
+        crate::note(&format!("wrote manual pages to {}", self.folder.display()));
         Ok(Verdict::Holds)
     }
 }
 
-/// By which name this process was started: a system's own command is called as its owner likes.
+/// Returns the executable's name, since a user's binary can have any name.
 fn name_of(command: &Command) -> String {
     let program = std::env::current_exe().ok();
     let name = program.as_deref().and_then(std::path::Path::file_stem);

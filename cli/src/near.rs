@@ -1,18 +1,18 @@
-//! What somebody may have meant who has written something that there is not.
+//! "Did you mean" suggestions for misspelled names and paths.
 
 use std::path::Path;
 
-/// The nearest of the words that there are, to be put after the wrong one; nothing if none is near.
+/// Returns ` (did you mean X?)` for the closest known word, or an empty string if none is close.
 pub fn word<'a>(written: &str, known: impl IntoIterator<Item = &'a str>) -> String {
     let distance = |known: &&str| strsim::damerau_levenshtein(written, known);
     let nearest = known.into_iter().min_by_key(distance);
-    // A word may have a mistake in every third letter.
+    // Allow one edit per three characters.
     let is_near = |near: &&str| distance(near) <= written.chars().count().max(3) / 3;
     let nearest = nearest.filter(is_near);
     nearest.map_or_else(String::new, |near| format!(" (did you mean {near}?)"))
 }
 
-/// The nearest file of the same folder, in the same way; nothing if the file itself is there.
+/// Like [`word`], for the files in the same directory. Returns an empty string if `written` exists.
 pub fn file(written: &Path) -> String {
     let folder = match written.parent() {
         Some(folder) if folder != Path::new("") => folder,

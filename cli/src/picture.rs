@@ -1,4 +1,4 @@
-//! A run for the eyes: as a page with its timeline, for Perfetto, and as the trace from which both are made.
+//! Run exports: the HTML timeline, the Perfetto trace and the JSON trace behind both.
 
 use std::path::{Path, PathBuf};
 
@@ -8,27 +8,28 @@ use holdover::sweep::Shown;
 use holdover::system::AnySystem;
 use holdover::trace::Trace;
 
+use crate::system_of::SystemOf;
 use crate::{Problem, note};
 
-/// Which pictures are wanted, and where.
+/// The `--html`, `--perfetto` and `--trace` flags.
 #[derive(clap::Args)]
 pub struct Pictures {
-    /// Write a page with the timeline: one file for any browser, which needs no network.
+    /// Write the timeline as a self-contained HTML file.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// Write the run in the trace format of Chrome, for <https://ui.perfetto.dev>.
+    /// Write the run in Chrome trace format, for <https://ui.perfetto.dev>.
     #[arg(long, value_name = "FILE")]
     perfetto: Option<PathBuf>,
-    /// Write the run as data: JSON, as docs/trace.md describes it.
+    /// Write the run as a JSON trace (see docs/trace.md).
     #[arg(long, value_name = "FILE")]
     trace: Option<PathBuf>,
 }
 
-/// What a run is held against.
+/// The `--against` flag, which selects a second run to compare with.
 #[derive(clap::Args)]
 pub struct Against {
-    /// Have the page show another run beside this one, with the first difference marked: that of a saved plan,
-    /// or the nearest that holds, which is the same plan without one fault.
+    /// Show a second run in the HTML timeline and mark the first difference. Takes a saved plan, or
+    /// `nearest` for the closest passing run: the same plan with one fault removed.
     #[arg(long, value_name = "FILE|nearest", num_args = 0..=1, default_missing_value = NEAREST, requires = "html")]
     against: Option<String>,
 }
@@ -36,25 +37,26 @@ pub struct Against {
 const NEAREST: &str = "nearest";
 
 impl Pictures {
-    /// Whether any is wanted.
+    /// Returns `true` if any export was requested.
     pub fn are_wanted(&self) -> bool {
         self.html.is_some() || self.perfetto.is_some() || self.trace.is_some()
     }
 
-    /// Writes those that are wanted of a trace.
+    /// Writes the requested exports of `trace`.
     ///
     /// # Errors
     ///
-    /// When a file cannot be written.
+    /// Returns an error if a file cannot be written.
     pub fn write(&self, trace: &Trace) -> Result<(), Problem> {
         self.write_with(trace, || Ok(html::timeline(trace)))
     }
 
-    /// Writes those that are wanted of what was found, or says that there is none, and why.
+    /// Writes the requested exports of a finding. If there is no finding, prints `why_none`
+    /// instead.
     ///
     /// # Errors
     ///
-    /// When a file cannot be written.
+    /// Returns an error if a file cannot be written.
     pub fn write_found<T>(
         &self,
         found: Option<T>,
@@ -65,7 +67,7 @@ impl Pictures {
             _ if !self.are_wanted() => Ok(()),
             Some(found) => self.write(&trace(found)),
             None => {
-                note(&format!("{why_none}, so there is no picture"));
+                note(&format!("{why_none}, so no timeline or trace was written"));
                 Ok(())
             }
         }
@@ -88,17 +90,17 @@ impl Pictures {
         Ok(())
     }
 
-    /// Does a run once more, and writes what is wanted of it.
+    /// Repeats a run with tracing enabled and writes the requested exports.
     ///
     /// # Errors
     ///
-    /// When a file cannot be written, or there is nothing to hold the run against.
+    /// Returns an error if a file cannot be written or `--against` yields no run to compare with.
     pub fn draw(
         &self,
         system: &AnySystem,
         shown: &Shown,
         against: &Against,
-        system_of: crate::replay::SystemOf<'_>,
+        system_of: SystemOf<'_>,
     ) -> Result<(), Problem> {
         if !self.are_wanted() {
             return Ok(());
@@ -120,22 +122,22 @@ impl Pictures {
 
 fn beside_the_nearest(system: &AnySystem, plan: &Plan, trace: &Trace) -> Result<String, Problem> {
     if trace.found.is_none() {
-        return Err("--against nearest: this run holds; say which one it is held against".into());
+        return Err("--against nearest needs a failing run, but this run passed; use --against FILE".into());
     }
     let Some((nearest, without)) = Trace::nearest_that_holds(system, plan)? else {
         return Err(
-            "--against nearest: it fails without any fault, so no run of this plan holds".into()
+            "--against nearest: this plan also fails without faults; use --against FILE".into()
         );
     };
-    let heading = format!("It holds without: {without}");
+    let heading = format!("Passes without: {without}");
     Ok(html::side_by_side(("This run", trace), (&heading, &nearest)))
 }
 
-/// Writes a picture, and says where on standard error.
+/// Writes `text` to `file` and reports the path on standard error.
 ///
 /// # Errors
 ///
-/// When the file cannot be written.
+/// Returns an error if the file cannot be written.
 pub fn write(file: &Path, text: &str) -> Result<(), Problem> {
     std::fs::write(file, text).map_err(|error| format!("{}: {error}", file.display()))?;
     note(&format!("wrote {}", file.display()));

@@ -1,5 +1,4 @@
-//! Where long work stands: a bar on a terminal; elsewhere a line now and then, so that a log shows
-//! that there is work going on, and how long it may take.
+//! Progress reporting: a bar on a terminal, and periodic lines with a time estimate elsewhere.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,37 +8,37 @@ use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 
-/// When there is a first line where nobody watches a bar: whoever waits wants to know how long.
+/// Delay before the first progress line when there is no terminal.
 const REPORT_AFTER: Duration = Duration::from_secs(2);
 
-/// How often there is another one.
+/// Interval between later progress lines.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 
-/// How often a bar moves if nothing else happens.
+/// Interval between redraws of an idle bar.
 const TICK_EVERY: Duration = Duration::from_millis(200);
 
-/// Shows where work stands until it is finished.
+/// A progress indicator on standard error.
 pub struct Watch {
     bar: ProgressBar,
     reporter: Option<Reporter>,
-    /// How many pieces were done when the stage began.
+    /// Items already completed when the current stage began.
     done_before: AtomicU64,
 }
 
-/// Says where a bar would stand.
+/// A thread that prints the state of a hidden bar.
 struct Reporter {
-    /// It ends once this is gone.
+    /// Dropping this sender stops the thread.
     lifeline: Sender<()>,
     thread: JoinHandle<()>,
 }
 
 impl Watch {
-    /// For work that is told of in a line.
+    /// Creates a spinner with a status line. Update it with [`tell`](Self::tell).
     pub fn telling() -> Self {
         Self::new(ProgressBar::new_spinner(), "{spinner} {elapsed} {msg}")
     }
 
-    /// For work that comes in stages, each with pieces that are counted.
+    /// Creates a bar that counts items in stages. Update it with [`count`](Self::count).
     pub fn counting() -> Self {
         let template = "{prefix} {bar:20} {pos}/{len}  {rate}{elapsed}, {ahead}  {wide_msg}";
         Self::new(ProgressBar::new(0), template)
@@ -65,7 +64,7 @@ impl Watch {
                 let mut pause = REPORT_AFTER;
                 while ended.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
                     pause = REPORT_EVERY;
-                    // A search that has only begun has nothing to tell yet.
+                    // A search that has just started has no status yet.
                     let line = line(&bar);
                     if !line.is_empty() {
                         eprintln!("{line}");
@@ -80,13 +79,13 @@ impl Watch {
         Self { bar, reporter, done_before: AtomicU64::new(0) }
     }
 
-    /// Where it stands, in a line.
+    /// Sets the status line.
     pub fn tell(&self, line: String) {
         self.bar.set_message(line);
     }
 
-    /// Which stage it is in, how many pieces are done, of how many, and what else there is to say.
-    /// A stage in which some are done already begins where it is.
+    /// Reports that `done` of `of` items are complete. When `stage` changes, the bar restarts and
+    /// excludes the items already done.
     pub fn count(&self, stage: &str, done: u64, of: u64, remark: String) {
         if self.bar.prefix() != stage {
             self.done_before.store(done, Ordering::Relaxed);
@@ -96,16 +95,16 @@ impl Watch {
         }
         let before = self.done_before.load(Ordering::Relaxed);
         self.bar.set_length(of.saturating_sub(before));
-        // Several threads tell of what they have done, and may be late.
+        // Updates from several threads can arrive out of order.
         self.bar.set_position(self.bar.position().max(done.saturating_sub(before)));
         self.bar.set_message(remark);
     }
 
-    /// Takes the bar away.
+    /// Removes the indicator.
     ///
     /// # Panics
     ///
-    /// When the thread that told of it has.
+    /// Panics if the reporting thread panicked.
     pub fn finish(self) {
         self.bar.finish_and_clear();
         if let Some(Reporter { lifeline, thread }) = self.reporter {
@@ -115,7 +114,7 @@ impl Watch {
     }
 }
 
-/// What a bar shows, as a line of a log.
+/// Formats a bar as a log line.
 fn line(bar: &ProgressBar) -> String {
     let (Some(of), remark) = (bar.length(), bar.message()) else { return bar.message() };
     let (done, elapsed) = (bar.position(), bar.elapsed());
@@ -125,15 +124,15 @@ fn line(bar: &ProgressBar) -> String {
     line.trim_end_matches("; ").to_owned()
 }
 
-/// How many findings there are so far.
+/// Formats the number of failures so far.
 pub(crate) fn found(findings: usize) -> String {
     match findings {
-        0 => "nothing found so far".into(),
-        findings => format!("{findings} found so far"),
+        0 => "no failures so far".into(),
+        findings => format!("{findings} failed so far"),
     }
 }
 
-/// How many pieces are done in a second, where there are many.
+/// Formats the throughput, unless it is too low or too early to be useful.
 fn rate(done: u64, elapsed: Duration) -> String {
     let milliseconds = elapsed.as_millis().max(1);
     match u128::from(done) * 1000 / milliseconds {
@@ -142,7 +141,7 @@ fn rate(done: u64, elapsed: Duration) -> String {
     }
 }
 
-/// How much longer it takes if it goes on as it has so far.
+/// Estimates the remaining time from the average rate so far.
 fn ahead(done: u64, of: u64, elapsed: Duration) -> String {
     match u32::try_from(done) {
         Ok(done @ 1..) => {
@@ -153,7 +152,7 @@ fn ahead(done: u64, of: u64, elapsed: Duration) -> String {
     }
 }
 
-/// A duration that is an estimate, or need not be known better.
+/// Formats an approximate duration, such as `about 3 min`.
 pub fn roughly(duration: Duration) -> String {
     match duration.as_secs() {
         seconds @ 0..90 => format!("about {} s", seconds.max(1)),

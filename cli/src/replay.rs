@@ -1,39 +1,38 @@
-//! `replay`: one run once more, or all that were saved.
+//! `replay`: reproduction of one run, or of every saved plan.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
-use holdover::plan::{PlanError, SavedPlan};
+use holdover::plan::SavedPlan;
 use holdover::random::Seed;
 use holdover::report::{case, json, receipts, terminal};
 use holdover::sweep::{Corpus, Replayed, Shown, Sweep, replay};
-use holdover::system::AnySystem;
 
 use crate::cases::CaseFiles;
 use crate::picture::{self, Against, Pictures};
 use crate::progress::{Watch, found};
+pub use crate::system_of::SystemOf;
 use crate::{Problem, Verdict, interrupt, near};
 
-/// Runs a saved plan or a seed once more, and compares digest and verdict with what was
-/// saved.
+/// Replay a saved plan or a seed, and compare its digest and verdict with the saved ones.
 ///
-/// Exit code of one plan or seed: 0 if all held, 1 if something was found. With --all: 0 if every
-/// plan shows what it showed, also if its digest is stale because the code has moved since; 1 if
-/// one shows something else.
+/// For one plan or seed, exits with 0 if the run passes and 1 if it fails. With --all, exits with 0
+/// if every plan reproduces its saved verdict, even if a code change has made its digest stale, and
+/// 1 otherwise. Exits with 2 on invalid input.
 #[derive(clap::Args)]
 #[command(after_help = "\
-Examples, after the name of this program:
-  replay seeds/FILE.toml   a run that has failed, once more
-  replay 13                the run of a seed
-  replay --all             everything that was saved")]
+Examples (after the program name):
+  replay seeds/FILE.toml   reproduce a saved failure
+  replay 13                run one seed
+  replay --all             replay every saved plan")]
 pub struct Arguments {
-    /// A file that a sweep has saved, or a seed; with --all, a folder of such files [seeds].
+    /// A plan saved by a sweep, or a seed. With --all, a directory of plans (default: seeds).
     #[arg(value_name = "FILE|SEED|DIR", required_unless_present = "all")]
     target: Option<String>,
-    /// Run all plans of a folder.
+    /// Replay every plan in the directory.
     #[arg(long)]
     all: bool,
-    /// Write what plans show now into their files, if it is what they showed in another run.
+    /// Update stale digests in saved plans whose verdict has not changed.
     #[arg(long, requires = "all")]
     update: bool,
     /// Print one JSON object instead of text.
@@ -43,7 +42,8 @@ pub struct Arguments {
     pictures: Pictures,
     #[command(flatten)]
     against: Against,
-    /// Write what each host has said into a file of its own in this folder, as production would: for `holdover audit`.
+    /// Write one event log per host into this directory, in the production format that `holdover
+    /// audit` reads.
     #[arg(long, value_name = "DIR", conflicts_with = "all")]
     receipts: Option<PathBuf>,
     #[command(flatten)]
@@ -51,20 +51,19 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    /// Whether it is a seed that is to be run.
+    /// Returns `true` if the target is a seed rather than a path.
     pub fn is_seed(&self) -> bool {
         !self.all && self.target.as_ref().is_some_and(|target| target.parse::<u64>().is_ok())
     }
 }
 
-/// Tells which system a saved plan, from a file of this name, is run on.
-pub type SystemOf<'a> = &'a dyn Fn(&str, &SavedPlan) -> Result<AnySystem, PlanError>;
-
-/// Does what the arguments ask for. `sweep` is for seeds, `system` for saved plans.
+/// Runs `replay`. `sweep` generates the plan of a seed, and `system` finds the system of a saved
+/// plan.
 ///
 /// # Errors
 ///
-/// When there is nothing to replay, or what there is cannot be read or is of another system.
+/// Returns an error if there is nothing to replay, or a plan is unreadable or belongs to another
+/// system.
 pub fn run(
     arguments: &Arguments,
     sweep: &dyn Fn() -> Result<Sweep, Problem>,
@@ -74,7 +73,8 @@ pub fn run(
     let target = arguments.target.as_deref();
     if arguments.all {
         if arguments.pictures.are_wanted() {
-            return Err("--all: a picture is one of a single run; name its file or its seed".into());
+            return Err("--html, --perfetto and --trace export a single run; replace --all with a \
+                 file or seed".into());
         }
         return replay_all(arguments, Path::new(target.unwrap_or("seeds")), system);
     }
@@ -128,9 +128,9 @@ fn replay_all(
 ) -> Result<Verdict, Problem> {
     let corpus = Corpus::load(folder)?;
     if corpus.plans().is_empty() {
-        return Err(format!("{}: there are no saved plans", folder.display()).into());
+        return Err(format!("{}: no saved plans found", folder.display()).into());
     }
-    announce(&format!("folder={} plans={}", folder.display(), corpus.plans().len()));
+    announce(&format!("directory={} plans={}", folder.display(), corpus.plans().len()));
     let of_plan = |saved: &SavedPlan| system(&folder.display().to_string(), saved);
     let (stop, watch, of) = (interrupt::flag()?, Watch::counting(), corpus.plans().len());
     watch.count("plans", 0, of as u64, String::new());
@@ -156,7 +156,7 @@ fn replay_all(
         crate::say(&terminal::corpus(&replayed));
     }
     if updated > 0 {
-        crate::note(&format!("updated {updated} files"));
+        crate::note(&format!("plans updated: {updated}"));
     }
     arguments.cases.write(|| case::of_corpus(&replayed, |one| one.standing().is_refound()))?;
     let is_whole = replayed.len() == of;

@@ -1,11 +1,11 @@
-//! `situations`: what a sweep counts.
+//! `situations`: the list of coverage goals.
 
 use holdover::situation::Situation;
 use serde::Serialize;
 
 use crate::{Problem, Verdict};
 
-/// Lists the situations: named moments that every sweep counts and can be told to require.
+/// List the situations: coverage goals that a sweep counts and `sweep --require` enforces.
 #[derive(clap::Args)]
 pub struct Arguments {
     /// Print a JSON list instead of text.
@@ -20,11 +20,11 @@ struct Row<'a> {
     source: Option<&'a str>,
 }
 
-/// Lists these.
+/// Prints each situation with its description.
 ///
 /// # Errors
 ///
-/// When they cannot be printed.
+/// Returns an error if JSON serialization fails.
 pub fn run(arguments: &Arguments, situations: &[Situation]) -> Result<Verdict, Problem> {
     if arguments.json {
         let row = |one| {

@@ -1,4 +1,4 @@
-//! `sweep`: thousands of runs.
+//! `sweep`: many simulated runs under injected faults.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -11,52 +11,51 @@ use holdover::situation::Situation;
 use holdover::sweep::{Asked, Example, Outcome, Replayed, Sweep};
 
 use crate::cases::CaseFiles;
+use crate::jobs::Jobs;
 use crate::progress::{Watch, found};
 use crate::{Problem, Verdict, interrupt, near};
 
-/// Runs the system many times under faults and checks on every event what has to hold.
+/// Run the system many times under injected faults, checking its rules on every event.
 #[derive(clap::Args)]
 #[command(after_help = "\
-Examples, after the name of this program:
-  sweep                              a thousand runs
-  sweep --seeds 50000 --require all  many, which have to come to every situation
-  sweep --seeds 13..14               exactly one seed
-  sweep --quiet --junit results.xml  for a build server")]
+Examples (after the program name):
+  sweep                              simulate 1,000 runs
+  sweep --seeds 50000 --require all  fail unless every situation is reached
+  sweep --seeds 13..14               run exactly one seed
+  sweep --quiet --junit results.xml  write results for CI")]
 pub struct Arguments {
-    /// How much: N runs, or exactly the seeds A..B.
+    /// Number of runs (N), or an exact range of seeds (A..B).
     #[arg(long, value_name = "N|A..B", default_value = "1000")]
     seeds: String,
-    /// Where the plans come from: the shares of the matrix (every moment with every fault, in an
-    /// order of its own), of seeds, and of mutants of what reached something new. By default
-    /// matrix=3,swarm=2,mutation=1, with A..B swarm=1.
+    /// Relative weights of the plan generators: `matrix` systematically injects each fault at each
+    /// moment, `swarm` samples random seeds, and `mutation` varies plans that reached new coverage.
+    /// The default is matrix=3,swarm=2,mutation=1, or swarm=1 for a range of seeds.
     #[arg(long, value_name = "MIX")]
     mix: Option<String>,
-    /// How many runs happen at once; as many as there are cores, if not given.
-    #[arg(long, short, value_name = "N", alias = "threads")]
-    jobs: Option<usize>,
-    /// Where failing plans are saved. The plans there of a system of the same name are run first, with
-    /// the system as it is now.
+    #[command(flatten)]
+    jobs: Jobs,
+    /// Directory for failing plans. Plans already saved there under this system's name are replayed
+    /// first, as regression tests against the current code.
     #[arg(long, value_name = "DIR", default_value = "seeds")]
     save: PathBuf,
-    /// Run every seed twice and compare the two runs; name the first event that differs.
+    /// Run every seed twice and report the first event that differs.
     #[arg(long)]
     check_determinism: bool,
-    /// After how much real time a run whose code never awaits counts as hung. It cannot be
-    /// stopped, so the sweep then ends.
+    /// Wall-clock time after which a run that never yields counts as hung. A hung run cannot be
+    /// stopped, so it ends the sweep.
     #[arg(long, value_name = "SECONDS", default_value = "30")]
     hang_after: u64,
-    /// A situation without which the sweep fails, or `all`; may be given several times.
-    /// The command `situations` lists them.
+    /// Fail unless some run reaches this situation (coverage goal). Repeatable; `all` requires
+    /// every one that the `situations` command lists.
     #[arg(long, value_name = "NAME|all")]
     require: Vec<String>,
-    /// Save and show failing plans as they are, instead of taking away first what the failure
-    /// does not need.
+    /// Save and print failing plans without shrinking them.
     #[arg(long)]
     no_shrink: bool,
-    /// How long a failing plan is shrunk, at most.
+    /// Time limit for shrinking each failing plan.
     #[arg(long, value_name = "SECONDS", default_value = "10", conflicts_with = "no_shrink")]
     shrink_seconds: u64,
-    /// Write a page about the sweep: one file for any browser, with the timelines of what was found.
+    /// Write a self-contained HTML report with the timelines of the failures.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
     /// Print one JSON object instead of text.
@@ -66,24 +65,21 @@ pub struct Arguments {
     cases: CaseFiles,
 }
 
-/// Does what the arguments ask for.
+/// Applies the arguments to `sweep`, runs it and prints the report.
 ///
 /// # Errors
 ///
-/// When they ask for what there is not, or a plan cannot be read or saved.
+/// Returns an error if an argument is invalid, or a plan cannot be read or saved.
 pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     let mut sweep = sweep.asked(Asked::parse("--seeds", &arguments.seeds)?);
     if let Some(mix) = &arguments.mix {
         sweep = sweep.mix(mix.parse().map_err(|error| format!("--mix: {error}"))?);
     }
-    if let Some(jobs) = arguments.jobs {
-        if jobs == 0 {
-            return Err("--jobs 0: at least one run has to happen at once".into());
-        }
+    if let Some(jobs) = arguments.jobs.requested()? {
         sweep = sweep.jobs(jobs);
     }
     if arguments.hang_after == 0 {
-        return Err("--hang-after 0: it has to be at least one second".into());
+        return Err("--hang-after 0: must be at least one second".into());
     }
     sweep = sweep.hang_after(Duration::from_secs(arguments.hang_after));
     if arguments.check_determinism {
@@ -96,7 +92,7 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     arguments.cases.check()?;
     sweep = sweep.corpus(&arguments.save).stopped_by(interrupt::flag()?);
 
-    // Before anything runs, so that a process that dies has said what it was doing.
+    // Print the header first, so that the log identifies the sweep even if the process dies.
     let headline = terminal::headline(&sweep);
     if arguments.json {
         crate::note(&headline);
@@ -123,7 +119,7 @@ fn require(sweep: Sweep, name: &str) -> Result<Sweep, Problem> {
         let near = near::word(name, known.iter().copied());
         let known = known.join(", ");
         return Err(
-            format!("--require {name}: no such situation{near}; there are: all, {known}").into()
+            format!("--require {name}: unknown situation{near}; accepted: all, {known}").into()
         );
     }
     Ok(sweep.require([name]))
@@ -144,7 +140,7 @@ fn report(
         let path = match plan.save(&arguments.save) {
             Ok(path) => path,
             Err(error) => {
-                // What cannot be kept is at least shown.
+                // Print the plan, so that the failure is not lost.
                 eprintln!("{}", plan.to_toml());
                 return Err(error.into());
             }
@@ -168,7 +164,7 @@ fn report(
     Ok(if holds { Verdict::Holds } else { Verdict::Found })
 }
 
-/// Where a plan was saved, and the command that runs it again.
+/// Formats a saved plan's path and its replay command.
 fn again(file: &Path) -> String {
     let program = std::env::current_exe().ok();
     let program = program.as_deref().and_then(Path::file_stem).and_then(OsStr::to_str);
@@ -179,7 +175,7 @@ fn again(file: &Path) -> String {
     )
 }
 
-/// One example of each class of failures, made small unless that is not wanted.
+/// Returns one example per failure class, shrunk unless `--no-shrink` is set.
 fn examples(arguments: &Arguments, outcome: &Outcome) -> Vec<Example> {
     if outcome.failures.is_empty() {
         return Vec::new();
@@ -193,7 +189,7 @@ fn examples(arguments: &Arguments, outcome: &Outcome) -> Vec<Example> {
     examples
 }
 
-/// Whether failing plans could be saved there: better known before a long sweep than after.
+/// Checks that plans can be saved in `folder`, so that a long sweep can fail before it starts.
 fn check_folder(folder: &Path) -> Result<(), Problem> {
     let mut existing = folder;
     while !existing.exists() {
@@ -203,8 +199,8 @@ fn check_folder(folder: &Path) -> Result<(), Problem> {
         };
     }
     let problem = match fs::metadata(existing) {
-        Ok(metadata) if !metadata.is_dir() => "is not a folder".to_owned(),
-        Ok(metadata) if metadata.permissions().readonly() => "cannot be written to".to_owned(),
+        Ok(metadata) if !metadata.is_dir() => "is not a directory".to_owned(),
+        Ok(metadata) if metadata.permissions().readonly() => "is read-only".to_owned(),
         Ok(_) => return Ok(()),
         Err(error) => error.to_string(),
     };

@@ -1,7 +1,8 @@
-//! The zoo gates: every broken design is caught by what it is known for, every safe one is safe.
+//! Every built-in design gets its expected verdict from the model checker.
 //!
-//! By default every third design is checked, and none of those ten of which little can be left out, because they take
-//! twice as long as all others together. `HOLDOVER_TABLES=1` has all of them checked, as `holdover zoo` does.
+//! By default, this checks every fifth design and skips the ten in `LARGE`. Reductions help those
+//! little, so they take twice as long as all the others together. `HOLDOVER_TABLES=1` checks every
+//! design, as `holdover zoo` does.
 
 use holdover_model::design::NAMED;
 use holdover_model::parallel;

@@ -1,4 +1,4 @@
-//! What build servers get: one case for each rule, situation, plan, row and design, under names that stay.
+//! CI output: one test case with a stable name per rule, situation, plan, row and design.
 
 use std::fs;
 use std::path::Path;
@@ -125,5 +125,5 @@ fn in_a_workflow_failures_are_annotations() {
 #[test]
 fn a_file_that_cannot_be_written_is_known_before_the_work() {
     let arguments = ["sweep", "--junit", "nowhere/cases.xml"];
-    is_refused(folder().path(), &arguments, &["--junit nowhere/cases.xml", "no folder nowhere"]);
+    is_refused(folder().path(), &arguments, &["--junit nowhere/cases.xml", "does not exist"]);
 }

@@ -133,7 +133,7 @@ fn wrong_input_is_refused_in_one_line() {
     is_refused(
         folder().path(),
         &["check", "highest-seen", "--workers", "9", "--operations", "9"],
-        &["12 at most"],
+        &["at most 12"],
     );
     is_refused(
         folder().path(),

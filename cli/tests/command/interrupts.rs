@@ -1,4 +1,4 @@
-//! What an interrupt leaves behind: what has been found so far, which never looks like everything.
+//! An interrupted command prints partial results and marks them as incomplete.
 
 #![cfg(unix)]
 
@@ -51,7 +51,7 @@ fn an_interrupted_ablation_says_what_it_has_found_so_far() {
     let progress = said.lines().find(|line| line.starts_with("the design as it stands: ")).unwrap();
     assert!(progress.contains(" of ") && progress.contains(" s, "), "{progress}");
     assert!(progress.contains(" to go") || progress.contains("no estimate yet"), "{progress}");
-    assert!(said.contains("interrupted: what has been found so far follows"), "{said}");
+    assert!(said.contains("interrupted: printing partial results"), "{said}");
     assert_eq!(report["is_complete"], false);
     assert_ne!(report["verdict"], "safe");
 }
@@ -76,7 +76,7 @@ fn an_interrupted_sweep_says_what_it_has_found_so_far() {
     let (code, said, report) = interrupted(&sweep, "runs: ");
     assert_eq!(code, Some(1), "{said}");
     let progress = said.lines().find(|line| line.starts_with("runs: ")).unwrap();
-    assert!(progress.contains(" per second, ") && progress.contains(" found so far"), "{progress}");
+    assert!(progress.contains(" per second, ") && progress.contains(" so far"), "{progress}");
     let runs = report["runs"].as_u64().unwrap();
     assert!((1..1_000_000).contains(&runs), "{runs}");
     let saved = report["failures"].as_array().unwrap().iter().any(|one| one["saved"].is_string());

@@ -1,4 +1,4 @@
-//! `--html`, `--perfetto`, `--trace`, `--against` and `--graph`: runs and counterexamples for the eyes.
+//! `--html`, `--perfetto`, `--trace`, `--against` and `--graph`: exports of runs and counterexamples.
 
 use std::fs;
 use std::path::Path;
@@ -56,7 +56,7 @@ fn a_run_is_held_against_the_nearest_that_holds() {
     let against = ["replay", SAVED, "--html", "pair.html", "--against"];
     holdover(folder.path(), &against);
     let page = read(folder.path(), "pair.html");
-    for part in [r#""heading":"It holds without: freeze ledger for 1 s""#, r#""differs":"#] {
+    for part in [r#""heading":"Passes without: freeze ledger for 1 s""#, r#""differs":"#] {
         assert!(page.contains(part), "no {part}");
     }
     holdover(folder.path(), &[&against[..], &[SAVED]].concat());
@@ -108,7 +108,7 @@ fn a_small_system_is_drawn_as_a_whole_and_another_around_its_counterexample() {
     let output = holdover(folder.path(), &[&small[..], &graph].concat());
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     let svg = read(folder.path(), "graph.svg");
-    assert!(texts(&svg).contains(&"nothing more can happen"));
+    assert!(texts(&svg).contains(&"terminal state"));
 
     let output = holdover(folder.path(), &[&["check", "highest-seen"], &graph[..]].concat());
     assert_eq!(output.status.code(), Some(1));

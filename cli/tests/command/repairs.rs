@@ -76,7 +76,7 @@ fn a_repair_is_a_change_of_the_file_that_was_given() {
     assert_eq!(holdover(folder.path(), &check).status.code(), Some(0));
 
     // What exists is not written over, unless that is said; and that is known before the search.
-    is_refused(folder.path(), &arguments, &["--write new.toml", "exists already", "--force"]);
+    is_refused(folder.path(), &arguments, &["--write new.toml", "already exists", "--force"]);
     let output = holdover(folder.path(), &[&arguments[..], &["--force", "--json"]].concat());
     assert_eq!(output.status.code(), Some(0));
     let report = json(&output);
@@ -130,7 +130,7 @@ fn where_nothing_may_be_changed_the_safe_answer_is_shown_and_written_if_accepted
     ] {
         assert!(out.contains(part), "no {part:?} in {out}");
     }
-    assert!(text(&output.stderr).contains("new.toml: not written: the safe answer claims less"));
+    assert!(text(&output.stderr).contains("new.toml: not written: the safe fallback has weaker"));
     assert!(!folder.path().join("new.toml").exists());
 
     let accepted = [&arguments[..], &["--accept-safe-answer", "--json"]].concat();
@@ -170,11 +170,11 @@ fn wrong_input_is_refused_in_one_line() {
     is_refused(folder.path(), &repair(&["--repairs", "0"]), &["--repairs 0"]);
     is_refused(folder.path(), &repair(&["--changes", "0"]), &["--changes 0"]);
     is_refused(folder.path(), &repair(&["--small", "--losses", "1"]), &["--small"]);
-    is_refused(folder.path(), &repair(&["--write", "."]), &["--write .", "is a folder"]);
+    is_refused(folder.path(), &repair(&["--write", "."]), &["--write .", "is a directory"]);
     is_refused(
         folder.path(),
         &repair(&["--write", "no-folder/new.toml"]),
-        &["--write no-folder/new.toml", "there is no folder no-folder"],
+        &["--write no-folder/new.toml", "directory no-folder does not exist"],
     );
     is_refused(folder.path(), &repair(&["--force"]), &["--write"]);
     is_refused(folder.path(), &repair(&["--accept-safe-answer"]), &["--write"]);

@@ -179,7 +179,7 @@ fn wrong_input_is_refused_in_one_line() {
     is_refused(here, &["sweep", "--seeds", "lots"], &["lots", "N or A..B"]);
     is_refused(here, &["sweep", "--jobs", "0"], &["--jobs 0"]);
     is_refused(here, &["sweep", "--mix", "matrix=all"], &["--mix", "matrix=all", "swarm=50"]);
-    is_refused(here, &["zoo", "--simulate", "--bases", "0"], &["--bases", "at least one"]);
+    is_refused(here, &["zoo", "--simulate", "--bases", "0"], &["--bases", "at least 1"]);
     is_refused(here, &["sweep", "--design", "no.toml"], &["no.toml"]);
     is_refused(here, &["replay", "no-such-file.toml"], &["no-such-file.toml"]);
     is_refused(here, &["replay", "seed.toml", "--design", "highest-seen"], &["--design"]);
@@ -198,7 +198,7 @@ fn a_folder_that_cannot_be_written_is_noticed_before_the_sweep() {
     fs::write(&file, "precious").unwrap();
     for save in ["occupied", "occupied/below"] {
         let arguments = ["sweep", "--seeds", "100000000", "--save", save];
-        is_refused(folder.path(), &arguments, &[save, "is not a folder"]);
+        is_refused(folder.path(), &arguments, &[save, "is not a directory"]);
     }
     assert_eq!(fs::read_to_string(file).unwrap(), "precious");
 }

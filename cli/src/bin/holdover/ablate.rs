@@ -1,4 +1,4 @@
-//! `holdover ablate`: which safeguards carry the load.
+//! `holdover ablate`: the safeguards that a design depends on.
 
 use std::path::PathBuf;
 
@@ -10,21 +10,23 @@ use holdover_reference::report;
 use holdover_reference::trial::Trials;
 
 use crate::given::DesignFlags;
-use crate::many::{Search, SearchFlags};
+use crate::search::{Search, SearchFlags};
 use crate::progress::Watch;
 use crate::{Problem, Verdict, interrupt};
 
-/// Takes each safeguard of a design away, one at a time, and says what for it is there.
+/// Remove each safeguard of a design in turn and report what breaks.
 ///
-/// Every setting gets every other value, all else equal, and every interleaving is explored: without
-/// bounds of your own within the portfolio of `holdover check`. A safeguard is load-bearing if
-/// something breaks, covered if something breaks once another one is gone, too, not needed if
-/// neither, and not exercised if nobody asked for it. All of that holds within the bounds. So what is
-/// covered or not needed is tried in the world as well: if a run breaks it, it is load-bearing.
+/// Changes one setting at a time to each of its other values and model-checks the result, by
+/// default within the same portfolio of bounds as `holdover check`. A safeguard is load-bearing if
+/// removing it breaks an invariant, covered if an invariant breaks only when a second safeguard is
+/// also removed, and otherwise not needed. It is not exercised if no step consulted it.
 ///
-/// Exit code 0: the design is safe as it stands, and everything was looked at. 1: it is broken as it
-/// stands, or not everything was looked at: a search ran out of memory, or there was an interrupt
-/// (Ctrl-C prints what has been found so far, twice ends at once). 2: the input was wrong.
+/// These results hold only within the bounds, so covered and unneeded safeguards are also tested in
+/// simulation. If a run fails, the safeguard is reported as load-bearing.
+///
+/// Exits with 0 if the design is safe and every search finished, 1 if it is broken or a search ran
+/// out of memory or was interrupted, and 2 on invalid input. Press Ctrl-C once for partial results,
+/// or twice to exit immediately.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -33,16 +35,16 @@ Examples:
 pub(crate) struct Arguments {
     #[command(flatten)]
     design: DesignFlags,
-    /// Try every pair of changes, and list those that break something which neither breaks alone.
+    /// Also test every pair of changes, and list the pairs that are unsafe only in combination.
     #[arg(long)]
     pairs: bool,
-    /// In how many runs of the world each of those values is tried that break nothing.
+    /// Number of simulated runs for each change that the model checker finds safe.
     #[arg(long, value_name = "RUNS", default_value_t = 500)]
     simulate: u64,
-    /// Try nothing in the world.
+    /// Skip the simulated runs.
     #[arg(long, conflicts_with = "simulate")]
     no_simulate: bool,
-    /// Where plans are saved that break in the world what no search has broken.
+    /// Directory for plans that fail in simulation although the model checker found no violation.
     #[arg(long, value_name = "DIR", default_value = "seeds")]
     save: PathBuf,
     #[command(flatten)]
@@ -56,13 +58,13 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     let design = arguments.design.demanded()?;
     let search = arguments.search.search()?;
     if arguments.simulate == 0 {
-        return Err("--simulate 0: at least one run; --no-simulate leaves the world out".into());
+        return Err("--simulate 0: must be at least 1; use --no-simulate to skip simulation".into());
     }
     let stop = interrupt::flag()?;
     search.announce("ablate", &design);
     let Search { scope, threads, memory_mib_max } = search;
     let watch = Watch::counting();
-    // As many designs are tried at once as there are threads.
+    // Designs are already tested in parallel, so each gets one job.
     let trials = Trials { runs: arguments.simulate, jobs: 1, save: arguments.save.clone() };
     let objection = |design: &Design| trials.objection(design);
     let trial = Trial { runs: trials.runs, objection: &objection };
@@ -85,13 +87,13 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         crate::say(&report::ablate::ablation(&ablation, arguments.pairs));
         if ablation.verdict == Judgement::Violated {
             let design = arguments.design.as_arguments();
-            crate::say(&format!("what would make it safe says: holdover repair {design}"));
+            crate::say(&format!("to find a fix, run: holdover repair {design}"));
         }
     }
     Ok(if is_known(&ablation) { Verdict::Holds } else { Verdict::Found })
 }
 
-/// Whether the design is safe as it stands, and something is known of each of its safeguards.
+/// Returns `true` if the design is safe and every safeguard was classified.
 fn is_known(ablation: &Ablation) -> bool {
     let is_exhausted = |finding: &Finding| !matches!(finding, Finding::NotExhausted);
     ablation.verdict == Judgement::Safe

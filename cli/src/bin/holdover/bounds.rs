@@ -1,4 +1,4 @@
-//! Bounds of one's own: the same flags for every command that explores within bounds.
+//! Flags for custom model-checking bounds, shared by `check`, `ablate` and `repair`.
 
 use clap::{ArgAction, ArgMatches, FromArgMatches};
 use holdover_model::check::system::SLOTS_MAX;
@@ -6,20 +6,19 @@ use holdover_model::check::{Bounds, Budget, Consents};
 
 use crate::Problem;
 
-/// The roles beside agents and workers: supervisor, authority, ledger, destination.
+/// The roles other than agents and workers: supervisor, authority, ledger and destination.
 const SERVICES: usize = 4;
 
-/// A bound from flags; none if no flag is given. The flags of budgets follow
-/// [`Budget::ALL`].
+/// Custom bounds, or `None` if no flag was given. Each of [`Budget::ALL`] has a flag.
 pub(crate) struct BoundFlags(Option<Bounds>);
 
 const COUNTS: &[(&str, &str)] = &[
-    ("workers", "How many workers there are [2]"),
-    ("resources", "How many resources there are [1]"),
-    ("operations", "How many operations are wanted [2]"),
-    ("attempts", "After how many tries a worker gives up [2]"),
+    ("workers", "Number of workers [default: 2]"),
+    ("resources", "Number of resources [default: 1]"),
+    ("operations", "Number of operations [default: 2]"),
+    ("attempts", "Attempts before a worker gives up an operation [default: 2]"),
 ];
-const HEADING: &str = "Bounds (one of your own instead of the portfolio)";
+const HEADING: &str = "Custom bounds (any of these replaces the default portfolio)";
 const UNCONDITIONAL: &str = "unconditional";
 const CONSENTS: &str = "consents";
 
@@ -36,16 +35,17 @@ impl clap::Args for BoundFlags {
         let counts = COUNTS.iter().map(|(name, help)| flag(name, (*help).into()));
         let budgets = Budget::ALL.iter().map(|budget| {
             let name = budget.as_str();
-            flag(name, format!("At most so many {} [0]", name.replace('-', " ")))
+            flag(name, format!("Maximum number of {} [default: 0]", name.replace('-', " ")))
         });
         let unconditional = clap::Arg::new(UNCONDITIONAL)
             .long(UNCONDITIONAL)
-            .help("Operations do not depend on the state that they replace")
+            .help("Use writes that do not depend on the state they replace")
             .action(ArgAction::SetTrue)
             .help_heading(HEADING);
         let consents = clap::Arg::new(CONSENTS)
             .long(CONSENTS)
-            .help("Whose consents the agents show [own]")
+            .help("Approvals that agents present: one each, one for all, or ones issued for \
+                 another action [default: own]")
             .value_parser(["own", "shared", "borrowed"])
             .help_heading(HEADING);
         command.args(counts).arg(unconditional).arg(consents).args(budgets)
@@ -90,7 +90,8 @@ impl FromArgMatches for BoundFlags {
 }
 
 impl BoundFlags {
-    /// The bounds that are given, if there are any and a world of that size can be explored.
+    /// Returns the custom bounds, if any, after checking that the model checker supports their
+    /// size.
     pub(crate) fn own(&self) -> Result<Option<Bounds>, Problem> {
         let Some(bounds) = &self.0 else { return Ok(None) };
         let Bounds { workers, resources, operations, attempts_max, .. } = *bounds;
@@ -101,19 +102,19 @@ impl BoundFlags {
             attempts_max,
         ]) {
             if n == 0 {
-                return Err(format!("--{name} 0: there has to be at least one").into());
+                return Err(format!("--{name} 0: must be at least 1").into());
             }
         }
         let room = SLOTS_MAX - SERVICES;
         let wanted = usize::from(workers) + usize::from(operations);
         if wanted > room {
             return Err(format!(
-                "--workers {workers} --operations {operations}: together they can be {room} at most"
+                "--workers {workers} --operations {operations}: their sum must be at most {room}"
             )
             .into());
         }
         if usize::from(resources) > room {
-            return Err(format!("--resources {resources}: there can be {room} at most").into());
+            return Err(format!("--resources {resources}: must be at most {room}").into());
         }
         Ok(Some(bounds.clone()))
     }

@@ -1,10 +1,11 @@
-//! `holdover check`: every interleaving within stated bounds.
+//! `holdover check`: bounded model checking of a design.
 
 use std::path::PathBuf;
 
 use clap::ValueEnum;
 use holdover::trace::Trace;
 use holdover_cli::cases::CaseFiles;
+use holdover_cli::jobs::Jobs;
 use holdover_cli::note;
 use holdover_cli::picture::{self, Pictures};
 use holdover_model::check::bounds::{deep_portfolio, portfolio};
@@ -21,12 +22,13 @@ use crate::graph;
 use crate::progress::Watch;
 use crate::{Problem, Verdict, interrupt};
 
-/// Explores every interleaving of a design within bounds: safe within them, or the shortest
-/// counterexample.
+/// Model-check a design: show that it is safe within bounds, or print the shortest counterexample.
 ///
-/// Without a bound of your own it goes through a portfolio of bounds, the smallest first. Exit
-/// code 0: every bound was exhausted and nothing broke. 1: an invariant broke, or not everything
-/// within the bounds was looked at. 2: the input was wrong.
+/// Explores every interleaving. Unless you set custom bounds, it checks a built-in portfolio of
+/// bounds, smallest first.
+///
+/// Exits with 0 if every bound was exhausted without a violation, 1 if an invariant is broken or
+/// the search was incomplete, and 2 on invalid input.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -37,26 +39,25 @@ Examples:
 pub(crate) struct Arguments {
     #[command(flatten)]
     design: DesignFlags,
-    /// How many threads search; as many as there are cores, if not given.
-    #[arg(long = "jobs", short, value_name = "N", alias = "threads")]
-    threads: Option<usize>,
-    /// How much memory the search may take.
+    #[command(flatten)]
+    jobs: Jobs,
+    /// Memory limit for the search, in MiB.
     #[arg(long, value_name = "N", default_value_t = 4096)]
     memory_mib: usize,
-    /// Look at more states than necessary; the answer is the same.
+    /// Disable a state-space reduction. The search visits more states and reaches the same verdict.
     #[arg(long, value_name = "NAME")]
     no_reduction: Vec<Reduction>,
-    /// Restrict behaviour; what needs more than this is not seen.
+    /// Assume restricted network behaviour. Violations that need the excluded behaviour are missed.
     #[arg(long, value_name = "NAME")]
     assume: Vec<Assumption>,
-    /// After the portfolio, explore bounds in which many faults meet, also where that takes long.
+    /// Also explore bounds that combine many faults, even if they are slow for this design.
     #[arg(long)]
     deep: bool,
-    /// Look for a plan that breaks the same invariant in the world, with faults at the moments that
-    /// the counterexample tells of.
+    /// Reproduce the counterexample in simulation, by injecting faults at the corresponding
+    /// moments.
     #[arg(long)]
     replay_in_world: bool,
-    /// Where that plan is saved.
+    /// Directory in which to save the plan found by --replay-in-world.
     #[arg(long, value_name = "DIR", requires = "replay_in_world")]
     save: Option<PathBuf>,
     #[command(flatten)]
@@ -68,8 +69,8 @@ pub(crate) struct Arguments {
     pictures: Pictures,
     #[command(flatten)]
     cases: CaseFiles,
-    /// Draw the states and the steps between them as an SVG file: all of a small system, or else the
-    /// counterexample with what could have happened instead of each of its steps.
+    /// Write the state graph as SVG. A small system is drawn in full; for a larger one, the graph
+    /// shows the counterexample and the alternatives to each of its steps.
     #[arg(long, value_name = "FILE")]
     graph: Option<PathBuf>,
 }
@@ -95,10 +96,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         let deep = deep_portfolio().into_iter().filter(|deep| !bounds.contains(deep));
         bounds.extend(deep.collect::<Vec<_>>());
     }
-    let threads = crate::threads(arguments.threads)?;
-    let memory_mib_max = crate::memory_mib(arguments.memory_mib)?;
+    let threads = arguments.jobs.count()?;
+    let memory_mib_max = crate::search::memory_mib(arguments.memory_mib)?;
     holdover_cli::note(&format!(
-        "holdover {} check design={} bounds={} threads={threads} memory_mib={}",
+        "holdover {} check design={} bounds={} jobs={threads} memory_mib={}",
         env!("CARGO_PKG_VERSION"),
         design.name,
         bounds.len(),
@@ -135,14 +136,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         }
     }
     let trace = |found| Trace::of_counterexample(&design, found);
-    arguments.pictures.write_found(verdict.counterexample.as_ref(), trace, "nothing broke")?;
+    arguments.pictures.write_found(verdict.counterexample.as_ref(), trace, "no violation was found")?;
     arguments.cases.write(|| report::case::of_verdict(&verdict))?;
     if let Some(file) = &arguments.graph {
         match Graph::of(&design, &verdict, graph::STATES_MAX) {
             Some(graph) => picture::write(file, &graph::svg(&verdict, &graph))?,
             None => note(&format!(
-                "nothing broke, and there are more than {} states within the first bound, so there is \
-                 no graph; give it a smaller bound, such as --operations 1 --attempts 1",
+                "no graph was written: there is no counterexample and the first bound has more \
+                 than {} states; use smaller bounds, such as --operations 1 --attempts 1",
                 graph::STATES_MAX,
             )),
         }
@@ -150,7 +151,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     Ok(if verdict.verdict == Judgement::Safe { Verdict::Holds } else { Verdict::Found })
 }
 
-/// Looks for a plan that shows the counterexample in the world, and saves it where that is wanted.
+/// Searches for a plan that reproduces the counterexample in simulation, and saves it on request.
 fn replay(
     arguments: &Arguments,
     design: &Design,
@@ -158,7 +159,7 @@ fn replay(
 ) -> Result<InWorld, Problem> {
     let watch = Watch::telling();
     let found = directed::replay(design, verdict, &mut |tried| {
-        watch.tell(format!("{tried} of at most {} plans tried in the world", directed::TRIES_MAX));
+        watch.tell(format!("simulated {tried} of at most {} plans", directed::TRIES_MAX));
     });
     watch.finish();
     let in_world = InWorld::new(design, found);
@@ -168,7 +169,7 @@ fn replay(
     }
 }
 
-/// Where a check stands.
+/// Formats the progress of a check.
 fn standing(progress: &Progress<'_>, bounds: &[Bounds]) -> String {
     let index = bounds.iter().position(|bounds| bounds == progress.bounds);
     let index = index.map_or(0, |index| index + 1);

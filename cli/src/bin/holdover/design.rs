@@ -1,4 +1,4 @@
-//! `holdover design`: what can be written into a design file, and what is in one.
+//! `holdover design`: the reference for design files.
 
 use holdover_model::design::cost::{Cost, Effort};
 use holdover_model::design::explain::{Explanation, explain, explain_all};
@@ -6,18 +6,18 @@ use holdover_model::design::{NAMED, sections};
 
 use crate::{Problem, Verdict};
 
-/// Lists every setting, explains one, or prints a design in full.
+/// List the design settings, explain one, or print a design in full.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
-  holdover design                        every setting with its values
-  holdover design --explain fence.check  what one means, and what real systems do
-  holdover design highest-seen           a design in full")]
+  holdover design                        list every setting and its values
+  holdover design --explain fence.check  explain a setting, with real-world examples
+  holdover design highest-seen           print a design, including defaults")]
 pub(crate) struct Arguments {
-    /// Which design to print: a name, or a file that ends in .toml.
+    /// Design to print: a built-in name or a .toml file.
     #[arg(value_name = "NAME|FILE", conflicts_with = "explain")]
     design: Option<String>,
-    /// Explain a setting: such as fence.check, or check.
+    /// Explain a setting, such as `fence.check` (or just `check`).
     #[arg(long, value_name = "SETTING")]
     explain: Option<String>,
     /// Print JSON instead of text.
@@ -44,7 +44,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     Ok(Verdict::Holds)
 }
 
-/// Every setting with its values, section by section, and the names of the designs.
+/// Lists the settings by section, the default costs and the built-in designs.
 fn vocabulary(all: &[Explanation]) -> String {
     let width = all.iter().map(|one| one.setting.len()).max().unwrap_or(0);
     let mut lines = Vec::new();
@@ -58,14 +58,14 @@ fn vocabulary(all: &[Explanation]) -> String {
         }
         lines.push(String::new());
     }
-    lines.push("The first value is what holds if nothing is said.\n".into());
+    lines.push("The first value of each setting is its default.\n".into());
     lines.push(format!(
-        "A file lists in `fixed` which settings or sections its team cannot change, and says under \
-         [cost] what a change costs it, from 1 to {}. Where it says nothing:",
+        "In a design file, `fixed` lists the settings or sections that `repair` must not change, \
+         and [cost] sets the cost of changing a setting, from 1 to {}. The default costs are:",
         Cost::MAX
     ));
     lines.extend(Effort::ALL.map(|effort| format!("  {}  {}", effort.cost(), effort.meaning())));
     let names: Vec<_> = NAMED.iter().map(|(name, _)| *name).collect();
-    lines.push(format!("\nNamed designs:\n{}", names.join(", ")));
+    lines.push(format!("\nBuilt-in designs:\n{}", names.join(", ")));
     lines.join("\n")
 }

@@ -1,4 +1,4 @@
-//! The design that is given on the command line: by its name, or as a team's own file.
+//! The design argument: a built-in name or a file.
 
 use std::borrow::Cow;
 use std::path::Path;
@@ -8,22 +8,22 @@ use holdover_model::design::{Design, NAMED};
 
 use crate::Problem;
 
-/// A design with the text that it was read from.
+/// A design and its source text.
 pub(crate) struct Written {
     pub(crate) design: Design,
     pub(crate) text: Cow<'static, str>,
 }
 
 impl Written {
-    /// A named design, or one from a file: whatever ends in `.toml` is a file. `argument` is only
-    /// used in errors.
+    /// Loads a file if `name` ends in `.toml`, and a built-in design otherwise. `argument` labels
+    /// errors.
     fn read(argument: &str, name: &str) -> Result<Self, Problem> {
         let path = Path::new(name);
         if path.extension().is_none_or(|extension| extension != "toml") {
             let design = Design::named(name).map_err(|error| {
                 match near::word(name, NAMED.iter().map(|(known, _)| *known)) {
                     near if near.is_empty() => format!("{argument}: {error}; or FILE.toml"),
-                    near => format!("{argument}: there is no design named {name:?}{near}"),
+                    near => format!("{argument}: unknown design {name:?}{near}"),
                 }
             })?;
             let named = NAMED.iter().find(|(known, _)| *known == name);
@@ -42,34 +42,34 @@ impl Written {
     }
 }
 
-/// A named design, or one from a file. `argument` is only used in errors.
+/// Loads a built-in design or a design file. `argument` labels errors.
 pub(crate) fn design(argument: &str, name: &str) -> Result<Design, Problem> {
     Ok(Written::read(argument, name)?.design)
 }
 
-/// Which design, and what is demanded of it.
+/// The design argument and the `--demand` flag.
 #[derive(clap::Args)]
 pub(crate) struct DesignFlags {
-    /// Which design: a name, or a file that ends in .toml.
+    /// A built-in design name or a .toml file.
     #[arg(value_name = "NAME|FILE")]
     design: String,
-    /// Demand another guarantee than the design claims, such as fenced-from=grant.
+    /// Override a guarantee that the design claims, for example fenced-from=grant. Repeatable.
     #[arg(long, value_name = "CLAIM=VALUE")]
     demand: Vec<String>,
 }
 
 impl DesignFlags {
-    /// The design as it is written.
+    /// Loads the design without applying `--demand`.
     pub(crate) fn written(&self) -> Result<Written, Problem> {
         Written::read("NAME", &self.design)
     }
 
-    /// The design as it is written, with what is demanded for what it claims.
+    /// Loads the design and applies `--demand`.
     pub(crate) fn demanded(&self) -> Result<Design, Problem> {
         self.demanding(self.written()?.design)
     }
 
-    /// A design with what is demanded for what it claims.
+    /// Applies `--demand` to the guarantees of `design`.
     pub(crate) fn demanding(&self, mut design: Design) -> Result<Design, Problem> {
         for demand in &self.demand {
             design.guarantee =
@@ -78,7 +78,7 @@ impl DesignFlags {
         Ok(design)
     }
 
-    /// The same on a command line.
+    /// Formats these flags as command-line arguments.
     pub(crate) fn as_arguments(&self) -> String {
         let demands = self.demand.iter().map(|demand| format!(" --demand {demand}"));
         std::iter::once(self.design.clone()).chain(demands).collect()

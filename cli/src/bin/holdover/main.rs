@@ -1,6 +1,4 @@
 //! The `holdover` command.
-//!
-//! Exit codes: 0 all held, 1 something was found, 2 the input was wrong.
 
 mod ablate;
 mod audit;
@@ -9,7 +7,7 @@ mod check;
 mod design;
 mod given;
 mod graph;
-mod many;
+mod search;
 mod reference;
 mod repair;
 mod zoo;
@@ -19,21 +17,22 @@ use std::process::ExitCode;
 use clap::{CommandFactory, Parser, Subcommand};
 use given::design;
 use holdover_cli::output::Loudness;
-use holdover_cli::{Problem, VERSION, Verdict, interrupt, manual, progress, say};
-use holdover_model::check::Options;
+use holdover_cli::{EXIT_CODES, Problem, VERSION, Verdict, interrupt, manual, progress, say};
 
-/// Runs, searches and audits allocate a great deal: see `docs/speed.md`.
+/// Simulation, model checking and audits are allocation-heavy; see `docs/speed.md`.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Finds stale workers that still write, and receipts that prove the wrong operation.
+/// Deterministic simulation testing and model checking for leases and idempotency.
 ///
-/// Is the design safe at all? `check` explores every interleaving. Which safeguards carry the load, and
-/// what is the smallest fix? `ablate` and `repair`. Does running code survive? `sweep` runs it under
-/// faults, `replay` shows one run again. What goes into the release checklist? `accept`. Did it hold in
-/// production? `audit`.
+/// Finds two kinds of bug: a stale worker that still writes, and a receipt that maps to two
+/// intents.
+///
+/// Use `check`, `ablate` and `repair` to analyse a design; `sweep`, `replay` and `accept` to test
+/// running code under injected faults; and `audit` to check production logs.
 #[derive(Parser)]
-#[command(name = "holdover", version = VERSION, max_term_width = 100, after_help = EXAMPLES)]
+#[command(name = "holdover", version = VERSION, max_term_width = 100)]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 struct Arguments {
     #[command(flatten)]
     loudness: Loudness,
@@ -43,18 +42,16 @@ struct Arguments {
 
 const EXAMPLES: &str = "\
 Examples:
-  holdover check highest-seen             the shortest way to break a design
-  holdover repair ours.toml               the smallest change that makes yours safe
-  holdover sweep --design ours.toml       a thousand runs of it under faults
-  holdover replay seeds/FILE.toml         a run that has failed, once more
-  holdover accept --markdown > packet.md  the release checklist
-  holdover audit receipts/                what production recorded
-
-Exit code 0: all held. 1: something was found, or not everything was looked at. 2: the input was wrong.";
+  holdover check highest-seen             find a design's shortest counterexample
+  holdover repair ours.toml               find the smallest change that makes a design safe
+  holdover sweep --design ours.toml       simulate 1,000 runs under faults
+  holdover replay seeds/FILE.toml         reproduce a saved failure
+  holdover accept --markdown > packet.md  write the release checklist
+  holdover audit receipts/                check production logs";
 
 #[derive(Subcommand)]
 enum Command {
-    // Boxed, because they have a flag for everything that can be bounded.
+    // Boxed because the bounds flags make these variants large.
     Check(Box<check::Arguments>),
     Ablate(Box<ablate::Arguments>),
     Repair(Box<repair::Arguments>),
@@ -88,21 +85,4 @@ fn main() -> ExitCode {
         Command::Completions(arguments) => arguments.run(Arguments::command()),
         Command::Man(arguments) => arguments.run(Arguments::command()),
     })
-}
-
-/// How many threads to use: what was asked for, or one per core.
-fn threads(asked: Option<usize>) -> Result<usize, Problem> {
-    match asked {
-        Some(0) => Err("--jobs 0: there has to be at least one".into()),
-        Some(threads) => Ok(threads),
-        None => Ok(Options::default().threads),
-    }
-}
-
-/// How much memory a search may take, if it may take any.
-fn memory_mib(asked: usize) -> Result<usize, Problem> {
-    match asked {
-        0 => Err("--memory-mib 0: a search needs some memory".into()),
-        _ => Ok(asked),
-    }
 }

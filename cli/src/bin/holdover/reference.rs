@@ -1,21 +1,21 @@
-//! `sweep`, `replay` and `accept` of the reference system: what every system has, and a design.
+//! `sweep`, `replay` and `accept` for the reference system: the generic commands plus `--design`.
 
 use holdover_cli::{accept, replay, sweep};
 use holdover_reference::Reference;
 
 use crate::{Problem, Verdict};
 
-/// Runs the reference system many times under faults and checks every invariant on every event.
+/// Run the reference system under injected faults, checking every invariant on every event.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
-  holdover sweep --seeds 2000                      the safe design
-  holdover sweep --design highest-seen             one that fails
-  holdover sweep --design ours.toml --require all  yours, in every situation")]
+  holdover sweep --seeds 2000                      test the default, safe design
+  holdover sweep --design highest-seen             test a broken design
+  holdover sweep --design ours.toml --require all  fail unless every situation is reached")]
 pub(crate) struct Sweep {
     #[command(flatten)]
     arguments: sweep::Arguments,
-    /// Which design: a name, or a file that ends in .toml.
+    /// A built-in design name or a .toml file.
     #[arg(long, value_name = "NAME|FILE", default_value = "push-before-ready")]
     design: String,
 }
@@ -29,22 +29,22 @@ impl Sweep {
     }
 }
 
-/// Runs a saved plan or a seed once more, and compares digest and verdict with what was saved.
+/// Replay a saved plan or a seed, and compare its digest and verdict with the saved ones.
 ///
-/// Exit code of one plan or seed: 0 if all held, 1 if something was found. With --all: 0 if every
-/// plan shows what it showed, also if its digest is stale because the code has moved since; 1 if
-/// one shows something else.
+/// For one plan or seed, exits with 0 if the run passes and 1 if it fails. With --all, exits with 0
+/// if every plan reproduces its saved verdict, even if a code change has made its digest stale, and
+/// 1 otherwise. Exits with 2 on invalid input.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
-  holdover replay seeds/FILE.toml           a run that has failed, once more
-  holdover replay 13 --design ours.toml     the run of a seed
-  holdover replay --all                     everything that was saved")]
+  holdover replay seeds/FILE.toml        reproduce a saved failure
+  holdover replay 13 --design ours.toml  run one seed
+  holdover replay --all                  replay every saved plan")]
 pub(crate) struct Replay {
     #[command(flatten)]
     arguments: replay::Arguments,
-    /// Which design the seed is run with: a name, or a file that ends in .toml. A saved plan
-    /// has its own.
+    /// Design to run a seed with: a built-in name or a .toml file. A saved plan contains its own
+    /// design.
     #[arg(long, value_name = "NAME|FILE")]
     design: Option<String>,
 }
@@ -52,7 +52,7 @@ pub(crate) struct Replay {
 impl Replay {
     pub(crate) fn run(&self) -> Result<Verdict, Problem> {
         if self.design.is_some() && !self.arguments.is_seed() {
-            return Err("--design goes with a seed; a saved plan has its own design".into());
+            return Err("--design applies only to a seed; a saved plan contains its own design".into());
         }
         let design = self.design.as_deref().unwrap_or("push-before-ready");
         let sweep = || Ok(holdover_reference::sweep(crate::design("--design", design)?));
@@ -60,19 +60,19 @@ impl Replay {
     }
 }
 
-/// Runs what the rows of the acceptance table need, and says for each whether it passes, with
-/// the runs behind it.
+/// Run the acceptance checklist and report the result and evidence for each row.
 ///
-/// Exit code 0: every row passes and nothing else was found. 1: anything else.
+/// Exits with 0 if every row passes and no other failure was found, 1 otherwise, and 2 on invalid
+/// input.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
-  holdover accept --design ours.toml      the table
-  holdover accept --markdown > packet.md  with the evidence, for a review")]
+  holdover accept --design ours.toml      print the checklist
+  holdover accept --markdown > packet.md  write a review packet with the evidence")]
 pub(crate) struct Accept {
     #[command(flatten)]
     arguments: accept::Arguments,
-    /// Which design: a name, or a file that ends in .toml.
+    /// A built-in design name or a .toml file.
     #[arg(long, value_name = "NAME|FILE", default_value = "push-before-ready")]
     design: String,
 }

@@ -1,4 +1,4 @@
-//! `holdover repair`: the smallest changes after which a design keeps what it claims.
+//! `holdover repair`: the smallest changes that make a design meet its guarantees.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -12,54 +12,55 @@ use holdover_reference::report::repair::{Edited, Proposal};
 use holdover_reference::trial::Trials;
 
 use crate::given::{DesignFlags, Written};
-use crate::many::{Search, SearchFlags};
+use crate::search::{Search, SearchFlags};
 use crate::progress::Watch;
 use crate::{Problem, Verdict, interrupt};
 
-/// How many runs in the world a repair has to survive.
+/// The number of simulated runs that a repair must pass.
 const RUNS: u64 = 3_000;
 
-/// Looks for the smallest changes after which a design keeps what it claims, or what is demanded.
+/// Find the smallest changes that make a design meet its guarantees.
 ///
-/// The cheapest come first: fewest changes, then what they cost (`holdover design --explain` says
-/// what a change costs, and a design file can say otherwise). Whatever bounds the search has, each
-/// repair was then explored in every interleaving within the portfolio of `holdover check`, and has
-/// survived 3000 runs in the world. It comes as a change of your own file.
+/// Repairs are printed as diffs of the design file, ordered by number of changes and then by cost.
+/// `holdover design --explain` shows a setting's default cost, which the file can override.
+/// Regardless of the search bounds, each repair is verified within the full portfolio of `holdover
+/// check` and in 3,000 simulated runs.
 ///
-/// Exit code 0: there is a repair, or nothing to repair. 1: there is none, or an interrupt came first
-/// (Ctrl-C prints what has been found so far, twice ends at once). 2: the input was wrong.
+/// Exits with 0 if a repair was found or none is needed, 1 if there is no repair or the search was
+/// interrupted, and 2 on invalid input. Press Ctrl-C once for partial results, or twice to exit
+/// immediately.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
   holdover repair ours.toml --write fixed.toml
   holdover repair ours.toml --fixed fence --small")]
-#[expect(clippy::struct_excessive_bools, reason = "each is a flag of its own")]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent flag")]
 pub(crate) struct Arguments {
     #[command(flatten)]
     design: DesignFlags,
-    /// Leave a setting, or all of a section, as it is; may be given several times.
+    /// Do not change this setting or section. Repeatable.
     #[arg(long, value_name = "SETTING|SECTION")]
     fixed: Vec<String>,
-    /// How many repairs to look for.
+    /// Maximum number of repairs to report.
     #[arg(long, value_name = "N", default_value_t = Options::default().repairs_max)]
     repairs: usize,
-    /// How many settings a repair may change.
+    /// Maximum number of settings that one repair may change.
     #[arg(long, value_name = "N", default_value_t = Options::default().changes_max)]
     changes: usize,
-    /// Write the design with the cheapest repair into this file.
+    /// Apply the cheapest repair and write the design to this file.
     #[arg(long, value_name = "FILE")]
     write: Option<PathBuf>,
-    /// Write over a file that exists.
+    /// Overwrite the output file if it exists.
     #[arg(long, requires = "write")]
     force: bool,
-    /// If there is no repair, write the answer that is safe, although it claims less.
+    /// If there is no repair, write the safe fallback, which has weaker guarantees.
     #[arg(long, requires = "write")]
     accept_safe_answer: bool,
-    /// Take what holds within the bounds of the search for a repair: neither the portfolio nor the
-    /// world is asked.
+    /// Skip verification by the full portfolio and by simulation. Repairs are then known to hold
+    /// only within the search bounds.
     #[arg(long)]
     no_verify: bool,
-    /// Where plans are saved that break in the world what no search has broken.
+    /// Directory for plans that fail in simulation although the model checker found no violation.
     #[arg(long, value_name = "DIR", default_value = "seeds")]
     save: PathBuf,
     #[command(flatten)]
@@ -78,7 +79,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     let search = arguments.search.search()?;
     for (flag, number) in [("--repairs", arguments.repairs), ("--changes", arguments.changes)] {
         if number == 0 {
-            return Err(format!("{flag} 0: at least one").into());
+            return Err(format!("{flag} 0: must be at least 1").into());
         }
     }
     if let Some(file) = &arguments.write {
@@ -103,9 +104,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
             memory_mib_max,
             stop: Some(&stop),
             progress: &|at| {
-                // What is known can be counted, and each of them may lead to others.
+                // The total is a lower bound, because each candidate can produce more.
                 let known = at.judged + at.waiting as u64;
-                let remark = format!("{} changes, {} found, more may come", at.changes, at.found);
+                let remark = format!("{} changes, {} repairs found; the total may grow", at.changes, at.found);
                 watch.count(at.stage, at.judged, known, remark);
             },
         },
@@ -125,7 +126,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     } else {
         crate::say(&proposal.to_string());
     }
-    // What was found is shown, also if it cannot be written.
+    // Report a write error only after the results have been printed.
     if let Some((file, why_not)) = written.transpose()? {
         let remark =
             why_not.map_or("written".to_owned(), |why_not| format!("not written: {why_not}"));
@@ -135,7 +136,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     Ok(if is_found && found.is_complete { Verdict::Holds } else { Verdict::Found })
 }
 
-/// What goes into the file, or why nothing does.
+/// Returns the design to write, or the reason for writing none.
 fn worth_writing<'a>(
     arguments: &Arguments,
     proposal: &'a Proposal<'_>,
@@ -144,20 +145,20 @@ fn worth_writing<'a>(
         (Some(cheapest), _) => Ok(cheapest),
         (None, Some(answer)) if arguments.accept_safe_answer => Ok(answer),
         (None, Some(_)) => {
-            Err("the safe answer claims less than is wanted; --accept-safe-answer writes it")
+            Err("the safe fallback has weaker guarantees; use --accept-safe-answer to write it")
         }
         (None, None) => Err("there is no repair to write"),
     }
 }
 
-/// Whether a file could be written there: better known before a long search than after.
+/// Validates the output path, so that a long search can fail before it starts.
 fn check_writable(file: &Path, may_exist: bool) -> Result<(), Problem> {
     let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
     let problem = match (file.metadata(), folder) {
-        (Ok(metadata), _) if metadata.is_dir() => "is a folder".to_owned(),
-        (Ok(_), _) if !may_exist => "exists already; --force writes over it".to_owned(),
+        (Ok(metadata), _) if metadata.is_dir() => "is a directory".to_owned(),
+        (Ok(_), _) if !may_exist => "already exists; use --force to overwrite it".to_owned(),
         (Err(_), Some(folder)) if !folder.is_dir() => {
-            format!("there is no folder {}", folder.display())
+            format!("directory {} does not exist", folder.display())
         }
         _ => return Ok(()),
     };
@@ -165,7 +166,7 @@ fn check_writable(file: &Path, may_exist: bool) -> Result<(), Problem> {
 }
 
 fn write(file: &Path, edited: &Edited, may_exist: bool) -> Result<(), Problem> {
-    // It may have come to exist in the meantime.
+    // The file may have been created since `check_writable`.
     let mut options = OpenOptions::new();
     options.write(true).truncate(true).create(may_exist).create_new(!may_exist);
     let written = options.open(file).and_then(|mut file| file.write_all(edited.toml.as_bytes()));

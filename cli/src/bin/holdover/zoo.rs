@@ -1,9 +1,10 @@
-//! `holdover zoo`: every named design, and whether the answer is the expected one.
+//! `holdover zoo`: the built-in designs, checked against their expected verdicts.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use holdover::time::Instant;
 use holdover_cli::cases::CaseFiles;
+use holdover_cli::jobs::Jobs;
 use holdover_model::design::NAMED;
 use holdover_reference::report::case::of_zoo;
 use holdover_reference::report::check::{zoo, zoo_summary};
@@ -13,31 +14,29 @@ use holdover_reference::zoo::{Limits, Method, check_all, simulate};
 use crate::progress::Watch;
 use crate::{Problem, Verdict, interrupt};
 
-/// Checks every design that comes with this software, and compares what breaks with what is
-/// known to break.
+/// Check every built-in design and compare its verdict with the expected one.
 ///
-/// With --simulate it looks for the same in simulated runs, and says how many each kind of search
-/// takes until the first that shows it: the median and nine cases in ten.
+/// With --simulate, searches for the same violations in simulation and reports the median and 90th
+/// percentile of the runs that each search strategy needs to find them.
 ///
-/// Exit code 0: every answer is the expected one. 1: at least one is not.
+/// Exits with 0 if every verdict is as expected, 1 otherwise, and 2 on invalid input.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// Look for what is broken in the world instead of exploring every interleaving. This takes
-    /// long: most of it goes to searches that do not find what others do.
+    /// Use simulation instead of model checking. This is slow, mostly because a strategy that
+    /// misses a bug continues until --runs-max.
     #[arg(long, conflicts_with_all = ["junit", "jsonl"])]
     simulate: bool,
-    /// From how many different seeds each search begins.
+    /// Number of starting seeds for each search.
     #[arg(long, value_name = "N", default_value = "20", requires = "simulate")]
     bases: u64,
-    /// After how many runs a search gives up.
+    /// Maximum number of runs in one search.
     #[arg(long, value_name = "N", default_value = "1000", requires = "simulate")]
     runs_max: u64,
-    /// How many runs a safe design has to survive.
+    /// Number of runs that a safe design must pass.
     #[arg(long, value_name = "N", default_value = "5000", requires = "simulate")]
     survive: u64,
-    /// How many designs are looked at at once; as many as there are cores, if not given.
-    #[arg(long = "jobs", short, value_name = "N", alias = "threads")]
-    threads: Option<usize>,
+    #[command(flatten)]
+    jobs: Jobs,
     /// Print JSON instead of a table.
     #[arg(long)]
     json: bool,
@@ -46,12 +45,12 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
-    let threads = crate::threads(arguments.threads)?;
+    let threads = arguments.jobs.count()?;
     if arguments.bases == 0 || arguments.runs_max == 0 {
-        return Err("--bases and --runs-max: at least one".into());
+        return Err("--bases and --runs-max must be at least 1".into());
     }
     holdover_cli::note(&format!(
-        "holdover {} zoo designs={} threads={threads}",
+        "holdover {} zoo designs={} jobs={threads}",
         env!("CARGO_PKG_VERSION"),
         NAMED.len()
     ));
@@ -68,7 +67,7 @@ fn checked(arguments: &Arguments, threads: usize) -> Result<Verdict, Problem> {
         let differ = usize::from(!specimen.agrees);
         let differ = differing.fetch_add(differ, Ordering::Relaxed) + differ;
         let done = done.fetch_add(1, Ordering::Relaxed) + 1;
-        let remark = format!("{differ} differ from what is known; {}", specimen.design);
+        let remark = format!("{differ} unexpected; {}", specimen.design);
         watch.count("designs", done, NAMED.len() as u64, remark);
     });
     watch.finish();

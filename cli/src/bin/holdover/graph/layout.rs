@@ -1,22 +1,22 @@
-//! Where the boxes of a layered drawing go: each in its row, near to what it is joined to.
+//! Layered graph layout: each box stays in its row, close to the boxes it is linked to.
 
 /// A box in a row.
 pub(super) struct Cell {
     pub(super) row: usize,
     pub(super) width: f64,
-    /// It stands at the left end of its row, with its centre at 0.
+    /// A pinned box is leftmost in its row, centred at 0.
     pub(super) is_pinned: bool,
 }
 
-/// Between two boxes of a row.
+/// Horizontal space between boxes.
 const GAP: f64 = 14.0;
 
-/// How often the rows are gone through. In the first passes boxes change places, so that few lines
-/// cross; in the last ones they only move.
+/// Passes over the rows. The first `PASSES_ORDERING` reorder boxes to reduce edge crossings; the
+/// rest only move them.
 const PASSES: usize = 40;
 const PASSES_ORDERING: usize = 24;
 
-/// How much more than others a pinned box wants to be where it is.
+/// The weight of a pinned box, relative to an ordinary one.
 const PIN: f64 = 1e9;
 
 /// The centre of each box. Each link joins a box with one in the next row.
@@ -65,8 +65,8 @@ fn mean(numbers: impl Iterator<Item = f64>) -> Option<f64> {
     (count > 0.0).then(|| sum / count)
 }
 
-/// Puts the boxes of a row as near as possible to where each wants to be, in this order and without
-/// any overlap: those that would overlap stand side by side, around the middle of what they want.
+/// Places a row's boxes in order, as close to their target positions as possible. Boxes that would
+/// overlap form a block around their weighted mean target.
 fn spread(cells: &[Cell], wishes: &[(usize, f64)], centres: &mut [f64]) {
     struct Block {
         sum: f64,

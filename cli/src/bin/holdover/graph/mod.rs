@@ -1,9 +1,8 @@
-//! `check --graph`: the states behind a verdict as a picture that any browser shows.
+//! `check --graph`: the state graph as SVG.
 //!
-//! States stand in rows, by how many steps they are away from the beginning. Between two rows stand the
-//! steps from one to the other, each in words, so that no line runs through a state or a text. At the left
-//! one run goes straight down: the counterexample, if there is one. Where there are too many steps side by
-//! side, only this run is in words, and the others tell what they are when they are pointed at.
+//! States are arranged in rows by depth. Step labels have their own rows in between, so that no
+//! edge crosses a state or a label. One path runs straight down on the left: the counterexample, if
+//! there is one. In crowded rows only that path is labelled, and the other steps have tooltips.
 
 mod layout;
 mod words;
@@ -16,25 +15,25 @@ use holdover_model::check::{Graph, Outlook, State, Step, Verdict};
 use layout::Cell;
 use words::{HEADING_WIDTH, heading, label, text, text_width, told};
 
-/// A system with more states is not drawn as a whole.
+/// The largest state space that is drawn in full.
 pub(crate) const STATES_MAX: usize = 300;
 
-/// How many steps stand side by side in words. Around a counterexample all of them do.
+/// The most labels in one row of a full graph. A counterexample graph labels every step.
 const STEPS_IN_WORDS_MAX: usize = 9;
 const LINE_HEIGHT: f64 = 14.0;
 const HEADING_LINE_HEIGHT: f64 = 18.0;
-/// From a row of states to the texts below it, and from there to the next states.
+/// Vertical space above and below a row of labels.
 const ABOVE_TEXT: f64 = 26.0;
 const BELOW_TEXT: f64 = 22.0;
 const STATE_HEIGHT: f64 = 22.0;
 const MARGIN: f64 = 24.0;
 const LEGEND_HEIGHT: f64 = 30.0;
-/// The colours of actors, in degrees. None is like the red of what is broken.
+/// Actor hues in degrees. Red is reserved for violations.
 const HUES: [u32; 8] = [28, 215, 140, 285, 185, 55, 250, 320];
 
-/// The picture of a graph, as an SVG file.
+/// Renders a graph as an SVG document.
 pub(crate) fn svg(verdict: &Verdict, graph: &Graph) -> String {
-    Picture::new(graph).draw(verdict).expect("a string takes all that is written to it")
+    Picture::new(graph).draw(verdict).expect("writing to a string cannot fail")
 }
 
 struct Picture<'a> {
@@ -44,7 +43,7 @@ struct Picture<'a> {
     /// The cells of the states, followed by those of the steps.
     centres: Vec<f64>,
     widths: Vec<f64>,
-    /// Who has a colour, where the steps are not in words.
+    /// Actors in colour order. Empty if every step is labelled.
     actors: Vec<&'a str>,
     /// The upper edge of each row, and of the space below the last.
     tops: Vec<f64>,
@@ -132,7 +131,7 @@ impl<'a> Picture<'a> {
         }
         self.legend(&mut out, below_heading + 14.0)?;
         writeln!(out, "<g transform=\"translate(0 {top:.0})\">")?;
-        // What is taken comes last, so that it lies above the rest.
+        // Draw the counterexample last, so that it is on top.
         for is_taken in [false, true] {
             for (index, step) in self.graph.steps.iter().enumerate() {
                 if step.is_taken == is_taken {
@@ -147,16 +146,16 @@ impl<'a> Picture<'a> {
         Ok(out)
     }
 
-    /// Says what the signs mean, of those that occur.
+    /// Draws a legend of the symbols that occur.
     fn legend(&self, out: &mut String, y: f64) -> fmt::Result {
         let states = &self.graph.states;
         let occurs = |class: &str| states.iter().any(|state| class_of(state) == class);
         let mut x = MARGIN;
         for (class, sign, meaning) in [
-            ("steps", "7", "a state, by its number"),
-            ("nothing", "7", "nothing more can happen"),
-            ("unknown", "7", "what follows is not shown"),
-            ("broken", "✕", "a rule is broken"),
+            ("steps", "7", "numbered state"),
+            ("nothing", "7", "terminal state"),
+            ("unknown", "7", "successors not shown"),
+            ("broken", "✕", "invariant violated"),
         ] {
             if occurs(class) {
                 state_sign(out, class, sign, (x + 11.0, y), 22.0)?;
@@ -193,13 +192,13 @@ impl<'a> Picture<'a> {
         let mut line = curve((from, start), (x, top - 2.0));
         if self.graph.leads_down(step) {
             let bottom = if self.texts[index].is_empty() { top - 2.0 } else { bottom };
-            // Beside longer texts it goes straight on.
+            // Continue straight down past taller labels in the row.
             let end = self.tops[row + 2];
             let beside = end - BELOW_TEXT;
             write!(line, "M{x:.1} {bottom:.1}V{beside:.1}")?;
             line.push_str(&curve((x, beside), (self.centres[step.to], end - 1.0)));
         }
-        // A broad one that nobody sees is easier to point at.
+        // A wide, invisible copy of the edge is easier to hover over.
         writeln!(out, "<path class=\"near\" d=\"{line}\"/><path d=\"{line}\"/>")?;
         for (number, line) in self.texts[index].iter().enumerate() {
             let class = if *line == step.actor { "who" } else { "what" };
@@ -213,7 +212,7 @@ impl<'a> Picture<'a> {
         let (x, y) = (self.centres[index], self.tops[2 * state.depth] + STATE_HEIGHT / 2.0);
         let told = match &state.outlook {
             Outlook::Broken(violation) | Outlook::Stuck(violation) => violation.to_string(),
-            _ => format!("state {index}, {} steps from the beginning", state.depth),
+            _ => format!("state {index}, depth {}", state.depth),
         };
         writeln!(out, "<g><title>{}</title>", escaped(&told))?;
         let label = match &state.outlook {
@@ -246,12 +245,12 @@ fn write_text(out: &mut String, class: &str, (x, y): (f64, f64), text: &str) -> 
     writeln!(out, "<text class=\"{class}\" x=\"{x:.1}\" y=\"{y:.1}\">{text}</text>")
 }
 
-/// How high a text of so many lines is, with what hangs below the last one.
+/// The height of a label, including descenders.
 fn text_height(lines: usize) -> f64 {
     times(lines, LINE_HEIGHT) + 5.0
 }
 
-#[expect(clippy::cast_precision_loss, reason = "nobody draws so many")]
+#[expect(clippy::cast_precision_loss, reason = "line counts are small")]
 fn times(count: usize, length: f64) -> f64 {
     count as f64 * length
 }
@@ -266,7 +265,7 @@ fn hue(actor: usize) -> String {
     format!(" style=\"--step: hsl({} var(--vivid))\"", HUES[actor % HUES.len()])
 }
 
-/// Which steps stand side by side with too many others to be all in words.
+/// Marks the steps whose row is too crowded for labels.
 fn crowded(graph: &Graph) -> Vec<bool> {
     let depth = |step: &Step| graph.states[step.from].depth;
     let mut steps = vec![0; graph.steps.iter().map(|step| depth(step) + 1).max().unwrap_or(0)];
@@ -277,7 +276,7 @@ fn crowded(graph: &Graph) -> Vec<bool> {
     graph.steps.iter().map(is_crowded).collect()
 }
 
-/// Which steps go straight down: those of the counterexample, or else one run to its end.
+/// Marks the path drawn straight down: the counterexample, or else one complete run.
 fn straight_run(graph: &Graph) -> Vec<bool> {
     let mut run: Vec<bool> = graph.steps.iter().map(|step| step.is_taken).collect();
     if !run.contains(&true) {

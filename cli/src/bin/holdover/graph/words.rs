@@ -1,16 +1,16 @@
-//! What a graph's picture says: its heading, its steps, its signs.
+//! The heading, labels and tooltips of the state graph.
 
 use holdover::report::Page;
 use holdover_model::check::{Graph, Outlook, State, Step, Verdict};
 
-/// How many letters a line of a step's text has, at most.
+/// Maximum characters per line of a step label.
 const LETTERS_MAX: usize = 24;
-/// How many letters a line of the heading has, at most.
+/// Maximum characters per line of the heading.
 const HEADING_LETTERS_MAX: usize = 110;
-/// How wide letters are in most fonts, digits and capitals apart.
+/// Approximate character widths in common fonts. Digits and capitals are wider.
 const LETTER_WIDTH: f64 = 6.6;
 const DIGIT_WIDTH: f64 = 7.8;
-/// How wide the heading is, at most.
+/// Maximum width of the heading.
 pub(super) const HEADING_WIDTH: f64 = 726.0;
 
 /// The text of a step, in lines.
@@ -26,13 +26,13 @@ pub(super) fn text(graph: &Graph, step: &Step, is_short: bool) -> Vec<String> {
     lines
 }
 
-/// A step with the facts that it makes true.
+/// A step's tooltip, with the events that it emits.
 pub(super) fn told(step: &Step) -> String {
     let events = step.events.iter().map(|event| format!("\n* {event}"));
     format!("{step}{}", events.collect::<String>())
 }
 
-/// What stands in a state that breaks a rule. A number takes as much space as three letters.
+/// The label of a violating state. Other states get a placeholder as wide as three digits.
 pub(super) fn label(state: &State) -> String {
     match &state.outlook {
         Outlook::Broken(violation) | Outlook::Stuck(violation) => {
@@ -42,7 +42,7 @@ pub(super) fn label(state: &State) -> String {
     }
 }
 
-/// What the picture shows, in lines.
+/// The lines of the heading.
 pub(super) fn heading(verdict: &Verdict, graph: &Graph, is_crowded: bool) -> Vec<String> {
     let design = &verdict.design;
     let states = graph.states_unbroken();
@@ -50,11 +50,11 @@ pub(super) fn heading(verdict: &Verdict, graph: &Graph, is_crowded: bool) -> Vec
         Some(found) => {
             let steps = found.steps.len();
             let rest = if graph.is_whole {
-                format!("Beside it all {states} states that can be reached in as many steps.")
+                format!("The graph shows all {states} states up to that depth.")
             } else {
-                "Beside it, at each state, what else could have happened there.".into()
+                "The branches are the alternatives to each step.".into()
             };
-            let way = format!("The red way down is the shortest counterexample: {steps} steps.");
+            let way = format!("The red path is the shortest counterexample ({steps} steps).");
             let why = &found.violation.explanation;
             (
                 format!("{design}: {} is broken", found.violation.invariant),
@@ -62,23 +62,23 @@ pub(super) fn heading(verdict: &Verdict, graph: &Graph, is_crowded: bool) -> Vec
             )
         }
         None => (
-            format!("{design}: everything that can happen"),
+            format!("{design}: complete state space"),
             format!(
-                "All {states} states, from the beginning at the top, and the steps between them."
+                "All {states} states and their transitions, with the initial state at the top."
             ),
         ),
     };
     let point = if is_crowded {
-        "Where there are many steps, only one run is in words: point at a line to see who does what."
+        "Crowded rows label only one path; hover over an edge to see its step."
     } else {
-        "Point at a step to see what it makes true."
+        "Hover over a step to see its events."
     };
-    let within = format!("Within {}. {point}", graph.bounds);
+    let within = format!("Bounds: {}. {point}", graph.bounds);
     let says = shows.lines().chain([&*within]).flat_map(|line| wrap(line, HEADING_LETTERS_MAX));
     [name].into_iter().chain(says).collect()
 }
 
-/// Roughly how wide a text is.
+/// Estimates the rendered width of a string.
 pub(super) fn text_width(text: &str) -> f64 {
     let is_wide = |letter: char| letter.is_ascii_digit() || letter.is_uppercase() || letter == '✕';
     text.chars().map(|letter| if is_wide(letter) { DIGIT_WIDTH } else { LETTER_WIDTH }).sum()

@@ -1,28 +1,28 @@
-//! How much is searched where many designs are judged, and with what.
+//! Scope and resource limits of model-checking searches.
 
+use holdover_cli::jobs::Jobs;
 use holdover_model::check::Scope;
 use holdover_model::design::Design;
 
 use crate::Problem;
 use crate::bounds::BoundFlags;
 
-/// Within which bounds, and what it may take.
+/// Flags of the commands that check many variants of a design.
 #[derive(clap::Args)]
 pub(crate) struct SearchFlags {
-    /// Within small bounds instead of the portfolio.
+    /// Use small bounds instead of the default portfolio: faster, but less thorough.
     #[arg(long)]
     small: bool,
-    /// How many designs are searched at once; as many as there are cores, if not given.
-    #[arg(long = "jobs", short, value_name = "N", alias = "threads")]
-    threads: Option<usize>,
-    /// How much memory each of these searches may take.
+    #[command(flatten)]
+    jobs: Jobs,
+    /// Memory limit for each job, in MiB.
     #[arg(long, value_name = "N", default_value_t = 1024)]
     memory_mib: usize,
     #[command(flatten)]
     bounds: BoundFlags,
 }
 
-/// The same, once it is known to be possible.
+/// The validated form of [`SearchFlags`].
 pub(crate) struct Search {
     pub(crate) scope: Scope,
     pub(crate) threads: usize,
@@ -30,11 +30,11 @@ pub(crate) struct Search {
 }
 
 impl Search {
-    /// Says at the start what is searched, and with what.
+    /// Prints the command's header line.
     pub(crate) fn announce(&self, command: &str, design: &Design) {
         let Self { scope, threads, memory_mib_max } = self;
         holdover_cli::note(&format!(
-            "holdover {} {command} design={} bounds={} threads={threads} memory_mib={memory_mib_max}",
+            "holdover {} {command} design={} bounds={} jobs={threads} memory_mib={memory_mib_max}",
             env!("CARGO_PKG_VERSION"),
             design.name,
             scope.bounds(design).len(),
@@ -47,15 +47,16 @@ impl SearchFlags {
         let scope = match (self.bounds.own()?, self.small) {
             (Some(_), true) => {
                 return Err(
-                    "--small: there are bounds of your own already; give one of both".into()
+                    "--small cannot be combined with custom bounds".into()
                 );
             }
             (Some(own), false) => Scope::Own(vec![own]),
             (None, true) => Scope::Small,
             (None, false) => Scope::Portfolio,
         };
-        let threads = crate::threads(self.threads)?;
-        let memory_mib_max = crate::memory_mib(self.memory_mib)?;
-        Ok(Search { scope, threads, memory_mib_max })
-    }
-}
+        let threads = self.jobs.count()?;
+        let memory_mib_max = memory_mib(self.memory_mib)?;
+        Ok(Search { scope, threads, memory_mib_max })}}
+
+/// Validates the value of `--memory-mib`.
+pub(crate) fn memory_mib(limit_mib: usize) -> Result<usize, Problem> { match limit_mib { 0 => Err("--memory-mib 0: must be at least 1".into()), _ => Ok(limit_mib), } }
