@@ -1,24 +1,24 @@
-//! What a consent covers.
+//! The `[approval]` section.
 
 use crate::design::section::section;
 
 section! {
-    /// What a consent covers.
+    /// The scope and reuse of approvals.
     ApprovalSettings = "approval" {
-        /// To what a consent is bound.
+        /// The subject that an approval is bound to.
         bound_to = "bound-to": BoundTo {
-            /// To the hash of exactly one intent.
+            /// The hash of exactly one intent.
             IntentHash = "intent-hash",
-            /// To the number of the request: another request with that number passes, too.
+            /// The request number. Any other request with that number is also approved.
             RequestId = "request-id",
-            /// To nothing: whoever shows it may do anything.
+            /// Nothing. The approval is a bearer token for any action.
             Nothing = "nothing",
         }
-        /// How often it can be used.
+        /// How many operations one approval can authorize.
         usage = "use": Usage {
-            /// For one operation.
+            /// One operation.
             Single = "single",
-            /// For as many as there are.
+            /// Any number of operations.
             Repeated = "repeated",
         }
     }

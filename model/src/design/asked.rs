@@ -1,9 +1,8 @@
-//! A design as roles ask it: what is asked can be noted.
+//! A view of a design that records which settings are read.
 //!
-//! Roles ask for every decision that is a setting, and in no other way than through [`Asked`].
-//! So a step that did not ask for a setting is the same step whatever its value is. The checker
-//! notes what each step asks; that a whole search never asked for a setting, or a counterexample
-//! did not, holds for every design that differs in nothing else.
+//! Roles read settings only through [`Asked`], so a step that does not read a setting behaves the
+//! same for all of its values. The model checker records these reads. The result of a search, or a
+//! counterexample, then also applies to every design that differs only in unread settings.
 //!
 //! ```
 //! use std::cell::Cell;
@@ -19,11 +18,11 @@ use std::cell::Cell;
 
 use crate::design::setting::{SettingId, SettingSet};
 
-/// A design, or one section of it, that is asked for its settings.
+/// A design or section whose setting reads can be recorded.
 #[derive(Debug)]
 pub struct Asked<'a, S> {
     pub(super) settings: &'a S,
-    /// Where it is noted what is asked for, if anywhere.
+    /// The set in which reads are recorded, if any.
     noted: Option<&'a Cell<SettingSet>>,
     /// The number of the first of these settings.
     first: SettingId,
@@ -38,17 +37,17 @@ impl<S> Clone for Asked<'_, S> {
 impl<S> Copy for Asked<'_, S> {}
 
 impl<'a, S> Asked<'a, S> {
-    /// These settings; nobody notes which are asked for.
+    /// Creates a view that records nothing.
     pub(super) fn unnoted(settings: &'a S) -> Self {
         Self { settings, noted: None, first: SettingId::FIRST }
     }
 
-    /// These settings, the first ones of all; which are asked for is added to what is noted.
+    /// Creates a view of a whole design that records reads in `noted`.
     pub(super) fn noting(settings: &'a S, noted: &'a Cell<SettingSet>) -> Self {
         Self { noted: Some(noted), ..Self::unnoted(settings) }
     }
 
-    /// Some of these settings, of which this is the first.
+    /// Narrows the view to the section that starts at `first`.
     pub(super) fn part<T>(
         self,
         first: SettingId,
@@ -57,12 +56,12 @@ impl<'a, S> Asked<'a, S> {
         Asked { settings: choose(self.settings), noted: self.noted, first }
     }
 
-    /// The setting before which there are so many of these.
+    /// Returns the id of the setting at this offset.
     pub(super) fn id(self, place: u8) -> SettingId {
         self.first.plus(place)
     }
 
-    /// Notes that this setting is asked for, named by its place, too.
+    /// Records a read of the setting at this offset.
     pub(super) fn note(self, place: u8) {
         if let Some(noted) = self.noted {
             noted.set(noted.get().with(self.id(place)));

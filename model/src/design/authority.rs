@@ -1,76 +1,77 @@
-//! How the authority hands out leases.
+//! The `[authority]` section.
 
 use crate::design::section::section;
 
 section! {
-    /// How the authority hands out leases.
+    /// How the authority (the lock service) grants leases.
     AuthoritySettings = "authority" {
         /// When a new epoch is issued.
         epoch = "epoch": EpochIssue {
-            /// On every acquisition, also one by the same worker.
+            /// On every acquisition, even by the same worker.
             PerAcquisition = "per-acquisition",
-            /// Only when the owner changes: an earlier self of the same worker looks current.
+            /// Only when the owner changes. A worker's earlier lease then looks current.
             PerOwnerChange = "per-owner-change",
-            /// Never: a lease carries no token, and writes can be told apart by worker only.
+            /// Never. Leases carry no fencing token, so only the worker's name identifies a write.
             None = "none",
         }
-        /// When a change is durable.
+        /// When the authority persists a change.
         durability = "durability": Durability {
-            /// Before anybody is told of it.
+            /// Before it replies.
             BeforeReply = "before-reply",
-            /// Some time after the reply has left: a crash in between forgets it.
+            /// Some time after it replies. A crash in between loses the change.
             AfterReply = "after-reply",
-            /// Never: a restart begins from nothing.
+            /// Never. A restart loses all state.
             Memory = "memory",
         }
-        /// What happens after a restore from an older backup.
+        /// How the authority resumes after a restore from an older backup.
         restore = "restore": Restore {
-            /// Epochs jump beyond everything that can have been issued, and all earlier leases
-            /// are void.
+            /// It skips past every epoch that it could have issued and voids all earlier leases.
             NewIncarnation = "new-incarnation",
-            /// Work goes on from the backup: epochs that were issued since are issued again.
+            /// It continues from the backup and reissues the epochs issued since then.
             AsIs = "as-is",
         }
-        /// Whose time decides whether a lease is over.
+        /// The clock that decides whether a lease has expired.
         time = "time": Time {
-            /// The authority's own, at the moment it commits.
+            /// The authority's clock, read at commit time.
             AuthorityAtCommit = "authority-at-commit",
-            /// The time that the caller wrote into its request.
+            /// The timestamp in the caller's request.
             CallerSupplied = "caller-supplied",
         }
-        /// What a worker gets that asks for a resource which it has already.
+        /// The response to a worker that requests a lease it already holds.
         reacquire = "reacquire": Reacquire {
-            /// A new epoch: it may have lost track of the lease that it has.
+            /// A new epoch, since the worker may have lost track of its lease.
             NewEpoch = "new-epoch",
-            /// What everybody gets: the resource is taken until that lease is over.
+            /// A refusal, as for any other worker, until the current lease ends.
             Refused = "refused",
         }
-        /// What a request for takeover is compared with.
+        /// The condition for a takeover.
         takeover = "takeover": Takeover {
-            /// The epoch that the supervisor saw has to be the current one still.
+            /// The epoch that the supervisor observed must still be current.
             CompareAndSet = "compare-and-set",
-            /// Nothing: whoever holds the resource by now loses it.
+            /// None. The current holder loses the lease, even if the supervisor observed another.
             StaleSnapshot = "stale-snapshot",
-            /// The age of the grant only: a lease ends after its first term, renewed or not.
+            /// Only the age of the grant. A lease ends after its first term, even if it was
+            /// renewed.
             AgeOnly = "age-only",
         }
-        /// What a renewal is compared with.
+        /// The condition for a renewal.
         renew = "renew": Renew {
-            /// The epoch that it names has to be the current one, and its worker the holder.
+            /// The request must name the current epoch and come from the holder.
             CompareEpoch = "compare-epoch",
-            /// The worker has to be the holder: what an earlier self has sent keeps the lease alive.
+            /// The request must come from the holder. A delayed renewal of an earlier lease extends
+            /// the current one.
             CompareOwner = "compare-owner",
-            /// Nothing: whoever asks has the resource for another term, also if its lease was over
-            /// or somebody else has one by now.
+            /// None. The requester gets another term, even if its lease has ended or another worker
+            /// holds the resource.
             ByKey = "by-key",
         }
-        /// What a release is compared with.
+        /// The condition for a release.
         release = "release": Release {
-            /// The epoch that it names has to be the current one, and its worker the holder.
+            /// The request must name the current epoch and come from the holder.
             CompareEpoch = "compare-epoch",
-            /// The worker has to be the holder; an earlier self will do.
+            /// The request must come from the holder, but may refer to an earlier lease.
             CompareOwner = "compare-owner",
-            /// Nothing: whoever asks, the resource is free.
+            /// None. Any release frees the resource.
             ByKey = "by-key",
         }
     }

@@ -1,6 +1,6 @@
-//! Which fields of an intent its identity covers.
+//! The intent fields that determine an operation's identity.
 //!
-//! A fingerprint over the body alone takes the same change to another resource for the same
+//! For example, a fingerprint of the body alone treats the same change to two resources as one
 //! operation (`Universal-Commerce-Protocol/samples#166`).
 
 use std::cmp::Reverse;
@@ -52,19 +52,19 @@ impl Binds {
     /// The setting as data.
     pub const SETTING: Setting = Setting {
         name: "binds",
-        meaning: " Which fields of an intent its identity covers: \"every-field\", or a list of fields.\n",
-        values: &[Value { name: EVERY_FIELD, meaning: " All that change authority or outcome.\n" }],
+        meaning: " The intent fields that determine identity: \"every-field\", or a list of fields.\n",
+        values: &[Value { name: EVERY_FIELD, meaning: " Every field that affects authorization or outcome.\n" }],
         listable: FIELDS,
     };
 
     /// The names of the fields that can be listed.
     pub const FIELDS: &[&str] = FIELDS;
 
-    /// These fields only.
+    /// Creates a set of exactly these fields.
     ///
     /// # Errors
     ///
-    /// The first name that is not a field.
+    /// Returns the first name that is not a field.
     pub fn only<'a>(names: impl IntoIterator<Item = &'a str>) -> Result<Self, &'a str> {
         let mut bits = 0;
         for name in names {
@@ -79,13 +79,13 @@ impl Binds {
         self == Self::EVERYTHING
     }
 
-    /// Whether two intents are the same as far as these fields go.
+    /// Returns `true` if two intents agree on these fields.
     pub fn is_same(self, a: &Intent, b: &Intent) -> bool {
         self.names().all(|name| is_same_field(name, a, b))
     }
 
-    /// The whole, the sets that have one field more than this one, and those that have one less:
-    /// each once, and never the empty one.
+    /// Returns the full set and every non-empty set with one field more or less, without
+    /// duplicates.
     pub(super) fn alternatives(self) -> Vec<Self> {
         let whole = (!self.is_everything()).then_some(Self::EVERYTHING);
         let other = |index: usize| Self { bits: self.bits ^ 1 << index };
@@ -97,7 +97,7 @@ impl Binds {
             .collect()
     }
 
-    /// Their names, in the order of the record.
+    /// Returns the field names in record order.
     pub fn names(self) -> impl Iterator<Item = &'static str> {
         FIELDS
             .iter()

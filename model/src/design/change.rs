@@ -1,8 +1,7 @@
-//! One setting with another value: what tells two designs apart, and leads from one to the other.
+//! Changes to single settings, and differences between designs.
 //!
-//! A setting is a field of its own type, so roles cannot ask for one that is not there. Whoever
-//! goes through all settings (what each of them carries, which of them would repair a design)
-//! wants them as data instead; here is the way from one to the other.
+//! Roles read settings as typed fields. Ablation and repair iterate over all settings, so this
+//! module also exposes them as data.
 //!
 //! ```
 //! use holdover_model::design::Design;
@@ -25,12 +24,12 @@ use crate::design::Design;
 use crate::design::setting::{SettingId, SettingSet};
 use crate::design::value::Settings;
 
-/// One setting with another value.
+/// A new value for one setting.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
 pub struct Change {
-    /// Which setting, or claim.
+    /// The setting or claim.
     pub setting: SettingId,
-    /// Its new value: one that the setting can have.
+    /// The new value, which must be valid for the setting.
     pub to: SettingValue,
 }
 
@@ -40,11 +39,11 @@ impl Design {
         self.part(setting.section().name).value(setting.setting().name)
     }
 
-    /// The same design with another value of a setting, or claim.
+    /// Returns a copy of this design with `change` applied.
     ///
     /// # Panics
     ///
-    /// When the setting cannot have that value.
+    /// Panics if the value is invalid for the setting.
     #[must_use]
     pub fn with(&self, change: Change) -> Self {
         let mut changed = self.clone();
@@ -54,19 +53,18 @@ impl Design {
         changed
     }
 
-    /// The same design with several changes, one after the other.
+    /// Returns a copy of this design with `changes` applied in order.
     ///
     /// # Panics
     ///
-    /// When a setting cannot have the value that it is changed to.
+    /// Panics if a value is invalid for its setting.
     #[must_use]
     pub fn with_all(&self, changes: impl IntoIterator<Item = Change>) -> Self {
         changes.into_iter().fold(self.clone(), |design, change| design.with(change))
     }
 
-    /// Every other value of a setting, or claim, in the order of the vocabulary. Of the sets of
-    /// fields that an identity may cover, that is the whole, and those that have one field more or
-    /// one less.
+    /// Returns a change for every other value of a setting or claim, in declaration order. For
+    /// `identity.binds`, these are the full set and the sets with one field more or less.
     pub fn alternatives(&self, setting: SettingId) -> Vec<Change> {
         let present = self.value(setting);
         let values: Vec<_> = match present {

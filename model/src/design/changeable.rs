@@ -1,7 +1,7 @@
-//! What a team says of its own settings: which it cannot change, and what a change costs it.
+//! Constraints on repairs: fixed settings and custom costs.
 //!
-//! The destination may be somebody else's, the proxy be bought. A repair that begins there is of
-//! no use, so a design file can say so, setting by setting or for a whole section.
+//! A repair is useless if it changes a third-party destination or proxy. A design file can
+//! therefore fix a setting or a whole section, or override the cost of changing it.
 //!
 //! ```
 //! use holdover_model::design::Design;
@@ -31,19 +31,19 @@ use crate::design::refusal::refusal;
 use crate::design::setting::{SettingId, SettingSet};
 use crate::design::{DesignError, SECTIONS};
 
-/// What a team says that changes cost; the more special word counts.
+/// The `[cost]` table. An entry for a setting overrides the entry for its section.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Costs {
     said: BTreeMap<Part, Cost>,
 }
 
 impl Costs {
-    /// What it costs to change a setting: what is said of it, or of its section, or else what such a
-    /// change [usually](super::cost) takes.
+    /// Returns the setting's cost, falling back to its section's and then to the
+    /// [default](super::cost).
     ///
     /// # Panics
     ///
-    /// For a claim: it is what has to be kept.
+    /// Panics if `setting` is a claim.
     pub(super) fn of(&self, setting: SettingId) -> Cost {
         let of_section = || self.said.get(&Part::Section(setting.section().name));
         let said = self.said.get(&Part::Setting(setting)).or_else(of_section);
@@ -53,11 +53,11 @@ impl Costs {
         })
     }
 
-    /// Adds what a setting, or each of a section, costs.
+    /// Sets the cost of a setting, or of each setting in a section.
     ///
     /// # Errors
     ///
-    /// When nothing that can be changed has that name, or its cost was said before.
+    /// Returns an error if the name is unknown, is a claim, or already has a cost.
     pub(super) fn say(&mut self, name: &str, cost: Cost) -> Result<(), DesignError> {
         let part = Part::named(name)?;
         match self.said.insert(part, cost) {
@@ -67,22 +67,21 @@ impl Costs {
     }
 }
 
-/// Settings that are spoken of together.
+/// The target of a `fixed` or `[cost]` entry.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Part {
-    /// All of a section.
+    /// A whole section.
     Section(&'static str),
-    /// One.
+    /// A single setting.
     Setting(SettingId),
 }
 
 impl Part {
-    /// The section of that name, or the setting: `section.setting`, or the setting alone where
-    /// only one section has it.
+    /// Parses a section name, `section.setting`, or an unambiguous setting name.
     ///
     /// # Errors
     ///
-    /// When there is none, or it is a claim: one line with what would be accepted.
+    /// Returns an error if the name is unknown or is a claim.
     pub(super) fn named(name: &str) -> Result<Self, DesignError> {
         if let Some(section) = SECTIONS.iter().find(|section| section.name == name) {
             return Ok(Self::Section(section.name));
@@ -92,8 +91,8 @@ impl Part {
             Ok(setting) if !setting.is_claim() => Ok(Self::Setting(setting)),
             _ if name == Guarantee::SECTION.name || SettingId::named(name).is_ok_and(is_claim) => {
                 Err(unknown(format!(
-                    "{name:?} is what is claimed, so it is checked and not changed, and is neither \
-                     fixed nor has a cost; to check another claim, use --demand"
+                    "{name:?} is a claim, so it cannot be fixed or given a cost; use --demand to \
+                     check a different claim"
                 )))
             }
             _ => {
@@ -139,7 +138,7 @@ pub(super) fn fixed<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Settin
     })
 }
 
-/// Whether nothing is said, so that nothing has to be written.
+/// Returns `true` for a default value, which is not serialized.
 pub(super) fn is_unsaid<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }

@@ -1,9 +1,8 @@
-//! What it costs to change a setting, if its team says nothing else.
+//! Default costs of changing a setting.
 //!
-//! Nobody can know that of a system that he has not seen. What can be known is how far a change
-//! reaches: a flag is set by one person, a protocol is changed by all who speak it. The scale has
-//! those distances and no more, so that it can be argued about. Whoever knows better writes
-//! `[cost]` into the design file ([`changeable`](super::changeable)).
+//! Real costs depend on the system, so the defaults measure only the reach of a change: one person
+//! can set a flag, but every participant must adopt a new protocol. A design file can override them
+//! under `[cost]` (see [`changeable`](super::changeable)).
 
 use std::fmt;
 
@@ -13,15 +12,15 @@ use crate::design::setting::SettingId;
 
 use Effort::{Component, Configuration, Elsewhere, Protocol, Stored};
 
-/// What a change costs: from 1, a line of configuration, to 100.
+/// The cost of a change, from 1 (a line of configuration) to 100.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
 pub struct Cost(u8);
 
 impl Cost {
-    /// The highest cost that can be written down.
+    /// The highest valid cost.
     pub const MAX: u8 = 100;
 
-    /// A cost, if the number is one.
+    /// Returns `None` unless `cost` is between 1 and [`MAX`](Self::MAX).
     pub fn new(cost: u8) -> Option<Self> {
         (1..=Self::MAX).contains(&cost).then_some(Self(cost))
     }
@@ -42,7 +41,7 @@ impl<'de> Deserialize<'de> for Cost {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let cost = u8::deserialize(deserializer)?;
         Self::new(cost).ok_or_else(|| {
-            serde::de::Error::custom(format!("a cost is from 1 to {}, not {cost}", Self::MAX))
+            serde::de::Error::custom(format!("a cost must be from 1 to {}, not {cost}", Self::MAX))
         })
     }
 }
@@ -50,24 +49,24 @@ impl<'de> Deserialize<'de> for Cost {
 /// How far a change reaches.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Effort {
-    /// A value in a configuration, or a flag.
+    /// A configuration value or flag.
     Configuration,
     /// The code of one component.
     Component,
-    /// What a component stores: its format or its schema, and what is stored already.
+    /// A component's storage format or schema, including existing data.
     Stored,
-    /// What is said between components that different people own.
+    /// A protocol between components with different owners.
     Protocol,
-    /// Another service has to learn something new.
+    /// A new capability in another service.
     Elsewhere,
 }
 
 impl Effort {
-    /// All of them, the smallest first.
+    /// Every level, cheapest first.
     pub const ALL: [Self; 5] = [Configuration, Component, Stored, Protocol, Elsewhere];
 
-    /// What it costs: so that one change of a protocol is taken for two changes of one component
-    /// and a flag, and not for three.
+    /// Returns the default cost. A protocol change equals two component changes and a flag, and is
+    /// cheaper than three component changes.
     pub fn cost(self) -> Cost {
         Cost(match self {
             Configuration => 1,
@@ -78,20 +77,19 @@ impl Effort {
         })
     }
 
-    /// In words.
+    /// Returns a short description.
     pub fn meaning(self) -> &'static str {
         match self {
-            Configuration => "a value in a configuration, or a flag",
+            Configuration => "a configuration value or flag",
             Component => "the code of one component",
-            Stored => "what a component stores, and what is stored already",
-            Protocol => "what is said between components that different people own",
-            Elsewhere => "another service has to learn something new",
+            Stored => "a component's storage format and existing data",
+            Protocol => "a protocol between components with different owners",
+            Elsewhere => "a new capability in another service",
         }
     }
 }
 
-/// How far a change of a setting reaches, and why; `None` for a claim, which is what has to be
-/// kept, and nothing that is changed.
+/// Returns the reach of a change and the reason for it, or `None` for a claim.
 pub(super) fn effort(setting: SettingId) -> Option<(Effort, &'static str)> {
     let found = EFFORTS.iter().find(|(known, ..)| *known == setting);
     found.map(|(_, effort, reason)| (*effort, *reason))
@@ -109,58 +107,59 @@ efforts! {
         "epoch": Stored, "A counter is stored beside the lease, and outlives it.";
         "durability": Component, "The authority writes and syncs before it replies.";
         "restore": Component, "The authority raises its epochs when it starts from a backup.";
-        "time": Component, "The authority reads its own clock and no field of the request.";
-        "reacquire": Component, "The authority tells its holder's request from those of others.";
-        "takeover": Component, "The authority compares what the supervisor has read already.";
-        "renew": Component, "The authority compares what the worker was given with its lease.";
-        "release": Component, "The authority compares what the worker was given with its lease.";
+        "time": Component, "The authority uses its own clock instead of a request field.";
+        "reacquire": Component, "The authority distinguishes the holder's requests from other workers'.";
+        "takeover": Component, "The authority checks the epoch that the supervisor already reads.";
+        "renew": Component, "The authority checks the epoch that it issued with the lease.";
+        "release": Component, "The authority checks the epoch that it issued with the lease.";
     }
     "lease" {
         "expiry-judged-by": Protocol,
-            "Authority, workers and challengers have to agree on who says that a lease is over.";
-        "renewal": Component, "The worker renews in another place, or with another flag.";
-        "on-late-grant": Component, "The worker releases what it has given up waiting for.";
-        "on-release": Component, "The worker ends the thread that renews before it releases.";
-        "proof-after-reconnect": Component, "The worker forgets its lease when it comes back.";
+            "The authority, workers and challengers must agree on which of them decides expiry.";
+        "renewal": Component, "The worker's renewal call moves, or takes a different flag.";
+        "on-late-grant": Component, "The worker releases a lease that it has stopped waiting for.";
+        "on-release": Component, "The worker stops its renewal thread before it releases.";
+        "proof-after-reconnect": Component, "The worker discards its lease when it reconnects.";
     }
     "fence" {
-        "enforced-at": Elsewhere, "Whoever is to enforce it has to learn of leases at all.";
-        "check": Component, "One comparison, where the fence is enforced already.";
+        "enforced-at": Elsewhere, "The enforcing service needs support for leases.";
+        "check": Component, "One comparison changes in the existing fence.";
         "advance": Protocol,
-            "The authority has to speak to the destination before each takeover, and wait for it.";
-        "in-flight-writes": Component, "The destination aborts what it has let in.";
-        "completion": Protocol, "Workers report the number of their try, and it is compared.";
-        "misconfigured": Configuration, "The start fails if the mode is not one that is known.";
+            "The authority must update the destination and await confirmation before each \
+             takeover.";
+        "in-flight-writes": Component, "The destination aborts writes that it has already admitted.";
+        "completion": Protocol, "Workers report their attempt number, and the ledger checks it.";
+        "misconfigured": Configuration, "Startup fails if the mode is unknown.";
     }
     "identity" {
-        "allocated-by": Protocol, "Callers ask for the ids that they used to make up.";
-        "claim": Stored, "A unique index, on rows that may break it already.";
-        "claimed": Component, "Two steps of one component change places.";
-        "on-mismatch": Stored, "What an id was given for is stored beside it, to be compared.";
-        "retention": Configuration, "How long entries are kept.";
-        "carried": Protocol, "Every hop on the way to the destination passes the id on.";
-        "answers-matched-by": Component, "The table of open calls has another key.";
-        "binds": Stored, "Stored fingerprints are over other fields than new ones.";
+        "allocated-by": Protocol, "Callers request ids instead of generating them.";
+        "claim": Stored, "It needs a unique index, which existing rows may violate.";
+        "claimed": Component, "Two steps in one component are reordered.";
+        "on-mismatch": Stored, "Each id is stored with its intent, for comparison.";
+        "retention": Configuration, "The retention period changes.";
+        "carried": Protocol, "Every hop to the destination must forward the id.";
+        "answers-matched-by": Component, "The table of pending calls uses a different key.";
+        "binds": Stored, "Existing fingerprints cover different fields from new ones.";
     }
     "recovery" {
-        "on-timeout": Component, "What the worker does where it gives up waiting.";
-        "on-refused": Component, "The worker looks at how many rows its claim has changed.";
-        "orphans": Component, "Whoever waits for an answer does so for a limited time.";
-        "reconcile-by": Protocol, "The destination answers a question by operation id.";
-        "stored-outcome": Stored, "An entry says which class of outcome it holds.";
-        "resend": Configuration, "Retries below the application are switched off.";
-        "conflict-after-unknown": Component, "What the worker does with a conflict on a retry.";
+        "on-timeout": Component, "The worker's timeout handler changes.";
+        "on-refused": Component, "The worker checks how many rows its claim updated.";
+        "orphans": Component, "The client adds a timeout to its request.";
+        "reconcile-by": Protocol, "The destination must support lookups by operation id.";
+        "stored-outcome": Stored, "Each entry records its class of outcome.";
+        "resend": Configuration, "Transport-level retries are disabled.";
+        "conflict-after-unknown": Component, "The worker handles a conflict on a retry differently.";
     }
     "destination" {
         "dedupe": Stored, "The destination stores an id with each effect, and a receipt.";
-        "version": Stored, "The resource gets a column that changes when it is made anew.";
+        "version": Stored, "The resource gets a column that changes when it is recreated.";
         "receipt": Component, "Effect and receipt go into one transaction.";
-        "conditions": Component, "The destination checks what it has accepted so far.";
-        "rejected-write": Component, "The check comes before the write, the payload into no log.";
+        "conditions": Component, "The destination evaluates the conditions that it already accepts.";
+        "rejected-write": Component, "The check moves before the write, and payloads are not logged.";
     }
     "approval" {
-        "bound-to": Protocol, "Who asks for a consent and who checks it hash the same intent.";
-        "use": Stored, "A consent that was used is stored as such.";
+        "bound-to": Protocol, "The requester and the verifier must hash the same intent.";
+        "use": Stored, "Each use of an approval is persisted.";
     }
 }
 

@@ -1,4 +1,4 @@
-//! What roles ask of a whole design: one section of it, or what several of them decide together.
+//! Role access to a design: its sections, and decisions that depend on several of them.
 
 use std::cell::Cell;
 
@@ -17,59 +17,59 @@ use crate::event::Rejection;
 use crate::lease::Holder;
 
 impl Design {
-    /// This design, to be asked.
+    /// Returns a view through which roles read settings.
     pub fn asked(&self) -> Asked<'_, Self> {
         Asked::unnoted(self)
     }
 
-    /// This design, to be asked; which settings it is asked for is added to what is noted.
+    /// Like [`asked`](Self::asked), but records every read in `noted`.
     pub fn asked_noting<'a>(&'a self, noted: &'a Cell<SettingSet>) -> Asked<'a, Self> {
         Asked::noting(self, noted)
     }
 }
 
 impl<'a> Asked<'a, Design> {
-    /// What it claims.
+    /// The `[guarantee]` section.
     pub(super) fn guarantee(self) -> Asked<'a, Guarantee> {
         self.part(const { SettingId::first_of("guarantee") }, |design| &design.guarantee)
     }
 
-    /// How the authority hands out leases.
+    /// The `[authority]` section.
     pub fn authority(self) -> Asked<'a, AuthoritySettings> {
         self.part(const { SettingId::first_of("authority") }, |design| &design.authority)
     }
 
-    /// How a lease ends and how it is kept.
+    /// The `[lease]` section.
     pub fn lease(self) -> Asked<'a, LeaseSettings> {
         self.part(const { SettingId::first_of("lease") }, |design| &design.lease)
     }
 
-    /// How a stale worker's write is kept out.
+    /// The `[fence]` section.
     pub fn fence(self) -> Asked<'a, FenceSettings> {
         self.part(const { SettingId::first_of("fence") }, |design| &design.fence)
     }
 
-    /// How an intent gets its operation id.
+    /// The `[identity]` section.
     pub fn identity(self) -> Asked<'a, IdentitySettings> {
         self.part(const { SettingId::first_of("identity") }, |design| &design.identity)
     }
 
-    /// What follows a timeout.
+    /// The `[recovery]` section.
     pub fn recovery(self) -> Asked<'a, RecoverySettings> {
         self.part(const { SettingId::first_of("recovery") }, |design| &design.recovery)
     }
 
-    /// What the destination compares, and how it keeps evidence.
+    /// The `[destination]` section.
     pub fn destination(self) -> Asked<'a, DestinationSettings> {
         self.part(const { SettingId::first_of("destination") }, |design| &design.destination)
     }
 
-    /// What a consent covers.
+    /// The `[approval]` section.
     pub fn approval(self) -> Asked<'a, ApprovalSettings> {
         self.part(const { SettingId::first_of("approval") }, |design| &design.approval)
     }
 
-    /// Whether a successor takes over without a person: the one claim that roles act on.
+    /// Whether takeover needs no operator. This is the only claim that affects the roles.
     pub fn takes_over_automatically(self) -> bool {
         self.guarantee().automatic_takeover()
     }
@@ -80,13 +80,13 @@ impl<'a> Asked<'a, Design> {
             || self.recovery().reconcile_by() == ReconcileBy::ResourceState
     }
 
-    /// Whether a write by this holder is admitted, and the fence after it.
+    /// Checks a write by `holder` against `fence` and returns the updated fence.
     ///
-    /// Where leases carry no epoch, only workers can be told apart.
+    /// If leases carry no epoch, only worker names are compared.
     ///
     /// # Errors
     ///
-    /// The reason of the rejection.
+    /// Returns the reason if the write is rejected.
     pub fn admit(self, fence: &Fence, holder: &Holder) -> Result<Fence, Rejection> {
         let settings = self.fence();
         let learnt = || Fence { epoch: holder.epoch, admits: Some(holder.clone()) };
@@ -114,7 +114,7 @@ impl<'a> Asked<'a, Design> {
                 }
             }
             Check::CurrentEpoch if settings.is_pushed() => Err(Rejection::UnknownEpoch),
-            // For the current epoch: the writes are the only source of epochs that there is.
+            // Without a pushed fence, even `CurrentEpoch` can learn epochs only from writes.
             Check::AtLeastHighestSeen | Check::AnyHigher | Check::CurrentEpoch => Ok(learnt()),
         }
     }

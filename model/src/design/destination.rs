@@ -1,47 +1,47 @@
-//! What the destination compares, and how it keeps evidence.
+//! The `[destination]` section.
 
 use crate::design::section::section;
 
 section! {
-    /// What the destination compares, and how it keeps evidence.
+    /// How the destination (the service being written to) validates writes and stores receipts.
     DestinationSettings = "destination" {
-        /// How it recognises a mutation that it has had before.
+        /// How the destination detects a duplicate mutation.
         dedupe = "dedupe": Dedupe {
-            /// By operation id: it answers from the stored receipt.
+            /// By operation id. It responds with the stored receipt.
             OperationId = "operation-id",
-            /// Not at all.
+            /// Duplicates are not detected.
             None = "none",
         }
-        /// How it knows the state that a mutation is to replace.
+        /// How the destination identifies the state that a mutation expects to replace.
         version = "version": VersionCheck {
             /// By incarnation and version.
             IncarnationAndVersion = "incarnation-and-version",
-            /// By version: a resource that was made anew counts from the start again.
+            /// By version alone, which restarts when a resource is recreated.
             VersionOnly = "version-only",
-            /// Not at all.
+            /// The state is not checked.
             None = "none",
         }
-        /// When the receipt is durable.
+        /// When the receipt is persisted.
         receipt = "receipt": ReceiptKept {
-            /// Together with its effect.
+            /// Atomically with its effect.
             WithEffect = "with-effect",
-            /// Some time after the answer has left: a crash in between loses it.
+            /// Some time after the response. A crash in between loses the receipt.
             AfterEffect = "after-effect",
         }
-        /// What becomes of the conditions that come with a mutation.
+        /// How the destination treats a mutation's preconditions.
         conditions = "conditions": Conditions {
-            /// They are checked.
+            /// It checks them.
             Honoured = "honoured",
-            /// They are accepted without complaint, and ignored.
+            /// It silently ignores them.
             AcceptedAndIgnored = "accepted-and-ignored",
         }
-        /// What a rejected mutation leaves behind.
+        /// The side effects of a rejected mutation.
         rejected_write = "rejected-write": RejectedWrite {
-            /// Nothing but the record of the rejection, without the payload.
+            /// Only a record of the rejection, without the payload.
             LeavesNoTrace = "leaves-no-trace",
-            /// Its value: the check comes after the write.
+            /// Its value is written, because the check follows the write.
             LeavesItsValue = "leaves-its-value",
-            /// Its payload, in the record of the rejection.
+            /// Its payload is logged with the rejection.
             LeavesItsPayloadInTheLog = "leaves-its-payload-in-the-log",
         }
     }

@@ -1,8 +1,7 @@
-//! A team's own design file with other values, and nothing else touched.
+//! Format-preserving edits of design files.
 //!
-//! A file that is written anew loses what its readers need: comments, order, layout. So only the
-//! bytes of a value are replaced, at the place where the reader found it, and what is missing gets
-//! a line of its own. Everything else is the same text because it is never taken apart.
+//! Regenerating a file would lose its comments, order and layout. An edit replaces only the bytes
+//! of a value, or adds a line for a missing setting.
 //!
 //! ```
 //! use holdover_model::design::Design;
@@ -29,19 +28,19 @@ use crate::design::{Design, DesignError};
 /// How many lines around a change are shown.
 const CONTEXT_LINES: usize = 3;
 
-/// The text of a design file with these changes, of settings or of claims.
+/// Applies `changes` to the text of a design file.
 ///
-/// A value that stands in the file is replaced where it stands; a list is written anew on one line.
-/// A value that does not is added to its section, and the section at the end if it is missing, too.
-/// What the file says already, if only by saying nothing, is left alone.
+/// An existing value is replaced in place, and a list is rewritten on one line. A missing value is
+/// added to its section, and a missing section to the end of the file. A setting that already has
+/// the value, even by default, is left alone.
 ///
 /// # Errors
 ///
-/// When the text is not a design.
+/// Returns an error if `text` is not a valid design.
 ///
 /// # Panics
 ///
-/// When a setting cannot have the value that it is to have.
+/// Panics if a value is invalid for its setting.
 pub fn edit(text: &str, changes: &[Change]) -> Result<String, DesignError> {
     let mut design = Design::from_toml("the design", text)?;
     let mut text = text.to_owned();
@@ -53,19 +52,19 @@ pub fn edit(text: &str, changes: &[Change]) -> Result<String, DesignError> {
         }
     }
     let edited = Design::from_toml("the edited design", &text)?;
-    assert_eq!(edited, design, "what was edited is not what was to be:\n{text}");
+    assert_eq!(edited, design, "the edit produced a different design:\n{text}");
     Ok(text)
 }
 
-/// The lines in which two texts differ, marked with `-` and `+`, and a few around them.
+/// Returns a unified diff without the file header.
 pub fn diff(before: &str, after: &str) -> String {
     let mut options = DiffOptions::new();
     let patch = options.set_context_len(CONTEXT_LINES).create_patch(before, after).to_string();
-    // It begins with the names of two files.
+    // Skip the two file names.
     patch.splitn(3, '\n').nth(2).unwrap_or_default().to_owned()
 }
 
-/// Which bytes of a design's text a change replaces, and with what.
+/// Returns the byte range that a change replaces, and its replacement.
 fn splice(text: &str, change: Change) -> (Range<usize>, String) {
     let document = DeTable::parse(text).expect("the text was read before");
     let (section, setting) = (change.setting.section().name, change.setting.setting().name);
@@ -78,7 +77,7 @@ fn splice(text: &str, change: Change) -> (Range<usize>, String) {
     }
     let last = table.iter().max_by_key(|(_, value)| value.span().end);
     let line = format!("{setting} = {}", change.to);
-    // What stands where a section begins tells how it is written.
+    // The section's span distinguishes an inline table, a header and dotted keys.
     match (&text[written.span()], last) {
         (inline, None) if inline.starts_with('{') => {
             let after_brace = written.span().start + 1;
@@ -87,7 +86,7 @@ fn splice(text: &str, change: Change) -> (Range<usize>, String) {
         (inline, Some((_, value))) if inline.starts_with('{') => {
             (value.span().end..value.span().end, format!(", {line}"))
         }
-        // What is not written as a section is made by its settings, so that there is a last one.
+        // Dotted keys imply at least one entry, so this is an empty section with a header.
         (_, None) => line_after(text, written.span(), &line),
         (section, Some((key, value))) => {
             let is_header = section.starts_with('[');
@@ -103,7 +102,7 @@ fn find<'a, 'i>(table: &'a DeTable<'i>, name: &str) -> Option<Entry<'a, 'i>> {
     table.iter().find(|(key, _)| key.get_ref() == name)
 }
 
-/// A line of its own below what stands at a place, as far to the right.
+/// Inserts a line below `place`, with the same indentation.
 fn line_after(text: &str, place: Range<usize>, line: &str) -> (Range<usize>, String) {
     let begins = text[..place.start].rfind('\n').map_or(0, |newline| newline + 1);
     let indent = &text[begins..];
@@ -113,7 +112,7 @@ fn line_after(text: &str, place: Range<usize>, line: &str) -> (Range<usize>, Str
     (end..end, format!("{}{indent}{line}", newline(text)))
 }
 
-/// What has to be added to the end of a text for a section that is not there.
+/// Returns the text to append for a missing section.
 fn new_section(text: &str, change: Change) -> String {
     let newline = newline(text);
     let gap = match text {
@@ -126,7 +125,7 @@ fn new_section(text: &str, change: Change) -> String {
     format!("{gap}[{section}]{newline}{setting} = {}{newline}", change.to)
 }
 
-/// How the lines of a text end.
+/// Detects the line ending.
 fn newline(text: &str) -> &'static str {
     match text.find('\n') {
         Some(end) if text[..end].ends_with('\r') => "\r\n",

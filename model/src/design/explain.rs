@@ -1,4 +1,4 @@
-//! What a setting is for, what real systems do about it, and where that is told.
+//! Explanations of settings, with real-world examples and sources.
 //!
 //! ```
 //! use holdover_model::design::explain::explain;
@@ -17,62 +17,60 @@ use crate::design::DesignError;
 use crate::design::cost::{Cost, effort};
 use crate::design::setting::SettingId;
 
-/// The two articles, whose cases the reference protocol answers.
-const FENCING: &str = "the stale-worker article";
-const IDENTITY: &str = "the operation-identity article";
+/// The source of settings that have no public report.
+const STALE_WORKER: &str = "the stale-worker scenario in model/designs/README.md";
 
-/// One setting in words.
+/// The documentation of one setting.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Explanation {
     /// Its section.
     pub section: &'static str,
     /// Its name in the section.
     pub setting: &'static str,
-    /// What it decides.
+    /// The behaviour that it controls.
     pub meaning: String,
-    /// Its values; the first one is what holds if nothing is said.
+    /// Its values. The first is the default.
     pub values: Vec<ValueExplanation>,
-    /// The words of which a list can be given instead of a value.
+    /// The allowed items, if the setting also accepts a list.
     pub listable: &'static [&'static str],
-    /// What real systems do.
+    /// Examples from real systems.
     pub in_practice: &'static str,
-    /// What a change costs, if its team says nothing else; nothing for a claim.
+    /// The default cost of a change, or `None` for a claim.
     pub to_change: Option<CostExplanation>,
-    /// The articles and reports that tell of it.
+    /// Related publications and bug reports.
     pub source: String,
 }
 
-/// One value in words.
+/// The documentation of one value.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct ValueExplanation {
     /// Its name in the file.
     pub name: &'static str,
-    /// What it means.
+    /// Its description.
     pub meaning: String,
 }
 
-/// The cost of a change in words.
+/// The default cost of changing a setting, with its justification.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct CostExplanation {
-    /// How much it is.
+    /// The cost.
     pub cost: Cost,
-    /// What changes that cost as much have in common.
+    /// The kind of change that has this cost.
     pub meaning: &'static str,
-    /// Why a change of this setting is one of them.
+    /// Why this setting needs that kind of change.
     pub reason: &'static str,
 }
 
-/// Explains a setting: `section.setting`, or the setting alone where only one section has it.
+/// Explains the setting named `section.setting`. An unambiguous name can omit the section.
 ///
 /// # Errors
 ///
-/// When there is no such setting, or several sections have one of that name: one line with
-/// what would be accepted.
+/// Returns an error that lists the accepted names if `name` is unknown or ambiguous.
 pub fn explain(name: &str) -> Result<Explanation, DesignError> {
     SettingId::named(name).map(in_words)
 }
 
-/// Every setting in words, in the order of a design file.
+/// Explains every setting, in file order.
 pub fn explain_all() -> impl Iterator<Item = Explanation> {
     SettingId::all().map(in_words)
 }
@@ -126,281 +124,287 @@ impl fmt::Display for Explanation {
         if let Some(CostExplanation { cost, meaning, reason }) = &self.to_change {
             writeln!(f, "\nto change it\n  costs {cost}: {meaning}\n  {reason}")?;
         }
-        write!(f, "\nfrom\n  {}", self.source)
+        write!(f, "\nsources\n  {}", self.source)
     }
 }
 
-/// Of every setting: what real systems do, and who tells of it.
+/// Real-world examples and sources for each setting.
 const PRACTICE: &[(&str, &str, &[&str])] = &[
     (
         "guarantee.fenced-from",
-        "A co-located ownership record fences from the grant, a fence that is pushed before the \
-         successor starts from its readiness, and a destination that keeps the highest token it \
-         has seen only from the successor's first write.",
-        &[FENCING, "Kleppmann, How to do distributed locking (2016)"],
+        "A co-located ownership record fences from the grant. A fence that is installed before \
+         the successor starts applies once the successor is ready. A destination that tracks the \
+         highest token seen fences only from the successor's first write.",
+        &["Kleppmann, How to do distributed locking (2016)"],
     ),
     (
         "guarantee.expiry",
-        "Tokens alone say nothing of expiry: they fence the old holder when a successor comes. \
-         Only a destination that knows the lease's end can refuse an expired holder without one.",
-        &[FENCING, "etcd-io/etcd#11456"],
+        "Fencing tokens do not enforce expiry: they exclude the old holder only once there is a \
+         successor. Until then, only a destination that knows when the lease ends can reject an \
+         expired holder.",
+        &["etcd-io/etcd#11456"],
     ),
     (
         "guarantee.revocation",
-        "Lock services free the lock; whether the resource hears of it is another question.",
-        &[FENCING],
+        "A lock service frees a revoked lock, but does not necessarily notify the resource.",
+        &[STALE_WORKER],
     ),
     (
         "guarantee.automatic-takeover",
-        "Where the provider has no fencing field and no conditional write, careful systems stop, \
-         reconcile and ask a person; STONITH confirms the kill before it fails over.",
-        &[FENCING, "Pacemaker STONITH"],
+        "If the provider supports neither fencing tokens nor conditional writes, the safe option \
+         is to stop, reconcile and involve an operator. STONITH confirms the kill before it fails \
+         over.",
+        &["Pacemaker STONITH"],
     ),
     (
         "guarantee.stable-identity",
-        "Ledgers and client-made keys that outlive a try keep one id for one intent; SDKs that \
-         make a key per call do not.",
-        &[IDENTITY, "AWS SDK idempotency tokens"],
+        "A ledger, or a client-generated key that is reused across attempts, gives each intent \
+         one id. An SDK that generates a key per call does not.",
+        &["AWS SDK idempotency tokens"],
     ),
     (
         "guarantee.definite-outcomes",
-        "A status code cannot say whether there was an effect; class it as failed before any \
-         effect, committed, or unknown. Most clients promise nothing of the kind.",
-        &[FENCING, IDENTITY, "ietf-wg-httpapi/idempotency#41"],
+        "A status code does not show whether an effect occurred. Classify each outcome as failed \
+         before any effect, committed, or unknown. Most clients make no such guarantee.",
+        &["ietf-wg-httpapi/idempotency#41"],
     ),
     (
         "guarantee.rejects-invented-epochs",
-        "A destination that only compares numbers admits whoever writes a higher one. Where tokens \
-         travel among services that trust one another, that is accepted; where a caller can choose \
-         its token, it is not.",
-        &[FENCING, "Kleppmann, How to do distributed locking (2016)"],
+        "A destination that only compares numbers admits any caller that sends a higher one. This \
+         is acceptable between trusted services, but not if an untrusted caller can choose its \
+         token.",
+        &["Kleppmann, How to do distributed locking (2016)"],
     ),
     (
         "authority.epoch",
         "ZooKeeper (czxid), etcd (create revision) and Kafka (InitProducerId) count every \
          acquisition. Some lock tables count changes of owner only. SET NX PX, advisory locks \
          and lock clients with random record versions have no ordered token at all.",
-        &[FENCING, "sliceworkz/eventstore#176", "awslabs/amazon-dynamodb-lock-client#1"],
+        &["sliceworkz/eventstore#176", "awslabs/amazon-dynamodb-lock-client#1"],
     ),
     (
         "authority.durability",
-        "Consensus stores persist before they reply. A counter in Redis or in memory goes back \
-         when the process or its last second of writes is lost.",
-        &[FENCING, "etcd-io/etcd#16028", "oxia-db/oxia#87"],
+        "Consensus stores persist before they reply. A counter in Redis or in memory rolls back \
+         when the process dies or its most recent writes are lost.",
+        &["etcd-io/etcd#16028", "oxia-db/oxia#87"],
     ),
     (
         "authority.restore",
-        "A snapshot restore takes the revision back and issues it again; etcd got a revision \
-         bump for that, others put an incarnation into the high bits.",
+        "Restoring a snapshot rolls the revision back, so revisions are reissued. etcd added a \
+         revision bump for this; other systems put an incarnation number in the high bits.",
         &["etcd-io/etcd#16028", "etcd-io/etcd#16029"],
     ),
     (
         "authority.time",
-        "Lock rows are often dated by the client. A client that stalls between reading its clock \
-         and writing takes a lock that is over on arrival.",
-        &["lukas-krecan/ShedLock#132", FENCING],
+        "Lock rows often use the client's timestamp. A client that stalls between reading its \
+         clock and writing acquires a lock that has already expired.",
+        &["lukas-krecan/ShedLock#132"],
     ),
     (
         "authority.reacquire",
-        "SET NX and most lock tables refuse whoever asks, also the process that has the lock and has \
-         lost track of it: it waits until its own lock runs out, if that ever does. An upsert that \
-         names the owner lets it in again.",
+        "SET NX and most lock tables refuse every requester, including a holder that has lost \
+         track of its lock. That process waits for its own lock to expire, which may never \
+         happen. An upsert that matches the owner lets it reacquire.",
         &["Redis: SET NX PX with a Lua compare-and-delete", "simstudioai/sim#7680"],
     ),
     (
         "authority.takeover",
-        "DynamoDB's lock client compares and sets. Rescuers that go by age hand a long job to a \
-         second producer; controllers with a stale cache act on what was true.",
+        "DynamoDB's lock client uses compare-and-set. Age-based rescuers hand a long-running job \
+         to a second producer, and controllers with a stale cache act on outdated ownership.",
         &["hexpm/hexpm#1825", "argoproj/argo-workflows#16294", "OptimalBits/bull#308"],
     ),
     (
         "authority.renew",
-        "A heartbeat that updates the row of its job, and names no token, takes the job back from \
-         whoever has it by now, and brings a lease back to life that everybody has seen end. The Lua \
-         scripts for Redis compare a token before they extend.",
+        "A heartbeat that updates a job's row without a token takes the job from its current \
+         owner, or revives an expired lease. Redis Lua scripts compare a token before they extend \
+         a lock.",
         &["brendanlong/lion-reader#917", "imtms/tagent-core#56"],
     ),
     (
         "authority.release",
-        "A `finally` block that deletes the lock's key deletes the successor's; the Lua \
-         compare-and-delete compares a value that is new with every acquisition.",
+        "A `finally` block that deletes the lock's key can delete the successor's lock. The Lua \
+         compare-and-delete script checks a value that is unique to each acquisition.",
         &["twentyhq/twenty#25661", "nexspence/nexspence#223"],
     ),
     (
         "lease.expiry-judged-by",
-        "ZooKeeper expires sessions on the server. Redlock and SET PX trust the worker to stop \
-         in time by its own clock. Kubernetes' challengers wait a term of their own.",
+        "ZooKeeper expires sessions on the server. Redlock and SET PX trust the worker to stop in \
+         time by its own clock. In Kubernetes, each challenger waits for its own configured \
+         duration.",
         &["etcd-io/etcd#10811", "Kubernetes coordination.k8s.io/Lease", "Redlock"],
     ),
     (
         "lease.renewal",
-        "Renewing from a thread of its own keeps a stuck worker's lease for ever; not renewing at \
-         all lets a visibility timeout pass under work that is healthy.",
+        "A background renewal thread keeps a stuck worker's lease alive indefinitely. Without \
+         renewal, a visibility timeout can expire during a healthy job.",
         &["celery/kombu#337", "langchain-ai/langgraph#7213", "OptimalBits/bull#308"],
     ),
     (
         "lease.on-late-grant",
-        "A client that has given up waiting may have been granted the lock all the same. Careful \
-         ones release after every acquisition that failed. In others the watchdog is started by the \
-         grant, and renews for ever what nobody will release.",
+        "A lock can be granted after the client has timed out, so careful clients release after \
+         every failed acquisition. In others, the grant starts a watchdog that renews the \
+         abandoned lock indefinitely.",
         &["pathosDev/actor-ts#142", "simstudioai/sim#7680"],
     ),
     (
         "lease.on-release",
-        "A watchdog that is registered by a callback can be so after the unlock, and nobody ends it \
-         then. An unlock that fails is logged at best.",
+        "A callback can register the renewal watchdog after the unlock, so that it is never \
+         cancelled. A failed unlock is at best logged.",
         &["redisson/redisson#7272", "simstudioai/sim#7680"],
     ),
     (
         "lease.proof-after-reconnect",
-        "A leader that reconnects and reasserts its old ephemeral node believes what the server \
-         is about to delete. A new session has to mean a new epoch.",
+        "A leader that reconnects and reuses its old ephemeral node relies on a node that the \
+         server is about to delete. A new session must get a new epoch.",
         &["apache/curator#1211"],
     ),
     (
         "fence.enforced-at",
-        "HDFS journals, Kafka brokers and conditional writes enforce it where the data is. A \
-         check in the adapter leaves a gap before the call; a proxy cannot recall what it passed \
-         on.",
-        &[FENCING, "etcd-io/etcd#10811", "pravega/pravega#2052"],
+        "HDFS journals, Kafka brokers and conditional writes enforce the fence where the data is \
+         stored. A check in the adapter leaves a gap before the call, and a proxy cannot recall a \
+         forwarded request.",
+        &["etcd-io/etcd#10811", "pravega/pravega#2052"],
     ),
     (
         "fence.check",
         "Comparing for equality with the current record also refuses invented epochs. Remembering \
          the highest token seen lets the old holder in until the successor writes.",
-        &[FENCING, "Kleppmann, How to do distributed locking (2016)", "Chubby sequencers"],
+        &["Kleppmann, How to do distributed locking (2016)", "Chubby sequencers"],
     ),
     (
         "fence.advance",
-        "HDFS has a quorum of journals promise the new epoch before the first write; etcd \
-         compares the lock's create revision in the very transaction that writes; others let \
-         the first write carry the news.",
-        &[FENCING, "HDFS Quorum Journal Manager", "etcd transactions"],
+        "HDFS requires a quorum of journals to promise the new epoch before the first write. etcd \
+         compares the lock's create revision in the writing transaction. Other systems learn the \
+         epoch from the first write.",
+        &["HDFS Quorum Journal Manager", "etcd transactions"],
     ),
     (
         "fence.in-flight-writes",
-        "A store that installs the fence while an old write is already inside lets that write \
-         land after the new owner has read. InitProducerId aborts the open transaction.",
+        "If a store installs the fence while an old write is in flight, that write can commit \
+         after the new owner has read. Kafka's InitProducerId aborts the open transaction.",
         &["pravega/pravega#2052", "Kafka InitProducerId"],
     ),
     (
         "fence.completion",
-        "By-id convenience calls skip the comparison of tries, because their callers cannot know \
-         it: a report from an old try then completes a new one.",
+        "Complete-by-id APIs skip the attempt check, because their callers do not know the \
+         attempt number. A result from an old attempt can then complete a newer one.",
         &["cadence-workflow/cadence#1214", "temporalio/temporal#10135", "OptimalBits/bull#308"],
     ),
     (
         "fence.misconfigured",
-        "A mistyped mode that falls back to shared access is a fence that is off. Probe it: a \
-         deliberately stale write has to be refused before anything is served.",
+        "A mistyped mode that falls back to shared access disables the fence. To detect this, \
+         send a deliberately stale write at startup and require that it is rejected.",
         &["milvus-io/milvus#53449", "coollabsio/maxio#20"],
     ),
     (
         "identity.allocated-by",
-        "Run id and time, counters that restart at one, short hashes and JSON-RPC ids all \
-         collide. A key that is new with every try is unique and of no use.",
-        &[IDENTITY, "twitter-archive/snowflake#6", "modelcontextprotocol/python-sdk#3060"],
+        "A run id plus a timestamp, counters that restart at one, short hashes and JSON-RPC ids \
+         all collide. A new key for every attempt is unique, but cannot deduplicate retries.",
+        &["twitter-archive/snowflake#6", "modelcontextprotocol/python-sdk#3060"],
     ),
     (
         "identity.claim",
-        "Two requests that both look, both find nothing and both insert need a unique index in \
-         the store; a check in the application passes every sequential test.",
-        &[IDENTITY, "mastodon/mastodon#37879"],
+        "Two concurrent requests can both find no entry and both insert one. This needs a unique \
+         index in the store; a check in the application passes every sequential test but still \
+         races.",
+        &["mastodon/mastodon#37879"],
     ),
     (
         "identity.claimed",
-        "Middleware that records the response after the handler has run has nothing to show to \
-         a duplicate that comes in between, or after a crash.",
-        &["Nine-Minds/alga-psa#1590", "mitos-run/mitos#240", IDENTITY],
+        "Middleware that records the response after the handler returns cannot detect a duplicate \
+         that arrives earlier, or a retry after a crash.",
+        &["Nine-Minds/alga-psa#1590", "mitos-run/mitos#240"],
     ),
     (
         "identity.on-mismatch",
-        "Stripe refuses a key that comes with other parameters, and so does the Idempotency-Key \
-         draft (422). Checkpoint look-ups by id alone return the other operation's result.",
-        &[IDENTITY, "google/adk-js#670", "draft-ietf-httpapi-idempotency-key-header"],
+        "Stripe rejects a key that is reused with different parameters, as does the \
+         Idempotency-Key draft (422). A checkpoint lookup by id alone returns the other \
+         operation's result.",
+        &["google/adk-js#670", "draft-ietf-httpapi-idempotency-key-header"],
     ),
     (
         "identity.retention",
-        "Keys are pruned after a day at Stripe, after eight hours or ten minutes at AWS, and a \
-         retry that comes later runs again; others refuse what they no longer know.",
+        "Stripe prunes keys after a day, and AWS services after eight hours or ten minutes, so a \
+         later retry executes again. Other services reject expired keys.",
         &["Stripe idempotency keys", "DynamoDB ClientRequestToken", "SQS FIFO deduplication"],
     ),
     (
         "identity.carried",
-        "An operation id that ends in the transcript or at the gateway does not stop a proxy, a \
+        "An operation id that reaches only the transcript or the gateway cannot stop a proxy, a \
          consumer or the provider from executing twice.",
-        &[IDENTITY, "akash-network/console#3449"],
+        &["akash-network/console#3449"],
     ),
     (
         "identity.answers-matched-by",
-        "A JSON-RPC id only has to differ from the sender's own outstanding ids. Where sessions \
-         are pooled and every client begins with 1, the second call takes the first one's place \
-         in the table and gets its answer.",
+        "A JSON-RPC id only has to be unique among one sender's outstanding requests. If sessions \
+         are pooled and every client starts at 1, a second call replaces the first in the pending \
+         table and receives its response.",
         &["modelcontextprotocol/python-sdk#3060", "cloudflare/agents#1632"],
     ),
     (
         "identity.binds",
         "A fingerprint over the body misses a target in the URL; an empty body makes all \
          cancellations equal.",
-        &[IDENTITY, "Universal-Commerce-Protocol/samples#166"],
+        &["Universal-Commerce-Protocol/samples#166"],
     ),
     (
         "recovery.on-timeout",
-        "Clients that count a timeout as a failure retry under a new key or roll back what their \
-         peers have; clients that count it as success report effects that never were.",
-        &[FENCING, "akash-network/console#3449", "marmot-protocol/mdk#1577"],
+        "Clients that treat a timeout as a failure retry under a new key, or roll back state that \
+         their peers have committed. Clients that treat it as success report effects that never \
+         happened.",
+        &["akash-network/console#3449", "marmot-protocol/mdk#1577"],
     ),
     (
         "recovery.on-refused",
-        "A claim is an update that names the state in which it expects the row. That it has changed \
-         none is the answer, and the loser who does not read it does the work a second time.",
+        "A claim is a conditional update, and zero updated rows means that another worker won. A \
+         worker that ignores the row count does the work a second time.",
         &["dbos-inc/dbos-transact-py#742", "astandrik/ydb-qdrant#199", "wheels-dev/wheels#2899"],
     ),
     (
         "recovery.orphans",
-        "Who only looks for workers that miss their heartbeats finds nothing where work has none: \
-         the worker dies, others are idle, and whoever has asked waits.",
+        "Heartbeat monitoring misses work that sends no heartbeats. If its worker dies, the \
+         client waits indefinitely while other workers are idle.",
         &["ablative-io/aion#72"],
     ),
     (
         "recovery.reconcile-by",
-        "Equal content is not identity: somebody else may have written the same, or have written \
-         something else since.",
+        "Content does not identify an operation: another writer may have written the same value, \
+         or overwritten it since.",
         &["mem9-ai/drive9#904", "openclaw/openclaw#88206"],
     ),
     (
         "recovery.stored-outcome",
-        "Caching every answer replays a failure that had no effect for a day; caching successes \
-         only runs an effect again whose answer was a 504.",
+        "Caching every response replays a failure for a day, even if it had no effect. Caching \
+         only successes repeats an effect whose response was a 504.",
         &["ietf-wg-httpapi/idempotency#41", "LabsCrypt/remitlend#1329"],
     ),
     (
         "recovery.resend",
-        "Streamable HTTP clients send a POST again when a session has expired; librdkafka sends a \
-         batch again under an epoch that it raised itself.",
+        "Streamable HTTP clients resend a POST when a session expires. librdkafka resends a batch \
+         under an epoch that it raised itself.",
         &["confluentinc/librdkafka#4953", "rmcp reinit_on_expired_session"],
     ),
     (
         "recovery.conflict-after-unknown",
-        "A conditional write whose first answer was lost meets its own effect on the retry: a 412 \
-         has to be read back before it counts as a loss.",
+        "If the response to a conditional write is lost, the retry conflicts with its own effect. \
+         After a 412, read the object back before reporting a failure.",
         &["S3 conditional writes"],
     ),
     (
         "destination.dedupe",
-        "Kafka keeps sequence numbers per producer, Stripe keys, outbox consumers event ids. \
-         Many APIs keep nothing.",
-        &[IDENTITY, "Particular/docs.particular.net#1816"],
+        "Kafka stores sequence numbers per producer, Stripe stores idempotency keys, and outbox \
+         consumers store event ids. Many APIs do not deduplicate.",
+        &["Particular/docs.particular.net#1816"],
     ),
     (
         "destination.version",
-        "A version that starts at one again in a resource that was deleted and made anew matches \
-         what a stale holder expects.",
-        &["mem9-ai/drive9#904", FENCING],
+        "When a resource is deleted and recreated, its version restarts at one and can match the \
+         version that a stale holder expects.",
+        &["mem9-ai/drive9#904"],
     ),
     (
         "destination.receipt",
-        "An inbox row that is written after the effect is lost with the process in between.",
+        "If the inbox row is written after the effect, a crash between the two loses the row.",
         &["Particular/docs.particular.net#1816", "Nine-Minds/alga-psa#1590"],
     ),
     (
@@ -410,18 +414,19 @@ const PRACTICE: &[(&str, &str, &[&str])] = &[
     ),
     (
         "destination.rejected-write",
-        "Record rejected writes too, without copying secrets or entire payloads into the log.",
-        &[FENCING],
+        "Rejected writes should be logged, but a log that includes their payloads can leak \
+         secrets.",
+        &[STALE_WORKER],
     ),
     (
         "approval.bound-to",
-        "An approval that names a request number covers whatever comes under that number next. \
-         MCP asks servers to bind request state to a digest of the parameters that matter.",
-        &[IDENTITY, "modelcontextprotocol SEP-3182"],
+        "An approval for a request number covers the next request that uses the number. MCP \
+         recommends that servers bind request state to a digest of the relevant parameters.",
+        &["modelcontextprotocol SEP-3182"],
     ),
     (
         "approval.use",
-        "Single use is not given by a signed state; the server has to enforce it.",
+        "Signing the state does not prevent its reuse; the server must enforce single use.",
         &["Model Context Protocol 2026-07-28, requestState"],
     ),
 ];

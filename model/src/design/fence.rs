@@ -1,4 +1,4 @@
-//! How a stale worker's write is kept out.
+//! The `[fence]` section, and the fence's state.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,72 +7,74 @@ use crate::design::section::section;
 use crate::lease::{Epoch, Holder};
 
 section! {
-    /// Where, how and when a stale worker's write is kept out.
+    /// Where, how and when a stale worker's writes are rejected.
     FenceSettings = "fence" {
-        /// Who compares a write with the lease.
+        /// The component that checks a write against the lease.
         enforced_at = "enforced-at": EnforcedAt {
             /// The service that owns the resource.
             Destination = "destination",
-            /// A proxy in front of it: what has passed the proxy cannot be recalled.
+            /// A proxy in front of the destination. It cannot recall a write that it has forwarded.
             Proxy = "proxy",
             /// The worker, before it calls the destination. It can be paused in between.
             Adapter = "adapter",
-            /// Nobody.
+            /// Writes are not checked.
             Nowhere = "nowhere",
         }
         /// How a write is compared with the fence.
         check = "check": Check {
-            /// Worker and epoch equal the installed holder; unknown future epochs are refused.
+            /// Worker and epoch must match the installed holder. Unknown future epochs are
+            /// rejected.
             CurrentEpoch = "current-epoch",
-            /// The epoch is not lower than the highest one seen.
+            /// The epoch must be at least the highest one seen.
             AtLeastHighestSeen = "at-least-highest-seen",
-            /// The epoch is higher than the highest one seen, or the same from the same worker.
+            /// The epoch must exceed the highest one seen, or equal it and come from the same
+            /// worker.
             AnyHigher = "any-higher",
         }
         /// When the fence learns of a new epoch.
         advance = "advance": Advance {
-            /// The authority installs it and waits, before the successor is told that it is
-            /// ready.
+            /// Before the successor is declared ready. The authority installs the epoch and waits
+            /// for confirmation.
             BeforeReady = "before-ready",
             /// In the transaction that records the grant: ownership and value are co-located.
             WithGrant = "with-grant",
             /// With the first write that carries it.
             OnFirstWrite = "on-first-write",
-            /// Never: the authority is asked about every write, in a step of its own.
+            /// Never. The authority is queried before each write, in a separate step.
             ConsultedSeparately = "consulted-separately",
         }
-        /// What an advancing fence does with writes that it has admitted already.
+        /// How advancing the fence affects writes that were already admitted.
         in_flight_writes = "in-flight-writes": InFlightWrites {
             /// They are aborted before the fence is confirmed.
             Drained = "drained",
-            /// They go on.
+            /// They continue and can still commit.
             LeftRunning = "left-running",
         }
-        /// What a report about a try is compared with.
+        /// The check applied when a worker reports the result of an attempt.
         completion = "completion": Completion {
-            /// The try has to be the operation's latest.
+            /// The attempt must be the operation's latest.
             Fenced = "fenced",
-            /// Nothing but the operation id: an old try can complete a new one.
+            /// Only the operation id must match, so an old attempt can complete a newer one.
             ByOperationIdOnly = "by-operation-id-only",
         }
-        /// What a destination does whose fence is misconfigured.
+        /// The destination's behaviour when its fence is misconfigured.
         misconfigured = "misconfigured": Misconfigured {
-            /// It refuses everything.
+            /// It rejects every write.
             FailClosed = "fail-closed",
-            /// It admits everything.
+            /// It admits every write.
             SilentlyOff = "silently-off",
         }
     }
 }
 
 impl Asked<'_, FenceSettings> {
-    /// Whether somebody on the way to the resource keeps a fence.
+    /// Whether the destination or a proxy maintains a fence.
     pub fn is_kept(self) -> bool {
         matches!(self.enforced_at(), EnforcedAt::Destination | EnforcedAt::Proxy)
     }
 
-    /// Whether the authority tells the destination of every change of ownership and waits
-    /// for its word.
+    /// Whether the authority sends each ownership change to the destination and awaits
+    /// confirmation.
     pub fn is_pushed(self) -> bool {
         self.is_kept() && matches!(self.advance(), Advance::BeforeReady | Advance::WithGrant)
     }
@@ -87,8 +89,7 @@ impl Asked<'_, FenceSettings> {
         self.is_kept() && self.advance() == Advance::ConsultedSeparately
     }
 
-    /// Whether an advancing fence aborts the writes that it has admitted before. A proxy
-    /// cannot: what it has passed on is out of its hands.
+    /// Whether advancing the fence aborts admitted writes. A proxy cannot abort forwarded writes.
     pub fn drains(self) -> bool {
         self.enforced_at() == EnforcedAt::Destination
             && self.in_flight_writes() == InFlightWrites::Drained
@@ -98,15 +99,15 @@ impl Asked<'_, FenceSettings> {
 /// A destination's durable record of which epoch it admits.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Fence {
-    /// The highest epoch that it has been told of.
+    /// The highest known epoch.
     pub epoch: Epoch,
-    /// Whom it admits; nobody once the epoch is sealed.
+    /// The admitted holder, or `None` once the epoch is sealed.
     pub admits: Option<Holder>,
 }
 
 impl Fence {
-    /// The fence after the authority's word that `epoch` is admitted or, with `None`,
-    /// sealed. Late and repeated words change nothing.
+    /// Returns the fence after the authority admits `epoch` or, with `None`, seals it. Late and
+    /// duplicate updates have no effect.
     #[must_use]
     pub fn told(&self, epoch: Epoch, admits: Option<Holder>) -> Self {
         // For one epoch, sealed is later than admitted.
@@ -114,7 +115,7 @@ impl Fence {
         if is_news { Self { epoch, admits } } else { self.clone() }
     }
 
-    /// Whether this fence already says what the authority wants it to say, or more.
+    /// Whether the fence has already reached or passed this state.
     pub fn covers(&self, epoch: Epoch, sealed: bool) -> bool {
         (self.epoch, self.admits.is_none()) >= (epoch, sealed)
     }

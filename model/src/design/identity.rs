@@ -1,4 +1,4 @@
-//! How an intent gets its operation id.
+//! The `[identity]` section, and caller-generated operation ids.
 
 use crate::design::asked::Asked;
 use crate::design::binds::Binds;
@@ -8,94 +8,95 @@ use crate::intent::SealedIntent;
 use crate::lease::Timestamp;
 
 section! {
-    /// How an intent gets its operation id, and what the id is good for.
+    /// How operation ids (idempotency keys) are allocated and checked.
     IdentitySettings = "identity" also {
-        /// Which fields of an intent its identity covers: `"every-field"`, or a list of fields.
+        /// The intent fields that determine identity: `"every-field"`, or a list of fields.
         binds = "binds": Binds,
     } {
-        /// Who allocates operation ids.
+        /// The source of operation ids.
         allocated_by = "allocated-by": AllocatedBy {
-            /// One durable service, unique on operation id and on intent.
+            /// One durable service, with unique constraints on both operation id and intent.
             Ledger = "ledger",
             /// The caller, from its run id and the clock.
             RunAndMillisecond = "run-and-millisecond",
             /// The worker, from a counter in its memory.
             ProcessCounter = "process-counter",
-            /// The worker, from so little of the intent's hash that two intents share it.
+            /// The worker, from a hash of the intent that is short enough to collide.
             TruncatedHash = "truncated-hash",
-            /// The worker, a new one for every try.
+            /// The worker, with a new id for every attempt.
             PerAttempt = "per-attempt",
-            /// The caller, from the number of its request.
+            /// The caller, from its request number.
             RequestId = "request-id",
         }
         /// How the ledger keeps an intent from being claimed twice.
         claim = "claim": Claim {
-            /// Look-up and insertion are one step.
+            /// Lookup and insertion are atomic.
             UniqueInsert = "unique-insert",
-            /// It looks, finds nothing, and inserts later.
+            /// Lookup and insertion are separate steps, so two claims can race.
             LookupThenInsert = "lookup-then-insert",
         }
-        /// When an operation is written down.
+        /// When an operation is recorded in the ledger.
         claimed = "claimed": Claimed {
-            /// Before anything is dispatched.
+            /// Before it is dispatched.
             BeforeDispatch = "before-dispatch",
-            /// When its effect is there: a look-up before that finds nothing.
+            /// After its effect. An earlier lookup finds nothing.
             AfterEffect = "after-effect",
         }
-        /// What happens when a known operation id comes with another intent.
+        /// The response to a known operation id that arrives with a different intent.
         on_mismatch = "on-mismatch": OnMismatch {
-            /// Both operations stop until a person decides.
+            /// Both operations are blocked until an operator intervenes.
             Block = "block",
             /// The newer intent takes the id over.
             NewestWins = "newest-wins",
-            /// What is stored under the id is returned as if it were the answer.
+            /// The result stored under the id is returned.
             ReturnStored = "return-stored",
-            /// The collision is recorded, and the work goes on.
+            /// The collision is logged and processing continues.
             RecordOnly = "record-only",
         }
-        /// How long an operation is remembered.
+        /// How long an operation's record is retained.
         retention = "retention": Retention {
-            /// Longer than anybody retries.
+            /// Longer than the retry window.
             LongerThanRetries = "longer-than-retries",
-            /// Not as long; a later retry counts as new.
+            /// Shorter than the retry window. A late retry is treated as a new operation.
             ShorterThenNew = "shorter-then-new",
-            /// Not as long; a later retry is refused.
+            /// Shorter than the retry window. A late retry is rejected.
             ShorterThenRefuse = "shorter-then-refuse",
         }
-        /// How far the operation id travels.
+        /// How far the operation id is propagated.
         carried = "carried": Carried {
             /// To the destination.
             ToDestination = "to-destination",
-            /// Not beyond the proxy in front of it: the destination cannot recognise a retry.
+            /// Only to the proxy, so the destination cannot recognise a retry.
             DroppedAtProxy = "dropped-at-proxy",
         }
-        /// How a worker finds the job that an answer of the destination is for.
+        /// How a worker matches the destination's responses to its jobs.
         answers_matched_by = "answers-matched-by": AnswersMatchedBy {
             /// By operation and intent.
             Operation = "operation",
-            /// By the number of the request: of the calls that share it, one gets all answers.
+            /// By request number. If calls share a number, one of them receives all their
+            /// responses.
             RequestNumber = "request-number",
         }
     }
 }
 
-/// What a caller has at hand when it makes up an operation id by itself.
+/// The inputs from which a caller can generate an operation id.
 #[derive(Clone, Copy, Debug)]
 pub struct Ingredients<'a> {
     /// The intent.
     pub intent: &'a SealedIntent,
-    /// When the agent began with it.
+    /// When the agent first requested the operation.
     pub asked_at: Timestamp,
     /// The number of the agent's request.
     pub request_number: u32,
-    /// How many ids this worker has made up since it started.
+    /// The number of ids that this worker has generated since it started.
     pub minted: u32,
     /// A random number.
     pub entropy: u64,
 }
 
 impl AllocatedBy {
-    /// The operation id that the caller brings along; `None` where the ledger allocates.
+    /// Returns the id that the caller generates, or `None` if the ledger allocates ids.
     pub fn proposal(self, from: Ingredients<'_>) -> Option<OperationId> {
         let Ingredients { intent, asked_at, request_number, minted, entropy } = from;
         let id = match self {
@@ -104,7 +105,7 @@ impl AllocatedBy {
                 format!("op_{}_{}", intent.record().run_id, asked_at.unix_ms())
             }
             Self::ProcessCounter => format!("op_{}", minted + 1),
-            // So few bits that a handful of operations shows what 32 bits show at scale.
+            // With one bit, a few operations show the collisions that 32 bits have at scale.
             Self::TruncatedHash => format!("op_{}", intent.hash().as_bytes()[0] & 1),
             Self::PerAttempt => format!("op_{entropy:016x}"),
             Self::RequestId => format!("op_request-{request_number}"),
@@ -114,8 +115,8 @@ impl AllocatedBy {
 }
 
 impl Asked<'_, IdentitySettings> {
-    /// Whether hashes of intents are compared on the way: they can only be where an identity
-    /// covers the whole intent.
+    /// Whether intent hashes are compared in transit. This requires an identity that covers the
+    /// whole intent.
     pub fn compares_hashes(self) -> bool {
         self.on_mismatch() == OnMismatch::Block && self.binds().is_everything()
     }

@@ -1,50 +1,50 @@
-//! How a lease ends and how it is kept.
+//! The `[lease]` section.
 
 use crate::design::section::section;
 
 section! {
-    /// How a lease ends and how it is kept.
+    /// How leases expire and are renewed.
     LeaseSettings = "lease" {
-        /// Who judges that a lease has expired.
+        /// The component that decides that a lease has expired.
         expiry_judged_by = "expiry-judged-by": ExpiryJudgedBy {
             /// The authority, after the destination has sealed it.
             Authority = "authority",
             /// Each side by its own clock: the authority frees the resource and trusts the
             /// worker to have stopped.
             WorkerClock = "worker-clock",
-            /// The challenger, by how long it has waited itself.
+            /// The challenger, based on how long it has waited.
             ChallengerSetting = "challenger-setting",
         }
         /// When a worker renews its lease.
         renewal = "renewal": Renewal {
-            /// When its work has got on since the last time.
+            /// Only if its work has progressed since the last renewal.
             ProgressCoupled = "progress-coupled",
-            /// Always, from a thread of its own: a stuck worker keeps its lease.
+            /// Unconditionally, from a background thread. A stuck worker keeps its lease.
             Background = "background",
             /// Never.
             None = "none",
         }
-        /// What a worker does with a lease that comes when none of its jobs waits for one.
+        /// How a worker handles a grant that arrives after its jobs have stopped waiting.
         on_late_grant = "on-late-grant": OnLateGrant {
-            /// It keeps it for the next job, and gives it back if none comes soon.
+            /// It keeps the lease for the next job, and releases it if none arrives soon.
             Keep = "keep",
-            /// It gives it back at once.
+            /// It releases the lease immediately.
             Release = "release",
-            /// Nothing: the lease has an owner who does not know of it, and is renewed for ever.
+            /// It ignores the grant, and the unused lease is renewed indefinitely.
             Forget = "forget",
         }
-        /// What renews a lease does this when its worker gives that back.
+        /// The behaviour of the renewal task when its worker releases the lease.
         on_release = "on-release": OnRelease {
-            /// It ends.
+            /// It stops.
             StopRenewing = "stop-renewing",
-            /// It goes on: if the release is lost, which nobody looks at, the lease is kept for ever.
+            /// It continues. If the release is lost unnoticed, the lease is held indefinitely.
             RenewOn = "renew-on",
         }
-        /// What a worker does with its lease when it comes back after a crash.
+        /// How a worker treats its old lease after a restart.
         proof_after_reconnect = "proof-after-reconnect": ProofAfterReconnect {
-            /// Forgets it and acquires a new one.
+            /// It discards the lease and acquires a new one.
             Discarded = "discarded",
-            /// Goes on with it as if nothing had happened.
+            /// It continues to use the lease.
             Kept = "kept",
         }
     }

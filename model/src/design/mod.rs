@@ -1,9 +1,9 @@
-//! The safeguards as settings, each with the small pure function that decides.
+//! Designs: the safeguards of a lease and idempotency protocol, expressed as settings.
 //!
-//! A design is what a team writes down: which check its destination makes, who allocates
-//! identities, what a timeout means. The first value of every setting is the safe default;
-//! the others are what real systems do. Roles ask the design for every such decision, so
-//! a design file changes what the very same state machines do.
+//! A design states which check the destination makes, which component allocates operation ids, how
+//! timeouts are handled, and so on. The first value of each setting is the safe default, and the
+//! others come from real systems. The [roles](crate::role) consult the design for each such
+//! decision, so one set of state machines implements every design.
 //!
 //! ```
 //! use holdover_model::design::{Design, fence::Check};
@@ -17,10 +17,8 @@
 //! assert_eq!(design.fence.check, Check::AtLeastHighestSeen);
 //! ```
 //!
-//! From the bottom up: `vocabulary`, `value`, `setting` and `asked` are what every section is made of,
-//! and `section` declares one; then come the sections, the list of all `sections`, and the [`Design`]
-//! here. What can be done with a whole design is above it: `decision` is what roles ask, `change` leads
-//! to other designs, `read` and `write` to its file.
+//! Each section of the file has a module, such as [`fence`]. [`change`] derives one design from
+//! another, [`edit`] applies changes to a file, and [`explain`] documents the settings.
 
 pub mod approval;
 pub mod asked;
@@ -59,67 +57,67 @@ use setting::{SettingId, SettingSet};
 
 use crate::invariant::InvariantId;
 
-/// One handover and identity design: a name, what it claims, the setting of every safeguard, and
-/// what it would take to change one.
+/// A takeover and identity design: its guarantees, its safeguards and the cost of changing them.
+///
+/// Load one with [`Design::named`] or [`Design::from_toml`]. The default design is safe.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
 pub struct Design {
-    /// What the design is called.
+    /// The design's name.
     pub name: String,
-    /// What it is and why it does or does not work, in a sentence or two.
+    /// A short description of the design and why it is safe or broken.
     pub summary: String,
-    /// The report, article or system that it comes from.
+    /// The bug report, publication or system that it models.
     pub source: String,
-    /// The invariants that it is known to break: the first one in the shortest run, the others
-    /// before anything else in longer runs. Empty for a safe design.
+    /// The invariants that it is known to break; empty for a safe design. The shortest
+    /// counterexample breaks the first entry. The others can be the first to break in longer runs.
     pub expect: Vec<InvariantId>,
-    /// The settings that its team cannot change; never a claim.
+    /// The settings that a repair must not change. Never contains a claim.
     #[serde(deserialize_with = "changeable::fixed", skip_serializing_if = "changeable::is_unsaid")]
     pub fixed: SettingSet,
-    /// What the design claims. Only claims are checked.
+    /// The guarantees that the design claims. Unclaimed guarantees are not checked.
     pub guarantee: guarantee::Guarantee,
-    /// How the authority hands out leases.
+    /// How the authority grants leases.
     pub authority: authority::AuthoritySettings,
-    /// How a lease ends and how it is kept.
+    /// How leases expire and are renewed.
     pub lease: lease::LeaseSettings,
-    /// How a stale worker's write is kept out.
+    /// How a stale worker's writes are rejected.
     pub fence: fence::FenceSettings,
-    /// How an intent gets its operation id.
+    /// How operation ids are allocated and checked.
     pub identity: identity::IdentitySettings,
-    /// What follows a timeout.
+    /// How timeouts, retries and lost workers are handled.
     pub recovery: recovery::RecoverySettings,
-    /// What the destination compares, and how it keeps evidence.
+    /// How the destination validates writes and stores receipts.
     pub destination: destination::DestinationSettings,
-    /// What a consent covers.
+    /// The scope and reuse of approvals.
     pub approval: approval::ApprovalSettings,
-    /// What changes cost its team, as far as it says so.
+    /// Overrides of the default cost of changing each setting.
     #[serde(skip_serializing_if = "changeable::is_unsaid")]
     pub cost: changeable::Costs,
 }
 
 impl Design {
-    /// Whether its team cannot change a setting.
+    /// Returns `true` if a repair must not change `setting`.
     pub fn is_fixed(&self, setting: SettingId) -> bool {
         self.fixed.contains(setting)
     }
 
-    /// The same design with one more setting, or section, that cannot be changed.
+    /// Marks a setting or a whole section as fixed.
     ///
     /// # Errors
     ///
-    /// When there is no such setting or section, or it is a claim: one line with what would be
-    /// accepted.
+    /// Returns an error if `name` is unknown or is a claim.
     pub fn fixing(mut self, name: &str) -> Result<Self, DesignError> {
         self.fixed = self.fixed.or(changeable::Part::named(name)?.settings());
         Ok(self)
     }
 
-    /// What it costs its team to change a setting: what the file says of it, or of its section, or
-    /// else what such a change [usually](cost) takes.
+    /// Returns the cost of changing `setting`: its `[cost]` entry, its section's entry, or the
+    /// [default](cost).
     ///
     /// # Panics
     ///
-    /// For a claim: it is what has to be kept.
+    /// Panics if `setting` is a claim.
     pub fn cost(&self, setting: SettingId) -> Cost {
         self.cost.of(setting)
     }

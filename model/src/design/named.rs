@@ -1,13 +1,13 @@
-//! The designs that come with this crate, one file each in `model/designs/`.
+//! The built-in designs, embedded from `model/designs/`.
 
 use crate::design::{Design, DesignError};
 
 impl Design {
-    /// The design of that name among those that come with this crate.
+    /// Returns the built-in design with this name.
     ///
     /// # Errors
     ///
-    /// When there is none of that name.
+    /// Returns an error if `name` is not in [`NAMED`].
     pub fn named(name: &str) -> Result<Self, DesignError> {
         let (_, text) = NAMED.iter().find(|(known, _)| *known == name).ok_or_else(|| {
             DesignError::UnknownName {
@@ -21,7 +21,7 @@ impl Design {
 
 macro_rules! designs {
     ($($name:literal),* $(,)?) => {
-        /// Name and text of every named design.
+        /// The name and TOML source of every built-in design.
         pub const NAMED: &[(&str, &str)] =
             &[$(($name, include_str!(concat!("../../designs/", $name, ".toml")))),*];
     };

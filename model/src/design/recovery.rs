@@ -1,65 +1,67 @@
-//! What follows a timeout.
+//! The `[recovery]` section.
 
 use crate::design::section::section;
 
 section! {
-    /// What follows a timeout.
+    /// How timeouts, retries and lost workers are handled.
     RecoverySettings = "recovery" {
-        /// What a worker concludes when a dispatched mutation is not answered in time.
+        /// How a worker handles the timeout of a dispatched mutation.
         on_timeout = "on-timeout": OnTimeout {
-            /// The outcome is unknown: the destination is asked before anything else is done.
+            /// It treats the outcome as unknown and queries the destination before continuing.
             Reconcile = "reconcile",
-            /// Nothing: the next try is sent.
+            /// It retries without checking.
             RetryBlindly = "retry-blindly",
-            /// It failed, and may be tried again.
+            /// It assumes failure, so the operation can be retried.
             AssumeFailed = "assume-failed",
-            /// It succeeded.
+            /// It assumes success.
             AssumeSucceeded = "assume-succeeded",
         }
-        /// What a worker does whose try the ledger does not let leave, because another worker's has
-        /// left.
+        /// A worker's behaviour when the ledger refuses its attempt because another worker has
+        /// already dispatched one.
         on_refused = "on-refused": OnRefused {
-            /// It goes by what the ledger says of that try.
+            /// It follows the ledger's record of the other attempt.
             Stop = "stop",
-            /// It sends its own all the same: its claim has changed no row, and nobody looks.
+            /// It dispatches anyway, without noticing that its claim updated no row.
             GoOn = "go-on",
         }
-        /// What becomes of an operation whose worker is gone.
+        /// How an operation is recovered after its worker fails permanently.
         orphans = "orphans": Orphans {
-            /// Its agent misses the answer, and asks the next worker.
+            /// The agent times out and retries with the next worker.
             AskedAgain = "asked-again",
-            /// Nothing: its agent waits for the worker that it has asked.
+            /// It is not recovered. The agent waits for the failed worker indefinitely.
             Abandoned = "abandoned",
         }
-        /// How the destination is asked.
+        /// How a worker finds out the outcome of an earlier attempt.
         reconcile_by = "reconcile-by": ReconcileBy {
-            /// By operation id: it answers with the receipt, or closes the tries so far.
+            /// By operation id. The destination returns the receipt, or closes all earlier
+            /// attempts.
             OperationId = "operation-id",
-            /// By what the resource looks like now.
+            /// By inspecting the current state of the resource.
             ResourceState = "resource-state",
         }
-        /// What the ledger keeps of an operation that has not succeeded.
+        /// The ledger's record of an operation that has not succeeded.
         stored_outcome = "stored-outcome": StoredOutcome {
-            /// Its class: failed before effect may be tried again, unknown is reconciled.
+            /// The class of outcome. A failure before any effect can be retried, and an unknown
+            /// outcome is reconciled.
             ByClass = "by-class",
-            /// The failure: every later request gets it as its answer.
+            /// The failure, which is returned to every later request.
             EveryStatus = "every-status",
-            /// Nothing: the operation is forgotten, and the next request begins anew.
+            /// No record. The next request starts a new operation.
             SuccessOnly = "success-only",
         }
-        /// Where mutations are sent again.
+        /// The layers that retry mutations.
         resend = "resend": Resend {
-            /// In one place, which asks the ledger first.
+            /// One layer, which consults the ledger first.
             OnePlace = "one-place",
-            /// Also below it: a transport sends what was not answered again by itself, under
-            /// whatever lease the worker holds by then.
+            /// Also the transport, which resends unanswered requests under the worker's current
+            /// lease.
             SecondPath = "second-path",
         }
-        /// What a version conflict means to a try that follows another one.
+        /// How a worker handles a version conflict on a retry.
         conflict_after_unknown = "conflict-after-unknown": ConflictAfterUnknown {
-            /// Perhaps the earlier try has had its effect: the destination is asked.
+            /// It queries the destination, because the earlier attempt may have committed.
             Reconcile = "reconcile",
-            /// The operation has failed.
+            /// It reports that the operation failed.
             ReportConflict = "report-conflict",
         }
     }

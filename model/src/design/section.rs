@@ -1,8 +1,8 @@
-//! How settings are declared: once, with their words, and readable by programs.
+//! The `section!` macro, which declares settings together with their documentation.
 //!
-//! A section is a struct of settings, a setting an enum of values; the first value is the
-//! safe default. The same declaration gives the types that roles ask, the strict reader,
-//! and the texts that `holdover design --explain` prints.
+//! A section is a struct of settings, and a setting is an enum whose first variant is the safe
+//! default. One declaration produces the types that roles use, the schema of the strict reader, and
+//! the text of `holdover design --explain`.
 
 macro_rules! section {
     (
@@ -55,7 +55,7 @@ macro_rules! section {
                     settings: &[$($setting::SETTING,)+ $($(<$also>::SETTING,)+)?],
                 };
 
-            /// These settings, to be asked.
+            /// Returns a view through which roles read these settings.
             pub fn asked(&self) -> $crate::design::asked::Asked<'_, Self> {
                 $crate::design::asked::Asked::unnoted(self)
             }

@@ -1,4 +1,4 @@
-//! Every section of a design file, in order; and with that, the number and the name of every setting.
+//! The ordered list of sections, which assigns each setting its id.
 
 use std::fmt;
 use std::str::FromStr;
@@ -18,7 +18,7 @@ use crate::design::refusal::refusal;
 use crate::design::setting::{SettingId, SettingSet};
 use crate::design::vocabulary::{Section, Setting, is_same};
 
-/// What is claimed, then what is set.
+/// The claims, followed by the safeguards.
 const ALL: &[Section] = &[
     Guarantee::SECTION,
     AuthoritySettings::SECTION,
@@ -81,18 +81,16 @@ impl SettingId {
         settings.scan(Self::FIRST, |next, _| Some(std::mem::replace(next, next.plus(1))))
     }
 
-    /// Every setting that is no claim, in the order of a design file.
+    /// Every setting except the claims, in file order.
     pub fn safeguards() -> impl Iterator<Item = Self> {
         Self::all().filter(|setting| !setting.is_claim())
     }
 
-    /// The setting of that name: `section.setting`, or the setting alone where only one section
-    /// has it.
+    /// Looks up `section.setting`. An unambiguous name can omit the section.
     ///
     /// # Errors
     ///
-    /// When there is no such setting, or several sections have one of that name: one line with
-    /// what would be accepted.
+    /// Returns an error that lists the accepted names if `name` is unknown or ambiguous.
     pub fn named(name: &str) -> Result<Self, DesignError> {
         let is_meant = |id: &Self| name == id.setting().name || name == id.to_string();
         let mut matching = Self::all().filter(is_meant);
@@ -115,12 +113,12 @@ impl SettingId {
         self.entry().0
     }
 
-    /// What it is.
+    /// The setting's declaration.
     pub fn setting(self) -> &'static Setting {
         self.entry().1
     }
 
-    /// Whether it says what a design claims, and not what it does.
+    /// Returns `true` if the setting belongs to `[guarantee]`.
     pub fn is_claim(self) -> bool {
         self.section().name == Guarantee::SECTION.name
     }

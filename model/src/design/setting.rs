@@ -1,8 +1,7 @@
-//! Which setting, in one small number; and sets of settings.
+//! Compact ids and sets of settings.
 //!
-//! What a run asked a design ([`Asked`](crate::design::asked::Asked)), what a team cannot change,
-//! and what a repair changes are all sets of settings. Which setting has which number is said by the
-//! [list of all sections](super::sections).
+//! Sets record the settings that a run read ([`Asked`](crate::design::asked::Asked)), that are
+//! fixed, or that a repair changes. Ids follow the [order of sections](super::sections).
 
 /// A setting, or a claim, of a design.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -31,34 +30,34 @@ pub struct SettingSet {
 }
 
 impl SettingSet {
-    /// Whether a setting is in it.
+    /// Returns `true` if the set contains `id`.
     pub fn contains(self, id: SettingId) -> bool {
         self.bits & 1 << id.0 != 0
     }
 
-    /// Whether no setting is in it.
+    /// Returns `true` if the set is empty.
     pub fn is_empty(self) -> bool {
         self.bits == 0
     }
 
-    /// Whether a setting is in both.
+    /// Returns `true` if the sets intersect.
     pub fn meets(self, other: Self) -> bool {
         self.bits & other.bits != 0
     }
 
-    /// The same with another setting.
+    /// Returns the set with `id` added.
     #[must_use]
     pub fn with(self, id: SettingId) -> Self {
         Self { bits: self.bits | 1 << id.0 }
     }
 
-    /// The same without a setting.
+    /// Returns the set with `id` removed.
     #[must_use]
     pub fn without(self, id: SettingId) -> Self {
         Self { bits: self.bits & !(1 << id.0) }
     }
 
-    /// What is in either.
+    /// Returns the union of two sets.
     #[must_use]
     pub fn or(self, other: Self) -> Self {
         Self { bits: self.bits | other.bits }

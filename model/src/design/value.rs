@@ -1,7 +1,4 @@
-//! The values of settings as data.
-//!
-//! A setting is a field of its own type, so that roles cannot ask for one that is not there. Here
-//! is what leads from such a field to its name and its word, and back.
+//! Conversions between typed settings and their names and values in a design file.
 
 use std::fmt;
 
@@ -10,12 +7,12 @@ use serde::{Serialize, Serializer};
 use crate::design::binds::Binds;
 use crate::design::vocabulary::Setting;
 
-/// The value of a setting, as a design file says it.
+/// The value of a setting, as written in a design file.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum SettingValue {
-    /// A word of the vocabulary.
+    /// One of the setting's named values.
     Word(&'static str),
-    /// Yes or no.
+    /// A boolean.
     Truth(bool),
     /// Fields of an intent.
     Fields(Binds),
@@ -65,9 +62,9 @@ pub(super) trait Settings {
 
 /// A type whose values are those of a setting.
 pub(super) trait Valued: Copy {
-    /// As a design file says it.
+    /// Converts to the file representation.
     fn said(self) -> SettingValue;
-    /// What is said so; `None` if it is not a value of this setting.
+    /// Converts from the file representation, or returns `None` if the value is invalid.
     fn meant(said: SettingValue) -> Option<Self>;
 }
 
@@ -91,7 +88,7 @@ impl Valued for Binds {
     }
 }
 
-/// Which value is said with which word.
+/// Maps a setting's variants to their names.
 macro_rules! words {
     ($setting:ident { $($word:literal => $value:ident,)+ }) => {
         impl $crate::design::value::Valued for $setting {
@@ -112,7 +109,7 @@ macro_rules! words {
 }
 pub(super) use words;
 
-/// Which field of a section has which name.
+/// Maps a section's fields to their names.
 macro_rules! names {
     ($section:ident { $($name:literal => $field:ident,)+ }) => {
         impl $crate::design::value::Settings for $section {

@@ -1,5 +1,4 @@
-//! A design as TOML: what it is, what it claims, and what differs from the safe defaults, or
-//! everything.
+//! Serialization of designs as TOML.
 
 use std::fmt::Write;
 
@@ -8,13 +7,13 @@ use toml::{Table, Value};
 use crate::design::{Design, guarantee::Guarantee, sections};
 
 impl Design {
-    /// The design as TOML: its name, what it claims, and what differs from the safe defaults.
-    /// [`from_toml`](Self::from_toml) gives it back.
+    /// Serializes the metadata, claims and non-default settings, in the format that
+    /// [`from_toml`](Self::from_toml) reads.
     pub fn to_toml(&self) -> String {
         write(self, Extent::Differences)
     }
 
-    /// The same with every setting, those marked that differ from the safe defaults.
+    /// Serializes every setting, with a comment on each non-default value.
     pub fn to_toml_in_full(&self) -> String {
         write(self, Extent::Everything)
     }
