@@ -1,4 +1,4 @@
-//! A part of a state that other states have in common with it.
+//! Structural sharing between states.
 //!
 //! The checker keeps every state that a role was ever in, and most of them differ in one part only.
 

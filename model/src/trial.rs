@@ -1,9 +1,9 @@
-//! A run against a proof: what speaks against a design although no search has broken it.
+//! A hook for testing designs in simulation.
 //!
-//! A search shows everything within its bounds and nothing beyond them; a run in the simulated
-//! world has no bounds, and shows one case. This crate knows of no world. So whoever asks for an
-//! [ablation](crate::ablate) or a [repair](crate::repair) can hand over a way to try designs there,
-//! and a run that breaks one counts, whatever the searches say.
+//! Model checking is exhaustive only within its bounds, while a simulated run is unbounded but
+//! covers one schedule. This crate does not depend on the simulator, so the caller of an
+//! [ablation](crate::ablate) or [repair](crate::repair) supplies it as a callback. A failing run
+//! overrides a safe verdict from the model checker.
 
 use serde::Serialize;
 
@@ -11,23 +11,24 @@ use crate::design::Design;
 use crate::design::setting::SettingSet;
 use crate::invariant::Violation;
 
-/// A way to try designs.
+/// A callback that tests designs in simulation.
 #[derive(Clone, Copy)]
 pub struct Trial<'a> {
-    /// How many runs a design has to survive.
+    /// The number of runs that a design must pass.
     pub runs: u64,
-    /// What speaks against a design; `None` if it survives them. Several may be tried at once.
+    /// Returns a failing run, or `None` if all runs pass. May be called from several threads at
+    /// once.
     pub objection: &'a (dyn Fn(&Design) -> Option<Objection> + Sync),
 }
 
-/// A run that breaks a design.
+/// A simulated run in which a design fails.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Objection {
-    /// What breaks.
+    /// The violation.
     pub violation: Violation,
-    /// The settings that seem to be to blame: a change of one of them may help.
+    /// The settings that probably caused it.
     #[serde(skip)]
     pub because: SettingSet,
-    /// The command that shows the run once more.
+    /// The command that replays the run.
     pub replay: String,
 }

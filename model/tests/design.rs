@@ -85,8 +85,8 @@ fn every_kind_of_mistake_is_told_in_one_line() {
         ),
         ("fixed = [\"fenec\"]\n", &["did you mean \"fence\"?", "accepted: authority, lease"]),
         ("fixed = [\"fence\",\n\"check\"]\n", &["ours.toml:2: fixed: fence.check is listed twice"]),
-        ("fixed = [\"guarantee\"]\n", &["fixed: \"guarantee\" is what is claimed", "--demand"]),
-        ("fixed = [\"expiry\"]\n", &["fixed: \"expiry\" is what is claimed", "--demand"]),
+        ("fixed = [\"guarantee\"]\n", &["fixed: \"guarantee\" is a claim", "--demand"]),
+        ("fixed = [\"expiry\"]\n", &["fixed: \"expiry\" is a claim", "--demand"]),
         ("cost = 3\n", &["ours.toml:1: cost: expected a table [cost], found an integer"]),
         ("[cost]\nfence = 0\n", &["ours.toml:2: cost: \"fence\": expected a whole number from 1"]),
         ("[cost]\nfence = 101\n", &["a whole number from 1 to 100, found 101"]),
@@ -98,7 +98,7 @@ fn every_kind_of_mistake_is_told_in_one_line() {
             "[cost]\ncheck = 3\n\"fence.check\" = 4\n",
             &["ours.toml:3: cost: the cost of fence.check is given twice"],
         ),
-        ("[cost]\n\"guarantee.expiry\" = 3\n", &["cost: \"guarantee.expiry\" is what is claimed"]),
+        ("[cost]\n\"guarantee.expiry\" = 3\n", &["cost: \"guarantee.expiry\" is a claim"]),
         ("cots = 3\n", &["did you mean \"cost\"?"]),
         ("[fence]\n\n[fence]\n", &["ours.toml:3:", "duplicate key"]),
         ("name = \"a\"\nname = \"b\"\n", &["ours.toml:2:", "\"name\"", "duplicate key"]),
@@ -177,9 +177,9 @@ fn what_a_team_says_of_changes_is_kept_by_every_format() {
 #[test]
 fn a_format_without_strictness_takes_no_claim_for_a_setting_either() {
     for (text, part) in [
-        ("fixed = [\"guarantee.expiry\"]", "what is claimed"),
+        ("fixed = [\"guarantee.expiry\"]", "is a claim"),
         ("fixed = [\"fenec\"]", "not a setting or a section"),
-        ("cost.expiry = 3", "what is claimed"),
+        ("cost.expiry = 3", "is a claim"),
         ("cost.fence = 0", "from 1 to 100"),
     ] {
         let error = toml::from_str::<Design>(text).unwrap_err().to_string();

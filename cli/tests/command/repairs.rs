@@ -164,9 +164,9 @@ fn wrong_input_is_refused_in_one_line() {
     is_refused(
         folder.path(),
         &repair(&["--fixed", "fenced-from"]),
-        &["--fixed", "\"fenced-from\" is what is claimed"],
+        &["--fixed", "\"fenced-from\" is a claim"],
     );
-    is_refused(folder.path(), &repair(&["--fixed", "guarantee"]), &["--fixed", "claimed"]);
+    is_refused(folder.path(), &repair(&["--fixed", "guarantee"]), &["--fixed", "is a claim"]);
     is_refused(folder.path(), &repair(&["--repairs", "0"]), &["--repairs 0"]);
     is_refused(folder.path(), &repair(&["--changes", "0"]), &["--changes 0"]);
     is_refused(folder.path(), &repair(&["--small", "--losses", "1"]), &["--small"]);

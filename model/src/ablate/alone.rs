@@ -1,4 +1,4 @@
-//! One safeguard taken away, and all others left as they are.
+//! The removal of a single safeguard.
 
 use crate::ablate::{Finding, Options};
 use crate::check::{Counterexample, Judge, Judged};

@@ -1,4 +1,4 @@
-//! What covers a safeguard whose loss breaks nothing: found by taking a second one away.
+//! The search for covering safeguards, by removing two at a time.
 //!
 //! Safeguard B covers A within a bound if neither change alone breaks anything there, and both
 //! together do. It does not matter whether B carries a load of its own elsewhere.

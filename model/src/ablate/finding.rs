@@ -1,4 +1,4 @@
-//! What can come of taking safeguards away.
+//! Results of ablation.
 
 use serde::Serialize;
 
@@ -7,89 +7,88 @@ use crate::design::change::{Change, SettingValue};
 use crate::invariant::{InvariantId, Violation};
 use crate::trial::Objection;
 
-/// What an ablation found.
+/// The result of [`ablate`](super::ablate).
 #[derive(Clone, Debug, Serialize)]
 pub struct Ablation {
     /// The name of the design.
     pub design: String,
-    /// What the design is as it stands. Nothing is taken away from one that is not safe.
+    /// The verdict on the original design. Only a safe design is ablated.
     pub verdict: Judgement,
-    /// What breaks in the design as it stands, if something does.
+    /// The original design's violation, if any.
     pub violation: Option<Violation>,
-    /// The command that shows it, if it was a run in the world that broke the design as it stands.
+    /// The replay command, if that violation was found by simulation.
     pub replay: Option<String>,
-    /// The bounds within which the design as it stands was judged.
+    /// The bounds within which the original design was checked.
     pub bounds: Vec<Bounds>,
-    /// Every setting with every other value, in the order of a design file.
+    /// One entry per alternative value of each setting, in file order.
     pub ablated: Vec<Ablated>,
-    /// Pairs of changes that break something which neither breaks alone: those that it took to
-    /// know what covers a safeguard, or all.
+    /// Pairs of changes that are unsafe only in combination. Unless all pairs were requested, only
+    /// those needed to identify covering safeguards.
     pub pairs: Vec<Pair>,
-    /// How many runs in the world everything has survived that is covered or not needed, and the
-    /// design as it stands; 0 if nothing was tried there.
+    /// The number of simulated runs passed by the original design and by each covered or unneeded
+    /// change, or 0 without simulation.
     pub runs: u64,
-    /// Whether it came to its end.
+    /// `false` if the ablation ended early.
     pub is_complete: bool,
-    /// How many searches were made.
+    /// The number of searches performed.
     pub searches: u64,
-    /// How many were spared, because the search of a neighbour had shown the same.
+    /// The number of searches skipped because an equivalent design had been checked.
     pub searches_spared: u64,
-    /// How long it took.
+    /// Wall-clock time.
     pub seconds: f64,
 }
 
-/// One setting with another value.
+/// The result for one alternative value of a setting.
 #[derive(Clone, Debug, Serialize)]
 pub struct Ablated {
-    /// What it is in the design.
+    /// The original value.
     pub from: SettingValue,
-    /// What it was changed to.
+    /// The setting and its new value.
     #[serde(flatten)]
     pub change: Change,
-    /// Within how many bounds it is judged. The last ones of a portfolio are left out where they
-    /// would take hours.
+    /// The number of bounds checked. The portfolio omits its largest bounds where they would take
+    /// hours.
     pub bounds: usize,
-    /// What came of it.
+    /// The classification.
     #[serde(flatten)]
     pub finding: Finding,
 }
 
-/// What came of taking a safeguard away.
+/// The effect of removing a safeguard.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case", tag = "finding")]
 pub enum Finding {
-    /// The design does not keep any more what it claims.
+    /// The design no longer meets its guarantees.
     LoadBearing {
-        /// What breaks.
+        /// The violation.
         violation: Violation,
-        /// How many steps the shortest counterexample takes.
+        /// The length of the shortest counterexample.
         steps: usize,
         /// The bound within which it was found.
         within: Bounds,
     },
-    /// The same, but it took a run in the world to see it: within the bounds nothing breaks.
+    /// The design is safe within the bounds but fails in simulation.
     #[serde(rename = "load-bearing")]
     LoadBearingInTheWorld(Objection),
     /// Nothing breaks, because another safeguard covers this one.
     Covered {
-        /// Which.
+        /// The covering safeguards.
         by: Vec<Cover>,
     },
-    /// Nothing breaks, and no other single safeguard explains it.
+    /// Nothing breaks, and no single safeguard covers this one.
     NotNeeded,
-    /// Within these bounds nobody asked for it, or it would have made no difference: that says
-    /// nothing about safety.
+    /// The change affected no step within the bounds. This is not evidence of safety.
     NotExercised,
-    /// It breaks nothing; what covers it was not looked at any more.
+    /// Nothing broke, but the ablation ended before the change was fully classified.
     Unexplained,
     /// A search ran out of memory.
     NotExhausted,
-    /// It was not looked at any more.
+    /// The ablation was interrupted before this change was checked.
     NotLookedAt,
 }
 
 impl Finding {
-    /// The finding in a word.
+    /// Returns the name used in reports and JSON.
     pub fn as_str(&self) -> &'static str {
         match self {
             Self::LoadBearing { .. } | Self::LoadBearingInTheWorld(_) => "load-bearing",
@@ -106,21 +105,21 @@ impl Finding {
 /// A safeguard that covers another one.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Cover {
-    /// What it has to be changed to for the other one to be missed.
+    /// The change that removes the covering safeguard.
     #[serde(flatten)]
     pub change: Change,
-    /// What breaks then.
+    /// The invariant that breaks without both safeguards.
     pub invariant: InvariantId,
 }
 
-/// Two changes that break something together, and not alone.
+/// Two changes that are unsafe only in combination.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Pair {
     /// The changes.
     pub changes: [Change; 2],
-    /// What breaks.
+    /// The violation.
     pub violation: Violation,
-    /// How many steps the shortest counterexample takes.
+    /// The length of the shortest counterexample.
     pub steps: usize,
     /// The bound within which it was found, and within which each alone breaks nothing.
     pub within: Bounds,

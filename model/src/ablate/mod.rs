@@ -1,19 +1,17 @@
-//! Which safeguards carry the load: every setting with every other value, one at a time.
+//! Ablation: the safeguards that a safe design depends on.
 //!
-//! A design that is safe says nothing about what makes it so. Here each safeguard is taken away in
-//! turn, all else equal, and the checker asked whether the design still keeps what it claims:
+//! [`ablate`] changes one setting at a time to each of its other values and model-checks the
+//! result. Each safeguard is then:
 //!
-//! * *load-bearing*: it does not; the shortest counterexample shows what for it is there;
-//! * *covered*: it does, because another safeguard covers this one: without that one too,
-//!   something breaks that neither of them alone breaks;
-//! * *not needed*: it does, and no other single safeguard explains it. Another value may be just as
-//!   good a design, or there are two others that cover it;
-//! * *not exercised*: within these bounds nobody asked for it, or it would have made no difference;
-//!   so nothing is known. This is not safety.
+//! * *load-bearing* if a guarantee breaks. The shortest counterexample shows its purpose.
+//! * *covered* if a guarantee breaks only when a second safeguard is also removed.
+//! * *not needed* if nothing breaks and no single safeguard covers it. The other value may be
+//!   equally safe, or two other safeguards may cover it.
+//! * *not exercised* if its value affected no step. This is not evidence of safety.
 //!
-//! The answers hold within the bounds, as those of a [check](crate::check) do. So what is covered or
-//! not needed there can be tried in [runs](crate::trial) of the world as well: a value that breaks
-//! something there is load-bearing, whatever the searches say.
+//! Like those of a [check](crate::check), the results hold only within the bounds. Covered and
+//! unneeded safeguards can also be [tested in simulation](crate::trial), where a failing run makes
+//! them load-bearing.
 //!
 //! ```
 //! use holdover_model::ablate::{Finding, Options, ablate};
@@ -29,11 +27,11 @@
 //!     let found = ablation.ablated.iter().find(|ablated| ablated.change.to_string() == change);
 //!     &found.unwrap().finding
 //! };
-//! // A write that was let in before the fence advanced must not have its effect after.
+//! // A write admitted before the fence advances must not commit afterwards.
 //! let Finding::LoadBearing { violation, .. } = finding("fence.in-flight-writes = \"left-running\"")
 //! else { panic!("{ablation:?}") };
 //! assert_eq!(violation.invariant.as_str(), "no-stale-effect");
-//! // No backup was restored within this bound. That says nothing about restores.
+//! // This bound has no restores, so it cannot test the setting.
 //! assert_eq!(*finding("authority.restore = \"as-is\""), Finding::NotExercised);
 //! # Ok::<(), holdover_model::design::DesignError>(())
 //! ```
@@ -56,7 +54,7 @@ use crate::parallel;
 use alone::alone;
 use options::Stage;
 
-/// Takes every safeguard of a design away, one at a time.
+/// Removes each safeguard of `design` in turn and classifies it.
 pub fn ablate(design: &Design, options: &Options<'_>) -> Ablation {
     let began = Instant::now();
     let judge = Judge::new(options.memory_mib_max, options.stop);
@@ -118,8 +116,8 @@ pub fn ablate(design: &Design, options: &Options<'_>) -> Ablation {
     ablation
 }
 
-/// What keeps the design as it stands from being safe, if something does. By the way it is seen
-/// which changes make no difference within which bounds.
+/// Checks the original design and returns its result unless it is safe. Also records which changes
+/// have no effect within each bound.
 fn as_it_stands(
     design: &Design,
     bounds: &[Bounds],
@@ -128,7 +126,7 @@ fn as_it_stands(
     options: &Options<'_>,
 ) -> Option<Judged> {
     let all: Vec<_> = changes.iter().map(|change| design.with(*change)).collect();
-    let stage = Stage::new("the design as it stands", bounds.len(), options);
+    let stage = Stage::new("original design", bounds.len(), options);
     // The last bounds of a portfolio take the longest.
     let longest_first: Vec<_> = bounds.iter().rev().collect();
     let judged = parallel::map(options.threads, &longest_first, |bounds| {
@@ -138,13 +136,13 @@ fn as_it_stands(
         stage.done(*bounds);
         judged
     });
-    // What breaks comes before what was not exhausted, and of that the first.
+    // Prefer a violation to an incomplete search, and then the earliest bound.
     let breaks = |judged: &Judged| matches!(judged, Judged::Breaks(_));
     let not_safe = judged.into_iter().filter(|judged| !matches!(judged, Judged::Holds { .. }));
     not_safe.reduce(|found, next| if breaks(&found) && !breaks(&next) { found } else { next })
 }
 
-/// The findings, once that which breaks nothing was tried in the world.
+/// Updates the findings by simulating each change that broke nothing.
 fn in_the_world(
     design: &Design,
     changes: &[Change],
@@ -157,7 +155,7 @@ fn in_the_world(
         |finding: &Finding| matches!(finding, Finding::Covered { .. } | Finding::NotNeeded);
     let found: Vec<_> = changes.iter().zip(findings).collect();
     let tried = found.iter().filter(|(_, finding)| breaks_nothing(finding)).count();
-    let stage = Stage::new("in the world", tried, options);
+    let stage = Stage::new("simulation", tried, options);
     parallel::map(options.threads, &found, |(change, finding)| {
         if !breaks_nothing(finding) {
             return finding.clone();

@@ -1,4 +1,4 @@
-//! How to ablate, and how whoever asked for it hears how far that has got.
+//! Options and progress reporting for ablation.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
@@ -6,22 +6,22 @@ use crate::check::Scope;
 use crate::parallel;
 use crate::trial::Trial;
 
-/// How to ablate.
+/// Options for [`ablate`](super::ablate).
 pub struct Options<'a> {
-    /// Within which bounds each change is judged.
+    /// The bounds within which each change is checked.
     pub scope: Scope,
-    /// Whether every pair of changes is tried, and not only until it is known what covers a
-    /// safeguard.
+    /// Whether to test every pair of changes, instead of stopping once a covering safeguard is
+    /// found.
     pub pairs: bool,
-    /// How that which breaks nothing is tried in the world, if it is.
+    /// An optional simulation of each change that the model checker finds safe.
     pub trial: Option<Trial<'a>>,
-    /// How many designs are searched at once.
+    /// The number of parallel searches.
     pub threads: usize,
-    /// How much memory each search may take.
+    /// The memory limit for each search.
     pub memory_mib_max: usize,
-    /// Once this is true, what has been found so far is the result.
+    /// Set this flag to stop early and return partial results.
     pub stop: Option<&'a AtomicBool>,
-    /// Is told when a stage begins, and of each piece of work that is done.
+    /// Called when a stage begins and after each completed item.
     pub progress: &'a (dyn Fn(Progress) + Sync),
 }
 
@@ -39,16 +39,16 @@ impl Default for Options<'_> {
     }
 }
 
-/// How far it has got.
+/// The progress of an ablation.
 #[derive(Clone, Debug)]
 pub struct Progress {
-    /// What is being done, in a few words.
+    /// A short description of the current stage.
     pub stage: &'static str,
-    /// How many pieces of it are done.
+    /// The number of completed items in this stage.
     pub done: usize,
-    /// Of how many.
+    /// The total number of items in this stage.
     pub of: usize,
-    /// What the last of them was; empty when a stage begins.
+    /// The last completed item, or an empty string when a stage begins.
     pub what: String,
 }
 

@@ -1,4 +1,4 @@
-//! What can happen next, and how a timeline says it.
+//! The checker's actions and their descriptions in a timeline.
 
 use crate::check::space::Space;
 use crate::lease::Epoch;
@@ -54,14 +54,14 @@ impl Action {
             }
             Self::Duplicate(number) => {
                 let (kind, from) = letter(number);
-                format!("receives {kind} from {from}, and a copy stays under way")
+                format!("receives {kind} from {from}; a duplicate stays in flight")
             }
             Self::Lose(number) => {
                 let (kind, from) = letter(number);
-                format!("never receives {kind} from {from}: it is lost")
+                format!("misses {kind} from {from}: the message is lost")
             }
             Self::Signal(_, number) => describe_signal(&space.signal(number)),
-            Self::Crash(_) => "crashes and starts again".into(),
+            Self::Crash(_) => "crashes and restarts".into(),
             Self::Tick => "a lease term passes".into(),
             Self::BackUp => "is backed up".into(),
             Self::Restore => "is restored from its backup".into(),
@@ -73,16 +73,16 @@ fn describe_signal(signal: &Signal) -> String {
     let under = |Epoch(epoch): Epoch| format!("epoch {epoch}");
     match signal {
         Signal::LeaseDeadline(resource, epoch) => {
-            format!("sees the term of {} on {resource} end", under(*epoch))
+            format!("reaches the deadline of {} on {resource}", under(*epoch))
         }
         Signal::FenceResend(resource, epoch) => {
-            format!("repeats the fence of {} on {resource}", under(*epoch))
+            format!("resends the fence for {} on {resource}", under(*epoch))
         }
         Signal::Revoke(resource) => format!("is told to revoke the lease on {resource}"),
         Signal::JobTimeout(_, Stage::InFlight(attempt)) => {
-            format!("waits no longer for the answer to {attempt}")
+            format!("times out waiting for the response to {attempt}")
         }
-        Signal::JobTimeout(_, stage) => format!("asks again {}", describe_stage(*stage)),
+        Signal::JobTimeout(_, stage) => format!("retries {}", describe_stage(*stage)),
         Signal::RenewalDue(resource, epoch) => {
             format!("is due to renew {} on {resource}", under(*epoch))
         }
@@ -90,44 +90,44 @@ fn describe_signal(signal: &Signal) -> String {
             format!("finds {} on {resource} unused", under(*epoch))
         }
         Signal::LeaseLapsed(resource, epoch) => {
-            format!("sees {} on {resource} lapse by its own clock", under(*epoch))
+            format!("sees {} on {resource} expire by its own clock", under(*epoch))
         }
-        Signal::Restored(times) => format!("is restored for the {times}. time"),
-        Signal::InventEpoch(resource) => format!("claims a higher epoch on {resource}"),
+        Signal::Restored(times) => format!("resumes after restore {times}"),
+        Signal::InventEpoch(resource) => format!("forges a higher epoch on {resource}"),
         Signal::Effect(operation_id, attempt) => {
-            format!("lets {operation_id} {attempt} have its effect")
+            format!("executes {operation_id} {attempt}")
         }
-        Signal::Recreate(resource) => format!("has {resource} deleted and made anew"),
+        Signal::Recreate(resource) => format!("has {resource} deleted and recreated"),
         Signal::Misconfigure => "has its fence misconfigured".into(),
         Signal::Forget(operation_id) => format!("forgets {operation_id}"),
-        Signal::Insert(_, worker) => format!("inserts what {worker} has claimed"),
+        Signal::Insert(_, worker) => format!("inserts the claim of {worker}"),
         Signal::Suspect(worker) => format!("suspects {worker}"),
         Signal::Begin(_) => "begins".into(),
-        Signal::TaskTimeout(_, 0) => "reads again".into(),
-        Signal::TaskTimeout(..) => "waits no longer and asks the next worker".into(),
+        Signal::TaskTimeout(_, 0) => "retries its read".into(),
+        Signal::TaskTimeout(..) => "times out and retries with the next worker".into(),
         Signal::ReuseId(step) => {
-            format!("is made to claim the id of {step} again, for a changed intent")
+            format!("reuses the id of {step} for a changed intent")
         }
-        Signal::Hang(step) => format!("hangs in its work on {step}, and for ever"),
+        Signal::Hang(step) => format!("hangs permanently while working on {step}"),
         Signal::SetClock { forward: true } => "has its clock set forward by a lease term".into(),
         Signal::SetClock { forward: false } => "has its clock set back by a lease term".into(),
-        Signal::Vanish => "is gone for good".into(),
+        Signal::Vanish => "fails permanently".into(),
     }
 }
 
 fn describe_stage(stage: Stage) -> String {
     match stage {
-        Stage::Acquiring => "for the lease".into(),
-        Stage::Reading => "for the resource's state".into(),
-        Stage::LookingUp => "whether the intent is known".into(),
-        Stage::Claiming => "which operation this is".into(),
-        Stage::Marking(after) => format!("to record the try after {after}"),
-        Stage::Confirming(_) => "whether the lease is current".into(),
+        Stage::Acquiring => "acquiring the lease".into(),
+        Stage::Reading => "reading the resource".into(),
+        Stage::LookingUp => "looking up the intent".into(),
+        Stage::Claiming => "claiming the operation".into(),
+        Stage::Marking(after) => format!("recording the attempt after {after}"),
+        Stage::Confirming(_) => "checking its lease".into(),
         Stage::InFlight(attempt) | Stage::Reconciling(attempt) => {
-            format!("what became of {attempt}")
+            format!("reconciling {attempt}")
         }
-        Stage::Closing(attempt) => format!("to record that nothing follows {attempt}"),
-        Stage::Settling(attempt, _) => format!("to record the fate of {attempt}"),
-        Stage::Stuck => "for nothing any more".into(),
+        Stage::Closing(attempt) => format!("recording {attempt} as the last"),
+        Stage::Settling(attempt, _) => format!("recording the outcome of {attempt}"),
+        Stage::Stuck => "nothing: the job is stuck".into(),
     }
 }

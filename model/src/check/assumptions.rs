@@ -1,10 +1,10 @@
-//! What a check may take for granted, although it restricts behaviour.
+//! Optional assumptions that restrict the explored behaviour.
 
 use std::fmt;
 
 use serde::Serialize;
 
-/// What restricts behaviour: a violation that needs more than this is not seen.
+/// Restrictions on network behaviour. Violations that need the excluded behaviour are missed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Assumptions {
@@ -24,8 +24,8 @@ impl Assumptions {
 impl fmt::Display for Assumptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let named = [
-            (self.ordered_links, "links keep order"),
-            (self.unawaited_replies_vanish, "replies that nobody awaits vanish"),
+            (self.ordered_links, "links deliver in order"),
+            (self.unawaited_replies_vanish, "unawaited replies are dropped"),
         ];
         let made: Vec<_> = named.iter().filter(|(is, _)| *is).map(|(_, name)| *name).collect();
         f.pad(if made.is_empty() { "nothing".into() } else { made.join(", ") }.as_str())

@@ -1,4 +1,4 @@
-//! One role as the checker sees it: its state, what of it survives a crash, and its timers.
+//! A role in the model checker: its volatile state, durable state and timers.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! From a path of fingerprints back to what happened, for a timeline.
+//! Reconstruction of a counterexample from a path of state fingerprints.
 
 use std::fmt;
 
@@ -14,28 +14,29 @@ use crate::check::successors::Successors;
 use crate::design::setting::SettingId;
 use crate::invariant::Violation;
 
-/// A run that breaks an invariant, and why it does.
+/// A run that violates an invariant.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Counterexample {
-    /// What happens, one step after the other. The last one breaks the invariant.
+    /// The steps in order. The last one violates the invariant.
     pub steps: Vec<Moment>,
-    /// Which invariant, and why.
+    /// The violated invariant and an explanation.
     pub violation: Violation,
-    /// The messages that were still under way, or that could never matter again.
+    /// Undelivered messages, including those discarded as irrelevant.
     pub under_way: Vec<Post>,
-    /// Which of the steps is the first of a circle in which the run goes round for ever, if it does.
+    /// For a livelock, the index of the first step of the cycle.
     pub repeats_from: Option<usize>,
-    /// The same as an argument against other designs.
+    /// The schedule, in a form that can be replayed against other designs.
     pub(crate) refutation: Refutation,
 }
 
 impl Counterexample {
-    /// The same run, which then goes round for ever.
+    /// Appends a livelock cycle to this run.
     pub(crate) fn and_round(mut self, livelock: Livelock) -> Self {
         self.repeats_from = Some(self.steps.len() + livelock.repeats_from);
         self.steps.extend(livelock.steps);
         self.violation.explanation.push_str(
-            ", and it can stay so for ever, although every message arrives and every timer fires",
+            "; this is a livelock that persists although every message arrives and every timer \
+             fires",
         );
         self
     }
@@ -46,7 +47,7 @@ impl fmt::Display for Counterexample {
         let width = self.steps.iter().map(|step| step.actor.len()).max().unwrap_or(0);
         for (index, step) in self.steps.iter().enumerate() {
             if self.repeats_from == Some(index) {
-                writeln!(f, "      {:width$}  from here on, for ever:", "")?;
+                writeln!(f, "      {:width$}  the following steps repeat forever:", "")?;
             }
             writeln!(f, "{:>4}  {:width$}  {}", index + 1, step.actor, step.action)?;
             for event in &step.events {

@@ -1,4 +1,4 @@
-//! What is looked at after a state: of all that can happen, what the reductions leave.
+//! Successor generation, with reductions applied.
 
 use crate::check::bounds::Budget;
 use crate::check::kind::Kind;

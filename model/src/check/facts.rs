@@ -1,4 +1,4 @@
-//! What reductions want to know of messages and components, remembered by number.
+//! Cached properties of interned messages and components, used by the reductions.
 
 use crate::check::component::Machine;
 use crate::check::kind::{self, Facts};

@@ -1,4 +1,4 @@
-//! What a search has gone through as a graph of states, for a picture.
+//! The state graph of a search, for drawing.
 //!
 //! It is made after the verdict, by exploring once more. People read one step after the other, and each
 //! operation by its own name. So no steps are left out or joined here, and no operations exchanged: there

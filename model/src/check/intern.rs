@@ -1,4 +1,4 @@
-//! Numbers that stand for values: equal values have equal numbers.
+//! Interning: equal values get equal numbers.
 //!
 //! Two threads may meet the same new values in another order, so the numbers differ from
 //! run to run. Nothing that is reported depends on them.

@@ -1,4 +1,4 @@
-//! Judges many designs that are neighbours, and makes no search twice.
+//! Model checking of many similar designs, without repeating equivalent searches.
 //!
 //! A search is a function of the design's answers. Where it never asked for a setting, the search
 //! of a design with another value of that setting is the same search: nothing breaks there,

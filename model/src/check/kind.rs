@@ -1,4 +1,4 @@
-//! What a message is, as far as reductions care.
+//! The classification of messages for the reductions.
 
 use crate::intent::IntentHash;
 use crate::role::Message;

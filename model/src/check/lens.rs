@@ -1,4 +1,4 @@
-//! What one thread remembers of the [`Space`], so that it is computed once.
+//! A per-thread cache over the [`Space`].
 
 use std::ops::Range;
 

@@ -1,5 +1,4 @@
-//! Whether everything settles in every fair run: no circle in which messages arrive, timers fire,
-//! and nothing ever comes of it.
+//! Livelock detection: fair cycles in which an operation never completes.
 //!
 //! That a settled state can be reached (see `settle`) does not mean that it is. Two workers that
 //! take each other's tries for failed are always one step from the end, and never get there.
@@ -85,9 +84,9 @@ pub enum Settling {
 impl fmt::Display for Settling {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
-            Self::SomeRun => "everything can settle",
-            Self::EvenRun => "everything settles where all messages take equally long",
-            Self::EveryFairRun => "everything settles in every fair run",
+            Self::SomeRun => "every operation can complete",
+            Self::EvenRun => "every operation completes if all latencies are equal",
+            Self::EveryFairRun => "every operation completes in every fair run",
         })
     }
 }

@@ -1,9 +1,9 @@
-//! The exhaustive checker: every interleaving within stated bounds.
+//! A bounded, explicit-state model checker for designs.
 //!
-//! It runs the very same [roles](crate::role) as the simulated world. What is random there
-//! is a choice here: which message is delivered next, whether a timer fires before an
-//! answer comes, when a worker is suspected or crashes. The search is breadth first, so
-//! the first counterexample is a shortest one.
+//! The checker runs the same [roles](crate::role) as the simulator, but explores every choice that
+//! the simulator samples: which message is delivered next, whether a timer fires before a response
+//! arrives, and when a worker is suspected or crashes. The search is breadth-first, so it reports a
+//! shortest counterexample.
 //!
 //! ```
 //! use holdover_model::check::{Bounds, Budget, Judgement, Options, check};
@@ -17,12 +17,16 @@
 //! # Ok::<(), holdover_model::design::DesignError>(())
 //! ```
 //!
-//! From the bottom up: `system` says on plain values who takes part and what a step makes of a role;
-//! `space` gives the values numbers, and a `lens` remembers what was computed on them; `step` is one
-//! step of one role, `transition` what it makes of a global state; `reduction` says which transitions
-//! can be left out, and `expand` leaves them out; `search`, `settle` and `livelock` go through the
-//! states; `counterexample` tells what was found, `refutation` what it says of other designs, and `graph`
-//! what else could have happened.
+//! # Implementation
+//!
+//! | Modules | Purpose |
+//! | --- | --- |
+//! | `system` | The participants and their steps, on plain values |
+//! | `space`, `lens` | Interned values, and each thread's cache of results |
+//! | `step`, `transition` | One role's step, and its effect on the global state |
+//! | `reduction`, `expand` | The transitions that can be skipped, and the remaining successors |
+//! | `search`, `settle`, `livelock` | Safety and liveness searches |
+//! | `counterexample`, `refutation`, `graph` | The failing run, the other designs that it refutes, and its alternatives |
 
 pub mod bounds;
 pub mod component;
@@ -81,27 +85,26 @@ use search::{End, Found, Limits, search, search_through};
 use space::Space;
 use system::System;
 
-/// How to check.
+/// Options for [`check`].
 pub struct Options<'a> {
-    /// How many threads search.
+    /// The number of search threads.
     pub threads: usize,
-    /// How much memory the search may take: beyond it the answer is "not exhausted".
+    /// The memory limit. A search that exceeds it ends with [`Judgement::NotExhausted`].
     pub memory_mib_max: usize,
-    /// Ways to look at fewer states.
+    /// The state-space reductions to apply.
     pub reductions: Reductions,
-    /// What is assumed that restricts behaviour.
+    /// Assumptions that exclude some behaviour.
     pub assumptions: Assumptions,
-    /// Whether a settled state has to stay reachable from every state.
+    /// Whether to check that every operation can still complete from every state.
     pub checks_settling: bool,
-    /// Whether it has to be reached in every fair run. That is looked at within those bounds in which
-    /// one operation is tried once: from there on nobody gives up.
+    /// Whether to check that every operation completes in every fair run. This applies to bounds
+    /// with one operation and one attempt, whose states are then continued with unlimited retries.
     pub checks_livelocks: bool,
-    /// Whether the search goes on after a violation, with all that does not break an
-    /// invariant: for comparing counts of states.
+    /// Whether to keep exploring non-violating states after a violation, to compare state counts.
     pub explores_past_violations: bool,
-    /// Once this is true the search ends, and what it has not looked at is not exhausted.
+    /// Set this flag to stop the search. Unfinished bounds are reported as not exhausted.
     pub stop: Option<&'a AtomicBool>,
-    /// Is told now and then how far the search has come.
+    /// A callback for periodic progress reports.
     pub progress: Option<&'a mut dyn FnMut(Progress<'_>)>,
 }
 
@@ -121,7 +124,7 @@ impl Default for Options<'_> {
     }
 }
 
-/// Explores everything within each of the bounds, until an invariant is broken.
+/// Explores every interleaving within each of `bounds` in order, stopping at the first violation.
 pub fn check(design: &Design, bounds: &[Bounds], mut options: Options<'_>) -> Verdict {
     let mut verdict = Verdict {
         design: design.name.clone(),
@@ -149,9 +152,9 @@ pub fn check(design: &Design, bounds: &[Bounds], mut options: Options<'_>) -> Ve
     verdict
 }
 
-/// Explores everything within one bound, in a manner that is sound for the design. If nothing breaks,
-/// it is found out which of the settings in question were exercised, and `examine` is shown every
-/// step, if they were taken by one thread.
+/// Explores one bound with reductions that are sound for the design. If there is no violation,
+/// determines which settings of `in_question` were exercised and, in a single-threaded search,
+/// passes every step to `examine`.
 pub(crate) fn explore(
     design: &Design,
     bounds: &Bounds,
@@ -190,8 +193,8 @@ pub(crate) fn explore(
     };
     let counterexample = match &found.end {
         End::Violated(path) => {
-            // Which run was found may depend on how the threads took turns, and partial
-            // order may have hidden a shorter one. One thread without it settles both.
+            // The path can depend on thread scheduling, and partial-order reduction can hide a
+            // shorter one. Searching again on one thread without that reduction fixes both.
             let first = counterexample::follow(&space, path);
             let reductions = Reductions { partial_order: false, ..manner.reductions };
             let manner = Manner { reductions, ..manner };

@@ -1,4 +1,4 @@
-//! Whether a neighbour of a design takes the same steps: then the same search holds for both.
+//! Step equivalence of two similar designs, which lets them share a search.
 //!
 //! A step that did not [ask](crate::design::asked) for a setting is the same step whatever its value
 //! is. One that did is taken once more under the other value. If all of them come out alike, no search

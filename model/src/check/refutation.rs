@@ -1,4 +1,4 @@
-//! A counterexample as an argument: which other designs it refutes, too.
+//! Generalization of a counterexample to the other designs that it refutes.
 //!
 //! A counterexample is a schedule: which message is delivered when, which timer fires, who crashes.
 //! Under another design the same schedule may lead through other states, and may still break an

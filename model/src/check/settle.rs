@@ -1,4 +1,4 @@
-//! Whether a settled state stays reachable from every reachable state.
+//! Deadlock detection: a settled state must stay reachable from every reachable state.
 //!
 //! "Once faults stop, every operation settles": from each state that the search visits, a
 //! run is looked for in which no fault happens any more (nothing is spent from any

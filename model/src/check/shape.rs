@@ -1,4 +1,4 @@
-//! The shape of a state: what is left of it where counters are compared, and not read.
+//! State shapes: an abstraction that keeps only the relative values of counters.
 //!
 //! In a run without end the tries, the epochs, the requests and the time grow for ever, so no state
 //! ever comes back. But roles only compare such numbers with each other, and the old ones are all

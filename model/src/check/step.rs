@@ -1,4 +1,4 @@
-//! One step of one role, on numbers: computed once, and then remembered.
+//! Memoized steps of a single role.
 
 use std::hash::{Hash, Hasher};
 use std::mem::discriminant;

@@ -1,4 +1,4 @@
-//! The states that can follow one state, all in one piece of memory that is used again.
+//! A reusable buffer of successor states.
 
 use crate::check::action::Action;
 

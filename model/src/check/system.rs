@@ -1,15 +1,15 @@
-//! The transition system: who takes part, how each begins, and what may happen to them.
+//! The transition system: participants, initial states and possible steps.
 //!
-//! A global state is one [`Component`] per slot, the messages under way, what is left of
-//! each budget, the clock, the authority's backup, and the invariants' memory.
-//! Everything here works on plain values. The search works on numbers that stand for them.
+//! A global state consists of one [`Component`] per slot, the messages in flight, the remaining
+//! budgets, the clock, the authority's backup and the invariants' state. This module uses plain
+//! values; the search uses interned ids.
 //!
-//! * Any message under way may be delivered next. It is lost or doubled only by budget.
-//! * Armed signals fire at any time if their [`Pace`] is free, else by budget.
-//! * The clock is shared, counts lease terms, and goes on only by the budget `expiries`.
-//! * A crashed role starts again at once with what it had kept; messages stay under way.
-//! * A step that changes nothing but the number of its messages is a delivery like any
-//!   other; a signal, crash or restart that changes nothing at all is no step.
+//! * Any message in flight can be delivered next. Loss and duplication consume a budget.
+//! * An armed signal can fire at any time if its [`Pace`] is free, and otherwise consumes a budget.
+//! * The shared clock counts lease terms, and advancing it consumes the `expiries` budget.
+//! * A crashed role restarts immediately from its durable records. Messages stay in flight.
+//! * A delivery is a step even if it only consumes the message. A signal, crash or restart that
+//!   changes nothing is not a step.
 
 use std::cell::Cell;
 

@@ -1,4 +1,4 @@
-//! What one thing that happens makes of a state.
+//! The effect of one action on the global state.
 
 use crate::check::action::Action;
 use crate::check::bounds::{Budget, Budgets};

@@ -1,4 +1,4 @@
-//! What a check found.
+//! Results of model checking.
 
 use std::fmt;
 
@@ -12,20 +12,20 @@ use crate::check::{Assumptions, Reductions};
 use crate::design::setting::{SettingId, SettingSet};
 use crate::invariant::InvariantId;
 
-/// The answer in one word.
+/// The overall result of a check.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Judgement {
-    /// No invariant can be broken within the bounds; every one of them was exhausted.
+    /// Every bound was exhausted without a violation.
     Safe,
     /// An invariant was broken.
     Violated,
-    /// No violation was found, but not everything within the bounds was looked at.
+    /// No violation was found, but the search was incomplete.
     NotExhausted,
 }
 
 impl Judgement {
-    /// The judgement in verdicts.
+    /// Returns the name used in reports and JSON.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Safe => "safe",
@@ -41,49 +41,49 @@ impl fmt::Display for Judgement {
     }
 }
 
-/// What was done within one bound.
+/// The result and statistics for one bound.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct BoundReport {
     /// The bound.
     #[serde(flatten)]
     pub bounds: Bounds,
-    /// How many different states there were.
+    /// The number of distinct states.
     pub unique_states: u64,
-    /// How many states there were, repetitions included.
+    /// The number of states generated, including duplicates.
     pub generated_states: u64,
-    /// How many steps the farthest state was away from the start.
+    /// The maximum search depth.
     pub depth: usize,
-    /// How long it took.
+    /// Wall-clock time.
     pub seconds: f64,
-    /// What it took, at most.
+    /// Peak memory use.
     pub peak_memory_mib: f64,
-    /// Whether everything within the bound was looked at.
+    /// Whether every state within the bound was explored.
     pub exhausted: bool,
-    /// Whether operations were taken to be symmetric; they are not in every design.
+    /// Whether symmetry reduction applied. Operations are not symmetric in every design.
     pub symmetric: bool,
-    /// Of which runs it is known that they settle, if that was checked.
+    /// The liveness property that was established, if liveness was checked.
     pub settling: Settling,
-    /// The settings that had a say in any step. Whatever the others are, it is the same search.
+    /// The settings that any step read. The search is independent of all others.
     #[serde(skip)]
     pub asked: SettingSet,
-    /// Those that steps hung on: with another value, one of them would have been another step. Only
-    /// the first bound that exercises a setting has it.
+    /// The settings whose value changed the result of some step. Each appears only in the first
+    /// bound that exercises it.
     #[serde(skip)]
     pub exercised: SettingSet,
 }
 
-/// What a check found.
+/// The result of [`check`](crate::check::check).
 #[derive(Clone, PartialEq, Debug)]
 pub struct Verdict {
     /// The design that was checked.
     pub design: String,
-    /// The answer.
+    /// The overall result.
     pub verdict: Judgement,
-    /// What was explored, bound by bound.
+    /// A report for each explored bound.
     pub bounds: Vec<BoundReport>,
-    /// The ways in which fewer states were looked at.
+    /// The state-space reductions that were enabled.
     pub reductions: Reductions,
-    /// What was assumed that restricts behaviour.
+    /// The assumptions that excluded some behaviour.
     pub assumptions: Assumptions,
     /// A shortest run that breaks an invariant.
     pub counterexample: Option<Counterexample>,
@@ -95,35 +95,34 @@ impl Verdict {
         self.counterexample.as_ref().map(|found| found.violation.invariant)
     }
 
-    /// How many different states there were in all.
+    /// Returns the sum of distinct states over all bounds.
     pub fn unique_states(&self) -> u64 {
         self.bounds.iter().map(|report| report.unique_states).sum()
     }
 
-    /// How many states there were in all, repetitions included.
+    /// Returns the total number of states generated, including duplicates.
     pub fn generated_states(&self) -> u64 {
         self.bounds.iter().map(|report| report.generated_states).sum()
     }
 
-    /// How many steps the farthest state was away from the start.
+    /// Returns the maximum search depth.
     pub fn depth(&self) -> usize {
         self.bounds.iter().map(|report| report.depth).max().unwrap_or(0)
     }
 
-    /// The settings, claims apart, that no step hung on: whatever they were, the same steps would have
-    /// been taken, so this says nothing about them.
+    /// Returns the safeguards that affected no step. The verdict is no evidence about them.
     pub fn not_exercised(&self) -> SettingSet {
         let each = self.bounds.iter().map(|report| report.exercised);
         let exercised = each.fold(SettingSet::default(), SettingSet::or);
         SettingId::safeguards().filter(|id| !exercised.contains(*id)).collect()
     }
 
-    /// How long it took.
+    /// Returns the total wall-clock time.
     pub fn seconds(&self) -> f64 {
         self.bounds.iter().map(|report| report.seconds).sum()
     }
 
-    /// What it took, at most.
+    /// Returns the peak memory use.
     pub fn peak_memory_mib(&self) -> f64 {
         self.bounds.iter().map(|report| report.peak_memory_mib).fold(0.0, f64::max)
     }

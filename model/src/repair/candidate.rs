@@ -1,4 +1,4 @@
-//! A set of changes that may be a repair, and what may be changed at all.
+//! Repair candidates, and the changes that they may contain.
 
 use crate::design::change::{Change, SettingValue};
 use crate::design::setting::{SettingId, SettingSet};

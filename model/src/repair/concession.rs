@@ -1,8 +1,8 @@
-//! What has to be given up where no repair keeps everything that is claimed.
+//! The claims that must be dropped when no repair meets all of them.
 //!
-//! First nothing is claimed that can be given up. Then one claim after the other is made again,
-//! those about outcomes and identities first, and each is kept for which there is a repair that
-//! keeps the ones before it, too. What is left over cannot be met.
+//! The search starts with no optional claims and adds them back one at a time, outcomes and
+//! identity first. A claim is retained if some repair meets it together with those retained before
+//! it.
 
 use crate::design::Design;
 use crate::design::change::{Change, SettingValue};
@@ -89,7 +89,7 @@ fn most_that_can_be_kept(
     };
     let mut claiming = claimed.with_all(CLAIMS.iter().map(weakest));
     let mut look_for =
-        |design: &Design| hunter.hunt("what can be kept", &domain.claiming(design), 1);
+        |design: &Design| hunter.hunt("attainable claims", &domain.claiming(design), 1);
     let mut repair = look_for(&claiming).repairs.pop()?;
     let mut undecided = SettingSet::default();
     for (setting, values) in CLAIMS {
@@ -115,7 +115,7 @@ fn in_the_way(hunter: &mut Hunter<'_>, claimed: &Design) -> Vec<Change> {
     let as_it_is = |setting| Change { setting, to: claimed.value(setting) };
     let alone = claimed.fixed.iter().filter(|setting| {
         let freed = Design { fixed: claimed.fixed.without(*setting), ..claimed.clone() };
-        !hunter.hunt("what stands in the way", &Domain::new(&freed), 1).repairs.is_empty()
+        !hunter.hunt("blocking settings", &Domain::new(&freed), 1).repairs.is_empty()
     });
     let in_the_way: Vec<_> = alone.map(as_it_is).collect();
     if in_the_way.is_empty() {

@@ -1,4 +1,4 @@
-//! What a counterexample has taught: settings that cannot all stay as they are.
+//! Conflicts: sets of settings of which a repair must change at least one.
 
 use crate::check::Counterexample;
 use crate::design::Design;

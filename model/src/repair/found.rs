@@ -1,4 +1,4 @@
-//! What a hunt for repairs can find: repairs, and reasons why there are none.
+//! Results of a repair search.
 
 use serde::Serialize;
 
@@ -9,63 +9,61 @@ use crate::design::setting::SettingSet;
 use crate::invariant::Violation;
 use crate::trial::Objection;
 
-/// What was found.
+/// The result of [`repair`](super::repair).
 #[derive(Clone, Debug, Serialize)]
 pub struct Repairs {
     /// The name of the design.
     pub design: String,
-    /// What the design is as it stands, within the bounds that a repair has to hold within.
+    /// The verdict on the original design, within the same bounds as a repair.
     pub verdict: Judgement,
-    /// The bounds within which it is safe as it stands; none if it is not.
+    /// The bounds within which the original design is safe, or empty if it is not.
     pub within: Vec<Bounds>,
-    /// What breaks in it, if something does.
+    /// The original design's violation, if any.
     pub violation: Option<Violation>,
-    /// The settings that were not to be changed.
+    /// The settings that could not be changed.
     pub fixed: SettingSet,
-    /// The repairs, the cheapest first. None if the design is safe as it stands.
+    /// The repairs, cheapest first. Empty if the original design is safe.
     pub repairs: Vec<Repair>,
-    /// Whether there are no other repairs with as few changes. Nothing is known of those that take
-    /// more.
+    /// Whether no other repair has as few changes. Larger repairs may exist.
     pub are_all: bool,
-    /// How many candidates were not decided, because a search needs more memory. Each may be a
-    /// repair, and cheaper than those that were found.
+    /// The number of candidates whose search ran out of memory. Each could be a cheaper repair.
     pub undecided: usize,
-    /// Those that no search has broken, but a run in the world.
+    /// Candidates that passed model checking but failed in simulation.
     pub refused: Vec<Refused>,
-    /// Why there is none, if there is none.
+    /// The explanation, if there is no repair.
     pub impossible: Option<Impossible>,
-    /// Whether it came to its end.
+    /// `false` if the search was interrupted.
     pub is_complete: bool,
-    /// How many candidates were judged.
+    /// The number of candidates checked.
     pub candidates: u64,
-    /// How many searches that took.
+    /// The number of searches performed.
     pub searches: u64,
-    /// How many were spared, because the search of a neighbour had shown the same.
+    /// The number of searches skipped because an equivalent design had been checked.
     pub searches_spared: u64,
-    /// How long it took.
+    /// Wall-clock time.
     pub seconds: f64,
 }
 
-/// Changes after which a design keeps what it claims. None of them can be left out.
+/// A minimal set of changes that makes a design meet its guarantees.
 #[derive(Clone, Debug, Serialize)]
 pub struct Repair {
     /// The changes, in the order of a design file.
     pub changes: Vec<Change>,
-    /// What the changes of settings cost together.
+    /// The total cost of the changed settings.
     pub cost: u32,
     /// The bounds within which it was searched exhaustively.
     pub within: Vec<Bounds>,
-    /// How many runs in the world it has survived; 0 if it was not tried there.
+    /// The number of simulated runs that it passed, or 0 without simulation.
     pub runs: u64,
     /// The design with these changes.
     #[serde(skip)]
     pub design: Design,
 }
 
-/// Changes that would be a repair, were it not for a run in the world.
+/// A candidate that passed model checking but failed in simulation.
 #[derive(Clone, Debug, Serialize)]
 pub struct Refused {
-    /// The changes, in the order of a design file; none for the design as it stands.
+    /// The changes in file order. Empty for the original design.
     pub changes: Vec<Change>,
     /// The run that breaks the design with these changes.
     #[serde(flatten)]
@@ -75,29 +73,28 @@ pub struct Refused {
 /// Why a design cannot be repaired.
 #[derive(Clone, Debug, Serialize)]
 pub struct Impossible {
-    /// Whether everything that may be changed was, in every combination: otherwise it is only known
-    /// that so few changes do not suffice.
+    /// Whether every allowed combination of changes was ruled out. Otherwise a larger repair may
+    /// exist.
     pub is_proved: bool,
-    /// The claims that are given up, each with what is left of it in the cheapest design that keeps
-    /// the others. Empty if no such design was found.
+    /// The claims that must be weakened, with their values in the cheapest design that meets the
+    /// others. Empty if no such design was found.
     pub unmet: Vec<Concession>,
-    /// What breaks, whatever else is changed.
+    /// The violation that could not be repaired.
     pub violation: Violation,
-    /// The settings that stand in the way: if one of them could be changed, there would be a
-    /// repair. All that are fixed, if it takes several of them.
+    /// The fixed settings that would each allow a repair if they could change. If no single one
+    /// would, all fixed settings.
     pub because: Vec<Change>,
-    /// The answer that is safe: nobody takes over automatically, and no more is claimed than can
-    /// be kept. `None` if not even that was found.
+    /// The safe fallback, if one was found: manual takeover, with only the claims that can be met.
     pub safe_answer: Option<Repair>,
 }
 
-/// A claim that is given up.
+/// A claim that must be weakened.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct Concession {
-    /// The claim, and what is left of it.
+    /// The claim and its weaker value.
     #[serde(flatten)]
     pub change: Change,
-    /// Whether it cannot be met with what is fixed, beside the claims that are kept. Otherwise, it
-    /// is only known that so few changes do not suffice, or a search needs more memory.
+    /// Whether the claim is proved unattainable, given the fixed settings and the retained claims.
+    /// Otherwise, more changes or more memory might meet it.
     pub is_proved: bool,
 }

@@ -1,28 +1,25 @@
-//! The smallest changes that make a design keep what it claims, or why there are none.
+//! Repair: the smallest changes that make a design meet its guarantees.
 //!
-//! Candidates are sets of changes, the cheapest first: fewest changes, then the sum of what each
-//! [costs](crate::design::cost). A candidate is searched exhaustively. If it breaks, the
-//! counterexample says *because* of which settings: it is a counterexample of every design that
-//! agrees about those, so no repair can do without changing one of them. What is learnt from one
-//! candidate refutes many others unseen, and the next candidates are those that change one of the
-//! settings to blame. This is the tree of hitting sets of R. Reiter, *A theory of diagnosis from
-//! first principles* (1987), grown lazily, with counterexamples as its conflicts.
+//! Candidates are sets of changes, ordered by size and then by total [cost](crate::design::cost).
+//! Each is model-checked. A counterexample depends on certain settings and refutes every design
+//! that shares their values, so the next candidates must change one of them. This lazily builds the
+//! hitting-set tree of R. Reiter, *A theory of diagnosis from first principles* (1987), with
+//! counterexamples as conflicts.
 //!
-//! A setting is only changed to its safe default, or to what it is in a [named](crate::design::NAMED)
-//! design that is safe. Settings that a team cannot change ([`fixed`](crate::design::changeable)) are never changed. If
-//! there is no repair then, some claim has to be given up: which one, and what can still be had, is
-//! found in the same way. Where the destination cannot be made to refuse a stale write, the safe
-//! answer is that nobody takes over automatically.
+//! A setting changes only to its safe default, or to its value in a safe
+//! [built-in](crate::design::NAMED) design. [Fixed](crate::design::changeable) settings never
+//! change. If no repair exists, the same search determines which claims must be dropped. If the
+//! destination cannot reject stale writes, the safe fallback is to disable automatic takeover.
 //!
-//! Small bounds are quick to refute a candidate, and show little about one that holds. So a candidate
-//! can be asked to hold within the whole portfolio as well, and in [runs](crate::trial) of the world.
-//! What breaks it there is learnt from like anything else, and the hunt goes on.
+//! Small bounds refute candidates quickly but are weak evidence of safety, so a candidate can also
+//! be verified within the full portfolio and [in simulation](crate::trial). A failure there becomes
+//! another conflict, and the search continues.
 //!
 //! ```
 //! use holdover_model::design::Design;
 //! use holdover_model::repair::{Options, repair};
 //!
-//! // The destination compares epochs, but lets the old holder's write complete that it has let in.
+//! // The destination compares epochs, but does not abort writes that it has already admitted.
 //! let design = Design::named("fence-without-drain")?;
 //! let found = repair(&design, &Options::default());
 //! let changes: Vec<_> = found.repairs[0].changes.iter().map(|change| change.to_string()).collect();
@@ -47,7 +44,7 @@ use crate::design::Design;
 use candidate::Domain;
 use hunt::Hunter;
 
-/// Looks for the smallest changes that make a design keep what it claims.
+/// Finds the smallest changes that make `design` meet its guarantees.
 pub fn repair(design: &Design, options: &Options<'_>) -> Repairs {
     let began = Instant::now();
     let mut hunter = Hunter::new(options);
@@ -65,7 +62,7 @@ pub fn repair(design: &Design, options: &Options<'_>) -> Repairs {
         }
         _ => None,
     };
-    // A claim that was not looked at to the end is not one that cannot be met.
+    // An interrupted search does not prove that a claim cannot be met.
     let impossible = impossible.filter(|_| !hunter.judge.is_stopped());
     Repairs {
         design: design.name.clone(),

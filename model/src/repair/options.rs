@@ -1,4 +1,4 @@
-//! How to repair, and how whoever asked for it hears how far that has got.
+//! Options and progress reporting for repair.
 
 use std::sync::atomic::AtomicBool;
 
@@ -6,27 +6,26 @@ use crate::check::Scope;
 use crate::parallel;
 use crate::trial::Trial;
 
-/// How to repair.
+/// Options for [`repair`](super::repair).
 pub struct Options<'a> {
-    /// Within which bounds a candidate has to hold. In the [portfolio](Scope::Portfolio) it has to
-    /// hold within the small bounds, too: those are quick to refute it.
+    /// The bounds within which a candidate must be safe. [`Scope::Portfolio`] also checks the small
+    /// bounds, which refute candidates quickly.
     pub scope: Scope,
-    /// Whether what holds there has to hold within the whole portfolio, too, before it counts as a
-    /// repair.
+    /// Whether a repair must also be safe within the full portfolio.
     pub is_verified: bool,
-    /// How a candidate that holds is tried in the world, if it is.
+    /// An optional simulation of each candidate that the model checker finds safe.
     pub trial: Option<Trial<'a>>,
-    /// How many repairs are wanted.
+    /// The maximum number of repairs to return.
     pub repairs_max: usize,
-    /// How many settings a repair may change.
+    /// The maximum number of settings that a repair may change.
     pub changes_max: usize,
-    /// How many designs are searched at once.
+    /// The number of parallel searches.
     pub threads: usize,
-    /// How much memory each search may take.
+    /// The memory limit for each search.
     pub memory_mib_max: usize,
-    /// Once this is true, what has been found so far is the result.
+    /// Set this flag to stop early and return partial results.
     pub stop: Option<&'a AtomicBool>,
-    /// Is told of each candidate that is judged.
+    /// Called as candidates are checked.
     pub progress: &'a (dyn Fn(Progress) + Sync),
 }
 
@@ -46,17 +45,17 @@ impl Default for Options<'_> {
     }
 }
 
-/// How far it has got.
+/// The progress of a repair search.
 #[derive(Clone, Debug)]
 pub struct Progress {
-    /// What is being looked for, in a few words.
+    /// A short description of the current stage.
     pub stage: &'static str,
-    /// How many candidates were judged, by a search or by what was learnt before.
+    /// The number of candidates decided, by a search or by an earlier counterexample.
     pub judged: u64,
-    /// How many are known that have not been judged. There may be more.
+    /// The number of queued candidates. More may be generated.
     pub waiting: usize,
-    /// How many settings those change that are judged now.
+    /// The number of changes in the current candidates.
     pub changes: usize,
-    /// How many repairs have been found.
+    /// The number of repairs found so far.
     pub found: usize,
 }

@@ -1,8 +1,7 @@
-//! The agent: wants effects and waits for answers.
+//! The agent: a client that requests effects and awaits responses.
 //!
-//! An intent is written down once, with the state it is meant to replace, and never
-//! changes: every later request for it is a new call for the same intent, to the next
-//! worker in line.
+//! An intent is recorded once, with the state that it should replace, and never changes. Each retry
+//! is a new call for the same intent, sent to the next worker.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,11 +1,10 @@
-//! The authority: who may act on a resource, under which epoch, until when.
+//! The authority: the lock service that grants leases and issues epochs.
 //!
-//! One durable record per resource. Every acquisition gets a new epoch, also one by the
-//! same owner. With a pushed fence, a grant is announced only after the destination has
-//! installed its epoch, and a lease is declared over only after the destination has sealed
-//! it; no clock has to be trusted for that order. An authority that stops in between takes
-//! the step up again when it restarts. One that was restored from a backup issues epochs
-//! beyond everything that can have been issued since.
+//! It stores one durable record per resource. Every acquisition gets a new epoch, even for the same
+//! owner. With a pushed fence, a grant is announced only after the destination installs its epoch,
+//! and a lease ends only after the destination seals it, so the order depends on no clock. An
+//! interrupted step resumes after a restart. After a restore from backup, the authority skips every
+//! epoch that it could have issued since.
 
 use std::collections::BTreeMap;
 

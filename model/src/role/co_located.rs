@@ -1,9 +1,8 @@
-//! Authority and destination in one store: ownership and value change in one transaction.
+//! Authority and destination in one store: ownership and data change in one transaction.
 //!
-//! What the two say to each other is heard within the step in which it is said, and
-//! everything that a step keeps is kept together. No message is lost or late between them,
-//! so a handover cannot slip between check and mutation. A write is compared with the lease's
-//! expiry, too: it does not take a deadline that fires in time.
+//! Messages between the two are handled within the same step, and a step's records are persisted
+//! atomically, so no takeover can occur between check and mutation. Writes are also checked against
+//! the lease's expiry time, so safety does not depend on a punctual timer.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,11 +1,10 @@
-//! The destination: owns the resources, and decides about every mutation.
+//! The destination: the service that owns the resources and applies mutations.
 //!
-//! A mutation is let in, and a step later it has its effect. It is let in if its operation
-//! is not known, its try not closed, and its holder admitted by the fence; a known
-//! operation is answered from its receipt before anything else, so that a retry under newer
-//! authority finds the effect that an older try had. A fence that advances aborts what was
-//! let in under an older epoch. The effect compares the expected state, changes the resource
-//! and keeps the receipt in one step.
+//! A mutation is admitted in one step and committed in a later one. It is admitted if its operation
+//! is new, its attempt is not closed, and the fence accepts its holder. A known operation gets its
+//! stored receipt before any other check, so a retry under a newer lease finds an earlier attempt's
+//! effect. Advancing the fence aborts mutations admitted under older epochs. A commit atomically
+//! checks the expected state, changes the resource and stores the receipt.
 
 use std::collections::BTreeMap;
 

@@ -1,9 +1,8 @@
-//! The ledger: which operation id names which intent, and what became of it.
+//! The ledger: maps operation ids to intents and records their outcomes.
 //!
-//! Every operation is written down before anything is dispatched. Ids are unique, and so
-//! are intents where the ledger allocates: concurrent retries of one intent converge on
-//! the id that it already has, and one id never names two intents. A consent is checked
-//! where an operation leaves.
+//! Every operation is recorded before dispatch. Ids are unique, and so are intents if the ledger
+//! allocates the ids: concurrent retries of one intent get the same id, and one id never names two
+//! intents. Approvals are checked at dispatch.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! What the roles say to each other.
+//! Messages between roles.
 
 use std::fmt;
 

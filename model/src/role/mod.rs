@@ -1,19 +1,17 @@
 //! The protocol's roles as pure state machines.
 //!
-//! A role takes a message or a signal and returns messages, timers, records to keep and
-//! events. It knows nothing of sockets, files, clocks or threads, and asks the
-//! [`Design`] for every decision that is a setting. The same
-//! machines run under the simulated world and under the exhaustive checker: what is
-//! checked is the code that runs.
+//! A role receives a message or signal and returns messages, timers, durable records and events. It
+//! uses no sockets, files, clocks or threads, and reads every configurable decision from the
+//! [`Design`]. The simulator and the model checker run the same state machines.
 //!
-//! * [`authority`]: who may act on a resource, under which epoch, until when.
-//! * [`co_located`]: authority and destination in one store.
-//! * [`destination`]: owns the resources; decides and mutates in one step.
-//! * [`ledger`]: which operation id names which intent, and what became of it.
+//! * [`authority`]: grants leases and issues epochs.
+//! * [`co_located`]: combines the authority and the destination in one store.
+//! * [`destination`]: owns the resources and applies mutations.
+//! * [`ledger`]: maps operation ids to intents and records outcomes.
 //! * [`worker`]: performs operations for agents.
-//! * [`supervisor`]: suspects workers and asks for takeovers.
-//! * [`agent`]: wants effects and waits for answers.
-//! * [`relevance`]: what can still matter to a role.
+//! * [`supervisor`]: suspects workers and requests takeovers.
+//! * [`agent`]: the client, which requests effects and awaits responses.
+//! * [`relevance`]: identifies outdated signals.
 
 pub mod agent;
 pub mod authority;
@@ -41,16 +39,16 @@ use crate::design::asked::Asked;
 use crate::event::Event;
 use crate::lease::Timestamp;
 
-/// What a role may consult while it decides.
+/// The inputs available to a role during a step.
 #[derive(Clone, Copy, Debug)]
 pub struct Context<'a> {
     /// The design that is being run.
     pub design: Asked<'a, Design>,
-    /// What time it is where the role runs.
+    /// The local time.
     pub now: Timestamp,
     /// How long a lease lasts.
     pub lease_term: Duration,
-    /// For ids that only have to differ.
+    /// Randomness for unique ids.
     pub entropy: Entropy<'a>,
 }
 
@@ -62,7 +60,7 @@ pub struct Entropy<'a> {
 }
 
 impl<'a> Entropy<'a> {
-    /// This number; once it is drawn, that is noted.
+    /// Wraps `number`, and sets `is_drawn` when it is used.
     pub fn noting(number: u64, is_drawn: &'a Cell<bool>) -> Self {
         Self { number, is_drawn: Some(is_drawn) }
     }
@@ -80,24 +78,22 @@ impl From<u64> for Entropy<'_> {
     }
 }
 
-/// What a role wants done after a step: first the records are kept, then the events are
-/// public, then the messages leave.
+/// The output of a step. The driver persists the records, then emits the events, then sends the
+/// messages.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Output<R> {
-    /// Records to keep durably before anything else happens.
+    /// Records to persist first.
     pub records: Vec<R>,
-    /// Records to keep only after everything else has happened: a crash in between loses
-    /// them.
+    /// Records to persist last. A crash before that loses them.
     pub late_records: Vec<R>,
-    /// Facts that are now true.
+    /// Events to emit.
     pub events: Vec<Event>,
     /// Messages to send.
     pub sends: Vec<(Actor, Message)>,
-    /// Messages to send after a delay, if the role lives so long. To the checker they are
-    /// messages like others: there, each may take as long as it likes anyway.
+    /// Messages to send after a delay, unless the role crashes first. The model checker treats them
+    /// as ordinary messages, which it can already delay arbitrarily.
     pub sends_later: Vec<(Delay, Actor, Message)>,
-    /// Signals to give back to the role after a delay. Arming a signal that is armed
-    /// already moves it.
+    /// Signals to deliver to this role after a delay. Arming a pending signal reschedules it.
     pub timers: Vec<(Delay, Signal)>,
 }
 
@@ -119,7 +115,7 @@ impl<R> Output<R> {
         self.sends.push((to, message));
     }
 
-    /// Has all messages wait that were sent since there were so many.
+    /// Delays every message from index `since` onwards.
     fn hold_back(&mut self, since: usize, delay: Delay) {
         let held_back = self.sends.drain(since..);
         self.sends_later.extend(held_back.map(|(to, message)| (delay, to, message)));
@@ -132,18 +128,16 @@ impl<R> Output<R> {
 
 /// A protocol role: a pure state machine.
 pub trait Role: Clone + Eq + std::hash::Hash + fmt::Debug {
-    /// What the role keeps durably, one record per changed thing.
+    /// A durable record of one change.
     type Record: Clone + Eq + fmt::Debug + Serialize + DeserializeOwned;
 
-    /// Puts one kept record back, in the order in which they were kept.
+    /// Restores one record. Records are loaded in the order in which they were persisted.
     fn load(&mut self, record: Self::Record);
 
-    /// Takes up what was left unfinished: called once after every start, when all records
-    /// have been loaded.
+    /// Resumes unfinished work. Called once after every start, when all records have been loaded.
     fn resume(&mut self, context: Context<'_>, output: &mut Output<Self::Record>);
 
-    /// Takes a message. Messages that make no sense (late, repeated, meant for another
-    /// role) change nothing.
+    /// Handles a message. Late, duplicate and misdirected messages change nothing.
     fn receive(
         &mut self,
         context: Context<'_>,
@@ -152,11 +146,11 @@ pub trait Role: Clone + Eq + std::hash::Hash + fmt::Debug {
         output: &mut Output<Self::Record>,
     );
 
-    /// Takes a signal. Signals that are out of date change nothing.
+    /// Handles a signal. Outdated signals change nothing.
     fn signal(&mut self, context: Context<'_>, signal: Signal, output: &mut Output<Self::Record>);
 }
 
-/// The records of a role that keeps nothing.
+/// The record type of a role without durable state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 pub enum Nothing {}
 

@@ -1,8 +1,7 @@
-//! What can still matter to a role.
+//! Predicates that let a driver drop outdated signals.
 //!
-//! The drivers may drop signals that are out of date. Each predicate is true only if the role would do
-//! nothing now, and arms the signal anew whenever it would do something again; so a
-//! signal that is dropped here is one that changes nothing, whenever it fires.
+//! A signal is outdated only if the role would ignore it now and rearms it whenever it becomes
+//! relevant again. Dropping it therefore never changes behaviour.
 
 use crate::event::OperationStatus;
 use crate::identity::{AttemptId, OperationId};

@@ -1,4 +1,4 @@
-//! What reaches a role beside messages, and how long it waits for it.
+//! Signals (timers and injected faults) and their delays.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,8 +1,8 @@
-//! The supervisor: suspects workers and asks for takeovers.
+//! The supervisor: a failure detector that requests takeovers.
 //!
-//! Suspicion is not proof. The supervisor looks at what the suspect holds and asks the
-//! authority to pass it on, naming the epoch it saw: if that is no longer the current one,
-//! nothing happens.
+//! A suspected worker may be healthy. The supervisor reads its leases and asks the authority to
+//! reassign them, naming the epoch that it observed. If that epoch is no longer current, the
+//! request has no effect.
 
 use serde::{Deserialize, Serialize};
 

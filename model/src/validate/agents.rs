@@ -1,4 +1,4 @@
-//! What an agent may say of one intent: it wants it once, and has one answer.
+//! Validation of an agent's events: one request and one response per intent.
 
 use super::ledger;
 use super::plain::evidence;

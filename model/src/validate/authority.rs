@@ -1,4 +1,4 @@
-//! What an authority may say of one resource.
+//! Validation of the authority's events for one resource.
 //!
 //! Its events tell nearly all that it keeps: who has the resource, under which epoch. So a tenure is rebuilt from
 //! them. Hidden are the requests that it heard, and what it has forgotten.

@@ -1,4 +1,4 @@
-//! A map that forgets what was not touched for long, so that a long log needs no more memory than a short one.
+//! A map that evicts old entries, so that memory does not grow with the length of a log.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! What a destination may say of a resource and of an operation.
+//! Validation of the destination's events for a resource and an operation.
 //!
 //! All that it keeps is in what it says: the state of a resource, whom its fence admits, which tries are closed.
 //! Hidden is what is inside: a mutation is let in, and a step later it has its effect, or is aborted.

@@ -1,4 +1,4 @@
-//! Which settings a log exercises: those that made a difference to what was said.
+//! The settings that a log exercises: those that affected an event.
 //!
 //! When a way to an event is found, the same role takes the same inputs once more under every other value of each
 //! setting that was asked for. If it says something else then, a system with that value would have left another log.

@@ -1,4 +1,4 @@
-//! What workers of a design tell others: learnt from one that hears all that it can hear.
+//! The messages that a design's workers can send, found by giving one every possible input.
 
 use std::collections::{BTreeSet, VecDeque};
 

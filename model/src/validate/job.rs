@@ -1,4 +1,4 @@
-//! What a worker is at, and what the others answer it so that it gets on.
+//! A worker's job, and the responses that advance it.
 
 use super::play::{Clock, Input, play};
 use crate::design::Design;

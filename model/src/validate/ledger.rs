@@ -1,4 +1,4 @@
-//! What a ledger may say of one operation.
+//! Validation of the ledger's events for one operation.
 //!
 //! Its events tell where an operation is in its life. Of an intent only the hash is known, and that is enough: it stands
 //! for all that the ledger compares. Hidden are the claims, the reports of workers, and what was forgotten.

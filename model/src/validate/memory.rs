@@ -1,4 +1,4 @@
-//! What a log has told so far: one strand for each resource, operation and intent.
+//! The validator's state: one strand per resource, operation and intent.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,10 +1,9 @@
-//! Whether a recorded run is one that a design allows: so that a design file that does not describe the running system
-//! is found out.
+//! Trace validation, which detects a design file that does not describe the running system.
 //!
-//! An invariant says whether what happened is right. Here the question is whether the roles, under this design, could
-//! have said it at all. A log has what they say and not what they hear, so for each event the messages are made up that
-//! may have led to it, and the role's own state machine takes them. Only what belongs to one resource, operation or
-//! intent is looked at together, because that is all that a role's step depends on.
+//! Invariants check that a run was correct. Validation checks that the design's roles could have
+//! produced it. A log contains events but not the messages that caused them, so the validator
+//! generates possible inputs for each event and feeds them to the role's state machine. Each
+//! resource, operation and intent is tracked separately, because a step depends on nothing else.
 //!
 //! ```
 //! use holdover_model::design::Design;
@@ -59,7 +58,7 @@ use crate::design::change::{Change, SettingValue};
 use crate::event::Event;
 use crate::identity::AttemptId;
 
-/// A log that is held against a design, event by event.
+/// An incremental validator of a log against a design.
 #[derive(Clone, Debug)]
 pub struct Validation {
     frame: Frame,
@@ -69,31 +68,32 @@ pub struct Validation {
 }
 
 impl Validation {
-    /// A log as production has it. It may begin anywhere, and some hosts and some events may be missing; those that it
-    /// has of a host are in that host's order, and nothing is known of the order between hosts.
+    /// Creates a validator for a production log. The log can start at any point and omit hosts or
+    /// events. Events must be ordered within each host, but not between hosts.
     pub fn of_log(design: &Design) -> Self {
         Self { frame: Frame::new(design), memory: Memory::new(false), exercised: None, unjudged: 0 }
     }
 
-    /// All that was said in a run from its beginning on, in one order, as the world records it. Then a role can only have
-    /// heard what somebody has said before, and much more is found out.
+    /// Creates a validator for a complete, totally ordered run, as the simulator records it. This
+    /// is stricter, because earlier events must account for every input.
     pub fn of_run(design: &Design) -> Self {
         Self { memory: Memory::new(true), ..Self::of_log(design) }
     }
 
-    /// The same, and it is noted which settings the log [exercises](Self::exercised). That takes several times as long.
+    /// Also records which settings the log [exercises](Self::exercised). This is several times
+    /// slower.
     #[must_use]
     pub fn noting_what_is_exercised(mut self) -> Self {
         self.exercised = Some(Exercised::new(&self.frame.design));
         self
     }
 
-    /// Takes the next event of a host.
+    /// Validates the next event of `host`.
     ///
     /// # Errors
     ///
-    /// When no role of the design can say that there. What was known of its subject is forgotten then, and the events that
-    /// follow are judged on their own.
+    /// Returns an error if no role of the design can emit the event at this point. The state of the
+    /// event's subject is then reset, so that later events are validated independently.
     pub fn takes(&mut self, host: &str, event: &Event) -> Result<(), Box<WrongStep>> {
         let Err((by, unexplained)) = self.search(host, event) else { return Ok(()) };
         let fits = self.fits(by, event);
@@ -118,23 +118,24 @@ impl Validation {
         Ok(())
     }
 
-    /// Whether the next event of a host is one that the design does not allow there. Cheaper than
-    /// [`takes`](Self::takes), which says why.
+    /// Consumes the next event of `host` and returns `true` if the design does not allow it.
+    /// Cheaper than [`takes`](Self::takes), which also explains why.
     pub fn refuses(&mut self, host: &str, event: &Event) -> bool {
         self.search(host, event).is_err()
     }
 
-    /// How many events could not be judged, because they do not say which try of an operation they are about.
+    /// Returns the number of events skipped because they have no attempt number.
     pub fn unjudged(&self) -> u64 {
         self.unjudged
     }
 
-    /// The roles of which nothing was heard. What they do is not judged, and nothing is held against the others for it.
+    /// Returns the roles that emitted no events. They are not validated, and their absence does not
+    /// count against other roles.
     pub fn unheard(&self) -> Vec<Role> {
         Role::ALL.iter().copied().filter(|role| !self.memory.has_heard(*role)).collect()
     }
 
-    /// The settings with another value under which the roles, having heard the same, would have said something else.
+    /// Returns the changes under which the same inputs would have produced different events.
     pub fn exercised(&self) -> BTreeSet<Change> {
         self.exercised.as_ref().map(Exercised::changes).unwrap_or_default()
     }

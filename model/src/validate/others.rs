@@ -1,4 +1,4 @@
-//! What the others have said so far, where all of them are heard in one order.
+//! Earlier events of other roles, in a totally ordered log.
 //!
 //! A role hears only what somebody has said. So where the log is the whole evidence of a run, in its order, a hidden
 //! message is only possible if the events before it bear it out.

@@ -1,4 +1,4 @@
-//! Events without what a model cannot know: payloads, times, and what only people read.
+//! Normalization of events: removes payloads, times and descriptive text.
 
 use crate::event::Event;
 use crate::identity::{AttemptId, OperationId, WorkerId};

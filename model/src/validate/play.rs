@@ -1,4 +1,4 @@
-//! One hidden step of a role: what it says and does if it hears this, under this design.
+//! Execution of one unobserved step of a role.
 //!
 //! A log has what roles say, not what they hear. So whoever explains an event makes up what the role may have heard,
 //! and here the role takes that, by the code that runs everywhere else.

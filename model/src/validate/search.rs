@@ -1,4 +1,4 @@
-//! The search for a way to an event: something that a role may have heard, and after which it says this.
+//! The search for an input that makes a role emit a given event.
 
 use super::exercised::Exercised;
 use super::habits::Habits;

@@ -1,4 +1,4 @@
-//! Whose events are whose.
+//! The mapping from events to the roles that emit them.
 
 use std::fmt;
 

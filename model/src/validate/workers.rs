@@ -1,4 +1,4 @@
-//! What a worker may say of one operation.
+//! Validation of a worker's events for one operation.
 //!
 //! A worker keeps nothing that matters, so each of its events has to make sense to one that has just started: it is
 //! asked for the intent, and everybody whom it asks answers as the event wants it. Only what is in flight is remembered.

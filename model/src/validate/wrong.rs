@@ -1,4 +1,4 @@
-//! An event that no role of a design can say, in words.
+//! The error for an event that a design does not allow.
 
 use std::fmt;
 
@@ -8,21 +8,21 @@ use crate::design::Design;
 use crate::design::change::Change;
 use crate::event::{Event, EventKind};
 
-/// How many events and changes are told.
+/// The maximum number of events or changes in a message.
 const TOLD_MAX: usize = 3;
 
-/// An event that the design does not allow where it stands.
+/// An event that the design does not allow at its position in the log.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub struct WrongStep {
-    /// Who says it.
+    /// The host that emitted the event.
     pub host: String,
     /// The event.
     pub event: Event,
-    /// What the design allows there: what the role says if it hears what would lead to such an event.
+    /// The events that the design would emit for the same inputs.
     pub instead: Vec<Event>,
-    /// What somebody else would have had to say before.
+    /// A missing event that another role should have emitted first.
     pub before: Option<Event>,
-    /// The settings, as the design has them, each of which alone keeps the event from being allowed.
+    /// The design's settings that each rule out the event.
     pub because: Vec<Change>,
     /// The same settings, with the values that would allow it.
     pub fits: Vec<Change>,
@@ -70,19 +70,19 @@ fn any(all: impl Iterator<Item = String>) -> String {
 impl fmt::Display for WrongStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { host, event, instead, before, because, fits } = self;
-        write!(f, "{host} says \"{event}\", which this design does not allow there.")?;
+        write!(f, "{host} emitted \"{event}\", which the design does not allow at this point.")?;
         if !instead.is_empty() {
             match &because[..] {
-                [only] => write!(f, " With `{only}` it would have been ")?,
-                _ => f.write_str(" It would have been ")?,
+                [only] => write!(f, " With `{only}`, expected ")?,
+                _ => f.write_str(" Expected ")?,
             }
             write!(f, "{}.", any(instead.iter().map(|instead| format!("\"{instead}\""))))?;
         }
         if let Some(before) = before {
-            write!(f, " Before that, somebody would have said \"{before}\".")?;
+            write!(f, " It must be preceded by \"{before}\".")?;
         }
         if !fits.is_empty() {
-            write!(f, " It fits {}.", any(fits.iter().map(|change| format!("`{change}`"))))?;
+            write!(f, " The event is consistent with {}.", any(fits.iter().map(|change| format!("`{change}`"))))?;
         }
         Ok(())
     }

@@ -48,8 +48,8 @@ fn nothing_is_assumed_unless_it_is_asked_for_and_then_the_verdict_says_so() {
     assert_eq!(Options::default().assumptions, Assumptions::none());
     let quick = || Bounds { operations: 1, attempts_max: 1, ..Bounds::default() };
     for (assumptions, words, key) in [
-        (ORDERED, "assumed: links keep order", "ordered-links"),
-        (AWAITED, "assumed: replies that nobody awaits vanish", "unawaited-replies-vanish"),
+        (ORDERED, "assumed: links deliver in order", "ordered-links"),
+        (AWAITED, "assumed: unawaited replies are dropped", "unawaited-replies-vanish"),
     ] {
         let assumed = verdict("push-before-ready", quick(), assumptions);
         assert!(assumed.to_string().contains(words), "{assumed}");

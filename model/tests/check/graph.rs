@@ -58,7 +58,7 @@ fn of_a_large_system_there_is_the_counterexample_with_what_else_could_have_happe
         graph.steps.iter().filter(|step| !step.is_taken).partition(|step| is_broken(step.to));
     assert!(breaking.len() > 1);
     for step in breaking {
-        assert!(step.to_string().contains("have its effect"), "{step}");
+        assert!(step.to_string().contains(" executes "), "{step}");
         assert!(harmless.iter().any(|before| before.to == step.from), "{step}");
     }
     let is_on_way = |place| graph.steps.iter().any(|step| step.is_taken && step.from == place);

@@ -19,6 +19,7 @@ const COUNTS: &[(&str, &str)] = &[
     ("attempts", "Attempts before a worker gives up an operation [default: 2]"),
 ];
 const HEADING: &str = "Custom bounds (any of these replaces the default portfolio)";
+const BUDGETS_HEADING: &str = "Custom bounds: faults (each occurs at most N times per run)";
 const UNCONDITIONAL: &str = "unconditional";
 const CONSENTS: &str = "consents";
 
@@ -34,8 +35,8 @@ impl clap::Args for BoundFlags {
         };
         let counts = COUNTS.iter().map(|(name, help)| flag(name, (*help).into()));
         let budgets = Budget::ALL.iter().map(|budget| {
-            let name = budget.as_str();
-            flag(name, format!("Maximum number of {} [default: 0]", name.replace('-', " ")))
+            let meaning = budget.meaning().trim_end_matches('.');
+flag(budget.as_str(), format!("{meaning} [default: 0]")).help_heading(BUDGETS_HEADING)
         });
         let unconditional = clap::Arg::new(UNCONDITIONAL)
             .long(UNCONDITIONAL)

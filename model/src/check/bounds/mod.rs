@@ -1,7 +1,7 @@
-//! How much the checker explores: how many of each, and how often things go wrong.
+//! Model-checking bounds: the size of the system and a budget for each fault.
 //!
-//! A bound is part of every verdict. "Safe" means: every interleaving of this many
-//! workers, operations and faults was looked at.
+//! Every verdict includes its bounds. "Safe" means that no interleaving of this many workers,
+//! operations and faults violates an invariant.
 
 mod portfolio;
 mod scope;
@@ -18,19 +18,24 @@ pub use scope::Scope;
 pub use small::small_portfolio;
 
 macro_rules! budgets {
-    ($($(#[$meta:meta])* $name:ident = $label:literal,)*) => {
-        /// What may happen only so many times in one run.
+    ($($(#[doc = $doc:literal])+ $name:ident = $label:literal,)*) => {
+        /// A fault or action that can occur a limited number of times in one run.
         #[derive(
             Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize,
         )]
         #[serde(rename_all = "kebab-case")]
         pub enum Budget {
-            $($(#[$meta])* $name,)*
+            $($(#[doc = $doc])+ $name,)*
         }
 
         impl Budget {
             /// Every budget, in the order in which they are printed.
             pub const ALL: &'static [Self] = &[$(Self::$name),*];
+
+            /// Describes the fault or action that this budget limits.
+            pub fn meaning(self) -> &'static str {
+                match self { $(Self::$name => concat!($($doc),+).trim_start(),)* }
+            }
 
             /// The name in flags and verdicts.
             pub fn as_str(self) -> &'static str {
@@ -41,55 +46,54 @@ macro_rules! budgets {
 }
 
 budgets! {
-    /// An agent that was not answered in time asks the next worker.
+    /// An agent times out and retries with the next worker.
     Retries = "retries",
-    /// The supervisor suspects a worker, rightly or not.
+    /// The supervisor suspects a worker, which may be healthy.
     Takeovers = "takeovers",
-    /// Somebody takes a lease back.
+    /// A lease is revoked.
     Revocations = "revocations",
-    /// A lease term passes: all clocks go on by one term.
+    /// All clocks advance by one lease term.
     Expiries = "expiries",
-    /// A worker crashes and starts again.
+    /// A worker crashes and restarts.
     WorkerCrashes = "worker-crashes",
-    /// The authority crashes and starts again.
+    /// The authority crashes and restarts.
     AuthorityCrashes = "authority-crashes",
-    /// The ledger crashes and starts again.
+    /// The ledger crashes and restarts.
     LedgerCrashes = "ledger-crashes",
-    /// The destination crashes and starts again.
+    /// The destination crashes and restarts.
     DestinationCrashes = "destination-crashes",
-    /// An agent crashes and starts again.
+    /// An agent crashes and restarts.
     AgentCrashes = "agent-crashes",
-    /// The supervisor crashes and starts again.
+    /// The supervisor crashes and restarts.
     SupervisorCrashes = "supervisor-crashes",
-    /// The authority is restored from a backup that was made at any earlier moment.
+    /// The authority is restored from a backup taken at any earlier point.
     Restores = "restores",
     /// A message is lost.
     Losses = "losses",
-    /// A message is delivered and a copy of it stays under way.
+    /// A message is delivered while a duplicate stays in flight.
     Duplications = "duplications",
-    /// An unanswered question is asked again. Without losses that only repeats what is
-    /// under way; with losses, allow as many.
+    /// An unanswered request is resent. Allow one resend per loss; without losses, a resend only
+    /// repeats a message in flight.
     Resends = "resends",
-    /// A worker asks to keep its lease.
+    /// A worker renews its lease.
     Renewals = "renewals",
-    /// A worker gives back a lease that it no longer needs.
+    /// A worker releases a lease that it no longer needs.
     Idles = "idles",
-    /// A worker claims a higher epoch than the one that it was given.
+    /// A worker forges a higher epoch than it was granted.
     InventedEpochs = "invented-epochs",
-    /// Somebody else deletes a resource and makes it anew.
+    /// A third party deletes and recreates a resource.
     Recreations = "recreations",
     /// The destination's fence becomes misconfigured.
     Misconfigurations = "misconfigurations",
-    /// The ledger or the destination reaches the age at which it forgets an operation.
+    /// An operation's record expires in the ledger or the destination.
     Forgettings = "forgettings",
-    /// A caller uses an operation's id again, for an intent that was changed since.
+    /// A caller reuses an operation id for a changed intent.
     ReusedIds = "reused-ids",
-    /// The clock of a worker or of the authority is set forward or back, by one lease term.
+    /// The clock of a worker or the authority jumps forward or back by one lease term.
     ClockSteps = "clock-steps",
-    /// The code that works on an operation hangs for ever, while its process lives on and renews
-    /// its leases.
+    /// A job hangs permanently while its process keeps renewing leases.
     StuckJobs = "stuck-jobs",
-    /// A worker crashes, freezes or is cut off for good. One always remains.
+    /// A worker permanently crashes, freezes or is partitioned. At least one worker remains.
     LossesForGood = "losses-for-good",
 }
 
@@ -105,29 +109,29 @@ impl FromStr for Budget {
     fn from_str(text: &str) -> Result<Self, String> {
         Self::ALL.iter().find(|budget| budget.as_str() == text).copied().ok_or_else(|| {
             let known: Vec<_> = Self::ALL.iter().map(|budget| budget.as_str()).collect();
-            format!("there is no budget {text:?}; the budgets are: {}", known.join(", "))
+            format!("unknown budget {text:?}; accepted: {}", known.join(", "))
         })
     }
 }
 
-/// How often each thing may happen; zero times, if nothing else is said.
+/// The maximum count for each [`Budget`]. All default to zero.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Budgets([u8; Budget::ALL.len()]);
 
 impl Budgets {
-    /// Nothing happens that has a budget.
+    /// Returns all-zero budgets.
     pub fn none() -> Self {
         Self::default()
     }
 
-    /// These budgets with another amount for one of them.
+    /// Sets one budget.
     #[must_use]
     pub fn with(mut self, budget: Budget, amount: u8) -> Self {
         self[budget] = amount;
         self
     }
 
-    /// What is left after one use; `None` if there is nothing left to use.
+    /// Decrements one budget, or returns `None` if it is zero.
     #[must_use]
     pub fn spend(self, budget: Budget) -> Option<Self> {
         let left = self[budget].checked_sub(1)?;
@@ -169,38 +173,38 @@ impl<'de> Deserialize<'de> for Budgets {
     }
 }
 
-/// Which consents the agents show.
+/// The approvals that agents present.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Consents {
-    /// Each its own.
+    /// Each agent has its own approval.
     #[default]
     Own,
-    /// All the same one, which was given for each of their effects.
+    /// All agents share one approval that covers each of their effects.
     Shared,
-    /// Each one that was given for something else.
+    /// Each agent presents an approval that was issued for a different action.
     Borrowed,
 }
 
-/// What one exhaustive search covers.
+/// The limits of one exhaustive search.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
 pub struct Bounds {
-    /// How many workers there are.
+    /// The number of workers.
     pub workers: u8,
-    /// How many resources there are; the operations are dealt out to them in turn.
+    /// The number of resources. Operations are assigned to them round-robin.
     pub resources: u8,
-    /// How many operations are wanted, each by an agent of its own, all of one run.
+    /// The number of operations. Each has its own agent, and all share one run id.
     pub operations: u8,
-    /// Whether an operation replaces the state that its agent saw, or depends on none.
+    /// Whether each write is conditional on the state that its agent read.
     pub is_conditional: bool,
-    /// Which consents the agents show.
+    /// The approvals that agents present.
     pub consents: Consents,
-    /// After how many tries a worker gives an operation up.
+    /// The number of attempts before a worker gives up an operation.
     pub attempts_max: u32,
-    /// How often each thing may happen.
+    /// The maximum count of each fault.
     pub budgets: Budgets,
 }
 
@@ -219,7 +223,7 @@ impl Default for Bounds {
 }
 
 impl Bounds {
-    /// These bounds with another amount for one budget.
+    /// Sets one budget.
     #[must_use]
     pub fn with(mut self, budget: Budget, amount: u8) -> Self {
         self.budgets[budget] = amount;
@@ -244,8 +248,8 @@ impl fmt::Display for Bounds {
         )?;
         match self.consents {
             Consents::Own => {}
-            Consents::Shared => write!(f, ", one consent for all")?,
-            Consents::Borrowed => write!(f, ", consents given for something else")?,
+            Consents::Shared => write!(f, ", one shared approval")?,
+            Consents::Borrowed => write!(f, ", approvals issued for other actions")?,
         }
         for budget in Budget::ALL.iter().filter(|budget| self.budgets[**budget] > 0) {
             write!(f, ", {budget} {}", self.budgets[*budget])?;

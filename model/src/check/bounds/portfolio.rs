@@ -1,6 +1,7 @@
-//! The portfolio: what `holdover check` explores if nothing else is said.
+//! The portfolio: the default bounds of `holdover check`.
 //!
-//! One design is worth minutes. Many are checked within the [small](super::small_portfolio) bounds.
+//! These can take minutes for one design. To check many designs, use the
+//! [small](super::small_portfolio) bounds.
 
 use crate::check::bounds::Budget::{
     AgentCrashes, AuthorityCrashes, ClockSteps, DestinationCrashes, Duplications, Expiries,

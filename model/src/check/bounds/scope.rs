@@ -1,17 +1,17 @@
-//! Within which bounds designs are judged, if there are many of them.
+//! The choice of bounds for ablation and repair.
 
 use crate::check::bounds::{Bounds, portfolio, small_portfolio};
 use crate::design::Design;
 
-/// Within which bounds designs are judged.
+/// The bounds within which each design is checked.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub enum Scope {
-    /// Those that a check goes through if nothing else is said: see [`portfolio`].
+    /// The default bounds of `holdover check`; see [`portfolio`].
     #[default]
     Portfolio,
-    /// Small ones, for many designs: see [`small_portfolio`].
+    /// Smaller bounds, for checking many designs; see [`small_portfolio`].
     Small,
-    /// These.
+    /// Custom bounds.
     Own(Vec<Bounds>),
 }
 

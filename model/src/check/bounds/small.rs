@@ -1,8 +1,7 @@
-//! The small portfolio: what is explored where there are many designs, as in the zoo, or where each
-//! neighbour of a design is looked at.
+//! The small portfolio, for checking many designs: the zoo, or every variant of one design.
 //!
-//! Budgets multiply, so the faults are not all allowed at once: each bound has a budget for
-//! faults that meet in public reports. The [portfolio](super::portfolio) goes further.
+//! Budgets multiply the state space, so each bound combines only faults that occur together in
+//! public bug reports. The full [portfolio](super::portfolio) covers more.
 
 use crate::check::bounds::Budget::{
     AgentCrashes, AuthorityCrashes, ClockSteps, DestinationCrashes, Duplications, Expiries,

@@ -1,4 +1,4 @@
-//! Which reductions, and which of their rules, are sound for a design within a bound.
+//! The selection of reductions that are sound for a design and bound.
 
 use serde::Serialize;
 

@@ -1,4 +1,4 @@
-//! Ways to look at fewer states and still see every violation.
+//! State-space reductions that preserve every violation.
 //!
 //! Each can be switched off, and each says in its file why it is sound; `manner` says for which designs.
 

@@ -1,4 +1,4 @@
-//! Partial order: of the orders of steps that make no difference, one is explored.
+//! Partial-order reduction: only one ordering of commuting steps is explored.
 //!
 //! **Why it is sound.** Some steps can be taken at once without excluding anything. If one
 //! is possible, the search takes it (or each of a few) and nothing else; every run in which

@@ -1,5 +1,4 @@
-//! What becomes of a job's tries: how they leave, and what is concluded from each answer and
-//! from none.
+//! Dispatch of a job's attempts, and handling of their responses and timeouts.
 
 use super::{Job, Out, Stage, Worker};
 use crate::design::fence::EnforcedAt;

@@ -1,4 +1,4 @@
-//! What a worker knows of a job.
+//! A worker's state for one job.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,12 +1,12 @@
 //! The worker: performs operations for agents.
 //!
-//! A job goes acquire, read, claim, mark dispatched, send, settle, answer. Whatever the
-//! ledger says of the operation decides the next step, wherever the job stands: so a job
-//! that another worker began, or that this worker began before it crashed, needs no code
-//! of its own. A mutation that is not answered in time has an unknown outcome.
+//! A job acquires a lease, reads the resource, claims the operation, marks it as dispatched, sends
+//! it, records the outcome and responds. At every stage, the ledger's view of the operation
+//! determines the next step, so resuming after a takeover or crash needs no special code. A
+//! mutation that times out has an unknown outcome.
 //!
-//! Here is what a worker knows and hears; `progress` is how a job gets on, `attempt` what becomes
-//! of its tries.
+//! This module holds the state and message handling. `progress` advances jobs, and `attempt`
+//! handles their attempts.
 
 mod attempt;
 mod job;

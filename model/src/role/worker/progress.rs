@@ -1,4 +1,4 @@
-//! How a job gets on.
+//! Transitions between the stages of a job.
 
 use super::{Job, Out, Stage, Worker};
 use crate::design::identity::{AllocatedBy, Claimed, Ingredients};

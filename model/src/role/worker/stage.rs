@@ -1,4 +1,4 @@
-//! What a job can be waiting for.
+//! The stages of a job.
 
 use serde::{Deserialize, Serialize};
 
