@@ -1,8 +1,8 @@
-//! An agent's side of a call that has effects.
+//! An MCP client that sends exactly one request per attempt.
 //!
-//! One attempt is one request. rmcp's `call_tool` of a running service may send several, and its transport over HTTP
-//! sends a request again when the server has forgotten the session, whatever the tool does. Here nothing is sent again:
-//! who wants another attempt asks the ledger for one.
+//! rmcp's `call_tool` can send several requests, and its HTTP transport resends a request when the
+//! session has expired, even if the tool has side effects. These functions never resend. To retry,
+//! get a new attempt from the ledger.
 
 use rmcp::RoleClient;
 use rmcp::model::{
@@ -16,39 +16,40 @@ use tokio::io::{AsyncRead, AsyncWrite};
 /// A connection to a server.
 pub type Client = RunningService<RoleClient, ()>;
 
-/// Speaks to a server on a stream, line by line, as over standard input and output.
+/// Connects over a stream of newline-delimited messages, as in the stdio transport.
 ///
-/// Since 2026-07-28 each request of MCP says all that a server has to know, so nothing is negotiated first. Whoever has
-/// to do with older servers uses `serve` of rmcp.
+/// There is no handshake, because requests are self-contained since MCP 2026-07-28. For older
+/// servers, use rmcp's `serve`.
 pub fn connect(stream: impl AsyncRead + AsyncWrite + Send + 'static) -> Client {
     let tools = ServerCapabilities::builder().enable_tools().build();
     serve_directly((), stream, Some(ServerPeerInfo::new(ProtocolVersion::V_2026_07_28, tools)))
 }
 
-/// Why an attempt has no answer.
+/// An attempt that produced no tool result.
 #[derive(Debug, Error)]
 pub enum AttemptError {
-    /// The server has refused the request as such: it was not acted on.
+    /// The server rejected the request without executing it.
     #[error("the request was refused: {0}")]
     Refused(ErrorData),
-    /// Whether there was an effect is not known: the stream was closed, the request was cancelled, or the server failed
-    /// in the middle of it. Find out before anything else is sent.
+    /// The effect may have happened: the stream closed, the request was cancelled, or the server
+    /// failed while handling it. Reconcile before retrying.
     #[error("the outcome is unknown: {0}")]
     Unknown(ServiceError),
 }
 
-/// Makes one attempt, which is exactly one request. Its identity is [written](crate::envelope::Carried::write) into it
-/// before.
+/// Sends one attempt as exactly one request. [Write](crate::envelope::Carried::write) its envelope
+/// into the request first.
 ///
-/// If this is dropped before there is an answer, the server is told that nobody waits any more. That recalls nothing:
-/// the outcome is unknown then, too.
+/// Dropping the future sends a cancellation. That does not undo an effect, so the outcome is then
+/// unknown.
 ///
-/// An answer may also be that something is asked for first, or a task. The next round is a new attempt at the same
-/// operation.
+/// The response can also be a request for input, or a task. The next round is a new attempt of the
+/// same operation.
 ///
 /// # Errors
 ///
-/// When there is no answer of the tool. What the tool says of its own failure is an answer, with `is_error`.
+/// Returns an error if the tool produced no response. A failure reported by the tool is an `Ok`
+/// response with `is_error` set.
 pub async fn attempt(
     server: &Peer<RoleClient>,
     request: CallToolRequestParams,
@@ -59,7 +60,8 @@ pub async fn attempt(
     })
 }
 
-/// Whether an error says that the request was not acted on. An internal error may come after the effect.
+/// Whether this code proves that the request was not executed. An internal error can follow the
+/// effect.
 fn is_refusal(code: ErrorCode) -> bool {
     [
         ErrorCode::PARSE_ERROR,
@@ -73,8 +75,8 @@ fn is_refusal(code: ErrorCode) -> bool {
     .contains(&code)
 }
 
-/// Streamable HTTP for tools that have effects: a request that the server has answered with "no such session" is not
-/// sent again behind the caller's back. Such an attempt ends in [`AttemptError::Unknown`].
+/// Configures streamable HTTP so that a request is not resent when its session has expired. Such an
+/// attempt fails with [`AttemptError::Unknown`].
 #[cfg(feature = "http")]
 pub fn http(
     uri: impl Into<std::sync::Arc<str>>,

@@ -1,8 +1,8 @@
-//! Which operation a call is an attempt at, beside the call in `_meta`.
+//! The operation envelope, carried in a request's `_meta`.
 //!
-//! A client writes it into the request, every hop passes it on, and the server reads it from the request's context: the
-//! request id is no identity, for it may be used again as soon as it has been answered. The keys are the names that the
-//! fields have in logs, behind a prefix of our own.
+//! The client writes the envelope, every hop forwards it, and the server reads it from the request
+//! context. The request id cannot identify an operation, because it can be reused once it has been
+//! answered. Each key is [`PREFIX`] followed by the field's name in logs.
 //!
 //! ```
 //! use holdover_mcp::envelope::{Carried, Envelope, OPERATION_ID};
@@ -27,7 +27,7 @@
 //!
 //! request.meta_or_default().remove(OPERATION_ID);
 //! let error = Envelope::read(request.meta_or_default()).unwrap_err();
-//! assert_eq!(error.to_string(), "`_meta` lacks `dev.holdover/operation_id`: expected a text that is not empty");
+//! assert_eq!(error.to_string(), "`_meta` lacks `dev.holdover/operation_id`: expected a non-empty string");
 //! ```
 
 pub use holdover_model::envelope::Envelope;
@@ -38,71 +38,71 @@ use rmcp::model::MetaObject;
 use serde_json::{Value, json};
 use thiserror::Error;
 
-/// With this begins every key that is ours.
+/// The prefix of every envelope key.
 pub const PREFIX: &str = "dev.holdover/";
-/// The key of the identity that the ledger gave to the intent.
+/// The key of the operation id that the ledger assigned.
 pub const OPERATION_ID: &str = "dev.holdover/operation_id";
 /// The key of the intent's hash: `sha256:` and 64 hexadecimal digits.
 pub const INTENT_HASH: &str = "dev.holdover/intent_hash";
 /// The key of the attempt's number.
 pub const ATTEMPT_ID: &str = "dev.holdover/attempt_id";
-/// The key of the run that asks. It may be missing.
+/// The key of the optional run id.
 pub const RUN_ID: &str = "dev.holdover/run_id";
-/// The key of the tool call that asks. It may be missing.
+/// The key of the optional tool call id.
 pub const CALL_ID: &str = "dev.holdover/call_id";
-/// The key of the consent that covers the effect. It may be missing.
+/// The key of the optional approval id.
 pub const APPROVAL_ID: &str = "dev.holdover/approval_id";
 
-/// What is known of a request before the ledger has given its operation an id: what an agent can say.
+/// The part of an envelope that an agent knows before the ledger assigns an operation id.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Origin {
     /// The intent.
     pub intent_hash: IntentHash,
-    /// The run that asks.
+    /// The requesting run.
     pub run_id: RunId,
-    /// The tool call that asks.
+    /// The requesting tool call.
     pub call_id: CallId,
-    /// The consent that covers the effect.
+    /// The approval that authorizes the effect.
     pub approval_id: ApprovalId,
 }
 
-/// What travels in `_meta`.
+/// A value that can be carried in `_meta`.
 pub trait Carried: Sized {
-    /// Writes it into the `_meta` of a request. What else is there stays.
+    /// Writes this value into `meta`, preserving other keys.
     fn write(&self, meta: &mut MetaObject);
 
-    /// Reads it from the `_meta` of a request. On a server of rmcp that is `RequestContext::meta`: the one in the
-    /// parameters is empty there.
+    /// Reads a value from `meta`. In an rmcp server, pass `RequestContext::meta`; the `_meta` in
+    /// the parameters is empty.
     ///
     /// # Errors
     ///
-    /// When a key is missing without which there is no identity, or has a value that it cannot have.
+    /// Returns an error if a required key is missing or a value is invalid.
     fn read(meta: &MetaObject) -> Result<Self, EnvelopeError>;
 }
 
-/// Why there is no envelope in a request.
+/// An error reading an envelope.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum EnvelopeError {
-    /// A key is missing. Perhaps a gateway has dropped it.
+    /// A required key is missing, possibly because a gateway dropped it.
     #[error("`_meta` lacks `{key}`: expected {expected}")]
     Missing {
         /// The key.
         key: &'static str,
-        /// What would be accepted.
+        /// The expected form of the value.
         expected: &'static str,
     },
-    /// A key has a value that it cannot have. The value is not repeated: it may be a secret.
+    /// A value is invalid. The error omits the value, which may be a secret.
     #[error("`{key}` in `_meta` cannot be read: expected {expected}")]
     Malformed {
         /// The key.
         key: &'static str,
-        /// What would be accepted.
+        /// The expected form of the value.
         expected: &'static str,
     },
 }
 
 impl From<EnvelopeError> for ErrorData {
-    /// The answer to a request without identity: its parameters are invalid, so it was not acted on.
+    /// Converts to an invalid-parameters error, which tells the client that nothing was executed.
     fn from(error: EnvelopeError) -> Self {
         let (EnvelopeError::Missing { key, .. } | EnvelopeError::Malformed { key, .. }) = error;
         Self::invalid_params(error.to_string(), Some(json!({ "key": key })))
@@ -144,7 +144,7 @@ impl Carried for Envelope {
     }
 
     fn read(meta: &MetaObject) -> Result<Self, EnvelopeError> {
-        let operation_id = needed(meta, OPERATION_ID, "a text that is not empty", |value| {
+        let operation_id = needed(meta, OPERATION_ID, "a non-empty string", |value| {
             value.as_str().filter(|id| !id.is_empty())
         })?;
         let attempt_id = needed(meta, ATTEMPT_ID, "a number below 2^32", |value| {
@@ -163,7 +163,7 @@ impl Carried for Envelope {
     }
 }
 
-/// Takes everything of ours out of a `_meta`, as a hop does that knows nothing of it.
+/// Removes all envelope keys, as a hop does that drops unknown metadata.
 pub fn drop_from(meta: &mut MetaObject) {
     meta.retain(|key, _| !key.starts_with(PREFIX));
 }
@@ -178,8 +178,8 @@ fn needed<'a, T>(
     read(value).ok_or(EnvelopeError::Malformed { key, expected })
 }
 
-/// A name that may be missing, and then is empty.
+/// Reads an optional string, which defaults to empty.
 fn name<'a>(meta: &'a MetaObject, key: &'static str) -> Result<&'a str, EnvelopeError> {
-    let expected = "a text";
+    let expected = "a string";
     meta.get(key).map_or(Some(""), Value::as_str).ok_or(EnvelopeError::Malformed { key, expected })
 }

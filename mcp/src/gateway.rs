@@ -1,8 +1,8 @@
-//! A gateway between a client and a server: it passes tool calls on, as requests of its own.
+//! A configurable gateway that forwards tool calls as new requests.
 //!
-//! Behind it the ids of requests are new, so the server knows an operation by its envelope only, and the gateway has to
-//! pass that on. Some do not. Some send again what was not answered, and nobody in front of them knows. Both are settings
-//! here, so that a system can be tried behind either.
+//! Forwarded requests get new ids, so only the envelope identifies the operation. Some real
+//! gateways drop it, and some silently resend unanswered calls. [`Habits`] lets a test reproduce
+//! both.
 
 use std::io;
 
@@ -18,23 +18,23 @@ use tokio::sync::Mutex;
 use crate::client::{self, Client};
 use crate::envelope;
 
-/// What a gateway does beside passing calls on.
+/// The forwarding behaviour of a [`Gateway`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Habits {
-    /// Whether what travels in `_meta` under our prefix gets to the server. Other keys always do.
+    /// Whether envelope keys in `_meta` are forwarded. Other keys always are.
     pub carries_envelope: bool,
-    /// How often it sends a call again that was not answered because the connection broke.
+    /// The maximum number of resends of a call whose connection broke.
     pub resends_max: u32,
 }
 
 impl Default for Habits {
-    /// The envelope gets to the server, and nothing is sent again.
+    /// Forwards the envelope and never resends.
     fn default() -> Self {
         Self { carries_envelope: true, resends_max: 0 }
     }
 }
 
-/// What stands between one client and the server. It knows of tools only.
+/// A gateway between one client and a server. It supports only tools.
 pub struct Gateway<D> {
     habits: Habits,
     /// Opens a stream to the server.
@@ -48,7 +48,7 @@ where
     F: Future<Output = io::Result<S>> + Send + 'static,
     S: AsyncRead + AsyncWrite + Send + 'static,
 {
-    /// A gateway that reaches its server by `dial`: at the first call, and again whenever the connection is over.
+    /// Creates a gateway that calls `dial` to connect on the first call and after each disconnect.
     pub fn new(habits: Habits, dial: D) -> Self {
         Self { habits, dial, server: Mutex::new(None) }
     }
@@ -73,7 +73,7 @@ where
                 Ok(answer) => return Ok(answer),
                 Err(ServiceError::McpError(error)) => return Err(error),
                 Err(_) if resends < self.habits.resends_max => resends += 1,
-                // Whether there was an effect is not known, and no other kind of error says so.
+                // Only this kind of error signals an unknown outcome.
                 Err(error) => return Err(ErrorData::internal_error(error.to_string(), None)),
             }
         }
@@ -112,7 +112,7 @@ where
             envelope::drop_from(&mut meta);
         }
         request.set_meta(meta);
-        // Whoever does not wait any more is passed on, too: a call that is dropped is cancelled.
+        // Propagate cancellation: dropping the call cancels it.
         tokio::select! {
             biased;
             answer = self.pass_on(request) => answer,

@@ -1,16 +1,18 @@
-//! MCP for tools that have effects: which operation a call is an attempt at, on every hop.
+//! Simulation testing and operation identity for Model Context Protocol (MCP) tools with side
+//! effects.
 //!
-//! A request id of MCP says which answer belongs to which question on one connection, and nothing
-//! else. Whoever takes it for the identity of an effect attaches a receipt to the wrong one. So the
-//! identity that the ledger gave travels beside it, in `_meta`.
+//! To test an existing server under injected faults, start with [`trial`](mod@trial).
 //!
-//! * [`envelope`]: that identity, as it is written into `_meta` and read from it.
-//! * [`receipt`]: the evidence of an effect, in the answer.
-//! * [`client`]: an agent's side: one request for each attempt, and a closed stream is an unknown outcome.
-//! * [`server`]: any `ServerHandler` on a host, over a stream or over streamable HTTP.
-//! * [`gateway`]: what stands between the two.
-//! * `reference`: the reference system with all of that in front.
-//! * [`trial`](mod@trial): a server that somebody else has written, under simulated faults.
+//! An MCP request id only pairs a response with a request on one connection. Using it as an
+//! idempotency key attaches receipts to the wrong effects. The other modules carry a durable
+//! operation id in `_meta` instead:
+//!
+//! * [`envelope`]: writes and reads that identity.
+//! * [`receipt`]: returns evidence of an effect in the tool result.
+//! * [`client`]: sends one request per attempt and treats a closed stream as an unknown outcome.
+//! * [`server`]: serves any `ServerHandler` over a stream or streamable HTTP.
+//! * [`gateway`]: forwards calls between a client and a server.
+//! * `reference`: runs the reference system over MCP.
 
 pub mod client;
 pub mod envelope;

@@ -1,7 +1,7 @@
-//! The evidence of an effect, in the structured content of a tool's answer.
+//! Receipts in the structured content of a tool result.
 //!
-//! It stands under [`KEY`], beside whatever else the tool has to say, with the names that its fields have in logs. So a
-//! client can see whose receipt it was given, and has something to keep.
+//! A receipt is stored under [`KEY`], beside the tool's other output, with the same field names as
+//! in logs. A client can check which operation it belongs to and store it as evidence.
 //!
 //! ```
 //! use holdover_mcp::receipt;
@@ -30,41 +30,41 @@ use serde::Deserialize as _;
 use serde_json::Value;
 use thiserror::Error;
 
-/// Where a receipt stands in the structured content.
+/// The key of the receipt in the structured content.
 pub const KEY: &str = "receipt";
 
-/// Why an answer proves nothing.
+/// An error reading a receipt.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum ReceiptError {
-    /// There is none.
+    /// The result has no receipt.
     #[error("no receipt: expected an object `{KEY}` in the structured content")]
     Missing,
-    /// It lacks something, or has a value that it cannot have.
+    /// A field is missing or invalid.
     #[error("the receipt cannot be read: {0}")]
     Malformed(#[from] LineError),
 }
 
-/// A receipt as an object of JSON.
+/// Converts a receipt to a JSON object.
 pub fn write(receipt: &Receipt) -> Value {
     let event = Event::EffectCommitted { receipt: receipt.clone(), expected: None };
     serde_json::to_value(Fields::from(&event)).expect("names, texts and numbers are plain data")
 }
 
-/// The receipt in a tool's answer.
+/// Reads the receipt from a tool result.
 ///
 /// # Errors
 ///
-/// When there is none, or it does not say which effect it is about.
+/// Returns an error if the receipt is missing or does not identify an effect.
 pub fn read(answer: &CallToolResult) -> Result<Receipt, ReceiptError> {
     let content = answer.structured_content.as_ref().ok_or(ReceiptError::Missing)?;
     read_from(content.get(KEY).ok_or(ReceiptError::Missing)?)
 }
 
-/// The receipt that an object of JSON is.
+/// Reads a receipt from a JSON value.
 ///
 /// # Errors
 ///
-/// When it is no object, or does not say which effect it is about.
+/// Returns an error if the value is not an object or does not identify an effect.
 pub fn read_from(receipt: &Value) -> Result<Receipt, ReceiptError> {
     let mut fields = Fields::deserialize(receipt).map_err(|_| ReceiptError::Missing)?;
     if fields.get(Field::Event).is_none() {

@@ -1,7 +1,7 @@
-//! Any `ServerHandler` where clients reach it: on a stream, and on a port of a simulated host.
+//! Serving a `ServerHandler` on a stream, or on a port of a simulated host.
 //!
-//! A stream that ends cancels what was asked for on it. rmcp does so for streamable HTTP; on a plain stream it would
-//! wait for the handlers first, which then go on for somebody who is gone.
+//! Closing a stream cancels its pending requests. rmcp does this for streamable HTTP, but on a
+//! plain stream it would let the handlers run to completion.
 
 use std::io;
 
@@ -13,11 +13,11 @@ use rmcp::{RoleServer, ServerHandler};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_util::sync::CancellationToken;
 
-/// Serves one client on a stream, line by line, as over standard input and output.
+/// Serves one client over a stream of newline-delimited messages, as in the stdio transport.
 ///
 /// # Errors
 ///
-/// When the first message is none with which a client of MCP can begin, or the stream ends before it.
+/// Returns an error if the stream ends early or its first message cannot start an MCP session.
 pub async fn serve<H: ServerHandler>(
     handler: H,
     stream: impl AsyncRead + AsyncWrite + Send + 'static,
@@ -71,7 +71,7 @@ mod host {
         StreamableHttpServerConfig, StreamableHttpService,
     };
 
-    /// Serves every client that connects to a port of this simulated host, each with a handler of its own.
+    /// Serves stream connections on a port of this simulated host, with one handler per client.
     pub async fn on_streams<H: ServerHandler>(port: u16, handler: impl Fn() -> H) {
         let listener = listen(port).await;
         while let Ok((stream, _)) = listener.accept().await {
@@ -90,13 +90,13 @@ mod host {
         port: u16,
         handler: impl Fn() -> H + Send + Sync + 'static,
     ) {
-        // Hosts are called by their names, and no browser is about.
+        // Clients use simulated host names, and there is no browser to protect.
         let config = StreamableHttpServerConfig::default().disable_allowed_hosts();
         let sessions = Arc::new(LocalSessionManager::default());
         on_http_as(port, StreamableHttpService::new(move || Ok(handler()), sessions, config)).await;
     }
 
-    /// The same with sessions and settings of one's own.
+    /// Like [`on_http`], with a custom session manager and configuration.
     pub async fn on_http_as<H: ServerHandler, M: SessionManager>(
         port: u16,
         service: StreamableHttpService<H, M>,
@@ -104,7 +104,7 @@ mod host {
         let listener = listen(port).await;
         while let Ok((stream, _)) = listener.accept().await {
             let service = TowerToHyperService::new(service.clone());
-            // A connection that breaks is one of the things that are tried.
+            // Broken connections are expected under injected faults.
             tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), service));
         }
     }

@@ -1,4 +1,4 @@
-//! A host as a server: it hands questions to its role, and gives the role's answers to those who wait for them.
+//! The server side of a host: passes requests to its role and routes the responses back.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -15,8 +15,16 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::oneshot;
 
 use super::words::{self, Asked};
-use super::{EnvelopeArrived, PORT};
+use super::address::PORT;
+use crate::envelope::Envelope;
 use crate::server;
+
+/// A mutation has arrived at the destination.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct EnvelopeArrived {
+    /// The envelope, or `None` if a hop dropped it.
+    pub envelope: Option<Envelope>,
+}
 
 /// A request that has no answer yet.
 struct Waiting {
@@ -25,7 +33,7 @@ struct Waiting {
     answer: oneshot::Sender<CallToolResult>,
 }
 
-/// What all connections of a server have in common.
+/// State shared by all connections of a server.
 #[derive(Clone)]
 pub(super) struct Desk {
     waiting: Arc<Mutex<Vec<Waiting>>>,
@@ -37,19 +45,19 @@ impl Desk {
         Self { waiting: Arc::default(), questions }
     }
 
-    /// Lets clients in.
+    /// Starts accepting clients.
     pub(super) fn open(&self) {
         let desk = self.clone();
         tokio::spawn(async move { server::on_streams(PORT, || desk.clone()).await });
     }
 
-    /// Answers every request of this client that the message is an answer to. If there is none, its stream was closed,
-    /// and the client will ask again.
+    /// Completes each of the client's pending requests that `message` answers. If there is none,
+    /// the stream has closed and the client will retry.
     pub(super) fn answer(&self, to: &Actor, message: &Message) {
         let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
         let is_for = |one: &mut Waiting| one.from == *to && words::answers(&one.question, message);
         for one in waiting.extract_if(.., is_for) {
-            // Whoever has cancelled does not listen any more.
+            // The receiver is gone if the client cancelled.
             let _ = one.answer.send(words::say(message));
         }
     }
@@ -73,7 +81,7 @@ impl ServerHandler for Desk {
         let waiting = Waiting { from: from.clone(), question: question.clone(), answer };
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner).push(waiting);
         let _ = self.questions.send((from, question));
-        // What was asked for goes on if nobody waits any more: it may have happened already.
+        // Cancellation does not stop the operation, which may already have committed.
         tokio::select! {
             biased;
             answer = answered => answer.map(Into::into).map_err(|_| gone()),

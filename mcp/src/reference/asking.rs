@@ -1,4 +1,4 @@
-//! A host as a client: one connection to each server, and one request for each question.
+//! The client side of a host: one connection per server and one request per message.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use tokio::task::spawn_local;
 use super::words;
 use crate::client;
 
-/// How long a connection may take to come about.
+/// The connection timeout.
 const DIAL_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Opens a connection, and takes the questions for it until it is over.
@@ -35,7 +35,7 @@ pub(super) fn open(
     questions
 }
 
-/// Who asks whom, and where answers go.
+/// The two ends of a connection, and the destination of its responses.
 #[derive(Clone)]
 struct Asker {
     me: Actor,
@@ -62,7 +62,7 @@ async fn ask(address: (String, u16), mut mail: UnboundedReceiver<Message>, asker
 }
 
 impl Asker {
-    /// Makes one request. Where its outcome is unknown nothing is said: the role finds out when its time is up.
+    /// Sends one request. An unknown outcome is not reported; the role detects it by timeout.
     async fn attempt(self, server: Peer<RoleClient>, question: Message) {
         let answer = client::attempt(&server, words::ask(&self.me, &question)).await;
         if let Ok(CallToolResponse::Complete(answer)) = answer

@@ -3,14 +3,14 @@
 use holdover::net::TcpStream;
 use holdover::world::{HostOptions, World};
 
-use super::{GATEWAY, PORT, SERVERS, port_at_gateway};
+use super::address::{GATEWAY, PORT, SERVERS, port_at_gateway};
 use crate::gateway::{Gateway, Habits};
 use crate::server;
 
 /// Adds the host.
 pub(super) fn install(world: &mut World, habits: Habits) {
     world.host_with(GATEWAY, HostOptions { plain_timers: false }, move || async move {
-        // Workers get the envelope of an operation from the ledger. What can be dropped is on its way to the destination.
+        // Workers get the envelope from the ledger, so only the hop to the destination can drop it.
         let carries = |server| habits.carries_envelope || server != "destination";
         let relay = |server| relay(server, Habits { carries_envelope: carries(server), ..habits });
         let [first, second, third] = SERVERS.map(relay);

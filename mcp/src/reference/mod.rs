@@ -1,4 +1,5 @@
-//! The reference system with MCP in front: its agents are real clients, and workers and destination real servers.
+//! The reference system over MCP: agents are real clients, and workers and the destination are real
+//! servers.
 //!
 //! ```no_run
 //! use holdover_mcp::reference::Mcp;
@@ -9,13 +10,12 @@
 //! system.carried_by(Mcp::default()).sweep().seeds(0..20).assert_holds();
 //! ```
 //!
-//! An agent calls `perform` of a worker. A worker reads, applies and asks about operations by tools of the destination,
-//! with the envelope that it has from the ledger in `_meta`. Whether that arrives is judged
-//! ([`EnvelopeArrived`]). With a [gateway](Mcp::gateway) every call goes through it.
-//!
-//! * `asking`, `answering`: a host as a client, and as a server. `words`: the messages of the reference system as tool
-//!   calls and their answers. `between`: the gateway's host.
+//! An agent calls a worker's `perform` tool. The worker calls the destination's tools to read,
+//! apply and reconcile, with the ledger's envelope in `_meta`. A rule checks that the envelope
+//! arrives ([`EnvelopeArrived`]). If there is a [gateway](Mcp::gateway), every call passes through
+//! it.
 
+mod address;
 mod answering;
 mod asking;
 mod between;
@@ -37,25 +37,18 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use crate::gateway::Habits;
 use answering::Desk;
+use address::{GATEWAY, PORT, SERVERS, port_at_gateway};
+pub use answering::EnvelopeArrived;
 
-/// The port of a server.
-const PORT: u16 = 7100;
-
-/// Who has tools.
-const SERVERS: [&str; 3] = ["worker-A", "worker-B", "destination"];
-
-/// The name of the gateway's host.
-const GATEWAY: &str = "gateway";
-
-/// MCP as what carries the messages of the reference system.
+/// The MCP transport for the reference system.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Mcp {
-    /// What stands between clients and servers, if anything does.
+    /// An optional gateway between clients and servers.
     pub gateway: Option<Habits>,
 }
 
 impl Mcp {
-    /// With a gateway between all clients and servers.
+    /// Routes every call through a gateway.
     pub fn behind(gateway: Habits) -> Self {
         Self { gateway: Some(gateway) }
     }
@@ -64,18 +57,6 @@ impl Mcp {
     fn address(self, server: &str) -> (&str, u16) {
         if self.gateway.is_some() { (GATEWAY, port_at_gateway(server)) } else { (server, PORT) }
     }
-}
-
-/// The gateway has a port for each server.
-fn port_at_gateway(server: &str) -> u16 {
-    (PORT..).zip(SERVERS).find(|(_, name)| *name == server).expect("only who has tools is asked").0
-}
-
-/// A mutation has arrived at the destination.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct EnvelopeArrived {
-    /// The envelope that came with it; `None` if somebody on the way has dropped it.
-    pub envelope: Option<Envelope>,
 }
 
 impl Carrier for Mcp {
@@ -114,7 +95,7 @@ impl Carrier for Mcp {
             return Rules::none();
         }
         let meaning =
-            "The envelope that the ledger gave to a mutation arrives with it at the destination.";
+            "Every mutation reaches the destination with the envelope that the ledger assigned.";
         Rules::none().with(
             Rule::new("envelope-arrives", meaning, BTreeSet::new())
                 .on(|given, event: &Event| {
@@ -124,10 +105,10 @@ impl Carrier for Mcp {
                     Ok(())
                 })
                 .on(|given, EnvelopeArrived { envelope }: &EnvelopeArrived| match envelope {
-                    None => Err("a mutation has arrived without its envelope".into()),
+                    None => Err("a mutation arrived without its envelope".into()),
                     Some(envelope) => holds(given.contains(envelope), || {
                         format!(
-                            "{} has arrived in an envelope that nobody has sent",
+                            "{} arrived with an envelope that was never sent",
                             envelope.operation_id
                         )
                     }),
@@ -136,7 +117,7 @@ impl Carrier for Mcp {
     }
 }
 
-/// Carries the messages of one host: its questions as a client, its answers as a server.
+/// Transports one host's messages: requests as a client, and responses as a server.
 async fn carry(mcp: Mcp, post: Post) {
     let Post { me, mut outgoing, incoming } = post;
     let desk = Desk::new(incoming.clone());

@@ -1,7 +1,7 @@
-//! The messages of the reference system as calls of tools, and as their answers.
+//! The encoding of reference-system messages as tool calls and results.
 //!
-//! A question is a call: its kind is the name of the tool, its content the arguments. What identifies an operation is not
-//! among these, but in `_meta`. An answer says only what is new, because the client knows what it has asked.
+//! A request's kind is the tool name, and its fields are the arguments. The operation's identity
+//! travels in `_meta`. A result omits fields that the client already knows from its request.
 
 use holdover_model::envelope::Envelope;
 use holdover_model::event::Rejection;
@@ -20,14 +20,14 @@ use serde_json::{Value, json};
 use crate::envelope::{Carried as _, EnvelopeError, Origin, PREFIX};
 use crate::receipt;
 
-/// The argument that says who asks: nobody signs in here.
+/// The argument that names the caller, since there is no authentication.
 const FROM: &str = "from";
 
 /// The tools, by the kind of message, and as their messages are called in data.
 const TOOLS: [(&str, &str); 4] =
     [("perform", "Perform"), ("read", "Read"), ("apply", "Apply"), ("reconcile", "Reconcile")];
 
-/// What a tool says of what it was asked, beside a receipt.
+/// The fields of a result other than the receipt.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Said {
     /// An operation has failed, and a person has to decide about another.
@@ -77,8 +77,8 @@ pub(super) fn ask(me: &Actor, question: &Message) -> CallToolRequestParams {
     request
 }
 
-/// The envelope as the context of a trace. Whoever drops what he does not know passes that on, so that logs can say which
-/// operation an effect belongs to although the destination does not know.
+/// Encodes the envelope as trace baggage. Hops that drop unknown keys still forward baggage, so
+/// logs can attribute an effect even when the destination cannot.
 fn baggage(meta: &MetaObject) -> String {
     let ours = meta.iter().filter_map(|(key, value)| Some((key.strip_prefix(PREFIX)?, value)));
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
@@ -100,7 +100,7 @@ pub(super) struct Asked {
     pub(super) has_envelope: bool,
 }
 
-/// Reads a call. Whoever calls with something else is told what is wrong with it.
+/// Decodes a call, or returns an error for the caller.
 pub(super) fn asked(request: CallToolRequestParams, meta: &MetaObject) -> Result<Asked, ErrorData> {
     let invalid = |error: serde_json::Error| ErrorData::invalid_params(error.to_string(), None);
     let named = TOOLS.iter().find(|(tool, _)| *tool == request.name);
@@ -189,7 +189,7 @@ pub(super) fn say(answer: &Message) -> CallToolResult {
     answer
 }
 
-/// What the answer to a question says; `None` if it cannot be read, which is as good as none.
+/// Decodes a result. A malformed result is treated as no response.
 pub(super) fn hear(question: &Message, answer: &CallToolResult) -> Option<Message> {
     let said = Said::deserialize(answer.structured_content.as_ref()?).ok()?;
     let receipt: Option<Receipt> = receipt::read(answer).ok();

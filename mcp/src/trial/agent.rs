@@ -1,6 +1,6 @@
-//! An agent as most are: a client of MCP that wants its calls to be done, and is not told of any identity.
+//! A typical MCP client, which has no notion of operation identity.
 //!
-//! Who gets no answer in time tries another server, with the same tool and the same arguments, on a new connection.
+//! After a timeout, it repeats the same call on a new connection to another server.
 
 use std::time::Duration;
 
@@ -17,27 +17,27 @@ use serde_json::Value;
 
 use super::call::{Attempt, Call, Fields};
 
-/// How long to wait before something is tried again.
+/// The delay before a retry.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// How often a call is made that is refused each time.
+/// The number of refusals after which a call is abandoned.
 const REFUSALS_MAX: usize = 10;
 
 type Client = RunningService<RoleClient, ClientConfig>;
 
-/// Someone who has a client for one of several servers.
+/// A client that fails over between servers.
 pub(super) struct Agent {
     /// The URLs of the servers, by their names.
     pub(super) servers: Vec<(String, String)>,
-    /// Which of them it uses.
+    /// The index of the current server.
     pub(super) uses: usize,
-    /// How long it waits for an answer.
+    /// The response timeout.
     pub(super) patience: Duration,
     /// Its connection, if it has one.
     pub(super) client: Option<Client>,
 }
 
-/// What became of an attempt.
+/// The result of an attempt.
 enum Outcome {
     Done(CallToolResult),
     Refused { why: String, for_good: bool },
@@ -45,7 +45,7 @@ enum Outcome {
 }
 
 impl Agent {
-    /// Makes a call until it is done, or was refused too often.
+    /// Retries a call until it succeeds or has been refused too often.
     pub(super) async fn insist(&mut self, name: String, call: &Call) {
         let mut refusals = 0;
         loop {
@@ -123,11 +123,11 @@ impl Agent {
         match timeout(self.patience, ClientConfig::default().serve(transport)).await {
             Ok(Ok(client)) => Ok(client),
             Ok(Err(problem)) => Err(format!("{url}: {problem}")),
-            Err(_) => Err(format!("{url} does not answer")),
+            Err(_) => Err(format!("{url}: connection timed out")),
         }
     }
 
-    /// Asks which tools there are, if a server can be reached.
+    /// Lists the server's tools, making up to `tries` connection attempts.
     pub(super) async fn read_tools(&self, tries: usize) -> Result<Vec<Tool>, String> {
         let mut last = String::new();
         for _ in 0..tries {

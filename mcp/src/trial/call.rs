@@ -1,20 +1,20 @@
-//! What agents want from a server, and what becomes of it.
+//! Tool calls in a workload, and the events that record their attempts.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-/// The text in a call that an agent makes up: for each call another.
+/// The placeholder that an agent replaces with a unique string.
 const MADE_UP_TEXT: &str = "";
 
-/// The same where only a UUID will do.
+/// The placeholder that an agent replaces with a unique UUID.
 pub(super) const MADE_UP_UUID: &str = "00000000-0000-0000-0000-000000000000";
 
-/// One use of a tool, as it stands in a plan.
+/// One tool call in a plan.
 ///
-/// Where an empty text or the UUID of only zeros stands, an agent makes one up, which no other call has. So two calls
-/// can be told apart, and the same call that is made again can be known.
+/// The agent replaces each empty string and nil UUID in the arguments with a value that is unique
+/// to the call and stable across its retries. This distinguishes a retry from a different call.
 ///
 /// ```
 /// use holdover_mcp::trial::Call;
@@ -27,25 +27,25 @@ pub(super) const MADE_UP_UUID: &str = "00000000-0000-0000-0000-000000000000";
 pub struct Call {
     /// The name of the tool.
     pub tool: String,
-    /// What it is called with.
+    /// The arguments.
     #[serde(default)]
     pub arguments: Fields,
 }
 
 impl Call {
-    /// A call of a tool with arguments, as in `json!({ "seats": 2 })`.
+    /// Creates a call with arguments such as `json!({ "seats": 2 })`.
     ///
     /// # Panics
     ///
-    /// When the arguments are no object: MCP has no others.
+    /// Panics if `arguments` is not a JSON object, as MCP requires.
     pub fn new(tool: &str, arguments: Value) -> Self {
         let Value::Object(arguments) = arguments else {
-            panic!("the arguments of {tool} have to be an object, and these are not: {arguments}")
+            panic!("the arguments of {tool} must be a JSON object, found {arguments}")
         };
         Self { tool: tool.into(), arguments: Fields(arguments) }
     }
 
-    /// The same with what the agent makes up for it.
+    /// Replaces the placeholders with values that are unique to this call.
     pub(super) fn made_up(mut self, agent: usize, number: usize) -> Self {
         let text = format!("agent-{}-{}", agent + 1, number + 1);
         let uuid = format!("00000000-0000-4000-8000-{:06x}{:06x}", agent + 1, number + 1);
@@ -70,7 +70,7 @@ fn make_up(value: &mut Value, text: &str, uuid: &str) {
     }
 }
 
-/// Names and values, shown as the JSON that they are.
+/// A JSON object whose `Debug` output is JSON.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
 pub struct Fields(pub Map<String, Value>);
 
@@ -81,37 +81,37 @@ impl fmt::Debug for Fields {
     }
 }
 
-/// What an agent tells of one of its calls. Each is an event of the run, so a rule can be about them.
+/// An event that an agent emits about one of its calls. Custom rules can check these events.
 #[derive(Clone, Debug, Serialize)]
 pub enum Attempt {
-    /// The call is sent; it may be for the second time.
+    /// The call was sent, possibly as a retry.
     Sent {
-        /// Which call of which agent, such as `agent-2-1`.
+        /// The call's id, such as `agent-2-1` for the second agent's first call.
         call: String,
         /// The tool.
         tool: String,
-        /// What it is called with.
+        /// The arguments.
         arguments: Fields,
-        /// To which server.
+        /// The server's host name.
         to: String,
     },
-    /// The tool has done it, and this is what it says.
+    /// The tool reported success.
     Done {
-        /// Which call.
+        /// The call's id.
         call: String,
-        /// The structured content of the answer; nothing if it has none.
+        /// The response's structured content, or empty if it has none.
         answer: Fields,
     },
-    /// The server, or the tool, says that it was not done.
+    /// The server or the tool returned an error.
     Refused {
-        /// Which call.
+        /// The call's id.
         call: String,
-        /// What was said.
+        /// The error message.
         why: String,
     },
-    /// There is no answer, and nobody knows whether it was done.
+    /// No response arrived, so the outcome is unknown.
     Unanswered {
-        /// Which call.
+        /// The call's id.
         call: String,
     },
 }

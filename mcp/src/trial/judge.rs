@@ -1,5 +1,4 @@
-//! What has to hold of any tool that has effects, judged from outside: what was asked for, what was answered, and what
-//! is said to have been done.
+//! Black-box rules for tools with side effects. They compare requests, responses and effects.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -8,10 +7,10 @@ use holdover::rule::{Rule, Rules, holds};
 
 use super::call::{Attempt, Call, Fields};
 
-/// The name of the rule about answers.
+/// The id of the rule that each response matches its request.
 pub const OWN_ANSWER: &str = "own-answer";
 
-/// The name of the rule about effects.
+/// The id of the rule that a call has at most one effect, and a successful call exactly one.
 pub const DONE_ONCE: &str = "done-once";
 
 /// Calls as they were made, by their names.
@@ -22,9 +21,9 @@ struct Made {
     is_done: bool,
 }
 
-/// An answer repeats of the arguments what it is about. It has to be about the call that it answers.
+/// Checks that any argument echoed in a response has the requested value.
 pub(super) fn answers(own_meaning: BTreeSet<String>) -> Rules {
-    let meaning = "What an answer says of the call is what was asked for.";
+    let meaning = "Arguments echoed in a response match those of the request.";
     Rule::new(OWN_ANSWER, meaning, BTreeMap::<String, Call>::new())
         .on(move |calls, attempt: &Attempt| match attempt {
             Attempt::Sent { call, tool, arguments, .. } => {
@@ -40,7 +39,7 @@ pub(super) fn answers(own_meaning: BTreeSet<String>) -> Rules {
                 };
                 let other = answer.0.iter().find(differs);
                 other.map_or(Ok(()), |(name, value)| {
-                    Err(format!("{call} asked for {asked}, and the answer is about {name} {value}"))
+                    Err(format!("{call} requested {asked}, but the response has {name} {value}"))
                 })
             }
             _ => Ok(()),
@@ -48,7 +47,7 @@ pub(super) fn answers(own_meaning: BTreeSet<String>) -> Rules {
         .into()
 }
 
-/// What was done is compared with what was asked for, by the fields that both have.
+/// Matches effects to calls by the fields that they share.
 pub(super) fn effects<F>(
     look: impl FnOnce() -> F + 'static,
     without_effect: BTreeSet<String>,
@@ -56,7 +55,7 @@ pub(super) fn effects<F>(
 where
     F: Future<Output = Vec<Fields>> + 'static,
 {
-    let meaning = "What a tool says that it has done was done once, and nothing was done twice.";
+    let meaning = "Every successful call has exactly one effect, and no call has more than one.";
     Rule::new(DONE_ONCE, meaning, Calls::new())
         .on(move |calls, attempt: &Attempt| {
             match attempt {
@@ -80,7 +79,7 @@ where
         .into()
 }
 
-/// Each effect has to be that of a call, and no two that of the same; each call that is done has to have one.
+/// Checks that each effect belongs to a distinct call, and that each successful call has an effect.
 fn compare(calls: &Calls, effects: &[Fields]) -> Result<(), String> {
     let made: Vec<_> = calls.iter().collect();
     let is_of = |effect: &Fields, made: &Made| {
@@ -93,11 +92,11 @@ fn compare(calls: &Calls, effects: &[Fields]) -> Result<(), String> {
     if let Some(effect) = without_call {
         let effect = &effects[effect];
         let Some((name, one)) = made.iter().find(|(_, made)| is_of(effect, made)) else {
-            return Err(format!("{effect:?} was done, and nobody has asked for it"));
+            return Err(format!("the effect {effect:?} matches no call"));
         };
-        let mut told = format!("{name} asked for {}, and it was done more than once:", one.call);
+        let mut told = format!("{name} requested {}, which took effect more than once:", one.call);
         for effect in effects.iter().filter(|effect| is_of(effect, one)) {
-            write!(told, " {effect:?}").expect("a text takes everything");
+            write!(told, " {effect:?}").expect("writing to a string cannot fail");
         }
         return Err(told);
     }
@@ -107,13 +106,13 @@ fn compare(calls: &Calls, effects: &[Fields]) -> Result<(), String> {
     let missing = without_effect.map(|call| done[call]);
     holds(missing.is_none(), || {
         let (name, made) = missing.expect("it is there");
-        format!("{name} was told that {} is done, and it was not", made.call)
+        format!("{name} received a success response for {}, but it had no effect", made.call)
     })
 }
 
-/// Gives each of some its own partner among others that fit; returns the first who cannot have one.
+/// Computes a bipartite matching and returns the first of `some` that cannot be matched.
 fn left_over(some: usize, others: usize, fits: impl Fn(usize, usize) -> bool) -> Option<usize> {
-    /// Finds a partner for one, who may take another's if that other finds a new one.
+    /// Searches for an augmenting path from `one`.
     fn find(
         one: usize,
         partners: &mut [Option<usize>],
@@ -158,11 +157,11 @@ mod tests {
             (json!({ "order": "a", "row": 1 }), json!({ "order": "b", "row": 2 }));
         assert_eq!(judged(&calls, std::slice::from_ref(&seat_a)), Ok(()));
         assert_eq!(judged(&calls, &[seat_b.clone(), seat_a.clone()]), Ok(()));
-        assert!(judged(&calls, &[]).unwrap_err().ends_with("is done, and it was not"));
+        assert!(judged(&calls, &[]).unwrap_err().ends_with("but it had no effect"));
         assert!(
             judged(&calls, &[seat_a.clone(), seat_a.clone()]).unwrap_err().contains("than once")
         );
-        assert!(judged(&calls, &[seat_a, json!({ "order": "c" })]).unwrap_err().contains("nobody"));
+        assert!(judged(&calls, &[seat_a, json!({ "order": "c" })]).unwrap_err().contains("no call"));
     }
 
     #[test]

@@ -1,8 +1,9 @@
-//! A server of MCP that somebody has written, tried as it is: several instances of it, agents who call its tools, and
-//! whatever else it talks to.
+//! Simulation testing of an unmodified MCP server.
+//!
+//! A trial runs several instances of the server, its dependencies, and agents that call its tools.
 //!
 //! ```
-//! use holdover_unchanged as _; // Sockets, files, clocks and threads are those of simulated hosts.
+//! use holdover_unchanged as _; // Simulates sockets, files, clocks and threads.
 //! # use rmcp::{ErrorData, RoleServer, ServerHandler, model::*, service::RequestContext};
 //! # struct Adapter;
 //! # impl Adapter { fn new(_: &str) -> Self { Self } }
@@ -21,12 +22,12 @@
 //! #     }
 //! # }
 //!
-//! // `Adapter` is any `ServerHandler`, made for an instance that is told its name.
+//! // `Adapter` is any `ServerHandler`; `name` is the instance's host name.
 //! holdover_mcp::trial("adapter", |name| Adapter::new(name)).sweep().runs(20).assert_holds();
 //! ```
 //!
-//! Agents find out by themselves which tools there are, and draw arguments from their schemas. They know nothing of
-//! operations or attempts: who gets no answer makes the same call again, at another instance.
+//! The agents list the server's tools and generate arguments from their schemas. Like most clients,
+//! they send no operation ids: after a timeout, an agent repeats the same call on another instance.
 
 mod agent;
 mod call;
@@ -59,16 +60,16 @@ pub use judge::{DONE_ONCE, OWN_ANSWER};
 
 use agent::Agent;
 
-/// How long an agent waits for an answer, if nothing else is said.
+/// The default response timeout.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// How many instances of the server there are, if nothing else is said.
+/// The default number of server instances.
 const INSTANCES: usize = 2;
 
-/// How many patiences a server stands still in the runs of the acceptance table.
+/// The length of a server pause in the acceptance runs, in response timeouts.
 const PAUSES: u32 = 3;
 
-/// How often somebody who only wants to know the tools tries to reach the server.
+/// The number of connection attempts when listing tools.
 const TRIES: usize = 5;
 
 type Install = Arc<dyn Fn(&mut World) + Send + Sync>;
@@ -79,15 +80,15 @@ type Looking = Pin<Box<dyn Future<Output = Vec<Fields>>>>;
 /// Puts one instance of the server into a world, under a name.
 type Instance = Arc<dyn Fn(&mut World, &str) + Send + Sync>;
 
-/// A server under trial. See the [module](self).
+/// An MCP server under test. See the [module documentation](self) for an example.
 #[derive(Clone)]
 pub struct Trial {
     name: String,
-    /// Where the server speaks MCP, on port 80.
+    /// The path of the MCP endpoint on port 80.
     path: String,
     instance: Instance,
     instances: usize,
-    /// What the server talks to, by the names of the hosts.
+    /// The server's dependencies, by host name.
     others: Vec<(String, Install)>,
     effects: Option<Arc<dyn Fn() -> Looking + Send + Sync>>,
     own_meaning: BTreeSet<String>,
@@ -99,8 +100,10 @@ pub struct Trial {
     tools: OnceLock<Vec<Tool>>,
 }
 
-/// A server on trial: `server` makes its handler for the instance of this name, whenever that starts. All clients of an
-/// instance share it. Each is served over streamable HTTP, as rmcp does it.
+/// Creates a trial of an MCP handler, served over rmcp's streamable HTTP transport.
+///
+/// `server` is called with the instance's name each time an instance starts. All clients of that
+/// instance share the handler.
 pub fn trial<H: ServerHandler>(
     name: &str,
     server: impl Fn(&str) -> H + Send + Sync + 'static,
@@ -119,7 +122,7 @@ fn handled_by<H: ServerHandler>(server: impl Fn(&str) -> H + Send + Sync + 'stat
     })
 }
 
-/// Whatever somebody's main function gives back: when it ends, the process does.
+/// Adds a host that exits when `serve` completes, ignoring its result.
 fn host<F: Future + 'static>(world: &mut World, name: &str, serve: impl Fn() -> F + 'static) {
     world.host(name, move || {
         let serving = serve();
@@ -130,10 +133,11 @@ fn host<F: Future + 'static>(world: &mut World, name: &str, serve: impl Fn() -> 
 }
 
 impl Trial {
-    /// A server that brings everything with it, as its process does in production: `serve` listens on port 80 of the
-    /// instance of this name, and `path` is where MCP is spoken, such as `/mcp`.
+    /// Creates a trial of a server that sets up its own transport, as it does in production.
     ///
-    /// rmcp answers only to hosts that it is told of (`with_allowed_hosts`); here they are called `server-1` and so on.
+    /// `serve` receives the instance's name and must listen on port 80. `path` is the MCP endpoint,
+    /// such as `/mcp`. rmcp rejects unknown host names, so pass `server-1`, `server-2` and so on to
+    /// `with_allowed_hosts`.
     pub fn served<F: Future + 'static>(
         name: &str,
         path: &str,
@@ -165,7 +169,7 @@ impl Trial {
         }
     }
 
-    /// One more host, for something that the server talks to.
+    /// Adds a host for one of the server's dependencies.
     #[must_use]
     pub fn host<F: Future + 'static>(
         mut self,
@@ -178,10 +182,12 @@ impl Trial {
         self
     }
 
-    /// How to find out what was done: `look` is asked when everything has healed and settled, and gives the effects, in
-    /// any order. An effect is of a call if the fields that it has in common with the arguments are equal.
+    /// Enables the [`DONE_ONCE`] rule: a successful call must have exactly one effect, and any
+    /// other call at most one.
     ///
-    /// With it, each call that was answered with success has to have had exactly one effect, and no other more than one.
+    /// `look` runs after all faults have healed and the workload has finished, and returns the
+    /// effects in any order. An effect matches a call if it shares at least one field with the
+    /// call's arguments and all shared fields are equal.
     #[must_use]
     pub fn effects<E: Serialize, F: Future<Output = Vec<E>> + 'static>(
         mut self,
@@ -194,8 +200,8 @@ impl Trial {
         self
     }
 
-    /// Fields that mean something else in an answer than in the arguments, though they are called the same. All others have
-    /// to be equal.
+    /// Exempts response fields that share an argument's name but not its meaning from the
+    /// [`OWN_ANSWER`] rule.
     #[must_use]
     pub fn answers_differ_in<N: Into<String>>(
         mut self,
@@ -205,7 +211,7 @@ impl Trial {
         self
     }
 
-    /// What agents call, instead of what is drawn from the schemas of the tools.
+    /// Sets the strategy that generates calls, instead of deriving one from the tool schemas.
     #[must_use]
     pub fn calls<S: Strategy<Value = Call> + 'static>(
         mut self,
@@ -215,34 +221,35 @@ impl Trial {
         self
     }
 
-    /// How many instances of the server there are: two, if nothing is said.
+    /// Sets the number of server instances. The default is two.
     #[must_use]
     pub fn instances(self, instances: usize) -> Self {
         Self { instances: instances.max(1), ..self }
     }
 
-    /// How long an agent waits for an answer before it makes the same call at another instance: a second, if nothing is
-    /// said.
+    /// Sets how long an agent waits for a response before it retries on another instance. The
+    /// default is one second.
     #[must_use]
     pub fn patience(self, patience: Duration) -> Self {
         Self { patience, ..self }
     }
 
-    /// One thing more that has to hold: the closure makes the rule for each run. It may be about [`Attempt`]s, or about
-    /// what the hosts tell.
+    /// Adds a rule, which the closure creates for each run. It can check [`Attempt`] events or any
+    /// event that the hosts emit.
     #[must_use]
     pub fn rule<R: Into<Rules>>(mut self, rule: impl Fn() -> R + Send + Sync + 'static) -> Self {
         self.rules.push(Arc::new(move || rule().into()));
         self
     }
 
-    /// What the environment is promised to do and not to do.
+    /// Sets the fault-model assumptions.
     #[must_use]
     pub fn environment(self, environment: Environment) -> Self {
         Self { environment, ..self }
     }
 
-    /// The server with one more safeguard: a failure is explained by whether it holds with that.
+    /// Registers a variant of the server with an extra safeguard. A failure report states whether
+    /// this variant passes the same plan.
     #[must_use]
     pub fn safeguard<H: ServerHandler>(
         mut self,
@@ -253,7 +260,7 @@ impl Trial {
         self
     }
 
-    /// A sweep over it, which tries it under one fault after another.
+    /// Creates a sweep that tests the server under injected faults.
     pub fn sweep(self) -> Sweep {
         Sweep::new(self)
     }
@@ -278,15 +285,15 @@ impl Trial {
         }
     }
 
-    /// What the server says that it can do, when it is asked in a run of its own.
+    /// Returns the server's tools, which are listed once in a separate fault-free run.
     ///
     /// # Panics
     ///
-    /// When it does not say it.
+    /// Panics if the server is unreachable or lists no tools.
     pub fn tools(&self) -> &[Tool] {
         self.tools.get_or_init(|| {
             self.listed().unwrap_or_else(|problem| {
-                panic!("{} does not list its tools: {problem}", self.name);
+                panic!("cannot list the tools of {}: {problem}", self.name);
             })
         })
     }
@@ -301,22 +308,23 @@ impl Trial {
                 async move { holdover::emit(Listed(agent.read_tools(TRIES).await)) }
             });
         }));
-        let run = run(&asking, &quiet(asking.simplest())).expect("nothing strikes in it");
+        let run = run(&asking, &quiet(asking.simplest())).expect("a fault-free plan is valid");
         let listed = run.records.iter().find_map(|record| record.event.get::<Listed>());
         match (listed, run.finding) {
-            (Some(Listed(Ok(tools))), _) if tools.is_empty() => Err("it has none".into()),
+            (Some(Listed(Ok(tools))), _) if tools.is_empty() => Err("the server has no tools".into()),
             (Some(Listed(listed)), _) => listed.clone(),
             (None, Some(finding)) => Err(finding.explanation()),
-            (None, None) => Err("it says nothing".into()),
+            (None, None) => Err("the server did not respond".into()),
         }
     }
 
-    /// Calls of all tools, drawn from their schemas.
+    /// Generates calls to all tools from their schemas.
     fn drawn(&self) -> BoxedStrategy<Call> {
         let of_tool = |tool: &Tool| {
             let name = tool.name.clone().into_owned();
             let values = schema::values(&tool.input_schema).unwrap_or_else(|problem| {
-                panic!("no arguments can be drawn for the tool {name}: {problem}. Say with `Trial::calls` what to call")
+                panic!("cannot generate arguments for tool {name}: {problem}; supply calls with \
+                     `Trial::calls`")
             });
             values.prop_map(move |arguments| Call::new(&name, arguments)).boxed()
         };
@@ -324,7 +332,7 @@ impl Trial {
     }
 }
 
-/// What the server said of its tools.
+/// The result of listing the server's tools.
 #[derive(Debug, Serialize)]
 struct Listed(Result<Vec<Tool>, String>);
 
@@ -332,14 +340,14 @@ fn as_fields<E: Serialize>(effect: &E) -> Fields {
     match serde_json::to_value(effect) {
         Ok(serde_json::Value::Object(fields)) => Fields(fields),
         Ok(other) => panic!(
-            "an effect has to have fields, as an object of JSON has, and this has none: {other}"
+            "an effect must serialize to a JSON object, found {other}"
         ),
-        Err(problem) => panic!("an effect has to be data, and this is not: {problem}"),
+        Err(problem) => panic!("cannot serialize an effect: {problem}"),
     }
 }
 
 impl System for Trial {
-    /// For each agent, what it calls, one after the other.
+    /// Each agent's calls, in order.
     type Work = Vec<Vec<Call>>;
 
     fn name(&self) -> String {
@@ -357,10 +365,10 @@ impl System for Trial {
         }
         work.iter().flatten().try_for_each(|call| {
             let tool = self.tools().iter().find(|tool| tool.name == call.tool);
-            let tool = tool.ok_or_else(|| format!("there is no tool `{}`", call.tool))?;
+            let tool = tool.ok_or_else(|| format!("unknown tool `{}`", call.tool))?;
             let arguments = call.arguments.0.clone().into();
             holds(schema::allows(&tool.input_schema, &arguments), || {
-                format!("its schema does not allow {call}")
+                format!("{call} does not match the tool's schema")
             })
         })
     }
@@ -398,15 +406,15 @@ impl System for Trial {
         let when =
             |name, meaning, is_it: fn(&Attempt) -> bool| Situation::when(name, meaning, is_it);
         vec![
-            when("call-done", "A tool has done what it was asked for.", |attempt| {
+            when("call-done", "A tool call succeeds.", |attempt| {
                 matches!(attempt, Attempt::Done { .. })
             }),
             when(
                 "call-unanswered",
-                "An agent gets no answer, and makes its call again.",
+                "An agent gets no response and retries its call.",
                 |attempt| matches!(attempt, Attempt::Unanswered { .. }),
             ),
-            when("call-refused", "A tool, or its server, refuses a call.", |attempt| {
+            when("call-refused", "A tool or its server returns an error.", |attempt| {
                 matches!(attempt, Attempt::Refused { .. })
             }),
         ]
@@ -422,7 +430,7 @@ impl System for Trial {
         rows::rows(&rows::Stage {
             servers: &self.servers(),
             others: &others,
-            pause_us: pause.try_into().expect("nobody is that patient"),
+            pause_us: pause.try_into().expect("the timeout fits in 64 bits of microseconds"),
             call: self.draw(Seed(0)).swap_remove(0).swap_remove(0),
             environment: &self.environment,
         })

@@ -1,4 +1,4 @@
-//! The rows of the acceptance table that any server of tools with effects can be asked for.
+//! Acceptance rows that apply to any MCP server with side effects.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +10,14 @@ use holdover::world::Sight;
 use super::call::{Attempt, Call};
 use super::judge::{DONE_ONCE, OWN_ANSWER};
 
-/// What happens to a call that is under way.
+/// A disturbance of a call in flight.
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Moment {
-    /// Its agent gives up waiting.
+    /// The agent times out.
     Silence,
-    /// The server that has it stands still.
+    /// The server pauses.
     Pause,
-    /// The server that has it crashes.
+    /// The server crashes.
     Crash,
     /// Another agent calls the same server.
     Another,
@@ -86,17 +86,17 @@ impl Judge for Watching {
     }
 }
 
-/// Where the rows' own runs take place.
+/// The setup of the rows' planned runs.
 pub(super) struct Stage<'a> {
     /// The instances of the server.
     pub(super) servers: &'a [String],
-    /// What they talk to.
+    /// The server's dependencies.
     pub(super) others: &'a [String],
-    /// A pause that outlasts every agent's patience.
+    /// A pause longer than the agents' timeout.
     pub(super) pause_us: u64,
     /// Some call.
     pub(super) call: Call,
-    /// What will not happen.
+    /// The fault-model assumptions.
     pub(super) environment: &'a Environment,
 }
 
@@ -104,13 +104,13 @@ pub(super) fn rows(stage: &Stage<'_>) -> Vec<Row> {
     let Stage { servers, others, pause_us, call, environment } = stage;
     let server = &servers[0];
     let one = vec![vec![call.clone()]];
-    // As many that the first and the last have the same server.
+    // Enough agents that the first and last share a server.
     let several = vec![vec![call.clone()]; servers.len() + 1];
     let freeze = Fault::Freeze { host: server.clone(), for_us: *pause_us };
     let crash = Fault::Crash { host: server.clone(), restart_after_us: 500_000 };
     let sent = Trigger::Event { kind: "sent".into(), nth: 1, host: None };
     let mut moments = vec![sent];
-    // When it turns to somebody else it is in the middle of the call.
+    // A server that contacts a dependency is in the middle of the call.
     for to in *others {
         let asks = |nth| Trigger::BeforePacket { from: server.clone(), to: to.clone(), nth };
         moments.extend([asks(1), asks(2)]);
@@ -120,7 +120,7 @@ pub(super) fn rows(stage: &Stage<'_>) -> Vec<Row> {
             let (open, met, verdict) = (BTreeMap::new(), None, Verdict::NotExercised);
             Box::new(Watching { moment, open, met, verdict })
         };
-        let row = Row::judged(name, step, "The call is done, and once", watching);
+        let row = Row::judged(name, step, "The call completes exactly once", watching);
         let row = row.unless_broken([OWN_ANSWER, DONE_ONCE]);
         let Some(fault) = fault else { return row.happens_in(work, Vec::new()) };
         moments.iter().fold(row, |row, trigger| {
@@ -132,19 +132,19 @@ pub(super) fn rows(stage: &Stage<'_>) -> Vec<Row> {
     vec![
         row(
             "no-answer",
-            "An agent gives up waiting for a call",
+            "An agent's call times out",
             Moment::Silence,
             &one,
             Some(&freeze),
         ),
         row(
             "pause-in-a-call",
-            "A server stands still in a call",
+            "A server pauses during a call",
             Moment::Pause,
             &one,
             Some(&freeze),
         ),
-        row("crash-in-a-call", "A server crashes in a call", Moment::Crash, &one, Some(&crash)),
+        row("crash-in-a-call", "A server crashes during a call", Moment::Crash, &one, Some(&crash)),
         row(
             "two-calls-at-once",
             "Two agents call the same server",

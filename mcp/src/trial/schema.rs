@@ -1,5 +1,6 @@
-//! Arguments for a tool: drawn from the JSON Schema that it is listed with, and held against it when they were changed.
-//! Only what is drawn is understood.
+//! Generation of tool arguments from a JSON Schema, and validation of shrunk or mutated arguments.
+//!
+//! Validation supports only the keywords that generation uses.
 
 use holdover::proptest::collection::vec;
 use holdover::proptest::option;
@@ -8,21 +9,21 @@ use serde_json::{Map, Value, json};
 
 use super::call::MADE_UP_UUID;
 
-/// The longest list that is drawn, if the schema allows it.
+/// The maximum length of a generated array, unless the schema requires more.
 const ITEMS_MAX: u64 = 3;
 
-/// How far above the smallest a number is drawn that has no upper limit.
+/// The width of the range for a number without a maximum.
 const SPAN: i64 = 100;
 
-/// How deep a schema is followed into itself.
+/// The maximum nesting depth of a schema.
 const DEPTH_MAX: usize = 8;
 
-/// Draws what a schema allows, the simplest first. An error says what in it is not understood.
+/// Returns a strategy for valid values, or an error that names the unsupported part of the schema.
 pub(super) fn values(schema: &Map<String, Value>) -> Result<BoxedStrategy<Value>, String> {
     Reader { root: schema }.any(schema, "", 0)
 }
 
-/// Whether a schema allows what was made of a value that was drawn from it.
+/// Checks a shrunk or mutated value against its schema.
 pub(super) fn allows(schema: &Map<String, Value>, value: &Value) -> bool {
     Reader { root: schema }.allows(schema, value, 0)
 }
@@ -40,7 +41,7 @@ impl Reader<'_> {
         depth: usize,
     ) -> Result<BoxedStrategy<Value>, String> {
         if depth > DEPTH_MAX {
-            return Err(format!("`{at}` has itself in it"));
+            return Err(format!("`{at}` is recursive or too deeply nested"));
         }
         if let Some(value) = schema.get("const") {
             return Ok(Just(value.clone()).boxed());
@@ -54,12 +55,12 @@ impl Reader<'_> {
         for several in ["oneOf", "anyOf", "allOf"] {
             let Some(Value::Array(schemas)) = schema.get(several) else { continue };
             let schemas = schemas.iter().filter_map(Value::as_object);
-            // What is not there is left out, which `null` would say once more.
+            // Optional fields are omitted instead of set to `null`.
             let schemas = schemas.filter(|one| one.get("type") != Some(&json!("null")));
             let schemas: Vec<_> =
                 schemas.map(|one| self.any(one, at, depth + 1)).collect::<Result<_, _>>()?;
             if several == "allOf" && schemas.len() != 1 {
-                return Err(format!("`{at}` has to be several things at once (`allOf`)"));
+                return Err(format!("`{at}` combines schemas with `allOf`, which is unsupported"));
             }
             return one_of(schemas, at);
         }
@@ -75,7 +76,7 @@ impl Reader<'_> {
             Some("number") => Ok(integers(schema).prop_map(|number| json!(number)).boxed()),
             Some("boolean") => Ok((0..2_u8).prop_map(|number| json!(number == 1)).boxed()),
             _ if schema.contains_key("properties") => self.object(schema, at, depth),
-            Some(other) => Err(format!("`{at}` is of an unknown type, `{other}`")),
+            Some(other) => Err(format!("`{at}` has unknown type `{other}`")),
             None => Err(format!("`{at}` has no type")),
         }
     }
@@ -143,7 +144,7 @@ impl Reader<'_> {
             .try_fold(first, |place, part| Some(place?.get(part)))
             .flatten()
             .and_then(Value::as_object)
-            .ok_or_else(|| format!("`{at}` refers to `{reference}`, which is not there"))
+            .ok_or_else(|| format!("`{at}` refers to undefined `{reference}`"))
     }
 
     fn object(
@@ -165,12 +166,12 @@ impl Reader<'_> {
             let at = if at.is_empty() { name.clone() } else { format!("{at}.{name}") };
             let drawn = match field {
                 Value::Object(field) => self.any(field, &at, depth + 1),
-                _ => Err(format!("`{at}` can be anything")),
+                _ => Err(format!("`{at}` has no type")),
             };
             fields.push(match drawn {
                 Ok(values) if is_required(name) => values.prop_map(Some).boxed(),
                 Ok(values) => option::of(values).boxed(),
-                // A server has to do without it.
+                // Omit an optional field that cannot be generated.
                 Err(_) if !is_required(name) => Just(None).boxed(),
                 Err(problem) => return Err(problem),
             });
@@ -195,7 +196,7 @@ impl Reader<'_> {
         depth: usize,
     ) -> Result<BoxedStrategy<Value>, String> {
         let Some(Value::Object(items)) = schema.get("items") else {
-            return Err(format!("`{at}` has items that can be anything"));
+            return Err(format!("`{at}` has no item type"));
         };
         let limit = |name: &str| schema.get(name).and_then(Value::as_u64);
         let least = limit("minItems").unwrap_or(0);
@@ -212,15 +213,15 @@ fn one_of(
 ) -> Result<BoxedStrategy<Value>, String> {
     let schemas: Vec<_> = schemas.into_iter().collect();
     if schemas.is_empty() {
-        return Err(format!("`{at}` cannot be anything"));
+        return Err(format!("`{at}` allows no value"));
     }
     Ok(Union::new(schemas).boxed())
 }
 
-/// A text is left empty, so that each call has its own; but for those that have a form.
+/// Generates a value in the string's `format`, or else the placeholder for a unique string.
 fn text(schema: &Map<String, Value>, at: &str) -> Result<BoxedStrategy<Value>, String> {
     if let Some(pattern) = schema.get("pattern") {
-        return Err(format!("`{at}` has to be like {pattern}"));
+        return Err(format!("`{at}` has an unsupported `pattern`: {pattern}"));
     }
     let text = match schema.get("format").and_then(Value::as_str) {
         Some("uuid") => MADE_UP_UUID,
@@ -330,13 +331,13 @@ mod tests {
         };
         assert_eq!(
             with(json!({ "type": "string", "pattern": "^a" })),
-            "`orders.one` has to be like \"^a\""
+            "`orders.one` has an unsupported `pattern`: \"^a\""
         );
         assert_eq!(
             with(json!({ "$ref": "#/$defs/One" })),
-            "`orders.one` refers to `#/$defs/One`, which is not there"
+            "`orders.one` refers to undefined `#/$defs/One`"
         );
-        assert!(with(json!({ "$ref": "#" })).ends_with("has itself in it"));
-        assert_eq!(with(json!(true)), "`orders.one` can be anything");
+        assert!(with(json!({ "$ref": "#" })).ends_with("too deeply nested"));
+        assert_eq!(with(json!(true)), "`orders.one` has no type");
     }
 }
