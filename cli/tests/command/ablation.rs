@@ -23,7 +23,7 @@ fn each_safeguard_is_listed_with_what_its_loss_breaks() {
     assert!(
         error.starts_with("holdover ") && error.contains("ablate design=no-automatic-takeover")
     );
-    assert!(out.starts_with("no-automatic-takeover: safe as it stands within 2 workers"), "{out}");
+    assert!(out.starts_with("no-automatic-takeover: safe within 2 workers"), "{out}");
 
     let retried = of(&out, "recovery.on-timeout");
     assert_eq!(retried[0], "recovery.on-timeout = \"reconcile\"");
@@ -34,9 +34,9 @@ fn each_safeguard_is_listed_with_what_its_loss_breaks() {
     );
     let restored = of(&out, "authority.restore");
     assert!(restored[1].starts_with("  not-exercised  \"as-is\": "), "{restored:?}");
-    assert!(restored[1].ends_with("says nothing about safety"), "{restored:?}");
+    assert!(restored[1].ends_with("not evidence of safety"), "{restored:?}");
     let dedupe = of(&out, "destination.dedupe");
-    let covered = "  covered        \"none\": by destination.version: with \"none\" there, \
+    let covered = "  covered        \"none\": by destination.version: if that is \"none\", \
                    at-most-one-effect breaks";
     assert!(dedupe[1].starts_with(covered), "{dedupe:?}");
     // A list of fields is said by what is missing.
@@ -44,7 +44,7 @@ fn each_safeguard_is_listed_with_what_its_loss_breaks() {
     assert_eq!(binds[0], "identity.binds = every field");
     assert!(binds[3].contains(" every field but principal: "), "{binds:?}");
 
-    assert!(out.contains("pairs that break something together, and not alone"), "{out}");
+    assert!(out.contains("pairs that are unsafe only in combination"), "{out}");
     let pair =
         out.lines().find(|line| line.starts_with("| destination.dedupe = \"none\"")).unwrap();
     assert!(pair.contains("| destination.version = \"none\""), "{pair}");
@@ -53,8 +53,8 @@ fn each_safeguard_is_listed_with_what_its_loss_breaks() {
     for part in [" load-bearing, ", " covered, ", " not needed, ", " not exercised"] {
         assert!(summary[3].contains(part), "{summary:?}");
     }
-    assert!(summary[2].starts_with("each value within 2 workers"), "{summary:?}");
-    assert!(summary[1].starts_with("in the world: 1 run of each value"), "{summary:?}");
+    assert!(summary[2].starts_with("each value was checked within 2 workers"), "{summary:?}");
+    assert!(summary[1].starts_with("simulation: 1 run for each"), "{summary:?}");
     assert!(summary[0].starts_with("searches: "), "{summary:?}");
     let table = out.lines().filter(|line| line.starts_with('|'));
     let too_long = out.lines().filter(|line| !line.starts_with('|') && line.len() > 110);
@@ -101,7 +101,7 @@ fn nothing_is_taken_away_from_what_is_broken() {
     let out = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{out}");
     for part in [
-        "push-before-ready is BROKEN as it stands",
+        "push-before-ready is BROKEN",
         "no-stale-effect: op_",
         "holdover repair push-before-ready --demand fenced-from=grant",
     ] {
@@ -119,7 +119,7 @@ fn what_was_not_exhausted_is_not_called_anything() {
     let output = holdover(folder().path(), &ablate);
     let out = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{out}");
-    assert!(out.contains("NOT EXHAUSTED") && !out.contains("safe as it stands within"), "{out}");
+    assert!(out.contains("NOT EXHAUSTED") && !out.contains("safe within"), "{out}");
 }
 
 #[test]

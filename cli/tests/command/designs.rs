@@ -78,7 +78,7 @@ fn what_had_no_say_is_named_and_not_called_safe() {
         let report = json(&holdover(folder().path(), &[&check[..], &["--json"]].concat()));
         let names = report["not_exercised"].as_array().unwrap().iter();
         let names: Vec<_> = names.map(|name| name.as_str().unwrap().to_owned()).collect();
-        assert!(out.contains("had no say within these bounds"), "{out}");
+        assert!(out.contains("not exercised within these bounds"), "{out}");
         assert!(names.iter().all(|name| out.contains(name)), "{names:?} in {out}");
         names
     };
@@ -242,7 +242,7 @@ fn a_counterexample_is_replayed_in_the_world() {
     let output = holdover(folder.path(), &[&check[..], &bounds].concat());
     let out = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{out}");
-    for part in ["in the world: no-stale-effect, after", "fault: ", "BROKEN"] {
+    for part in ["reproduced in simulation: no-stale-effect (plans", "fault: ", "BROKEN"] {
         assert!(out.contains(part), "no {part:?} in {out}");
     }
     let command = out.lines().find_map(|line| line.strip_prefix("replay with: holdover ")).unwrap();
@@ -258,6 +258,6 @@ fn a_counterexample_is_replayed_in_the_world() {
     let check = ["check", "invented-epoch", "--operations", "1", "--invented-epochs", "1"];
     let output = holdover(folder.path(), &[&check[..], &["--replay-in-world"]].concat());
     let out = text(&output.stdout);
-    assert!(out.contains("not shown in the world: no plan that is made"), "{out}");
+    assert!(out.contains("not reproduced in simulation: no plan that is made"), "{out}");
     is_refused(folder.path(), &["check", "highest-seen", "--save", "kept"], &["--replay-in-world"]);
 }

@@ -40,7 +40,7 @@ fn what_is_safe_has_nothing_to_repair() {
     let output = holdover(folder.path(), &arguments);
     let out = text(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{out}");
-    assert!(out.starts_with("push-before-ready: safe as it stands, nothing to repair"), "{out}");
+    assert!(out.starts_with("push-before-ready: no repair needed; safe within"), "{out}");
     assert!(text(&output.stderr).contains("new.toml: not written: there is no repair to write"));
     assert!(!folder.path().join("new.toml").exists());
 
@@ -60,7 +60,7 @@ fn a_repair_is_a_change_of_the_file_that_was_given() {
     let out = text(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{out}");
     for part in [
-        "ours is BROKEN as it stands\n  no-stale-effect: op_",
+        "ours is BROKEN\n  no-stale-effect: op_",
         "repair 1: 1 change, cost 5\n  fence.advance = \"before-ready\"  (cost 5)\n",
         "\n-advance = \"on-first-write\"       # it learns of a takeover by a write\n",
         "\n+advance = \"before-ready\"       # it learns of a takeover by a write\n",
@@ -121,10 +121,10 @@ fn where_nothing_may_be_changed_the_safe_answer_is_shown_and_written_if_accepted
     assert_eq!(output.status.code(), Some(1), "{out}");
     for part in [
         "highest-seen CANNOT BE REPAIRED",
-        "cannot be met: guarantee.fenced-from = \"ready\"; what can be kept is \"first-write\"",
-        "what stays: no-stale-effect: op_",
-        "in the way, and fixed: fence.advance = \"on-first-write\"",
-        "the safe answer: nobody takes over automatically",
+        "cannot be met: guarantee.fenced-from = \"ready\"; attainable: \"first-write\"",
+        "remaining violation: no-stale-effect: op_",
+        "blocked by fixed setting: fence.advance = \"on-first-write\"",
+        "safe fallback: disable automatic takeover",
         "  guarantee.automatic-takeover = false  (a claim)\n",
         "\n+automatic-takeover = false\n",
     ] {

@@ -1,4 +1,4 @@
-//! What became of a design whose safeguards were taken away, for people.
+//! The text report of an ablation.
 
 use std::fmt::Write;
 
@@ -19,7 +19,7 @@ const INDENT: usize = 2 + FINDING + 1;
 /// How many covers are named; the pairs name them all.
 const COVERS_MAX: usize = 3;
 
-/// What a finding says of its setting. Of several the first one counts.
+/// The classification of a setting. If its values differ, the earliest variant applies.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
     LoadBearing,
@@ -49,8 +49,8 @@ impl Rank {
     }
 }
 
-/// What each safeguard carries, and what that rests on. `wants_pairs` adds the pairs of changes
-/// that break something together.
+/// Formats the finding for each safeguard. `wants_pairs` adds the pairs of changes that are unsafe
+/// only in combination.
 pub fn ablation(ablation: &Ablation, wants_pairs: bool) -> String {
     let mut text = as_it_stands(ablation);
     if ablation.ablated.is_empty() {
@@ -75,27 +75,26 @@ pub fn ablation(ablation: &Ablation, wants_pairs: bool) -> String {
     text + &summary(ablation)
 }
 
-/// What the design is with all its safeguards.
+/// Formats the verdict on the original design.
 fn as_it_stands(ablation: &Ablation) -> String {
     let Ablation { design, bounds: explored, .. } = ablation;
     let within = bounds(explored);
     let replay = ablation.replay.as_ref();
     match (ablation.verdict, &ablation.violation) {
         (_, Some(violation)) => {
-            format!("{design} is BROKEN as it stands, so nothing was taken away from it\n")
+            format!("{design} is BROKEN; ablation needs a safe design\n")
                 + &paragraph(&format!("  {violation}"), 4)
                 + &replay.map_or_else(String::new, |replay| {
-                    format!("\n  in the world, and not within the bounds: {replay}")
+                    format!("\n  found only in simulation; replay with: {replay}")
                 })
         }
         (Judgement::Safe, None) => {
-            paragraph(&format!("{design}: safe as it stands within {within}"), 2) + "\n\n"
+            paragraph(&format!("{design}: safe within {within}"), 2) + "\n\n"
         }
         (_, None) => paragraph(
             &format!(
-                "{design}: NOT EXHAUSTED: whether it is safe as it stands is not known, so nothing \
-                 was taken away from it. It was interrupted, or a search within {within} needs \
-                 more --memory-mib"
+                "{design}: NOT EXHAUSTED: ablation needs a safe design, but the check did not \
+                 finish. It was interrupted or needs a higher --memory-mib to cover {within}"
             ),
             2,
         ),
@@ -108,7 +107,7 @@ fn settings(ablation: &Ablation) -> impl Iterator<Item = (SettingId, &[Ablated])
     ablation.ablated.chunk_by(is_same).map(|values| (values[0].change.setting, values))
 }
 
-/// What a finding rests on.
+/// Formats the evidence for a finding.
 fn behind(finding: &Finding) -> String {
     match finding {
         Finding::LoadBearing { violation, steps, .. } => {
@@ -120,7 +119,7 @@ fn behind(finding: &Finding) -> String {
             )
         }
         Finding::LoadBearingInTheWorld(Objection { violation, replay, .. }) => {
-            format!("{violation}, in the world and not within the bounds: {replay}")
+            format!("{violation}; found only in simulation; replay with: {replay}")
         }
         Finding::Covered { by } => {
             let named: Vec<_> = by.iter().take(COVERS_MAX).map(covered).collect();
@@ -131,42 +130,42 @@ fn behind(finding: &Finding) -> String {
             named.join("; ") + &rest
         }
         Finding::NotNeeded => {
-            "nothing breaks, and no other single safeguard explains it".to_owned()
+            "no violation, and no single safeguard covers it".to_owned()
         }
         Finding::NotExercised => {
-            "not asked for, or no difference: says nothing about safety".to_owned()
+            "affected no step; not evidence of safety".to_owned()
         }
         Finding::Unexplained => {
-            "nothing breaks; whether another safeguard covers it was not looked at".to_owned()
+            "no violation so far; the analysis did not finish".to_owned()
         }
-        Finding::NotExhausted => "a search ran out of memory, so nothing is known".to_owned(),
-        Finding::NotLookedAt => "interrupted before it was known".to_owned(),
+        Finding::NotExhausted => "the search ran out of memory".to_owned(),
+        Finding::NotLookedAt => "interrupted before it was checked".to_owned(),
     }
 }
 
 fn covered(by: &Cover) -> String {
     let Cover { change, invariant } = by;
-    format!("by {}: with {} there, {invariant} breaks", change.setting, value(change.to))
+    format!("by {}: if that is {}, {invariant} breaks", change.setting, value(change.to))
 }
 
-/// Which changes break something together, as a table that Markdown understands, too.
+/// Formats the unsafe pairs as a Markdown table.
 fn pairs(pairs: &[Pair]) -> String {
     if pairs.is_empty() {
-        return "\nno two changes break something that neither breaks alone\n".to_owned();
+        return "\nno pair of changes is unsafe only in combination\n".to_owned();
     }
-    let header = ["one change", "with another", "breaks", "steps"].map(str::to_owned);
+    let header = ["first change", "second change", "breaks", "steps"].map(str::to_owned);
     let rows = pairs.iter().map(|pair| {
         let [one, other] = pair.changes.map(change);
         [one, other, pair.violation.invariant.to_string(), pair.steps.to_string()]
     });
     let rows: Vec<_> = std::iter::once(header).chain(rows).map(Vec::from).collect();
-    format!("\npairs that break something together, and not alone\n\n{}", table(&rows))
+    format!("\npairs that are unsafe only in combination\n\n{}", table(&rows))
 }
 
 fn summary(ablation: &Ablation) -> String {
     let mut text = String::new();
     if !ablation.is_complete {
-        let _ = writeln!(text, "PARTIAL: it was interrupted, so this is not all there is to know");
+        let _ = writeln!(text, "PARTIAL: interrupted; the results are incomplete");
     }
     let strongest: Vec<_> =
         settings(ablation).map(|(_, values)| values.iter().map(Rank::of).min()).collect();
@@ -181,18 +180,18 @@ fn summary(ablation: &Ablation) -> String {
         counts.collect::<Vec<_>>().join(", ")
     );
     let _ = writeln!(text, "{}", paragraph(&line, 2));
-    let line = format!("each value within {}{}", bounds(&ablation.bounds), fewer(ablation));
+    let line = format!("each value was checked within {}{}", bounds(&ablation.bounds), fewer(ablation));
     let _ = writeln!(text, "{}", paragraph(&line, 2));
     let _ = match ablation.runs {
-        0 => writeln!(text, "in the world: nothing was tried"),
+        0 => writeln!(text, "simulation: skipped"),
         runs => {
             let runs = if runs == 1 { "1 run".to_owned() } else { format!("{runs} runs") };
-            writeln!(text, "in the world: {runs} of each value that is covered or not needed")
+            writeln!(text, "simulation: {runs} for each covered or unneeded value")
         }
     };
     let _ = write!(
         text,
-        "searches: {} made, {} spared; {:.1} s",
+        "searches: {} run, {} reused; {:.1} s",
         ablation.searches, ablation.searches_spared, ablation.seconds
     );
     text
@@ -204,7 +203,8 @@ fn fewer(ablation: &Ablation) -> String {
     let fewer = counts().filter(|count| *count < ablation.bounds.len()).count();
     match (fewer, counts().min()) {
         (1.., Some(fewest)) => format!(
-            "; {fewer} of {} within fewer, at least {fewest}: what would take hours there is left out",
+            "; {fewer} of {} values used fewer bounds (at least {fewest}), because the rest would \
+             take hours",
             ablation.ablated.len()
         ),
         _ => String::new(),
@@ -242,8 +242,8 @@ mod tests {
             },
         );
         let text = ablation(&found, false);
-        assert!(text.contains("PARTIAL: it was interrupted"), "{text}");
-        assert!(text.contains("interrupted before it was known"), "{text}");
+        assert!(text.contains("PARTIAL: interrupted"), "{text}");
+        assert!(text.contains("interrupted before it was checked"), "{text}");
         assert!(text.contains(" not known, 0 not needed, "), "{text}");
     }
 }

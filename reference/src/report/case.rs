@@ -1,4 +1,4 @@
-//! What the checker and the zoo say, one by one: for machines that keep count of tests.
+//! Results of `check` and `zoo` as test cases for CI.
 
 use holdover_harness::report::case::{Came, Case};
 use holdover_model::check::{Judgement, Verdict};
@@ -6,14 +6,14 @@ use holdover_model::invariant::InvariantId;
 
 use crate::zoo::Specimen;
 
-/// A case for each invariant, and one for whether everything within the bounds was looked at.
+/// Returns one case per invariant, and one for whether the search finished.
 pub fn of_verdict(verdict: &Verdict) -> Vec<Case> {
     let group = format!("{}.check", verdict.design);
     let exhausted = match verdict.verdict {
-        Judgement::NotExhausted => Came::failed("not everything within the bounds was looked at"),
+        Judgement::NotExhausted => Came::failed("the search did not exhaust its bounds"),
         _ => Came::Passed,
     };
-    let meaning = "Everything within the bounds was looked at, or something is broken.";
+    let meaning = "The search exhausts its bounds or finds a violation.";
     let exhausted = Case::new(&group, "exhausted", meaning, exhausted);
     let of_invariant = InvariantId::ALL.iter().map(|invariant| {
         let came = match (&verdict.counterexample, verdict.verdict) {
@@ -23,15 +23,15 @@ pub fn of_verdict(verdict: &Verdict) -> Vec<Case> {
                 file: None,
             },
             (None, Judgement::Safe) => Came::Passed,
-            (Some(_), _) => Came::Skipped { why: "the search ended when another one broke".into() },
-            (None, _) => Came::Skipped { why: "not everything was looked at".into() },
+            (Some(_), _) => Came::Skipped { why: "the search stopped at another invariant's violation".into() },
+            (None, _) => Came::Skipped { why: "the search was incomplete".into() },
         };
         Case::new(&group, invariant.as_str(), invariant.holds_when(), came)
     });
     of_invariant.chain([exhausted]).collect()
 }
 
-/// A case for each design: whether it is as safe, or as broken, as it is known to be.
+/// Returns one case per design, which passes if the verdict is the expected one.
 pub fn of_zoo(specimens: &[Specimen]) -> Vec<Case> {
     let case = |specimen: &Specimen| {
         let expected = specimen.expected.first().map_or("safe", |invariant| invariant.as_str());
@@ -40,7 +40,7 @@ pub fn of_zoo(specimens: &[Specimen]) -> Vec<Case> {
         } else {
             Came::failed(format!("expected {expected}, found {}", specimen.found))
         };
-        Case::new("zoo", &specimen.design, &format!("It is known to be {expected}."), came)
+        Case::new("zoo", &specimen.design, &format!("The expected result is {expected}."), came)
     };
     specimens.iter().map(case).collect()
 }

@@ -1,4 +1,4 @@
-//! What an exhaustive check has found, for people: a verdict, a counterexample, the zoo's table.
+//! Text reports of model checking: verdicts, counterexamples and the zoo table.
 
 use std::fmt::Write;
 
@@ -16,18 +16,17 @@ pub fn verdict(verdict: &Verdict) -> String {
         (Some(found), _) => {
             let _ = writeln!(text, "{design}: {} is broken", found.violation.invariant);
             let _ = writeln!(text, "\nthe shortest counterexample, {} steps\n", found.steps.len());
-            let _ = writeln!(text, "{found}\n\nfound within");
+            let _ = writeln!(text, "{found}\n\nbounds searched");
         }
         (None, Judgement::NotExhausted) => {
             let _ = writeln!(
                 text,
-                "{design}: NOT EXHAUSTED: no violation was found, but not everything was looked \
-                 at, so this says nothing about safety. Give it more --memory-mib, or less to \
-                 explore"
+                "{design}: NOT EXHAUSTED: no violation was found, but the search was incomplete, \
+                 so the design may be unsafe. Raise --memory-mib or use smaller bounds"
             );
         }
         (None, _) => {
-            let _ = writeln!(text, "{design}: safe within");
+            let _ = writeln!(text, "{design}: safe within these bounds");
         }
     }
     for report in &verdict.bounds {
@@ -40,14 +39,14 @@ pub fn verdict(verdict: &Verdict) -> String {
     if verdict.verdict == Judgement::Safe && !not_exercised.is_empty() {
         let names: Vec<_> = not_exercised.iter().map(|setting| setting.to_string()).collect();
         let line = format!(
-            "had no say within these bounds, so that nothing is shown of them: {}",
+            "not exercised within these bounds, and therefore not verified: {}",
             names.join(", ")
         );
         let _ = writeln!(text, "{}", paragraph(&line, 2));
     }
     let _ = write!(
         text,
-        "in all: {} states of {} generated, {:.1} s, {:.0} MiB at most",
+        "total: {} distinct states of {} generated, {:.1} s, peak memory {:.0} MiB",
         verdict.unique_states(),
         verdict.generated_states(),
         verdict.seconds(),
@@ -67,7 +66,7 @@ fn bound(report: &BoundReport, wants_symmetry: bool) -> String {
     )
 }
 
-/// Where a search stands, in a few words.
+/// Formats the progress of a search.
 pub fn progress(progress: &Progress<'_>) -> String {
     format!(
         "{} states, {:.0} states/s, depth {}, frontier {}, {} MiB",
@@ -79,7 +78,7 @@ pub fn progress(progress: &Progress<'_>) -> String {
     )
 }
 
-/// The zoo as a table that Markdown understands, too.
+/// Formats the zoo's results as a Markdown table.
 pub fn zoo(specimens: &[Specimen]) -> String {
     let header = ["design", "expected", "found", "steps", "states", ""].map(str::to_owned);
     let rows = specimens.iter().map(|specimen| {
@@ -96,7 +95,7 @@ pub fn zoo(specimens: &[Specimen]) -> String {
     table(&std::iter::once(header).chain(rows).map(Vec::from).collect::<Vec<_>>())
 }
 
-/// What the zoo says in one line.
+/// Summarizes the zoo's results in one line.
 pub fn zoo_summary(specimens: &[Specimen], seconds: f64) -> String {
     let differing: Vec<_> = specimens
         .iter()
@@ -105,8 +104,8 @@ pub fn zoo_summary(specimens: &[Specimen], seconds: f64) -> String {
         .collect();
     let broken = specimens.iter().filter(|specimen| specimen.counterexample_steps.is_some());
     let agreement = match differing.as_slice() {
-        [] => "every answer is the expected one".to_owned(),
-        names => format!("{} differ from what they expect: {}", names.len(), names.join(", ")),
+        [] => "all verdicts are as expected".to_owned(),
+        names => format!("{} with an unexpected verdict: {}", names.len(), names.join(", ")),
     };
     format!("{} designs, {} broken, {seconds:.1} s; {agreement}", specimens.len(), broken.count())
 }

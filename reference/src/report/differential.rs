@@ -1,4 +1,4 @@
-//! Where the checker and the world agree about designs, and where they do not.
+//! Reports of differential testing between the model checker and the simulator.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -11,11 +11,11 @@ use crate::directed::NotShown;
 use holdover_harness::report::table::table;
 use holdover_harness::sweep::Failure;
 
-/// A design that the checker calls safe, as a file with what differs from the defaults; how a run
-/// breaks it; and the commands that show both.
+/// Formats a design that the checker finds safe but that fails in simulation: its non-default
+/// settings, the failure, and the commands that reproduce both results.
 pub fn disagreement(design: &Design, failure: &Failure) -> String {
     let mut text =
-        "the checker calls this design safe, and the world breaks it; as random.toml:\n\n"
+        "this design passes model checking but fails in simulation; save it as random.toml:\n\n"
             .to_owned();
     for change in Design::default().differences(design) {
         let _ = writeln!(text, "{change}");
@@ -31,22 +31,21 @@ pub fn disagreement(design: &Design, failure: &Failure) -> String {
     text
 }
 
-/// How many designs there are of each kind, and what is behind it, as a table that Markdown
-/// understands, too.
+/// Formats the number of designs with each outcome as a Markdown table.
 pub fn agreements<'a>(found: impl IntoIterator<Item = &'a Agreement>) -> String {
     let mut counts: BTreeMap<(usize, &str, String), u64> = BTreeMap::new();
     for agreement in found {
         let (place, kind, reason) = kind(agreement);
         *counts.entry((place, kind, reason)).or_default() += 1;
     }
-    let header = ["the checker and the world", "because", "designs"].map(str::to_owned);
+    let header = ["checker and simulation", "because", "designs"].map(str::to_owned);
     let row = |((_, kind, reason), count): ((usize, &str, String), u64)| {
         vec![kind.to_owned(), reason, count.to_string()]
     };
     table(&std::iter::once(header.to_vec()).chain(counts.into_iter().map(row)).collect::<Vec<_>>())
 }
 
-/// The place of a kind in the table, its name, and what is behind it.
+/// Returns an outcome's position in the table, its name and its cause.
 fn kind(agreement: &Agreement) -> (usize, &'static str, String) {
     match agreement {
         Agreement::Safe => (0, "agree: safe", String::new()),
@@ -54,13 +53,13 @@ fn kind(agreement: &Agreement) -> (usize, &'static str, String) {
         Agreement::CheckerOnly { invariant, why_not, .. } => {
             let why_not = match why_not {
                 Some(NotShown::NotInTheWorld(why_not)) => why_not.as_str(),
-                Some(_) => "not found in the world, nor by plans made from the counterexample",
-                None => "not found in the world",
+                Some(_) => "not reproduced by sweeps or by plans derived from the counterexample",
+                None => "not reproduced in simulation",
             };
-            (2, "only the checker breaks it", format!("{invariant}: {why_not}"))
+            (2, "broken only in the checker", format!("{invariant}: {why_not}"))
         }
         Agreement::WorldOnly(failure) => {
-            (3, "only the world breaks it", failure.finding.class().to_owned())
+            (3, "broken only in simulation", failure.finding.class().to_owned())
         }
         Agreement::NotExhausted => (4, "not exhausted", String::new()),
     }

@@ -1,4 +1,4 @@
-//! What became of a counterexample in the world, for people and for programs.
+//! The report of `check --replay-in-world`.
 
 use std::path::{Path, PathBuf};
 
@@ -11,10 +11,10 @@ use holdover_harness::report::{Page, terminal};
 use holdover_harness::sweep::Shown;
 use holdover_harness::system::AnySystem;
 
-/// What became of a counterexample in the world.
+/// The result of reproducing a counterexample in simulation.
 #[derive(Clone, Debug)]
 pub enum InWorld {
-    /// A plan shows it.
+    /// A plan reproduces it.
     Shown {
         /// The system that has run.
         system: AnySystem,
@@ -25,16 +25,16 @@ pub enum InWorld {
         /// Where it was saved.
         saved: Option<PathBuf>,
     },
-    /// None does.
+    /// No plan reproduces it.
     NotShown(NotShown),
 }
 
-/// The same as data.
+/// The serializable form of [`InWorld`].
 #[derive(Clone, Debug, Serialize)]
 pub struct InWorldReport<'a> {
     /// Whether a plan breaks the invariant that the counterexample breaks.
     pub shown: bool,
-    /// Why none does.
+    /// The reason if no plan does.
     pub why_not: Option<String>,
     /// How many plans were tried.
     pub tried: Option<u64>,
@@ -45,7 +45,7 @@ pub struct InWorldReport<'a> {
 }
 
 impl InWorld {
-    /// Runs the plan that was found once more, to have its timeline.
+    /// Replays the plan, if one was found, to record its timeline.
     pub fn new(design: &Design, found: Result<Found, NotShown>) -> Self {
         match found {
             Ok(Found { plan, tried, .. }) => {
@@ -61,7 +61,7 @@ impl InWorld {
     ///
     /// # Errors
     ///
-    /// When it cannot be written.
+    /// Returns an error if the file cannot be written.
     pub fn save(mut self, folder: &Path) -> Result<Self, PlanError> {
         if let Self::Shown { shown, saved, .. } = &mut self {
             *saved = Some(shown.saved.save(folder)?);
@@ -69,7 +69,7 @@ impl InWorld {
         Ok(self)
     }
 
-    /// The same as data.
+    /// Returns the serializable report.
     pub fn data(&self) -> InWorldReport<'_> {
         match self {
             Self::Shown { shown, tried, saved, .. } => InWorldReport {
@@ -94,18 +94,18 @@ impl InWorld {
 }
 
 impl InWorld {
-    /// The same for people.
+    /// Formats the text report.
     pub fn told(&self, page: Page) -> String {
         let (system, shown, tried, saved) = match self {
             Self::Shown { system, shown, tried, saved } => (system, shown, tried, saved),
-            Self::NotShown(why_not) => return format!("not shown in the world: {why_not}"),
+            Self::NotShown(why_not) => return format!("not reproduced in simulation: {why_not}"),
         };
         let finding = &shown.saved.expected.finding;
         let told = terminal::replay(system, shown, None, page);
         let saved = saved.as_ref().map_or_else(
-            || "--save DIR keeps the plan".to_owned(),
+            || "use --save DIR to save the plan".to_owned(),
             |path| format!("saved as {0}\nreplay with: holdover replay {0}", path.display()),
         );
-        format!("in the world: {finding}, after {tried} plans\n\n{}\n{saved}", told.trim_end())
+        format!("reproduced in simulation: {finding} (plans tried: {tried})\n\n{}\n{saved}", told.trim_end())
     }
 }

@@ -1,4 +1,4 @@
-//! What the checker, its neighbours and the zoo say, for people and for programs.
+//! Text and JSON reports for `check`, `ablate`, `repair` and `zoo`.
 
 pub mod ablate;
 pub mod case;

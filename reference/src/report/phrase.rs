@@ -1,4 +1,4 @@
-//! How bounds, values and long sentences are put where there are many of them.
+//! Compact formatting of bounds and values, and line wrapping.
 
 use holdover_model::check::{Bounds, Budget};
 use holdover_model::design::binds::Binds;
@@ -7,16 +7,16 @@ use holdover_model::design::change::{Change, SettingValue};
 /// How wide a line may be.
 const COLUMNS: usize = 110;
 
-/// Bounds in words: how many, and the one in which most can happen.
+/// Summarizes bounds by their number and the largest one.
 pub(super) fn bounds(bounds: &[Bounds]) -> String {
     match (bounds, bounds.iter().max_by_key(|bounds| happenings(bounds))) {
         ([only], _) => only.to_string(),
-        (several, Some(largest)) => format!("{} bounds, the largest {largest}", several.len()),
+        (several, Some(largest)) => format!("{} bounds (largest: {largest})", several.len()),
         (_, None) => "no bounds".into(),
     }
 }
 
-/// How much there is to happen within a bound.
+/// A rough measure of a bound's size.
 fn happenings(bounds: &Bounds) -> u32 {
     let budgets: u32 = Budget::ALL.iter().map(|budget| u32::from(bounds.budgets[*budget])).sum();
     let counts: u32 =
@@ -32,7 +32,7 @@ pub(super) fn count(n: usize, what: &str) -> String {
     }
 }
 
-/// A value as short as it can be said.
+/// Formats a value compactly.
 pub(super) fn value(value: SettingValue) -> String {
     let SettingValue::Fields(binds) = value else { return value.to_string() };
     let (covered, missing): (Vec<&str>, Vec<&str>) =
@@ -44,7 +44,7 @@ pub(super) fn value(value: SettingValue) -> String {
     }
 }
 
-/// A change as short as it can be said.
+/// Formats a change compactly.
 pub(super) fn change(change: Change) -> String {
     match change.to {
         SettingValue::Fields(_) => format!("{}: {}", change.setting, value(change.to)),
@@ -52,7 +52,7 @@ pub(super) fn change(change: Change) -> String {
     }
 }
 
-/// A text in lines that are not too long, all but the first with so many blanks before them.
+/// Wraps `text` with a hanging indent.
 pub(super) fn paragraph(text: &str, indent: usize) -> String {
     let mut folded = String::new();
     let mut column = 0;
@@ -119,6 +119,6 @@ mod tests {
         let large = Bounds::default().with(Budget::Losses, 2);
         assert_eq!(bounds(std::slice::from_ref(&small)), small.to_string());
         let both = bounds(&[large.clone(), small]);
-        assert_eq!(both, format!("2 bounds, the largest {large}"));
+        assert_eq!(both, format!("2 bounds (largest: {large})"));
     }
 }

@@ -1,4 +1,4 @@
-//! What would make a design safe, or why nothing does: for people and for programs.
+//! Text and JSON reports of a repair search.
 
 use std::fmt::{self, Write};
 
@@ -12,16 +12,16 @@ use serde::Serialize;
 
 use super::phrase::{self, bounds, count, paragraph};
 
-/// A team's file with a repair in it.
+/// A design file with a repair applied.
 #[derive(Clone, Debug, Serialize)]
 pub struct Edited {
     /// The whole file.
     pub toml: String,
-    /// The lines that differ from the file as it was.
+    /// The diff against the original file.
     pub diff: String,
 }
 
-/// What was found, as changes of a team's file.
+/// The results of a repair search, as edits of the design file.
 #[derive(Clone, Debug)]
 pub struct Proposal<'a> {
     found: &'a Repairs,
@@ -29,17 +29,17 @@ pub struct Proposal<'a> {
     demanded: &'a Design,
     /// The file with each repair, the cheapest first.
     pub repaired: Vec<Edited>,
-    /// The file with the answer that is safe, where there is no repair.
+    /// The file with the safe fallback, if there is no repair.
     pub safe_answer: Option<Edited>,
 }
 
 impl<'a> Proposal<'a> {
-    /// What was found for a design, as changes of the text in which it is written, if only with
-    /// other claims than those that are `demanded`.
+    /// Applies each repair to `text`, the source of the design. The claims in `demanded` can differ
+    /// from those in `text`.
     ///
     /// # Panics
     ///
-    /// When the text is not a design.
+    /// Panics if `text` is not a valid design.
     pub fn new(found: &'a Repairs, demanded: &'a Design, text: &str) -> Self {
         let written = Design::from_toml("the design", text).expect("the text was read before");
         let edited = |repair: &Repair| {
@@ -56,12 +56,11 @@ impl<'a> Proposal<'a> {
         }
     }
 
-    /// The same for programs: what was found, and beside the changes of each repair the new file
-    /// and how it differs.
+    /// Returns the JSON report, with the edited file and its diff for each repair.
     ///
     /// # Errors
     ///
-    /// When it cannot be said in JSON.
+    /// Returns an error if serialization fails.
     pub fn json(&self) -> Result<serde_json::Value, serde_json::Error> {
         let mut object = serde_json::to_value(self.found)?;
         for (index, edited) in self.repaired.iter().enumerate() {
@@ -73,7 +72,7 @@ impl<'a> Proposal<'a> {
         Ok(object)
     }
 
-    /// A repair, or the safe answer: its changes, what they cost, and the file with them.
+    /// Formats the changes, costs and diff of a repair or the safe fallback.
     fn changes(&self, repair: &Repair, edited: &Edited) -> String {
         let mut text = String::new();
         for change in &repair.changes {
@@ -86,7 +85,7 @@ impl<'a> Proposal<'a> {
         }
         let runs = match repair.runs {
             0 => String::new(),
-            runs => format!(", and {runs} runs in the world"),
+            runs => format!(", and {runs} simulated runs"),
         };
         let within = bounds(&repair.within);
         let within = format!("  verified: every interleaving within {within}{runs}");
@@ -103,7 +102,7 @@ impl<'a> Proposal<'a> {
         each.collect::<Vec<_>>().join("\n")
     }
 
-    /// Why there is no repair, and what can be had instead.
+    /// Explains why there is no repair, and formats the safe fallback.
     fn impossible(&self, found: &Impossible) -> String {
         let design = &self.found.design;
         let mut text = String::new();
@@ -111,11 +110,10 @@ impl<'a> Proposal<'a> {
             let _ = writeln!(text, "{}", paragraph(&line, 4));
         };
         line(if found.is_proved {
-            format!("{design} CANNOT BE REPAIRED: whatever may be changed, something breaks")
+            format!("{design} CANNOT BE REPAIRED: every allowed combination of changes is unsafe")
         } else {
             format!(
-                "{design}: NO REPAIR WAS FOUND: it may take more changes, or more --memory-mib, than \
-                 were allowed"
+                "{design}: NO REPAIR WAS FOUND: try a higher --changes or --memory-mib"
             )
         });
         for claim in &found.unmet {
@@ -123,20 +121,19 @@ impl<'a> Proposal<'a> {
             let wanted = phrase::change(Change { setting, to: self.demanded.value(setting) });
             let kept = phrase::value(to);
             line(if claim.is_proved {
-                format!("  cannot be met: {wanted}; what can be kept is {kept}")
+                format!("  cannot be met: {wanted}; attainable: {kept}")
             } else {
-                format!("  not known to be met: {wanted}; what can surely be kept is {kept}")
+                format!("  undecided: {wanted}; attainable: {kept}")
             });
         }
         for setting in &found.because {
-            line(format!("  in the way, and fixed: {}", phrase::change(*setting)));
+            line(format!("  blocked by fixed setting: {}", phrase::change(*setting)));
         }
-        line(format!("  what stays: {}", found.violation));
+        line(format!("  remaining violation: {}", found.violation));
         let (Some(answer), Some(edited)) = (&found.safe_answer, &self.safe_answer) else {
-            return text + "no safe answer was found either\n";
+            return text + "no safe fallback was found either\n";
         };
-        text + "\nthe safe answer: nobody takes over automatically, and no more is claimed than can be \
-                kept\n"
+        text + "\nsafe fallback: disable automatic takeover and claim only attainable guarantees\n"
             + &self.changes(answer, edited)
     }
 }
@@ -148,17 +145,17 @@ impl fmt::Display for Proposal<'_> {
             (Judgement::Safe, _) => {
                 let within = bounds(within);
                 let line =
-                    format!("{design}: safe as it stands, nothing to repair, within {within}");
+                    format!("{design}: no repair needed; safe within {within}");
                 writeln!(f, "{}", paragraph(&line, 2))?;
             }
             (_, Some(violation)) => {
                 let line = paragraph(&format!("  {violation}"), 4);
-                writeln!(f, "{design} is BROKEN as it stands\n{line}")?;
+                writeln!(f, "{design} is BROKEN\n{line}")?;
             }
             (_, None) => {
                 let line = format!(
-                    "{design}: NOT EXHAUSTED: whether it is broken as it stands is not known. It was \
-                     interrupted, or a search needs more --memory-mib"
+                    "{design}: NOT EXHAUSTED: the check of the original design was interrupted or \
+                     needs a higher --memory-mib"
                 );
                 writeln!(f, "{}", paragraph(&line, 2))?;
             }
@@ -176,15 +173,15 @@ impl fmt::Display for Proposal<'_> {
     }
 }
 
-/// What would be a repair, were it not for a run in the world.
+/// Formats a candidate that failed only in simulation.
 fn refused(refused: &Refused) -> String {
     let Refused { changes, objection: Objection { violation, replay, .. } } = refused;
     let changes: Vec<_> = changes.iter().map(|change| phrase::change(*change)).collect();
     let what = match changes.as_slice() {
-        [] => "as it stands".to_owned(),
-        changes => format!("no repair: {}", changes.join(", ")),
+        [] => "original design".to_owned(),
+        changes => format!("rejected candidate {}", changes.join(", ")),
     };
-    let line = format!("{what}: safe within every bound, and broken in the world by {violation}");
+    let line = format!("{what}: safe within every bound, but a simulated run breaks {violation}");
     format!("{}\n  {replay}", paragraph(&line, 2))
 }
 
@@ -193,14 +190,13 @@ fn summary(found: &Repairs) -> String {
     if !found.is_complete {
         let repairs = count(found.repairs.len(), "repair");
         let line =
-            format!("PARTIAL: it was interrupted; {repairs} found so far, there may be others");
+            format!("PARTIAL: interrupted; {repairs} found so far, and more may exist");
         let _ = writeln!(text, "{line}");
     }
     if found.undecided > 0 {
         let candidates = count(found.undecided, "candidate");
         let line = format!(
-            "{candidates} not decided: a search needs more --memory-mib; each may be a repair, and \
-             cheaper"
+            "{candidates} ran out of memory; a higher --memory-mib may find a cheaper repair"
         );
         let _ = writeln!(text, "{}", paragraph(&line, 2));
     }
@@ -210,7 +206,7 @@ fn summary(found: &Repairs) -> String {
         }
         let _ = writeln!(
             text,
-            "what a file says of itself (name, summary, source, expect) is left as it is"
+            "the file's name, summary, source and expect fields are unchanged"
         );
     }
     if !found.fixed.is_empty() {
@@ -219,7 +215,7 @@ fn summary(found: &Repairs) -> String {
     }
     let _ = write!(
         text,
-        "candidates: {} judged; searches: {} made, {} spared; {:.1} s",
+        "candidates: {} checked; searches: {} run, {} reused; {:.1} s",
         found.candidates, found.searches, found.searches_spared, found.seconds
     );
     text
@@ -263,7 +259,7 @@ mod tests {
         };
         let partial = repair(&design, &options);
         let said = Proposal::new(&partial, &design, text).to_string();
-        assert!(said.contains("PARTIAL: it was interrupted; 0 repairs found so far"), "{said}");
+        assert!(said.contains("PARTIAL: interrupted; 0 repairs found so far"), "{said}");
         assert!(!said.contains("CANNOT") && !said.contains("cannot be met"), "{said}");
     }
 }

@@ -1,10 +1,10 @@
-//! What searches of the zoo in the world took.
+//! The report of `zoo --simulate`.
 
 use crate::zoo::{Detections, Hunt, Limits, Method, Simulated};
 use holdover_harness::report::table::table;
 
-/// How many runs each kind of search took, as a table that Markdown understands, too: in half of
-/// the cases, and in nine of ten.
+/// Formats the median and 90th percentile of the runs that each search strategy needed, as a
+/// Markdown table.
 pub fn simulated(simulated: &Simulated, limits: Limits) -> String {
     let methods = || Method::ALL.iter().map(|method| method.as_str().to_owned());
     let header = ["design".into(), "invariant".into()].into_iter().chain(methods()).collect();
@@ -31,7 +31,7 @@ pub fn simulated(simulated: &Simulated, limits: Limits) -> String {
     text
 }
 
-/// What the zoo showed in the world, in one line.
+/// Summarizes the results in one line.
 pub fn simulated_summary(simulated: &Simulated, seconds: f64) -> String {
     let found = |method: Method| {
         let is_found = |hunt: &&Hunt| hunt.methods[&method].percentile(50).is_some();
@@ -39,8 +39,8 @@ pub fn simulated_summary(simulated: &Simulated, seconds: f64) -> String {
     };
     let survived = simulated.survivors.iter().filter(|survivor| survivor.found.is_none()).count();
     format!(
-        "{} broken designs: the mix finds {}, the matrix {}, the uniform baseline {}; {survived} of {} \
-         safe designs survived; {seconds:.0} s",
+        "{} broken designs: the default mix finds {}, the matrix {}, the uniform baseline {}; \
+         {survived} of {} safe designs passed; {seconds:.0} s",
         simulated.hunts.len(),
         found(Method::Mix),
         found(Method::Matrix),
