@@ -1,20 +1,23 @@
-//! What must be true of worker takeover and operation identity.
+//! A model of worker takeover and operation identity, with a bounded model checker.
 //!
-//! Everything here is pure: no sockets, no files, no clocks, and no threads but those that search. The crate
-//! `holdover` drives it on a simulated network; nothing here knows that.
+//! Describe a system's safeguards as a [`Design`](design::Design), then [`check`] it. The protocol
+//! uses no sockets, files, clocks or threads, so `holdover` can run the same code in simulation.
 //!
-//! * [`identity`], [`resource`], [`lease`], [`envelope`], [`receipt`]: the words.
+//! * [`design`]: safeguards as settings, read from TOML.
+//! * [`role`]: the protocol as pure state machines, configured by a design.
+//! * [`check`]: the model checker.
+//! * [`ablate`]: finds the safeguards that a design depends on.
+//! * [`repair`]: finds the smallest changes that make a design meet its guarantees.
+//! * [`trial`]: lets ablation and repair confirm their results in simulation.
+//! * [`validate`]: checks that a design could have produced a recorded run.
+//!
+//! Re-exported from `holdover-events`:
+//!
+//! * [`event`]: the built-in event schema.
+//! * [`identity`], [`resource`], [`lease`], [`envelope`], [`receipt`]: the types of event fields.
 //! * [`intent`]: the immutable record of one intended effect, and its hash.
-//! * [`event`]: the evidence vocabulary, in which roles, world and invariants meet.
-//! * [`design`]: the safeguards as settings, each with the function that decides.
-//! * [`role`]: the protocol as pure state machines that ask the design.
-//! * [`invariant`]: what must hold, as folds over events.
-//! * [`check`]: the exhaustive checker.
-//! * [`ablate`]: which safeguards carry the load.
-//! * [`repair`]: the smallest changes that make a design keep what it claims.
-//! * [`trial`]: how those two hear of runs in the world.
-//! * [`validate`]: whether a recorded run is one that a design allows.
-//! * [`parallel`]: independent searches on several threads.
+//! * [`invariant`]: the built-in invariants.
+//! * [`parallel`]: an order-preserving parallel map.
 
 pub mod ablate;
 pub mod check;

@@ -461,6 +461,8 @@ fn is_judged(text: &str) {
 }
 
 proptest! {
+    #![proptest_config(crate::seeded::cases(256))]
+
     #[test]
     fn every_design_survives_a_round_trip(text in document()) {
         let design = Design::from_toml("ours.toml", &text).unwrap();

@@ -9,6 +9,7 @@ mod line;
 mod repair;
 mod role;
 mod sample;
+mod seeded;
 mod snapshot;
 mod validate;
 mod worker;

@@ -39,8 +39,8 @@ fn a_wrong_step_is_named_with_what_would_have_been_allowed() {
     let wrong = validate(&with("authority.epoch = \"per-owner-change\""), &lines).unwrap_err();
     assert_eq!(
         wrong.to_string(),
-        "a says \"lease on r granted to A at epoch 8\", which this design does not allow there. It would have been \
-         \"lease on r granted to A at epoch 7\". It fits `authority.epoch = \"per-acquisition\"`, \
+        "a emitted \"lease on r granted to A at epoch 8\", which the design does not allow at this point. Expected \
+         \"lease on r granted to A at epoch 7\". The event is consistent with `authority.epoch = \"per-acquisition\"`, \
          `authority.epoch = \"none\"` or `authority.restore = \"as-is\"`."
     );
 }

@@ -5,22 +5,22 @@ use serde::{Deserialize, Serialize};
 use crate::identity::{ApprovalId, AttemptId, CallId, OperationId, RunId};
 use crate::intent::IntentHash;
 
-/// What every hop from the agent to the destination carries beside the payload.
+/// The identifiers that accompany a payload from the agent to the destination.
 ///
-/// The operation id is stable across retries, the attempt id changes with every one: so a
-/// trace shows several attempts, and the destination sees one business operation.
+/// The operation id is stable across retries, while the attempt id changes. A trace therefore shows
+/// several attempts, but the destination sees one operation.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Envelope {
     /// The identity that the ledger gave to the intent.
     pub operation_id: OperationId,
-    /// The intent that this operation is.
+    /// The hash of the operation's intent.
     pub intent_hash: IntentHash,
-    /// Which try this is.
+    /// The attempt number.
     pub attempt_id: AttemptId,
-    /// The run that asked.
+    /// The requesting run.
     pub run_id: RunId,
-    /// The tool call that asked.
+    /// The requesting tool call.
     pub call_id: CallId,
-    /// The consent that covers the effect.
+    /// The approval that authorizes the effect.
     pub approval_id: ApprovalId,
 }

@@ -1,9 +1,7 @@
-//! Who and which: the names that appear in evidence.
+//! Identifiers in events.
 //!
-//! Each kind of name is its own type, so that an operation id cannot be handed
-//! over where a run id is meant. That confusion is the second bug this project
-//! exists to find. A name of up to 23 bytes lies in the value itself, and cloning a longer one
-//! copies a pointer.
+//! Each kind has its own type, so that an operation id cannot be confused with a run id. Ids of up
+//! to 23 bytes are stored inline, and cloning a longer one copies a pointer.
 
 use std::fmt;
 
@@ -52,7 +50,7 @@ macro_rules! names {
 names! {
     /// The adapter process that performs operations; it can be paused, crash, be replaced.
     WorkerId
-    /// The program that asks for operations and waits for their answers.
+    /// A client that requests operations and awaits their results.
     AgentId
     /// The identity the ledger gave to one intent; stable across attempts.
     OperationId
@@ -62,14 +60,13 @@ names! {
     StepId
     /// One tool call; a repeated request for the same intent has a new one (`call-44`).
     CallId
-    /// A person's or a policy's consent to one effect (`approval-552`).
+    /// An approval of one effect by a person or policy (`approval-552`).
     ApprovalId
 }
 
-/// One try at dispatching an operation: new each time, counted from 1 by the ledger.
+/// The number of one attempt to dispatch an operation. The ledger counts from 1.
 ///
-/// The number orders the attempts of one operation, so that a destination that is
-/// asked "what became of attempt 1?" can close it and everything before it.
+/// Attempts are ordered, so a destination that reconciles one can close it and all earlier ones.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]

@@ -1,4 +1,4 @@
-//! Who may act, under which epoch, until when.
+//! Leases, epochs and timestamps.
 
 use std::fmt;
 
@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use crate::identity::WorkerId;
 use crate::resource::ResourceId;
 
-/// A fencing token: strictly increasing per resource, new on *every* acquisition.
+/// A fencing token: strictly increasing per resource, and new on *every* acquisition.
 ///
-/// `Epoch(0)` is never issued; it is the epoch of a resource that nobody ever held.
+/// `Epoch(0)` is never issued; it marks a resource that has never been leased.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
@@ -30,10 +30,9 @@ impl fmt::Display for Epoch {
     }
 }
 
-/// A moment on some host's wall clock, in nanoseconds since the Unix epoch.
+/// A time on one host's wall clock, in nanoseconds since the Unix epoch.
 ///
-/// Roles never read a clock. The driver that runs them says what time it is *there*,
-/// so two roles may disagree.
+/// Roles never read a clock. Their driver supplies the local time, which can differ between hosts.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
@@ -49,7 +48,7 @@ impl Timestamp {
         self.unix_ns / 1_000_000
     }
 
-    /// This moment and then some, saturating at the end of time.
+    /// Adds `duration`, saturating on overflow.
     #[must_use]
     pub fn after(self, duration: std::time::Duration) -> Self {
         let added_ns = u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX);
@@ -60,23 +59,22 @@ impl Timestamp {
 /// A lease as the authority recorded it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Lease {
-    /// What may be mutated.
+    /// The leased resource.
     pub resource: ResourceId,
-    /// Who may mutate it.
+    /// The worker that holds the lease.
     pub worker: WorkerId,
-    /// Under which fencing token.
+    /// The fencing token.
     pub epoch: Epoch,
-    /// Until when, by the authority's clock at the moment it committed the grant.
+    /// The expiry time, based on the authority's clock when it committed the grant.
     pub expires_at: Timestamp,
 }
 
-/// What a worker shows with each write: its lease without the expiry, which is the
-/// authority's business.
+/// The worker and epoch presented with each write. Only the authority tracks the expiry.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Holder {
-    /// Who claims to hold the resource.
+    /// The worker that claims the lease.
     pub worker: WorkerId,
-    /// Under which fencing token.
+    /// The fencing token.
     pub epoch: Epoch,
 }
 

@@ -1,25 +1,19 @@
-//! Independent work on several threads, with results in the order of the work.
+//! An order-preserving parallel map.
 
 use std::num::NonZero;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// How many threads this machine runs at once; 1 where it does not tell.
+/// Returns the available parallelism, or 1 if it is unknown.
 pub fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, NonZero::get)
 }
 
-/// Does the same to every item, as many at once as there are threads.
-///
-/// ```
-/// use holdover_events::parallel;
-///
-/// assert_eq!(parallel::map(parallel::cores(), &["one", "three"], |word| word.len()), [3, 5]);
-/// ```
+/// Applies `work` to every item on up to `threads` threads, and returns the results in item order.
 ///
 /// # Panics
 ///
-/// When `work` does.
+/// Panics if `work` panics.
 pub fn map<T: Sync, R: Send>(threads: usize, items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     let next = AtomicUsize::new(0);
     let done = Mutex::new(Vec::with_capacity(items.len()));
@@ -38,4 +32,14 @@ pub fn map<T: Sync, R: Send>(threads: usize, items: &[T], work: impl Fn(&T) -> R
     let mut done = done.into_inner().expect("no thread panics");
     done.sort_by_key(|(index, _)| *index);
     done.into_iter().map(|(_, result)| result).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn results_are_in_item_order_for_any_number_of_threads() {
+        for threads in [0, 1, 2, usize::MAX] {
+            assert_eq!(super::map(threads, &["three", "one", "four"], |word| word.len()), [5, 3, 4]);
+        }
+    }
 }

@@ -14,34 +14,33 @@ pub struct Receipt {
     pub operation_id: OperationId,
     /// The intent whose effect this is.
     pub intent_hash: IntentHash,
-    /// The try that had the effect.
+    /// The attempt that committed.
     pub attempt_id: AttemptId,
-    /// What was changed.
+    /// The changed resource.
     pub resource: ResourceId,
-    /// Who changed it, under which epoch.
+    /// The worker and epoch of the write.
     pub holder: Holder,
     /// The state that was replaced.
     pub version_before: ResourceVersion,
     /// The state that replaced it.
     pub version_after: ResourceVersion,
-    /// What was written, by hash.
+    /// The hash of the written data.
     pub payload_hash: PayloadHash,
 }
 
 impl Receipt {
-    /// Whether this receipt is evidence for that operation *and* that intent.
+    /// Returns `true` if this receipt matches both the operation id *and* the intent.
     ///
-    /// Asking for the operation id alone is how a billing receipt came to prove that a
-    /// webhook was rotated.
+    /// After an id collision, checking the id alone would accept another operation's receipt.
     pub fn binds(&self, operation_id: &OperationId, intent_hash: IntentHash) -> bool {
         self.operation_id == *operation_id && self.intent_hash == intent_hash
     }
 }
 
-/// The evidence that one operation id was claimed for two intents.
+/// Evidence that one operation id was claimed for two intents.
 ///
-/// Neither is dispatched until a person decides: the id can no longer be trusted in
-/// status look-ups, retries or receipts.
+/// Neither is dispatched until an operator intervenes, because lookups, retries and receipts can no
+/// longer trust the id.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct CollisionReceipt {
     /// The id that names two intents.
@@ -50,20 +49,20 @@ pub struct CollisionReceipt {
     pub first_intent_hash: IntentHash,
     /// The intent that came with the same id.
     pub second_intent_hash: IntentHash,
-    /// What the first would change.
+    /// The first intent's resource.
     pub first_target: ResourceId,
-    /// What the second would change.
+    /// The second intent's resource.
     pub second_target: ResourceId,
     /// Whether both write paths are blocked.
     pub dispatch_blocked: bool,
-    /// What has to happen next.
+    /// The required follow-up.
     pub decision: CollisionDecision,
 }
 
-/// What has to happen after a collision.
+/// The required follow-up to a collision.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CollisionDecision {
-    /// A person looks at both effects and decides.
+    /// An operator must review both effects.
     HumanReviewRequired,
 }

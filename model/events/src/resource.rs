@@ -1,18 +1,12 @@
-//! What is mutated, and which state of it.
+//! Resource names and versions.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
-/// The name of one mutable thing at a destination, as `system/environment/resource`.
-///
-/// ```
-/// use holdover_events::resource::ResourceId;
-///
-/// let webhook = ResourceId::new("payments/production/webhook/account-418");
-/// assert_eq!(webhook.to_string(), "payments/production/webhook/account-418");
-/// ```
+/// The name of a resource as `system/environment/resource`, such as
+/// `payments/production/webhook/account-418`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct ResourceId(SmolStr);
@@ -47,15 +41,15 @@ impl From<&str> for ResourceId {
     }
 }
 
-/// Which life of a resource: a resource that was deleted and made again has a new one,
-/// even if its bytes are the same.
+/// The generation of a resource. It changes when the resource is deleted and recreated, even with
+/// the same content.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
 #[serde(transparent)]
 pub struct Incarnation(pub u64);
 
-/// How many effects this incarnation of a resource has seen.
+/// The number of effects applied to one incarnation of a resource.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
@@ -63,7 +57,7 @@ pub struct Incarnation(pub u64);
 pub struct Version(pub u64);
 
 impl Version {
-    /// The version that one more effect makes.
+    /// Returns the version after one more effect.
     #[must_use]
     pub fn next(self) -> Self {
         Self(self.0 + 1)
@@ -72,21 +66,20 @@ impl Version {
 
 /// One exact state of a resource.
 ///
-/// A version alone is not enough to name a state: after a delete and a re-creation the
-/// counter starts again, and an old expectation would match a thing it never saw
-/// (`mem9-ai/drive9#904`).
+/// A version alone is ambiguous: the counter restarts when the resource is recreated, so an old
+/// precondition could match the new resource (`mem9-ai/drive9#904`).
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
 pub struct ResourceVersion {
-    /// Which life of the resource.
+    /// The generation of the resource.
     pub incarnation: Incarnation,
-    /// Which state within that life.
+    /// The version within that generation.
     pub version: Version,
 }
 
 impl ResourceVersion {
-    /// The state that one more effect makes.
+    /// Returns the state after one more effect.
     #[must_use]
     pub fn next(self) -> Self {
         Self { version: self.version.next(), ..self }

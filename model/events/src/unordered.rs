@@ -1,14 +1,14 @@
-//! Sets as whoever compares states has to see them: told from lists, whose order means something.
+//! A serialization marker that distinguishes sets from lists.
 //!
-//! In most wire forms both are the same. So a set of names says that it is one; where nobody asks for
-//! that, it is written like any other.
+//! The model checker ignores the order of marked collections when it compares states. Other
+//! serializers treat the marker as transparent.
 
 use serde::{Serialize, Serializer};
 
-/// What a set calls itself.
+/// The newtype name that marks a set.
 pub const NAME: &str = "Unordered";
 
-/// Things whose order means nothing.
+/// A collection whose order is irrelevant.
 pub struct Unordered<'a, T>(pub &'a T);
 
 impl<T: Serialize> Serialize for Unordered<'_, T> {

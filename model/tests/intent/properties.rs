@@ -118,6 +118,8 @@ fn json(intent: &Intent) -> String {
 }
 
 proptest! {
+    #![proptest_config(crate::seeded::cases(256))]
+
     #[test]
     fn a_record_survives_its_text(intent in intent()) {
         let sealed = intent.clone().seal().unwrap();
@@ -167,7 +169,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(4096))]
+    #![proptest_config(crate::seeded::cases(4096))]
 
     /// The rule behind every refusal: whoever canonicalises the text with any other library
     /// gets the bytes that are hashed here.

@@ -1,30 +1,30 @@
-//! Why a design could not be had.
+//! The error type for designs.
 
-/// Why a design could not be had.
+/// An error loading a design or looking up a setting.
 #[derive(Debug, thiserror::Error)]
 pub enum DesignError {
-    /// No design of that name comes with this crate.
-    #[error("there is no design named {name:?}; the named designs are: {known}")]
+    /// No built-in design has this name.
+    #[error("unknown design {name:?}; built-in designs: {known}")]
     UnknownName {
-        /// The name that was asked for.
+        /// The requested name.
         name: String,
-        /// The names there are.
+        /// The names of the built-in designs.
         known: String,
     },
     /// The text is not a design.
     #[error("{file}:{line}: {problem}")]
     Malformed {
-        /// Where the text came from.
+        /// The file name.
         file: String,
-        /// In which line it is wrong, counted from 1.
+        /// The line of the error, starting at 1.
         line: usize,
-        /// What is wrong, and what would be accepted.
+        /// The problem and the accepted values.
         problem: String,
     },
-    /// No setting of that name exists, or several do.
+    /// The setting name is unknown or ambiguous.
     #[error("{problem}")]
     UnknownSetting {
-        /// What is wrong, and what would be accepted.
+        /// The problem and the accepted values.
         problem: String,
     },
 }

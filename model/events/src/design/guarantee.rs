@@ -1,4 +1,4 @@
-//! What a design claims. Only claims are checked.
+//! The `[guarantee]` section.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,29 +6,29 @@ use crate::design::DesignError;
 use crate::design::refusal::refusal;
 use crate::design::vocabulary::{Section, Setting, Value};
 
-/// What a design claims.
+/// The guarantees that a design claims. Unclaimed guarantees are not checked.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
 #[expect(clippy::struct_excessive_bools, reason = "a claim is made or not")]
 pub struct Guarantee {
-    /// From which moment on the old holder cannot change the resource any more.
+    /// The point in a takeover after which the old holder can no longer write.
     pub fenced_from: FencedFrom,
-    /// Whether an expired lease admits no effect, even if nobody succeeds to it.
+    /// Whether writes under an expired lease are rejected, even without a successor.
     pub expiry: bool,
-    /// Whether a revoked or released lease admits no effect, even if nobody succeeds to it.
+    /// Whether writes under a revoked or released lease are rejected, even without a successor.
     pub revocation: bool,
-    /// Whether a successor takes over without a person.
+    /// Whether a successor takes over without an operator.
     pub automatic_takeover: bool,
-    /// Whether an intent keeps one operation id, whoever retries it.
+    /// Whether an intent keeps the same operation id across all retries.
     pub stable_identity: bool,
-    /// Whether outcomes are definite: unknown leaves only by a reconcile, nothing completes
-    /// without a receipt, and what counts as failed has no effect.
+    /// Whether reported outcomes are reliable: only reconciliation resolves an unknown outcome,
+    /// success requires a receipt, and a failed operation has no effect.
     pub definite_outcomes: bool,
-    /// Whether an epoch that a worker made up admits no effect.
+    /// Whether writes under a forged epoch are rejected.
     pub rejects_invented_epochs: bool,
 }
 
-/// A claim that is made, if nothing is said, or is not.
+/// Declares a boolean claim that defaults to `true`.
 macro_rules! truth {
     ($name:literal: $meaning:literal, true: $if_true:literal, false: $if_false:literal) => {
         Setting {
@@ -47,68 +47,70 @@ impl Guarantee {
     /// The section as data.
     pub const SECTION: Section = Section {
         name: "guarantee",
-        meaning: "What a design claims. Only claims are checked.",
+        meaning: "The guarantees that a design claims. Unclaimed guarantees are not checked.",
         settings: &[
             Setting {
                 name: "fenced-from",
-                meaning: "From which moment on the old holder cannot change the resource any more.",
+                meaning: "The point in a takeover after which the old holder can no longer write.",
                 values: &[
                     Value {
                         name: "ready",
-                        meaning: "The moment the successor is told that it is ready.",
+                        meaning: "When the successor is declared ready.",
                     },
                     Value {
                         name: "grant",
-                        meaning: "The moment the authority records the new lease.",
+                        meaning: "When the authority records the new lease.",
                     },
                     Value {
                         name: "first-write",
-                        meaning: "The moment the successor's first effect commits.",
+                        meaning: "When the successor's first effect commits.",
                     },
                     Value {
                         name: "never",
-                        meaning: "Nothing keeps an old write from landing: people have to.",
+                        meaning: "Never. Operators must prevent stale writes.",
                     },
                 ],
                 listable: &[],
             },
             truth!(
-                "expiry": "Whether an expired lease admits no effect, even if nobody succeeds to it.",
+                "expiry": "Whether writes under an expired lease are rejected, even without a successor.",
                 true: "An effect under an expired lease is a violation.",
-                false: "An expired lease may be used until somebody succeeds to it."
+                false: "An expired lease may be used until there is a successor."
             ),
             truth!(
                 "revocation":
-                    "Whether a revoked or released lease admits no effect, even if nobody succeeds to it.",
+                    "Whether writes under a revoked or released lease are rejected, even without \
+                     a successor.",
                 true: "An effect under a revoked or released lease is a violation.",
-                false: "A revoked or released lease may be used until somebody succeeds to it."
+                false: "A revoked or released lease may be used until there is a successor."
             ),
             truth!(
-                "automatic-takeover": "Whether a successor takes over without a person.",
-                true: "A supervisor's suspicion is enough.",
-                false: "Whoever holds the resource keeps it until a person decides."
+                "automatic-takeover": "Whether a successor takes over without an operator.",
+                true: "The supervisor starts a takeover when it suspects the holder.",
+                false: "The holder keeps the resource until an operator intervenes."
             ),
             truth!(
-                "stable-identity": "Whether an intent keeps one operation id, whoever retries it.",
+                "stable-identity": "Whether an intent keeps the same operation id across all retries.",
                 true: "A second operation id for an intent is a violation.",
-                false: "A retry may be an operation of its own."
+                false: "A retry may get a new operation id."
             ),
             truth!(
                 "definite-outcomes":
-                    "Whether outcomes are definite: unknown leaves only by a reconcile, nothing \
-                     completes without a receipt, and what counts as failed has no effect.",
-                true: "An outcome that is concluded from silence is a violation.",
-                false: "Silence may be taken for an answer."
+                    "Whether reported outcomes are reliable: only reconciliation resolves an \
+                     unknown outcome, success requires a receipt, and a failed operation has no \
+                     effect.",
+                true: "Inferring an outcome from a timeout is a violation.",
+                false: "A timeout may be treated as success or failure."
             ),
             truth!(
-                "rejects-invented-epochs": "Whether an epoch that a worker made up admits no effect.",
+                "rejects-invented-epochs": "Whether writes under a forged epoch are rejected.",
                 true: "An effect under an epoch that was never issued to its worker is a violation.",
-                false: "Workers are taken to be honest about their epochs."
+                false: "Workers are trusted not to forge epochs."
             ),
         ],
     };
 
-    /// Whether a design that keeps these claims keeps the others, too.
+    /// Returns `true` if these claims imply `other`.
     #[doc(hidden)]
     pub fn includes(self, other: Self) -> bool {
         let each = [
@@ -118,16 +120,16 @@ impl Guarantee {
             (self.definite_outcomes, other.definite_outcomes),
             (self.rejects_invented_epochs, other.rejects_invented_epochs),
         ];
-        // From when on an old holder is fenced is not compared: a successor may write early.
+        // Fencing points are not ordered, because a successor may write early.
         (self.fenced_from == other.fenced_from || other.fenced_from == FencedFrom::Never)
             && each.iter().all(|(ours, theirs)| *ours || !theirs)
     }
 
-    /// These claims with another value for one of them, given as `claim=value`.
+    /// Overrides one claim, given as `claim=value`.
     ///
     /// # Errors
     ///
-    /// When there is no such claim or value: one line with what would be accepted.
+    /// Returns an error that lists the accepted names if the claim or value is unknown.
     pub fn demand(self, demand: &str) -> Result<Self, DesignError> {
         let unknown = |problem| DesignError::UnknownSetting { problem };
         let (name, word) = demand.split_once('=').ok_or_else(|| {
@@ -161,18 +163,18 @@ impl Default for Guarantee {
     }
 }
 
-/// From which moment on the old holder cannot change the resource any more.
+/// The point in a takeover after which the old holder can no longer write.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FencedFrom {
-    /// The moment the authority records the new lease.
+    /// When the authority records the new lease.
     Grant,
-    /// The moment the successor is told that it is ready.
+    /// When the successor is declared ready.
     #[default]
     Ready,
-    /// The moment the successor's first effect commits.
+    /// When the successor's first effect commits.
     FirstWrite,
-    /// No moment: nothing keeps an old write from landing.
+    /// Stale writes are never guaranteed to be rejected.
     Never,
 }
 

@@ -1,9 +1,9 @@
-//! What is said of a word that is not known: what would be accepted, and what may have been meant.
+//! Error messages for unknown names, with a suggestion and the accepted values.
 
-/// No more than this of a wrong word is repeated.
+/// The maximum number of input characters quoted in a message.
 const WORD_CHARS_MAX: usize = 40;
 
-/// That a word is not known, the nearest one that is, and all that are.
+/// Formats an error for the unknown `word`, which should have been `what` (such as "a setting").
 pub fn refusal<'a>(word: &str, what: &str, accepted: impl Iterator<Item = &'a str>) -> String {
     let accepted: Vec<_> = accepted.collect();
     let near = match nearest(word, &accepted) {
@@ -27,14 +27,14 @@ fn nearest<'a>(word: &str, known: &[&'a str]) -> Option<&'a str> {
         .map(|(_, known)| *known)
 }
 
-/// A word as it was said, if it is not too long.
+/// Quotes a word, truncating it if it is long.
 pub fn quoted(word: &str) -> String {
     let short = short(word);
     let rest = if short.len() < word.len() { "..." } else { "" };
     format!("{short:?}{rest}")
 }
 
-/// No more of a word than is repeated.
+/// Truncates a word to the length that messages quote.
 pub fn short(word: &str) -> &str {
     word.char_indices().nth(WORD_CHARS_MAX).map_or(word, |(end, _)| &word[..end])
 }

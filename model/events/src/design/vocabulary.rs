@@ -1,4 +1,4 @@
-//! The vocabulary of design files as data: sections, their settings, and the words for their values.
+//! The schema of design files: sections, settings and values.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use std::fmt;
 pub struct Section {
     /// Its name in the file.
     pub name: &'static str,
-    /// What its settings are about.
+    /// Its description.
     pub meaning: &'static str,
     /// Its settings.
     pub settings: &'static [Setting],
@@ -18,11 +18,11 @@ pub struct Section {
 pub struct Setting {
     /// Its name in the file.
     pub name: &'static str,
-    /// What it decides.
+    /// Its description.
     pub meaning: &'static str,
     /// Its values; the first one is the safe default.
     pub values: &'static [Value],
-    /// The words of which a list can be given instead of a value; none for most settings.
+    /// The allowed items, if the setting also accepts a list.
     pub listable: &'static [&'static str],
 }
 
@@ -53,18 +53,18 @@ impl Section {
 }
 
 impl Setting {
-    /// Whether its values are true and false, and no words.
+    /// Returns `true` for a boolean setting.
     pub fn is_truth(&self) -> bool {
         self.values.iter().all(|value| matches!(value.name, "true" | "false"))
     }
 }
 
-/// One way in which real systems set a safeguard.
+/// One possible value of a setting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Value {
     /// Its name in the file.
     pub name: &'static str,
-    /// What it means.
+    /// Its description.
     pub meaning: &'static str,
 }
 
@@ -74,7 +74,7 @@ impl fmt::Display for Value {
     }
 }
 
-/// Whether two words are the same, for constants.
+/// String equality for `const` contexts.
 #[doc(hidden)]
 pub const fn is_same(a: &str, b: &str) -> bool {
     let (a, b) = (a.as_bytes(), b.as_bytes());

@@ -17,16 +17,16 @@ use crate::resource::{Incarnation, ResourceVersion, Version};
 const DOMAIN: &[u8] = b"holdover/intent/v1\0";
 
 digest_type! {
-    /// SHA-256 over the canonical bytes of an intent: what makes two requests the same.
+    /// SHA-256 of an intent's canonical bytes. Requests with equal hashes have the same intent.
     IntentHash
 }
 
-/// An intent together with its canonical bytes and their hash; it cannot be changed.
+/// An immutable intent with its canonical bytes and hash.
 ///
-/// Two sealed intents are equal when their canonical bytes are. On the wire only the
-/// record travels: whoever receives it computes bytes and hash for itself.
+/// Equality compares the canonical bytes. Only the record is serialized; the receiver recomputes
+/// the bytes and the hash.
 ///
-/// A retry is the same intent, however its record was written:
+/// A retry is the same intent regardless of how its JSON is formatted:
 ///
 /// ```
 /// use holdover_events::intent::Intent;
@@ -66,8 +66,8 @@ impl SealedIntent {
         &self.record
     }
 
-    /// Stands for an intent of which evidence says no more than its hash. Two of them are equal when their hashes are,
-    /// and differ in every field when those do.
+    /// Creates a placeholder for an intent known only by its hash. Placeholders with equal hashes
+    /// are equal; others differ in every field.
     #[doc(hidden)]
     pub fn known_by(hash: IntentHash) -> Self {
         let name = hash.to_string();
@@ -105,8 +105,8 @@ impl Intent {
     ///
     /// # Errors
     ///
-    /// When the record would share its hash or its resource with another: numbers beyond
-    /// 2^53-1, slashes in the system or the environment.
+    /// Returns an error if the hash or resource name would be ambiguous: a number exceeds 2^53-1,
+    /// or the system or environment contains a slash.
     pub fn seal(self) -> Result<SealedIntent, IntentError> {
         if let Some(state) = self.expected_version {
             exact("expected_version.incarnation", state.incarnation.0)?;

@@ -1,11 +1,9 @@
-//! A SHA-256 digest as its own type, so that the hash of a payload cannot be handed over
-//! where the hash of an intent is meant.
+//! Distinct SHA-256 digest types, so that payload hashes and intent hashes cannot be confused.
 
 /// Defines a digest type: `sha256:` and 64 lower-case digits as text, 32 bytes in binary.
 ///
-/// Upper-case digits are refused although they name the same bytes. Whoever hashes the
-/// text they wrote must get the hash that is computed here, and canonical JSON keeps the
-/// spelling of a string.
+/// Upper-case digits are rejected. Canonical JSON preserves a string's spelling, so a client that
+/// hashed them would get a different intent hash.
 macro_rules! digest_type {
     ($(#[$meta:meta])* $name:ident) => {
         $(#[$meta])*
@@ -13,11 +11,11 @@ macro_rules! digest_type {
         pub struct $name([u8; 32]);
 
         impl $name {
-            /// Stands for a hash that evidence does not say.
+            /// The placeholder for a hash that is missing from an event.
             #[doc(hidden)]
             pub const UNKNOWN: Self = Self::standing_for([0; 32]);
 
-            /// Stands for a hash of which only its difference from others matters.
+            /// Creates a placeholder that only needs to differ from other hashes.
             #[doc(hidden)]
             pub const fn standing_for(bytes: [u8; 32]) -> Self {
                 Self(bytes)

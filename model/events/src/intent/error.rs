@@ -1,10 +1,10 @@
-//! Why something cannot be an intent.
+//! The error type for intents.
 
 /// The largest number up to which all numbers are exact in canonical JSON, whose numbers
 /// are IEEE 754 doubles: 2^53-1.
 pub(super) const LARGEST_EXACT: u64 = (1 << 53) - 1;
 
-/// Why a text or a record cannot be an intent.
+/// An error parsing or sealing an intent.
 #[derive(Debug, thiserror::Error)]
 pub enum IntentError {
     /// The text is not an intent.
@@ -17,26 +17,26 @@ pub enum IntentError {
         /// The field, what is wrong with it and what is expected there.
         problem: String,
     },
-    /// A number that not every reader of JSON sees as the same number. The canonical form
-    /// rounds it, and two intents that differ would share a hash.
+    /// A number is too large for JSON to represent exactly. Rounding it would give different
+    /// intents the same hash.
     #[error(
         "{field} is {value}: canonical JSON keeps whole numbers exact only up to 2^53-1 ({LARGEST_EXACT})"
     )]
     Inexact {
         /// The field, with its path.
         field: &'static str,
-        /// What it holds.
+        /// The field's value.
         value: u64,
     },
-    /// A name that would make two targets one resource.
+    /// A name contains a slash, so two targets could have the same resource name.
     #[error(
-        "{field} is {value:?}: a slash would let it run into the next part of the resource's name; \
-         only target.resource may have slashes"
+        "{field} is {value:?}: a slash makes the resource name ambiguous; only target.resource \
+         may have slashes"
     )]
     Slash {
         /// The field, with its path.
         field: &'static str,
-        /// What it holds.
+        /// The field's value.
         value: String,
     },
     /// The record has no canonical form.

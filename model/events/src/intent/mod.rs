@@ -1,14 +1,13 @@
 //! The immutable record of one intended effect, and its hash.
 //!
-//! An operation id is only as good as the proof that two requests mean the same thing.
-//! That proof is the *intent hash*: SHA-256 over a versioned prefix and the canonical
-//! JSON (RFC 8785) of every field that changes authority or outcome. What describes an
-//! attempt and not the effect (dispatch time, trace span, retry count, process id) has no
-//! field here, so it cannot leak into the hash.
+//! The *intent hash* shows whether two requests with one operation id mean the same thing. It is
+//! SHA-256 over a versioned prefix and the canonical JSON (RFC 8785) of every field that affects
+//! authorization or outcome. Attempt metadata (dispatch time, trace span, retry count, process id)
+//! is excluded.
 
 //!
-//! A record comes in through [`Intent::from_json`], which refuses every text that two
-//! readers could understand differently, and becomes evidence through [`Intent::seal`].
+//! [`Intent::from_json`] parses a record and rejects ambiguous JSON. [`Intent::seal`] computes its
+//! hash.
 
 mod canonical;
 mod digest;

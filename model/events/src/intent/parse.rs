@@ -17,12 +17,11 @@ use crate::identity::{ApprovalId, RunId, StepId};
 use crate::resource::{Incarnation, ResourceVersion, Version};
 
 impl Intent {
-    /// Reads a record as a client sends it to the gateway.
+    /// Parses an intent from JSON.
     ///
-    /// Every field must be there exactly once, `expected_version` as `null` if the effect
-    /// depends on no earlier state: a left-out field and a `null` are two texts and would
-    /// have to be two hashes. Everything else is refused: other fields, floats, numbers
-    /// beyond 2^53-1, lone surrogates, text after the record.
+    /// Every field must appear exactly once. For an unconditional effect, `expected_version` must
+    /// be `null`, because omitting it would give one intent two hashes. Unknown fields, floats,
+    /// numbers above 2^53-1, lone surrogates and trailing text are rejected.
     ///
     /// ```
     /// use holdover_events::intent::Intent;
@@ -31,15 +30,16 @@ impl Intent {
     /// assert_eq!(
     ///     refused.unwrap_err().to_string(),
     ///     "not an intent (line 1, column 35): unknown field \"retry_count\": \
-    ///      what describes an attempt (dispatch time, trace span, retry count, process id) \
-    ///      is no part of the intended effect; expected only run_id, step_id, principal, \
+    ///      attempt metadata (dispatch time, trace span, retry count, process id) \
+    ///      is not part of an intent; expected only run_id, step_id, principal, \
     ///      target, method, payload_hash, expected_version, approval_id, policy_version",
     /// );
     /// ```
     ///
     /// # Errors
     ///
-    /// When the text is not exactly one intent: what is wrong, where, and what is expected.
+    /// Returns an error with the position and the expected input if `text` is not exactly one
+    /// intent.
     pub fn from_json(text: &str) -> Result<Self, IntentError> {
         serde_json::from_str(text).map_err(|error| {
             let (line, column) = (error.line(), error.column());
@@ -202,8 +202,8 @@ impl<'de> Deserialize<'de> for Exact {
 
 fn unknown<E: Error>(name: &str, fields: &[&str]) -> E {
     E::custom(format_args!(
-        "unknown field {:?}: what describes an attempt (dispatch time, trace span, retry count, \
-         process id) is no part of the intended effect; expected only {}",
+        "unknown field {:?}: attempt metadata (dispatch time, trace span, retry count, process \
+         id) is not part of an intent; expected only {}",
         shortened(name),
         fields.join(", "),
     ))

@@ -1,4 +1,4 @@
-//! The record itself: every field changes authority or outcome.
+//! The intent record, whose fields all affect authorization or outcome.
 
 use std::fmt;
 use std::sync::Arc;
@@ -16,12 +16,7 @@ digest_type! {
 }
 
 impl PayloadHash {
-    /// The hash of no bytes at all.
-    ///
-    /// ```
-    /// # use holdover_events::intent::PayloadHash;
-    /// assert_eq!(PayloadHash::NOTHING, PayloadHash::of(&[]));
-    /// ```
+    /// The hash of an empty payload.
     pub const NOTHING: Self = Self([
         0xe3, 0xb0, 0xc4, 0x42, 0x98, 0xfc, 0x1c, 0x14, 0x9a, 0xfb, 0xf4, 0xc8, 0x99, 0x6f, 0xb9,
         0x24, 0x27, 0xae, 0x41, 0xe4, 0x64, 0x9b, 0x93, 0x4c, 0xa4, 0x95, 0x99, 0x1b, 0x78, 0x52,
@@ -36,8 +31,7 @@ impl PayloadHash {
 
 /// The bytes that an effect writes.
 ///
-/// They travel from agent to destination and are never shown: `Debug` prints their
-/// length, events carry their hash.
+/// They are never logged: `Debug` prints their length, and events contain only their hash.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Payload(Arc<[u8]>);
@@ -53,7 +47,7 @@ impl Payload {
         &self.0
     }
 
-    /// The name of these bytes in evidence.
+    /// Returns the hash that identifies this payload in events.
     pub fn hash(&self) -> PayloadHash {
         PayloadHash::of(&self.0)
     }
@@ -65,12 +59,12 @@ impl fmt::Debug for Payload {
     }
 }
 
-/// Where the effect is to happen.
+/// The resource that an effect changes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
 pub struct Target {
     /// The system that owns the resource (`payments`), without slashes.
     pub system: String,
-    /// Which installation of it (`production`), without slashes.
+    /// The deployment (`production`), without slashes.
     pub environment: String,
     /// The resource within it (`webhook/account-418`).
     pub resource: String,
@@ -86,7 +80,7 @@ impl Target {
 
 /// The immutable record of one intended effect.
 ///
-/// Another payload, target, version, approval or policy is another intent:
+/// Changing the payload, target, version, approval or policy produces a different intent:
 ///
 /// ```
 /// use holdover_events::intent::{Intent, PayloadHash, Target};
@@ -127,31 +121,31 @@ impl Target {
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
 pub struct Intent {
-    /// The run that wants the effect.
+    /// The requesting run.
     pub run_id: RunId,
-    /// Which step of the run wants it.
+    /// The requesting step of that run.
     pub step_id: StepId,
-    /// On whose behalf.
+    /// The identity on whose behalf the effect is performed.
     pub principal: String,
-    /// Where it is to happen.
+    /// The resource to change.
     pub target: Target,
-    /// What is to be done there (`update_destination`).
+    /// The action to perform (`update_destination`).
     pub method: String,
-    /// What is to be written, by hash.
+    /// The hash of the data to write.
     pub payload_hash: PayloadHash,
     /// The state that was approved for replacement. `None` for an effect that depends on
     /// no earlier state, such as issuing an invoice; that is written as `null` and cannot
     /// be left out.
     pub expected_version: Option<ResourceVersion>,
-    /// The consent that covers exactly this effect.
+    /// The approval for exactly this effect.
     pub approval_id: ApprovalId,
-    /// Which edition of the policy allowed it (`policy-2026-09-06.4`).
+    /// The version of the policy that allowed it (`policy-2026-09-06.4`).
     pub policy_version: String,
 }
 
 impl Intent {
-    /// What the same step of the same run may come to want later: everything about it has changed
-    /// that decides what is done, where, to what, and by whose leave.
+    /// Returns a different intent for the same run and step, with a changed action, target, payload
+    /// and authorization.
     #[must_use]
     pub fn amended(&self) -> Self {
         let Self { target, expected_version, policy_version, .. } = self;
@@ -163,5 +157,15 @@ impl Intent {
             policy_version: format!("{policy_version}, amended"),
             ..self.clone()
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::PayloadHash;
+
+    #[test]
+    fn the_constant_matches_the_hash_of_an_empty_payload() {
+        assert_eq!(PayloadHash::NOTHING, PayloadHash::of(&[]));
     }
 }
