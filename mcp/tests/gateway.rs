@@ -111,7 +111,7 @@ fn the_envelope_gets_through_and_the_request_id_does_not_tell_operations_apart()
 fn without_its_envelope_a_call_is_refused_and_told_what_it_lacks() {
     let (called, ended) = calls(Habits { carries_envelope: false, resends_max: 0 }, false);
     assert_eq!(ended, [Ended::Refused; 3]);
-    let lacks = "`_meta` lacks `dev.holdover/operation_id`: expected a text that is not empty";
+    let lacks = "`_meta` lacks `dev.holdover/operation_id`: expected a non-empty string";
     assert!(called.iter().all(|called| called.envelope == Err(lacks.into())), "{called:?}");
 }
 

@@ -36,12 +36,12 @@ use crate::invariant::Violation;
 /// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Graph {
-    /// Within which bounds.
+    /// The bounds that were explored.
     pub bounds: Bounds,
-    /// Whether this is everything that a search looks at until it ends. Otherwise it is the
-    /// counterexample, with what else could have happened at each of its states.
+    /// Whether the graph contains every explored state. Otherwise it contains the counterexample
+    /// and the alternatives to each of its steps.
     pub is_whole: bool,
-    /// The states. The first one is the beginning.
+    /// The states, starting with the initial one.
     pub states: Vec<State>,
     /// The steps from state to state.
     pub steps: Vec<Step>,
@@ -50,39 +50,39 @@ pub struct Graph {
 /// A state.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct State {
-    /// How many steps it is away from the beginning.
+    /// The number of steps from the initial state.
     pub depth: usize,
-    /// What comes after it.
+    /// The kind of successors that it has.
     pub outlook: Outlook,
 }
 
-/// What comes after a state.
+/// The kind of successors that a state has.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Outlook {
-    /// The steps that begin here.
+    /// It has outgoing steps.
     Steps,
-    /// Nothing more can happen.
+    /// It is terminal.
     Nothing,
-    /// Nobody has looked.
+    /// Its successors were not explored.
     Unknown,
-    /// Nothing more is looked at: the step to here has broken an invariant.
+    /// The step into this state violated an invariant.
     Broken(Violation),
-    /// An invariant is broken by what never comes, whatever happens.
+    /// Liveness is violated from this state.
     Stuck(Violation),
 }
 
 /// A step from one state to another.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Step {
-    /// The place of the state before it.
+    /// The index of the source state.
     pub from: usize,
-    /// The place of the state after it.
+    /// The index of the target state.
     pub to: usize,
-    /// Who takes it; `clock` for the passing of time.
+    /// The acting role, or `clock` when time advances.
     pub actor: String,
-    /// What it is, in words.
+    /// A description of the step.
     pub action: String,
-    /// The facts that it makes true.
+    /// The events that it emits.
     pub events: Vec<Event>,
     /// Whether the counterexample takes it.
     pub is_taken: bool,
@@ -95,8 +95,9 @@ impl std::fmt::Display for Step {
 }
 
 impl Graph {
-    /// The graph behind a verdict on this design: of the bound in which something broke, or else of the
-    /// first. It is whole if it has at most so many states; `None` if it has more and nothing broke.
+    /// Builds the graph of the bound with the violation, or else of the first bound. The graph is
+    /// complete if it fits the state limit. Returns `None` if it does not fit and there is no
+    /// counterexample.
     pub fn of(design: &Design, verdict: &Verdict, states_max: usize) -> Option<Self> {
         let found = verdict.counterexample.as_ref();
         let report = if found.is_some() { verdict.bounds.last() } else { verdict.bounds.first() };
@@ -119,13 +120,13 @@ impl Graph {
         Some(Self { bounds: bounds.clone(), is_whole, states, steps })
     }
 
-    /// Whether a step leads to a state that is one step further away from the beginning. Others lead
-    /// to one that is reached sooner in another way.
+    /// Returns `true` if `step` leads one level deeper, rather than to a state that has a shorter
+    /// path.
     pub fn leads_down(&self, step: &Step) -> bool {
         self.states[step.to].depth == self.states[step.from].depth + 1
     }
 
-    /// How many states there are, without those in which an invariant was broken on the way.
+    /// Returns the number of states reached without a violation.
     pub fn states_unbroken(&self) -> usize {
         self.states.iter().filter(|state| !matches!(state.outlook, Outlook::Broken(_))).count()
     }

@@ -29,23 +29,23 @@ struct Proof {
     states: u64,
 }
 
-/// What is known of a design within one bound.
+/// The result for one design within one bound.
 #[derive(Debug)]
 pub enum Judged {
-    /// Nothing breaks. The search that has shown it
+    /// No invariant is violated.
     Holds {
-        /// asked for these settings,
+        /// The settings that the search read.
         asked: SettingSet,
-        /// and was that of a neighbour: nothing within this bound tells the two apart.
+        /// Whether the result was reused from a design that is equivalent within this bound.
         is_spared: bool,
     },
     /// A shortest counterexample.
     Breaks(Box<Counterexample>),
-    /// The search came to no end.
+    /// The search was incomplete.
     NotExhausted,
 }
 
-/// Judges designs, and remembers what it has seen.
+/// A model checker that reuses results across similar designs.
 pub struct Judge<'a> {
     memory_mib_max: usize,
     stop: Option<&'a AtomicBool>,
@@ -55,8 +55,8 @@ pub struct Judge<'a> {
 }
 
 impl<'a> Judge<'a> {
-    /// A judge who knows nothing yet. Each search may take so much memory; once `stop` is true,
-    /// none comes to an end.
+    /// Creates a checker with a memory limit for each search. Setting `stop` interrupts all
+    /// searches.
     pub fn new(memory_mib_max: usize, stop: Option<&'a AtomicBool>) -> Self {
         Self {
             memory_mib_max,
@@ -72,12 +72,12 @@ impl<'a> Judge<'a> {
         self.stop.is_some_and(|stop| stop.load(Ordering::Relaxed))
     }
 
-    /// How many searches were made.
+    /// Returns the number of searches performed.
     pub fn searches(&self) -> u64 {
         self.searches.load(Ordering::Relaxed)
     }
 
-    /// How many searches were not made, because an earlier one has shown the same.
+    /// Returns the number of searches avoided by reusing a result.
     pub fn spared(&self) -> u64 {
         self.spared.load(Ordering::Relaxed)
     }
@@ -95,8 +95,7 @@ impl<'a> Judge<'a> {
         self.before(design, bounds, &[])
     }
 
-    /// Judges several designs within one bound. One search is enough for all that take the same
-    /// steps.
+    /// Checks several designs within one bound. Designs with identical steps share one search.
     pub fn each_within(&self, designs: &[&Design], bounds: &Bounds) -> Vec<Judged> {
         let places = designs.iter().enumerate();
         places.map(|(place, design)| self.before(design, bounds, &designs[place + 1..])).collect()

@@ -69,24 +69,24 @@ pub(crate) struct Livelock {
     pub(crate) repeats_from: usize,
 }
 
-/// Of which runs it is known that they settle.
+/// The strength of a liveness result: the runs in which every operation is known to settle.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Settling {
-    /// Of one from each state: a settled state stays within reach.
+    /// At least one run from each state.
     SomeRun,
-    /// Of the one from each state in which every message takes equally long.
+    /// The run from each state in which all messages have the same latency.
     EvenRun,
-    /// Of every fair one.
+    /// Every fair run.
     EveryFairRun,
 }
 
 impl fmt::Display for Settling {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
-            Self::SomeRun => "every operation can complete",
-            Self::EvenRun => "every operation completes if all latencies are equal",
-            Self::EveryFairRun => "every operation completes in every fair run",
+            Self::SomeRun => "no deadlock",
+            Self::EvenRun => "no deadlock, and no livelock if all latencies are equal",
+            Self::EveryFairRun => "no deadlock, and no livelock in any fair run",
         })
     }
 }

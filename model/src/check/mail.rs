@@ -14,24 +14,24 @@ use crate::role::{Actor, Signal};
 pub struct Post {
     /// Which kind of message.
     pub kind: &'static str,
-    /// Who has sent it.
+    /// The sender.
     pub from: Actor,
-    /// To whom.
+    /// The receiver.
     pub to: Actor,
-    /// In which step it was sent, counted from 0; `None` if it was there from the beginning.
+    /// The index of the step that sent it, or `None` if it is part of the initial state.
     pub sent_at: Option<usize>,
-    /// The how-many-th of its kind from this sender it is, counted from 1.
+    /// Its position among this sender's messages of the same kind, starting at 1.
     pub nth: u64,
 }
 
-/// What a step is.
+/// The action of a step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Happening {
     /// A message is delivered.
     Delivery {
         /// The message.
         post: Post,
-        /// Whether a copy of it stays under way.
+        /// Whether a duplicate stays in flight.
         is_doubled: bool,
     },
     /// A message is lost.
@@ -40,7 +40,7 @@ pub enum Happening {
     Signal(Signal),
     /// The actor crashes and starts again.
     Crash,
-    /// All clocks go on by one lease term.
+    /// All clocks advance by one lease term.
     Term,
     /// The authority is backed up.
     BackUp,

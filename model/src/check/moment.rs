@@ -10,13 +10,13 @@ use crate::event::Event;
 /// One step of a counterexample.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Moment {
-    /// Who takes it; `clock` for the passing of time.
+    /// The acting role, or `clock` when time advances.
     pub actor: String,
-    /// What it is, in words.
+    /// A description of the step.
     pub action: String,
-    /// The facts that it makes true.
+    /// The events that it emits.
     pub events: Vec<Event>,
-    /// What it is, for whoever wants to make it happen elsewhere.
+    /// The step as data, for reproducing it in simulation.
     #[serde(skip)]
     pub happening: Happening,
 }

@@ -37,27 +37,27 @@ pub(crate) struct Limits<'a> {
     pub(crate) stop: Option<&'a AtomicBool>,
 }
 
-/// Where a search stands.
+/// The progress of a search.
 #[derive(Clone, Copy, Debug)]
 pub struct Progress<'a> {
     /// The bound that is explored.
     pub bounds: &'a Bounds,
-    /// Different states so far.
+    /// Distinct states so far.
     pub unique_states: u64,
-    /// States so far, repetitions included.
+    /// States generated so far, including duplicates.
     pub generated_states: u64,
-    /// How many steps the states that are looked at are away from the start.
+    /// The current search depth.
     pub depth: usize,
-    /// How many states wait to be looked at.
+    /// The number of states waiting to be explored.
     pub frontier_states: u64,
     /// How long this bound has taken so far.
     pub elapsed: Duration,
-    /// What the search takes, in bytes.
+    /// Current memory use.
     pub memory_bytes: usize,
 }
 
 impl Progress<'_> {
-    /// Different states per second.
+    /// Returns distinct states per second.
     pub fn rate(&self) -> f64 {
         #[expect(clippy::cast_precision_loss, reason = "a rate is an estimate")]
         let unique = self.unique_states as f64;

@@ -12,7 +12,7 @@ use crate::lease::{Epoch, Holder, Lease, Timestamp};
 use crate::receipt::Receipt;
 use crate::resource::{ResourceId, ResourceVersion};
 
-/// Who sends or receives a message.
+/// The sender or receiver of a message.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Actor {
     /// An agent.
@@ -49,13 +49,13 @@ impl fmt::Display for Actor {
     }
 }
 
-/// A consent as an agent shows it: which one, and what it was given for.
+/// An approval as an agent presents it.
 ///
-/// Whoever gives consents signs them, so this says what was really consented to, whatever
-/// it is shown for.
+/// Approvals are assumed to be signed, so the fields describe the action that was really approved,
+/// even if the agent presents it for another.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Consent {
-    /// The consent.
+    /// The approval's id.
     pub approval_id: ApprovalId,
     /// The intent it was given for.
     pub intent_hash: IntentHash,
@@ -66,11 +66,11 @@ pub struct Consent {
 /// How a worker answers an agent.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Answer {
-    /// The effect is there. A design that needs no evidence to say so has none here.
+    /// The effect committed. The receipt is absent if the design does not require one.
     Committed(Option<Receipt>),
     /// There was no effect and there will be none.
     Failed,
-    /// A person has to decide.
+    /// An operator must intervene.
     Blocked,
 }
 
@@ -85,26 +85,26 @@ impl Answer {
     }
 }
 
-/// What the ledger shows of one operation.
+/// The ledger's view of one operation.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct EntryView {
     /// The operation.
     pub operation_id: OperationId,
     /// The intent that the ledger has stored for it.
     pub intent_hash: IntentHash,
-    /// Where it is in its life.
+    /// The operation's status.
     pub status: OperationStatus,
-    /// The latest try; `AttemptId(0)` before the first.
+    /// The latest attempt; `AttemptId(0)` before the first.
     pub attempt_id: AttemptId,
     /// The evidence, once committed.
     pub receipt: Option<Receipt>,
-    /// Whether it has been given up: nothing leaves under it any more.
+    /// Whether the operation is closed to further attempts.
     pub is_closed: bool,
 }
 
 macro_rules! messages {
     ($($(#[$meta:meta])* $name:ident { $($(#[$field_meta:meta])* $field:ident: $type:ty),* $(,)? } = $label:literal,)*) => {
-        /// What one role says to another.
+        /// A message between roles.
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
         pub enum Message {
             $($(#[$meta])* $name { $($(#[$field_meta])* $field: $type),* },)*
@@ -116,7 +116,7 @@ macro_rules! messages {
                 match self { $(Self::$name { .. } => $label,)* }
             }
 
-            /// The named point that a host passes immediately before it sends such a message.
+            /// Returns the failpoint that a host passes immediately before sending this message.
             pub fn point_before(&self) -> &'static str {
                 match self { $(Self::$name { .. } => concat!("before-", $label),)* }
             }
@@ -128,14 +128,14 @@ macro_rules! messages {
 }
 
 messages! {
-    /// Agent or worker to destination: which state is the resource in?
+    /// Agent or worker to destination: read a resource's state.
     Read {
         /// The resource.
         resource: ResourceId,
         /// For which of its jobs a worker asks. An agent asks before it has an intent.
         intent_hash: Option<IntentHash>,
     } = "read",
-    /// Destination: in this one.
+    /// The response to `Read`.
     State {
         /// The resource.
         resource: ResourceId,
@@ -147,7 +147,7 @@ messages! {
         intent_hash: Option<IntentHash>,
     } = "state",
 
-    /// Agent to worker: have this effect.
+    /// Agent to worker: perform an intent.
     Perform {
         /// This request; a repeated one has another.
         call_id: CallId,
@@ -155,14 +155,14 @@ messages! {
         request_number: u32,
         /// When the agent first wanted the effect, by its own clock.
         asked_at: Timestamp,
-        /// The consent that the agent shows.
+        /// The approval that the agent presents.
         consent: Consent,
         /// The effect.
         intent: SealedIntent,
         /// What to write.
         payload: Payload,
     } = "perform",
-    /// Worker to agent: this is how it ended.
+    /// The response to `Perform`.
     Answered {
         /// The effect that was wanted.
         intent_hash: IntentHash,
@@ -170,7 +170,7 @@ messages! {
         answer: Answer,
     } = "answered",
 
-    /// Worker to authority: I want to act on this resource.
+    /// Worker to authority: acquire a lease.
     Acquire {
         /// The resource.
         resource: ResourceId,
@@ -179,17 +179,17 @@ messages! {
         /// Whether the worker was denied before, and holds that it has waited long enough.
         insists: bool,
     } = "acquire",
-    /// Authority to worker: you may, from now on.
+    /// Authority to worker: the lease is granted and can be used.
     Ready {
         /// The lease.
         lease: Lease,
     } = "ready",
-    /// Authority to worker: somebody else may.
+    /// Authority to worker: the resource is already leased.
     Denied {
         /// The resource.
         resource: ResourceId,
     } = "denied",
-    /// Worker to authority: I am getting on; let me keep it.
+    /// Worker to authority: renew a lease.
     Renew {
         /// The resource.
         resource: ResourceId,
@@ -198,21 +198,21 @@ messages! {
         /// What time it is, by the worker's clock.
         at: Timestamp,
     } = "renew",
-    /// Worker to authority: I do not need it any more.
+    /// Worker to authority: release a lease.
     Release {
         /// The resource.
         resource: ResourceId,
         /// The epoch that was held.
         epoch: Epoch,
     } = "release",
-    /// Worker or destination to authority: is this still the holder?
+    /// Worker or destination to authority: check that a holder is current.
     Confirm {
         /// The resource.
         resource: ResourceId,
         /// The holder in question.
         holder: Holder,
     } = "confirm",
-    /// Authority: it is, or it is not.
+    /// The response to `Confirm`.
     Confirmed {
         /// The resource.
         resource: ResourceId,
@@ -222,12 +222,12 @@ messages! {
         is_current: bool,
     } = "confirmed",
 
-    /// Supervisor to authority: what does this worker hold?
+    /// Supervisor to authority: list a worker's leases.
     Inspect {
         /// The suspected worker.
         worker: WorkerId,
     } = "inspect",
-    /// Authority to supervisor: this.
+    /// The response to `Inspect`.
     Holding {
         /// The worker.
         worker: WorkerId,
@@ -240,11 +240,11 @@ messages! {
         resource: ResourceId,
         /// The epoch that the request is about.
         epoch: Epoch,
-        /// Who is to have it.
+        /// The new holder.
         successor: WorkerId,
     } = "take-over",
 
-    /// Authority to destination: admit this holder only; with `None`, nobody.
+    /// Authority to destination: admit only this holder, or seal the fence with `None`.
     Admit {
         /// The resource.
         resource: ResourceId,
@@ -253,23 +253,23 @@ messages! {
         /// The holder.
         holder: Option<Holder>,
     } = "admit",
-    /// Destination to authority: done, durably.
+    /// Destination to authority: the fence update is durable.
     Admitted {
         /// The resource.
         resource: ResourceId,
         /// The fence's epoch.
         epoch: Epoch,
-        /// Whether it admits nobody.
+        /// Whether the fence rejects every holder.
         sealed: bool,
     } = "admitted",
 
-    /// Worker to ledger: which operation is this intent?
+    /// Worker to ledger: get the operation id for an intent.
     Claim {
         /// The intent.
         intent: SealedIntent,
         /// The id that the caller brings along, where the ledger does not allocate.
         proposal: Option<OperationId>,
-        /// The consent that came with the request.
+        /// The approval that came with the request.
         consent: Consent,
         /// The number of the request.
         request_number: u32,
@@ -279,52 +279,52 @@ messages! {
         /// The intent.
         intent_hash: IntentHash,
     } = "look-up",
-    /// Ledger to worker: it is not.
+    /// Ledger to worker: the intent is unknown.
     NotFound {
         /// The intent.
         intent_hash: IntentHash,
     } = "not-found",
-    /// Worker to ledger: the next try is about to leave.
+    /// Worker to ledger: record an attempt before it is dispatched.
     Dispatch {
         /// The operation.
         operation_id: OperationId,
         /// The intent, which has to be the operation's.
         intent_hash: IntentHash,
-        /// The latest try that the worker knows of.
+        /// The latest attempt that the worker knows of.
         after: AttemptId,
     } = "dispatch",
-    /// Ledger to worker: it is recorded; this is its attempt id.
+    /// Ledger to worker: the attempt is recorded under this number.
     MayDispatch {
         /// The operation.
         operation_id: OperationId,
         /// The intent.
         intent_hash: IntentHash,
-        /// The new try.
+        /// The new attempt.
         attempt_id: AttemptId,
     } = "may-dispatch",
-    /// Worker to ledger: this is what became of a try.
+    /// Worker to ledger: record an attempt's outcome.
     Settle {
         /// The operation.
         operation_id: OperationId,
         /// The intent that the worker works on.
         intent_hash: IntentHash,
-        /// The try; nothing changes if there is a later one.
+        /// The attempt; nothing changes if there is a later one.
         attempt_id: AttemptId,
         /// The status that follows from it.
         status: OperationStatus,
         /// The evidence of an effect.
         receipt: Option<Receipt>,
     } = "settle",
-    /// Worker to ledger: this operation is given up; nothing may leave under it any more.
+    /// Worker to ledger: close an operation to further attempts.
     Close {
         /// The operation.
         operation_id: OperationId,
         /// The intent that the worker works on.
         intent_hash: IntentHash,
-        /// The latest try that the worker knows of; nothing changes if there is a later one.
+        /// The latest attempt that the worker knows of; nothing changes if there is a later one.
         attempt_id: AttemptId,
     } = "close",
-    /// Ledger to worker: this is what I have.
+    /// Ledger to worker: an operation's current entry.
     Entry {
         /// The intent that the worker asked about.
         intent_hash: IntentHash,
@@ -332,9 +332,9 @@ messages! {
         entry: EntryView,
     } = "entry",
 
-    /// Worker to destination: have this effect.
+    /// Worker to destination: apply a mutation.
     Apply {
-        /// Which operation, which try.
+        /// Which operation, which attempt.
         envelope: Envelope,
         /// What to change.
         resource: ResourceId,
@@ -345,43 +345,43 @@ messages! {
         /// What to write.
         payload: Payload,
     } = "apply",
-    /// Destination to worker: it is there, and here is the evidence.
+    /// Destination to worker: the operation committed with this receipt.
     Applied {
         /// The intent that came with the mutation.
         intent_hash: IntentHash,
-        /// The try that this answers.
+        /// The attempt that this answers.
         attempt_id: AttemptId,
-        /// The evidence; perhaps of an earlier try.
+        /// The evidence; perhaps of an earlier attempt.
         receipt: Receipt,
     } = "applied",
-    /// Destination to worker: refused; this try can have no effect any more.
+    /// Destination to worker: the attempt was rejected and can no longer commit.
     Rejected {
         /// The operation.
         operation_id: OperationId,
         /// The intent that came with the mutation.
         intent_hash: IntentHash,
-        /// The try.
+        /// The attempt.
         attempt_id: AttemptId,
-        /// Why.
+        /// The reason for the rejection.
         reason: Rejection,
     } = "rejected",
-    /// Worker to destination: what became of this operation? Close all its tries up to this
-    /// one, so that the answer stays true.
+    /// Worker to destination: report an operation's outcome, and close its attempts up to this one
+    /// so that the outcome stays true.
     Reconcile {
         /// The operation.
         operation_id: OperationId,
         /// The intent that the worker works on.
         intent_hash: IntentHash,
-        /// The latest try that may have left.
+        /// The latest attempt that may have been dispatched.
         attempt_id: AttemptId,
     } = "reconcile",
-    /// Destination to worker: this.
+    /// The response to `Reconcile`.
     Reconciled {
         /// The operation.
         operation_id: OperationId,
         /// The intent that the worker asked about.
         intent_hash: IntentHash,
-        /// The latest try that is closed.
+        /// The latest attempt that is closed.
         attempt_id: AttemptId,
         /// The evidence, if there is an effect.
         receipt: Option<Receipt>,

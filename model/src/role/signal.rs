@@ -8,54 +8,51 @@ use crate::lease::Epoch;
 use crate::resource::ResourceId;
 use crate::role::worker::Stage;
 
-/// How long to wait: the driver knows the durations, the model only what they are for.
+/// A symbolic delay. The driver chooses its duration.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Delay {
     /// Until a lease's term is over, by the authority's clock.
     LeaseTerm,
     /// Until a lease should be renewed: well within its term.
     Renewal,
-    /// Until an unanswered question is asked again.
+    /// Until an unanswered request is resent.
     Resend,
     /// Until a dispatched mutation counts as unanswered.
     AttemptTimeout,
-    /// Until a refused acquisition is tried again, or somebody is asked about another one's
-    /// try.
+    /// Until a refused acquisition is retried, or another worker's attempt is polled.
     Poll,
-    /// Until an agent asks again, elsewhere.
+    /// Until an agent retries with another worker.
     AgentTimeout,
-    /// Until a lease that nobody uses is given back.
+    /// Until an unused lease is released.
     Idle,
-    /// Until a mutation that was let in has its effect.
+    /// Until an admitted mutation commits.
     Effect,
     /// Until a look-up that found nothing is followed by its insertion.
     Insertion,
 }
 
-/// What reaches a role beside messages: its own timers, and stimuli from outside.
+/// A role's input other than a message: a timer or an external stimulus.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Signal {
     /// To the authority: the term of this lease may be over.
     LeaseDeadline(ResourceId, Epoch),
-    /// To the authority: the destination may not have heard.
+    /// To the authority: resend an unconfirmed fence update.
     FenceResend(ResourceId, Epoch),
-    /// To the authority: take this lease back, whoever holds it.
+    /// To the authority: revoke the current lease.
     Revoke(ResourceId),
-    /// To the authority: you were restored from a backup, for the so-many-th time. The count
-    /// is kept where no restore can reach it.
+    /// To the authority: the nth restore from backup has happened. The count survives restores.
     Restored(u32),
-    /// To the destination: let the mutation of this try have its effect.
+    /// To the destination: commit this attempt's mutation.
     Effect(OperationId, AttemptId),
-    /// To the destination: somebody has deleted this resource and made it anew.
+    /// To the destination: a third party has deleted and recreated this resource.
     Recreate(ResourceId),
     /// To the destination: your fence is misconfigured from now on.
     Misconfigure,
-    /// To ledger and destination: this operation is older than what is remembered.
+    /// To the ledger or destination: this operation's record has expired.
     Forget(OperationId),
     /// To the ledger: insert what a look-up by this worker has not found.
     Insert(IntentHash, WorkerId),
-    /// To a worker: claim a higher epoch than the one that you were given. No worker should;
-    /// a destination has to see through it.
+    /// To a worker: forge a higher epoch, which the destination must reject.
     InventEpoch(ResourceId),
     /// To a worker: by its own clock, the term of this lease is over.
     LeaseLapsed(ResourceId, Epoch),
@@ -63,7 +60,7 @@ pub enum Signal {
     JobTimeout(IntentHash, Stage),
     /// To a worker: this lease should be renewed.
     RenewalDue(ResourceId, Epoch),
-    /// To a worker: nobody may need this lease any more.
+    /// To a worker: this lease may be idle.
     LeaseIdle(ResourceId, Epoch),
     /// To the supervisor, from its failure detector: this worker does not answer.
     Suspect(WorkerId),
@@ -71,18 +68,17 @@ pub enum Signal {
     Begin(usize),
     /// To an agent: the n-th task, after so many requests, may need another.
     TaskTimeout(usize, u32),
-    /// To a worker: whoever called you for this step claims the operation's id again, for an intent
-    /// that was changed since. No caller should; the ledger has to see through it.
+    /// To a worker: the caller reuses this step's operation id for a changed intent, which the
+    /// ledger must detect.
     ReuseId(StepId),
     /// To a worker: the code that works on this step hangs, and never comes back. The rest of the
     /// process lives on.
     Hang(StepId),
-    /// To the machine that a role runs on: its clock is set by one lease term, forward or back. The
-    /// role itself hears nothing of it.
+    /// To a role's host: the clock jumps by one lease term. The role is not notified.
     SetClock {
         /// Forward, or back.
         forward: bool,
     },
-    /// To the machine that a role runs on: it is gone for good, or cut off from everybody.
+    /// To a role's host: it crashes or is partitioned permanently.
     Vanish,
 }

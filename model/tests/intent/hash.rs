@@ -150,8 +150,8 @@ fn two_targets_are_never_one_resource() {
     };
     assert_eq!(
         at("payments/eu", "production").unwrap_err().to_string(),
-        "target.system is \"payments/eu\": a slash would let it run into the next part of the \
-         resource's name; only target.resource may have slashes",
+        "target.system is \"payments/eu\": a slash makes the resource name \
+         ambiguous; only target.resource may have slashes",
     );
     let error = at("payments", "eu/production").unwrap_err().to_string();
     assert!(error.starts_with("target.environment is \"eu/production\""), "{error}");

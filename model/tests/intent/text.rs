@@ -64,8 +64,8 @@ fn fields_of_an_attempt_are_refused() {
         assert_eq!(
             problem,
             format!(
-                "unknown field \"{volatile}\": what describes an attempt (dispatch time, trace \
-                 span, retry count, process id) is no part of the intended effect; expected only \
+                "unknown field \"{volatile}\": attempt metadata (dispatch time, trace \
+                 span, retry count, process id) is not part of an intent; expected only \
                  run_id, step_id, principal, target, method, payload_hash, expected_version, \
                  approval_id, policy_version"
             ),

@@ -13,18 +13,16 @@ use crate::check::bounds::{Bounds, Consents};
 use crate::check::reduction::manner::Rules;
 use crate::design::Design;
 
-/// The bounds that are explored if nothing else is said.
+/// Returns the default bounds for checking `design`.
 ///
-/// No single bound shows everything, and budgets multiply. So each fault comes alone with
-/// a second request, and those faults come together that have been seen to need each
-/// other. Losses are left out where they add nothing: a message that is never delivered is
-/// as good as lost, so they only matter for settling.
+/// Budgets multiply the state space, so the portfolio tests each fault alone with a retry, and then
+/// the combinations known to matter. Message losses are included only where they affect liveness:
+/// for safety, an undelivered message is equivalent to a lost one.
 ///
-/// At the end come the [`deep`](deep_portfolio) bounds in which more takes part and faults meet, for
-/// designs for which every [reduction](crate::check::Reductions) is sound. For other designs they
-/// would take hours, so there they have to be asked for.
+/// The [deep](deep_portfolio) bounds come last, if every [reduction](crate::check::Reductions) is
+/// sound for the design. For other designs they would take hours and must be requested explicitly.
 ///
-/// What this leaves out: more than two tries of an operation, and more than three operations.
+/// No bound has more than three operations, or more than two attempts per operation.
 pub fn portfolio(design: &Design) -> Vec<Bounds> {
     let two = Bounds::default();
     let one = Bounds { operations: 1, ..Bounds::default() };
@@ -92,10 +90,13 @@ pub fn portfolio(design: &Design) -> Vec<Bounds> {
     portfolio
 }
 
-/// Bounds in which more takes part, and in which faults meet that the rest of the [`portfolio`] shows
-/// one by one: three operations; three workers with two; two faults while a request is repeated; and
-/// about two operations on one resource, first a worker and the authority crash, leases expire and pass
-/// on, and then a request is repeated while a worker crashes and a lease passes on.
+/// Returns larger bounds, which combine faults that the rest of the [`portfolio`] tests separately:
+///
+/// * three operations;
+/// * three workers with two operations;
+/// * two faults with a retry;
+/// * two operations on one resource, with worker and authority crashes, expiry and takeover;
+/// * two operations on one resource, with a retry, a worker crash and a takeover.
 pub fn deep_portfolio() -> Vec<Bounds> {
     let with = |bounds: Bounds, budget| bounds.with(budget, 1);
     let one = Bounds { operations: 1, ..Bounds::default() }.with(Retries, 1);

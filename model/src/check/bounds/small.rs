@@ -13,9 +13,8 @@ use crate::check::bounds::{Bounds, Budget, Consents};
 use crate::design::Design;
 use crate::design::guarantee::FencedFrom;
 
-/// Small bounds for one design, in the order in which they are explored. They depend on what it
-/// claims, not on whether it is known to be broken: a safe design is looked at wherever a broken
-/// one with the same claims is.
+/// Returns small bounds for `design`, in search order. They depend on its claims and not on its
+/// expected verdict, so safe and broken designs get the same scrutiny.
 pub fn small_portfolio(design: &Design) -> Vec<Bounds> {
     let one = |budgets| small(1, 2, budgets);
     let two = |budgets| small(2, 1, budgets);

@@ -8,25 +8,25 @@ use crate::design::fence::{Advance, EnforcedAt, FenceSettings};
 use crate::design::identity::IdentitySettings;
 use crate::design::recovery::{OnTimeout, RecoverySettings, Resend};
 
-/// Ways to look at fewer states and still see every violation.
+/// State-space reductions, which skip states without missing a violation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Reductions {
-    /// Messages that can never matter again are removed.
+    /// Discard messages that can no longer have an effect.
     pub dead_messages: bool,
-    /// Of states that differ only in which operation is which, one is explored.
+    /// Explore only one of the states that differ by a permutation of operations.
     pub symmetry: bool,
-    /// Of orders of steps that make no difference, one is explored.
+    /// Explore only one ordering of commuting steps.
     pub partial_order: bool,
 }
 
 impl Reductions {
-    /// Every state is looked at.
+    /// Disables every reduction.
     pub fn none() -> Self {
         Self { dead_messages: false, symmetry: false, partial_order: false }
     }
 
-    /// As few states as possible are looked at.
+    /// Enables every reduction.
     pub fn all() -> Self {
         Self { dead_messages: true, symmetry: true, partial_order: true }
     }
