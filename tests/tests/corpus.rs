@@ -71,9 +71,9 @@ fn every_broken_design_is_refound() {
     let has_plan = |corpus: &Corpus, design: &Design| {
         let mut plans = corpus.plans().iter();
         plans.any(|(_, saved)| {
-            // What its team can change is nothing that a run depends on.
-            let Design { fixed, cost, .. } = design.clone();
-            let shown = Design { fixed, cost, ..design_of(saved) };
+            // Descriptions and repair constraints do not affect a run.
+            let Design { summary, source, fixed, cost, .. } = design.clone();
+            let shown = Design { summary, source, fixed, cost, ..design_of(saved) };
             shown == *design && is_known(saved)
         })
     };

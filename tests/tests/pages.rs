@@ -21,8 +21,8 @@ const RENDERED: &str = "`HOLDOVER_RENDER=1 cargo test -p holdover-tests --test w
 
 fn settings() -> String {
     let mut page = format!(
-        "# Settings\n\nWhat a [design file](design.md) can say. The first value of each is what holds if nothing is \
-         said, and safe.\n`holdover design --explain SETTING` prints one of them.\n\nThis page is rendered from \
+        "# Settings\n\nThe reference for [design files](design.md). The first value of each setting is its safe \
+         default.\n`holdover design --explain SETTING` prints one entry.\n\nThis page is generated from \
          `model/src/design`: {RENDERED}.\n"
     );
     let all: Vec<_> = explain_all().collect();
@@ -37,7 +37,7 @@ fn settings() -> String {
             if !one.listable.is_empty() {
                 let _ = writeln!(page, "* or a list of: {}", one.listable.join(", "));
             }
-            let _ = write!(page, "\n{}\n\nFrom: {}.\n", one.in_practice, one.source);
+            let _ = write!(page, "\n{}\n\nSources: {}.\n", one.in_practice, one.source);
         }
     }
     page
