@@ -55,7 +55,8 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
         )
         .into());
     }
-    if let Some(jobs) = arguments.jobs.requested()? { acceptance = acceptance.jobs(jobs);
+    if let Some(jobs) = arguments.jobs.requested()? {
+        acceptance = acceptance.jobs(jobs);
     }
     arguments.cases.check()?;
     acceptance.sweep = acceptance.sweep.stopped_by(interrupt::flag()?);

@@ -21,7 +21,9 @@ pub fn flag() -> Result<Arc<AtomicBool>, Problem> {
         if raised.swap(true, Ordering::Relaxed) {
             process::exit(INTERRUPTED);
         }
-        eprintln!("\ninterrupted: printing partial results; press Ctrl-C again to exit immediately");
+        eprintln!(
+            "\ninterrupted: printing partial results; press Ctrl-C again to exit immediately"
+        );
     })?;
     Ok(flag)
 }

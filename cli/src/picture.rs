@@ -122,7 +122,9 @@ impl Pictures {
 
 fn beside_the_nearest(system: &AnySystem, plan: &Plan, trace: &Trace) -> Result<String, Problem> {
     if trace.found.is_none() {
-        return Err("--against nearest needs a failing run, but this run passed; use --against FILE".into());
+        return Err(
+            "--against nearest needs a failing run, but this run passed; use --against FILE".into(),
+        );
     }
     let Some((nearest, without)) = Trace::nearest_that_holds(system, plan)? else {
         return Err(

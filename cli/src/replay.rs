@@ -73,8 +73,11 @@ pub fn run(
     let target = arguments.target.as_deref();
     if arguments.all {
         if arguments.pictures.are_wanted() {
-            return Err("--html, --perfetto and --trace export a single run; replace --all with a \
-                 file or seed".into());
+            return Err(
+                "--html, --perfetto and --trace export a single run; replace --all with a \
+                 file or seed"
+                    .into(),
+            );
         }
         return replay_all(arguments, Path::new(target.unwrap_or("seeds")), system);
     }

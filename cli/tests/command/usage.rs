@@ -54,16 +54,24 @@ fn a_near_miss_is_answered_with_what_may_have_been_meant() {
 
 #[test]
 fn every_parallel_command_states_and_enforces_the_job_limit() {
-let folder = folder();
-for command in [&["check", "highest-seen"][..], &["ablate", "highest-seen"], &["repair", "highest-seen"], &["sweep"], &["accept"], &["zoo"]] {
-let help = text(&holdover(folder.path(), &[command[0], "--help"]).stdout);
-assert!(help.contains("-j, --jobs <N>") && help.contains("from 1 to 1024"), "{help}");
-for flag in [["-j", "100000"], ["--jobs", "1025"], ["-t", "0"], ["--threads", "0"]] {
-let refusal = format!("--jobs {}: must be between 1 and 1024", flag[1]);
-is_refused(folder.path(), &[command, &flag].concat(), &[&refusal]);
-}}
-let output = holdover(folder.path(), &["sweep", "--seeds", "0..4", "-j", "1024"]);
-assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
+    let folder = folder();
+    for command in [
+        &["check", "highest-seen"][..],
+        &["ablate", "highest-seen"],
+        &["repair", "highest-seen"],
+        &["sweep"],
+        &["accept"],
+        &["zoo"],
+    ] {
+        let help = text(&holdover(folder.path(), &[command[0], "--help"]).stdout);
+        assert!(help.contains("-j, --jobs <N>") && help.contains("from 1 to 1024"), "{help}");
+        for flag in [["-j", "100000"], ["--jobs", "1025"], ["-t", "0"], ["--threads", "0"]] {
+            let refusal = format!("--jobs {}: must be between 1 and 1024", flag[1]);
+            is_refused(folder.path(), &[command, &flag].concat(), &[&refusal]);
+        }
+    }
+    let output = holdover(folder.path(), &["sweep", "--seeds", "0..4", "-j", "1024"]);
+    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
 }
 
 #[test]

@@ -11,11 +11,12 @@ use rmcp::model::{
 };
 use rmcp::service::RequestContext;
 use rmcp::{RoleServer, ServerHandler};
+use serde::Serialize;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::oneshot;
 
-use super::words::{self, Asked};
 use super::address::PORT;
+use super::words::{self, Asked};
 use crate::envelope::Envelope;
 use crate::server;
 

@@ -28,16 +28,14 @@ use holdover::rule::{Rule, Rules, holds};
 use holdover::world::World;
 use holdover_model::design::Design;
 use holdover_model::design::identity::Carried;
-use holdover_model::envelope::Envelope;
 use holdover_model::event::Event;
 use holdover_model::role::Actor;
 use holdover_reference::stack::{Carrier, Post};
-use serde::Serialize;
 use tokio::sync::mpsc::UnboundedSender;
 
 use crate::gateway::Habits;
-use answering::Desk;
 use address::{GATEWAY, PORT, SERVERS, port_at_gateway};
+use answering::Desk;
 pub use answering::EnvelopeArrived;
 
 /// The MCP transport for the reference system.

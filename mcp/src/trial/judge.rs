@@ -161,7 +161,9 @@ mod tests {
         assert!(
             judged(&calls, &[seat_a.clone(), seat_a.clone()]).unwrap_err().contains("than once")
         );
-        assert!(judged(&calls, &[seat_a, json!({ "order": "c" })]).unwrap_err().contains("no call"));
+        assert!(
+            judged(&calls, &[seat_a, json!({ "order": "c" })]).unwrap_err().contains("no call")
+        );
     }
 
     #[test]

@@ -311,7 +311,9 @@ impl Trial {
         let run = run(&asking, &quiet(asking.simplest())).expect("a fault-free plan is valid");
         let listed = run.records.iter().find_map(|record| record.event.get::<Listed>());
         match (listed, run.finding) {
-            (Some(Listed(Ok(tools))), _) if tools.is_empty() => Err("the server has no tools".into()),
+            (Some(Listed(Ok(tools))), _) if tools.is_empty() => {
+                Err("the server has no tools".into())
+            }
             (Some(Listed(listed)), _) => listed.clone(),
             (None, Some(finding)) => Err(finding.explanation()),
             (None, None) => Err("the server did not respond".into()),
@@ -323,8 +325,10 @@ impl Trial {
         let of_tool = |tool: &Tool| {
             let name = tool.name.clone().into_owned();
             let values = schema::values(&tool.input_schema).unwrap_or_else(|problem| {
-                panic!("cannot generate arguments for tool {name}: {problem}; supply calls with \
-                     `Trial::calls`")
+                panic!(
+                    "cannot generate arguments for tool {name}: {problem}; supply calls with \
+                     `Trial::calls`"
+                )
             });
             values.prop_map(move |arguments| Call::new(&name, arguments)).boxed()
         };
@@ -339,9 +343,7 @@ struct Listed(Result<Vec<Tool>, String>);
 fn as_fields<E: Serialize>(effect: &E) -> Fields {
     match serde_json::to_value(effect) {
         Ok(serde_json::Value::Object(fields)) => Fields(fields),
-        Ok(other) => panic!(
-            "an effect must serialize to a JSON object, found {other}"
-        ),
+        Ok(other) => panic!("an effect must serialize to a JSON object, found {other}"),
         Err(problem) => panic!("cannot serialize an effect: {problem}"),
     }
 }
@@ -409,11 +411,9 @@ impl System for Trial {
             when("call-done", "A tool call succeeds.", |attempt| {
                 matches!(attempt, Attempt::Done { .. })
             }),
-            when(
-                "call-unanswered",
-                "An agent gets no response and retries its call.",
-                |attempt| matches!(attempt, Attempt::Unanswered { .. }),
-            ),
+            when("call-unanswered", "An agent gets no response and retries its call.", |attempt| {
+                matches!(attempt, Attempt::Unanswered { .. })
+            }),
             when("call-refused", "A tool or its server returns an error.", |attempt| {
                 matches!(attempt, Attempt::Refused { .. })
             }),

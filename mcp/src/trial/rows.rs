@@ -130,20 +130,8 @@ pub(super) fn rows(stage: &Stage<'_>) -> Vec<Row> {
         })
     };
     vec![
-        row(
-            "no-answer",
-            "An agent's call times out",
-            Moment::Silence,
-            &one,
-            Some(&freeze),
-        ),
-        row(
-            "pause-in-a-call",
-            "A server pauses during a call",
-            Moment::Pause,
-            &one,
-            Some(&freeze),
-        ),
+        row("no-answer", "An agent's call times out", Moment::Silence, &one, Some(&freeze)),
+        row("pause-in-a-call", "A server pauses during a call", Moment::Pause, &one, Some(&freeze)),
         row("crash-in-a-call", "A server crashes during a call", Moment::Crash, &one, Some(&crash)),
         row(
             "two-calls-at-once",

@@ -39,7 +39,10 @@ mod tests {
     #[test]
     fn results_are_in_item_order_for_any_number_of_threads() {
         for threads in [0, 1, 2, usize::MAX] {
-            assert_eq!(super::map(threads, &["three", "one", "four"], |word| word.len()), [5, 3, 4]);
+            assert_eq!(
+                super::map(threads, &["three", "one", "four"], |word| word.len()),
+                [5, 3, 4]
+            );
         }
     }
 }

@@ -53,7 +53,10 @@ impl Binds {
     pub const SETTING: Setting = Setting {
         name: "binds",
         meaning: " The intent fields that determine identity: \"every-field\", or a list of fields.\n",
-        values: &[Value { name: EVERY_FIELD, meaning: " Every field that affects authorization or outcome.\n" }],
+        values: &[Value {
+            name: EVERY_FIELD,
+            meaning: " Every field that affects authorization or outcome.\n",
+        }],
         listable: FIELDS,
     };
 

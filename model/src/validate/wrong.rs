@@ -82,7 +82,11 @@ impl fmt::Display for WrongStep {
             write!(f, " It must be preceded by \"{before}\".")?;
         }
         if !fits.is_empty() {
-            write!(f, " The event is consistent with {}.", any(fits.iter().map(|change| format!("`{change}`"))))?;
+            write!(
+                f,
+                " The event is consistent with {}.",
+                any(fits.iter().map(|change| format!("`{change}`")))
+            )?;
         }
         Ok(())
     }

@@ -129,15 +129,9 @@ fn behind(finding: &Finding) -> String {
             };
             named.join("; ") + &rest
         }
-        Finding::NotNeeded => {
-            "no violation, and no single safeguard covers it".to_owned()
-        }
-        Finding::NotExercised => {
-            "affected no step; not evidence of safety".to_owned()
-        }
-        Finding::Unexplained => {
-            "no violation so far; the analysis did not finish".to_owned()
-        }
+        Finding::NotNeeded => "no violation, and no single safeguard covers it".to_owned(),
+        Finding::NotExercised => "affected no step; not evidence of safety".to_owned(),
+        Finding::Unexplained => "no violation so far; the analysis did not finish".to_owned(),
         Finding::NotExhausted => "the search ran out of memory".to_owned(),
         Finding::NotLookedAt => "interrupted before it was checked".to_owned(),
     }
@@ -180,7 +174,8 @@ fn summary(ablation: &Ablation) -> String {
         counts.collect::<Vec<_>>().join(", ")
     );
     let _ = writeln!(text, "{}", paragraph(&line, 2));
-    let line = format!("each value was checked within {}{}", bounds(&ablation.bounds), fewer(ablation));
+    let line =
+        format!("each value was checked within {}{}", bounds(&ablation.bounds), fewer(ablation));
     let _ = writeln!(text, "{}", paragraph(&line, 2));
     let _ = match ablation.runs {
         0 => writeln!(text, "simulation: skipped"),

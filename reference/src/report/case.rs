@@ -23,7 +23,9 @@ pub fn of_verdict(verdict: &Verdict) -> Vec<Case> {
                 file: None,
             },
             (None, Judgement::Safe) => Came::Passed,
-            (Some(_), _) => Came::Skipped { why: "the search stopped at another invariant's violation".into() },
+            (Some(_), _) => {
+                Came::Skipped { why: "the search stopped at another invariant's violation".into() }
+            }
             (None, _) => Came::Skipped { why: "the search was incomplete".into() },
         };
         Case::new(&group, invariant.as_str(), invariant.holds_when(), came)

@@ -106,6 +106,9 @@ impl InWorld {
             || "use --save DIR to save the plan".to_owned(),
             |path| format!("saved as {0}\nreplay with: holdover replay {0}", path.display()),
         );
-        format!("reproduced in simulation: {finding} (plans tried: {tried})\n\n{}\n{saved}", told.trim_end())
+        format!(
+            "reproduced in simulation: {finding} (plans tried: {tried})\n\n{}\n{saved}",
+            told.trim_end()
+        )
     }
 }

@@ -112,9 +112,7 @@ impl<'a> Proposal<'a> {
         line(if found.is_proved {
             format!("{design} CANNOT BE REPAIRED: every allowed combination of changes is unsafe")
         } else {
-            format!(
-                "{design}: NO REPAIR WAS FOUND: try a higher --changes or --memory-mib"
-            )
+            format!("{design}: NO REPAIR WAS FOUND: try a higher --changes or --memory-mib")
         });
         for claim in &found.unmet {
             let Change { setting, to } = claim.change;
@@ -144,8 +142,7 @@ impl fmt::Display for Proposal<'_> {
         match (verdict, violation) {
             (Judgement::Safe, _) => {
                 let within = bounds(within);
-                let line =
-                    format!("{design}: no repair needed; safe within {within}");
+                let line = format!("{design}: no repair needed; safe within {within}");
                 writeln!(f, "{}", paragraph(&line, 2))?;
             }
             (_, Some(violation)) => {
@@ -189,8 +186,7 @@ fn summary(found: &Repairs) -> String {
     let mut text = String::new();
     if !found.is_complete {
         let repairs = count(found.repairs.len(), "repair");
-        let line =
-            format!("PARTIAL: interrupted; {repairs} found so far, and more may exist");
+        let line = format!("PARTIAL: interrupted; {repairs} found so far, and more may exist");
         let _ = writeln!(text, "{line}");
     }
     if found.undecided > 0 {
@@ -204,10 +200,7 @@ fn summary(found: &Repairs) -> String {
         if found.are_all {
             let _ = writeln!(text, "there is no other repair with as few changes");
         }
-        let _ = writeln!(
-            text,
-            "the file's name, summary, source and expect fields are unchanged"
-        );
+        let _ = writeln!(text, "the file's name, summary, source and expect fields are unchanged");
     }
     if !found.fixed.is_empty() {
         let fixed: Vec<_> = found.fixed.iter().map(|setting| setting.to_string()).collect();

@@ -10,8 +10,8 @@ use holdover_reference::report;
 use holdover_reference::trial::Trials;
 
 use crate::given::DesignFlags;
-use crate::search::{Search, SearchFlags};
 use crate::progress::Watch;
+use crate::search::{Search, SearchFlags};
 use crate::{Problem, Verdict, interrupt};
 
 /// Remove each safeguard of a design in turn and report what breaks.

@@ -36,7 +36,7 @@ impl clap::Args for BoundFlags {
         let counts = COUNTS.iter().map(|(name, help)| flag(name, (*help).into()));
         let budgets = Budget::ALL.iter().map(|budget| {
             let meaning = budget.meaning().trim_end_matches('.');
-flag(budget.as_str(), format!("{meaning} [default: 0]")).help_heading(BUDGETS_HEADING)
+            flag(budget.as_str(), format!("{meaning} [default: 0]")).help_heading(BUDGETS_HEADING)
         });
         let unconditional = clap::Arg::new(UNCONDITIONAL)
             .long(UNCONDITIONAL)
@@ -45,8 +45,10 @@ flag(budget.as_str(), format!("{meaning} [default: 0]")).help_heading(BUDGETS_HE
             .help_heading(HEADING);
         let consents = clap::Arg::new(CONSENTS)
             .long(CONSENTS)
-            .help("Approvals that agents present: one each, one for all, or ones issued for \
-                 another action [default: own]")
+            .help(
+                "Approvals that agents present: one each, one for all, or ones issued for \
+                 another action [default: own]",
+            )
             .value_parser(["own", "shared", "borrowed"])
             .help_heading(HEADING);
         command.args(counts).arg(unconditional).arg(consents).args(budgets)

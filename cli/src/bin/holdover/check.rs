@@ -136,7 +136,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         }
     }
     let trace = |found| Trace::of_counterexample(&design, found);
-    arguments.pictures.write_found(verdict.counterexample.as_ref(), trace, "no violation was found")?;
+    arguments.pictures.write_found(
+        verdict.counterexample.as_ref(),
+        trace,
+        "no violation was found",
+    )?;
     arguments.cases.write(|| report::case::of_verdict(&verdict))?;
     if let Some(file) = &arguments.graph {
         match Graph::of(&design, &verdict, graph::STATES_MAX) {

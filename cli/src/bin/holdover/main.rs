@@ -7,9 +7,9 @@ mod check;
 mod design;
 mod given;
 mod graph;
-mod search;
 mod reference;
 mod repair;
+mod search;
 mod zoo;
 
 use std::process::ExitCode;

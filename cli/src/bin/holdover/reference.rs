@@ -52,7 +52,9 @@ pub(crate) struct Replay {
 impl Replay {
     pub(crate) fn run(&self) -> Result<Verdict, Problem> {
         if self.design.is_some() && !self.arguments.is_seed() {
-            return Err("--design applies only to a seed; a saved plan contains its own design".into());
+            return Err(
+                "--design applies only to a seed; a saved plan contains its own design".into()
+            );
         }
         let design = self.design.as_deref().unwrap_or("push-before-ready");
         let sweep = || Ok(holdover_reference::sweep(crate::design("--design", design)?));

@@ -12,8 +12,8 @@ use holdover_reference::report::repair::{Edited, Proposal};
 use holdover_reference::trial::Trials;
 
 use crate::given::{DesignFlags, Written};
-use crate::search::{Search, SearchFlags};
 use crate::progress::Watch;
+use crate::search::{Search, SearchFlags};
 use crate::{Problem, Verdict, interrupt};
 
 /// The number of simulated runs that a repair must pass.
@@ -106,7 +106,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
             progress: &|at| {
                 // The total is a lower bound, because each candidate can produce more.
                 let known = at.judged + at.waiting as u64;
-                let remark = format!("{} changes, {} repairs found; the total may grow", at.changes, at.found);
+                let remark = format!(
+                    "{} changes, {} repairs found; the total may grow",
+                    at.changes, at.found
+                );
                 watch.count(at.stage, at.judged, known, remark);
             },
         },

@@ -46,9 +46,7 @@ impl SearchFlags {
     pub(crate) fn search(&self) -> Result<Search, Problem> {
         let scope = match (self.bounds.own()?, self.small) {
             (Some(_), true) => {
-                return Err(
-                    "--small cannot be combined with custom bounds".into()
-                );
+                return Err("--small cannot be combined with custom bounds".into());
             }
             (Some(own), false) => Scope::Own(vec![own]),
             (None, true) => Scope::Small,
@@ -56,7 +54,14 @@ impl SearchFlags {
         };
         let threads = self.jobs.count()?;
         let memory_mib_max = memory_mib(self.memory_mib)?;
-        Ok(Search { scope, threads, memory_mib_max })}}
+        Ok(Search { scope, threads, memory_mib_max })
+    }
+}
 
 /// Validates the value of `--memory-mib`.
-pub(crate) fn memory_mib(limit_mib: usize) -> Result<usize, Problem> { match limit_mib { 0 => Err("--memory-mib 0: must be at least 1".into()), _ => Ok(limit_mib), } }
+pub(crate) fn memory_mib(limit_mib: usize) -> Result<usize, Problem> {
+    match limit_mib {
+        0 => Err("--memory-mib 0: must be at least 1".into()),
+        _ => Ok(limit_mib),
+    }
+}

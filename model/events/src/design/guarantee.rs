@@ -53,22 +53,13 @@ impl Guarantee {
                 name: "fenced-from",
                 meaning: "The point in a takeover after which the old holder can no longer write.",
                 values: &[
-                    Value {
-                        name: "ready",
-                        meaning: "When the successor is declared ready.",
-                    },
-                    Value {
-                        name: "grant",
-                        meaning: "When the authority records the new lease.",
-                    },
+                    Value { name: "ready", meaning: "When the successor is declared ready." },
+                    Value { name: "grant", meaning: "When the authority records the new lease." },
                     Value {
                         name: "first-write",
                         meaning: "When the successor's first effect commits.",
                     },
-                    Value {
-                        name: "never",
-                        meaning: "Never. Operators must prevent stale writes.",
-                    },
+                    Value { name: "never", meaning: "Never. Operators must prevent stale writes." },
                 ],
                 listable: &[],
             },
