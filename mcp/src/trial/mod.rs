@@ -45,7 +45,7 @@ use holdover::proptest::strategy::{BoxedStrategy, Strategy, Union};
 use holdover::random::Seed;
 use holdover::row::Row;
 use holdover::rule::{Rules, holds};
-use holdover::run::run;
+use holdover::run::watchdog;
 use holdover::search::quiet;
 use holdover::situation::Situation;
 use holdover::sweep::Sweep;
@@ -289,7 +289,7 @@ impl Trial {
     ///
     /// # Panics
     ///
-    /// Panics if the server is unreachable or lists no tools.
+    /// Panics if the server is unreachable, hangs or lists no tools.
     pub fn tools(&self) -> &[Tool] {
         self.tools.get_or_init(|| {
             self.listed().unwrap_or_else(|problem| {
@@ -308,7 +308,8 @@ impl Trial {
                 async move { holdover::emit(Listed(agent.read_tools(TRIES).await)) }
             });
         }));
-        let run = run(&asking, &quiet(asking.simplest())).expect("a fault-free plan is valid");
+        let run = watchdog::run(&asking, &quiet(asking.simplest()), watchdog::HANG_AFTER, |_| ())
+            .expect("a fault-free plan is valid");
         let listed = run.records.iter().find_map(|record| record.event.get::<Listed>());
         match (listed, run.finding) {
             (Some(Listed(Ok(tools))), _) if tools.is_empty() => {
