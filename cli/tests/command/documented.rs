@@ -32,7 +32,10 @@ fn commands(page: &str) -> Vec<(String, bool)> {
     let command = |(line, is_listed): (&str, bool)| {
         let rest = BEGINNINGS.iter().find_map(|beginning| line.trim().strip_prefix(beginning))?;
         let rest = rest.split(" #").next()?.split(" >").next()?.trim();
-        // What is written large is said by the reader.
+        if rest.starts_with('=') {
+            return None; // A dependency line of a manifest.
+        }
+        // Upper-case words are placeholders.
         let is_large = |c: char| c.is_ascii_uppercase() || "|.[]".contains(c);
         let is_whole = !rest.split(' ').any(|word| word.chars().all(is_large));
         is_whole.then(|| (rest.to_owned(), is_listed))
