@@ -1,9 +1,7 @@
-//! The engine beside turmoil: the same exchanges on both, in one run, interleaved.
+//! The engine and turmoil on the same workloads, interleaved: `cargo bench -p holdover --bench engine`.
 //!
-//! Five servers and a client; 30 simulated seconds; 30 requests and replies, one each
-//! second, round robin over the servers, each over a new TCP connection; latencies from 1 to
-//! 20 ms. Every run checks that all 30 replies came. `cargo bench -p holdover --bench engine`.
-//! Beside madsim, which has to be built on its own: `sim/benches/madsim`.
+//! One client host sends requests to five servers in turn, each on a new TCP connection, with latencies of 1 to 20 ms.
+//! Every run checks that all responses arrived. `sim/benches/madsim` compares with madsim.
 
 mod common;
 
@@ -18,11 +16,24 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 const SERVERS: usize = 5;
 const EXCHANGES: u32 = 30;
-const RUN: Duration = Duration::from_secs(30);
 const LATENCY: LinkProfile = LinkProfile { latency_us_min: 1_000, latency_us_max: 20_000 };
 
+/// Concurrent tasks that each send [`EXCHANGES`] requests, no more than one per `interval`.
+#[derive(Clone, Copy)]
+struct Workload {
+    name: &'static str,
+    tasks: u32,
+    interval: Duration,
+}
+
+const WORKLOADS: [Workload; 2] = [
+    Workload { name: "idle", tasks: 1, interval: Duration::from_secs(1) },
+    Workload { name: "busy", tasks: 50, interval: Duration::ZERO },
+];
+const RUN_MAX: Duration = Duration::from_secs(60);
+
 /// How long each contestant is measured, in slices that take turns.
-const SLICE: Duration = Duration::from_millis(900);
+const SLICE: Duration = Duration::from_millis(450);
 const ROUNDS: usize = 10;
 
 /// The same code for both engines; only the names of the sockets and timers differ.
@@ -43,7 +54,7 @@ macro_rules! serve {
 
 macro_rules! ask {
     ($name:ident, $net:path, $sleep_until:path) => {
-        async fn $name(done: Rc<Cell<u32>>) -> std::io::Result<()> {
+        async fn $name(done: Rc<Cell<u32>>, interval: Duration) -> std::io::Result<()> {
             use $net as net;
             let started = tokio::time::Instant::now();
             for (exchange, server) in (1..=EXCHANGES).zip((0..SERVERS).cycle()) {
@@ -56,7 +67,7 @@ macro_rules! ask {
                 done.set(done.get() + 1);
                 drop(stream);
                 // In the end this is the whole run, so that both engines simulate as much.
-                $sleep_until(started + RUN * exchange / EXCHANGES).await;
+                $sleep_until(started + interval * exchange).await;
             }
             Ok(())
         }
@@ -69,7 +80,18 @@ ask!(ask, holdover::net, holdover::time::sleep_until);
 ask!(ask_plain, holdover::net, tokio::time::sleep_until);
 ask!(ask_turmoil, turmoil::net, tokio::time::sleep_until);
 
-fn holdover(seed: u64, plain_timers: bool) {
+async fn concurrently<F: Future<Output = std::io::Result<()>> + 'static>(
+    tasks: u32,
+    task: impl Fn() -> F,
+) -> std::io::Result<()> {
+    let tasks: Vec<_> = (0..tasks).map(|_| tokio::task::spawn_local(task())).collect();
+    for task in tasks {
+        task.await??;
+    }
+    Ok(())
+}
+
+fn holdover(seed: u64, Workload { tasks, interval, .. }: Workload, plain_timers: bool) {
     let done = Rc::new(Cell::new(0));
     let config = WorldConfig { link: LATENCY, ..WorldConfig::default() };
     let mut world = World::new(Seed(seed), config);
@@ -80,24 +102,26 @@ fn holdover(seed: u64, plain_timers: bool) {
         });
     }
     let counter = Rc::clone(&done);
-    world.host_with("client", options, move || {
+    world.client_with("client", options, move || {
         let counter = Rc::clone(&counter);
         async move {
-            let asked = if plain_timers { ask_plain(counter).await } else { ask(counter).await };
-            asked.expect("every exchange succeeds");
+            if plain_timers {
+                concurrently(tasks, || ask_plain(Rc::clone(&counter), interval)).await
+            } else {
+                concurrently(tasks, || ask(Rc::clone(&counter), interval)).await
+            }
         }
     });
-    let end = world.run_for(RUN);
-    assert!(matches!(end, RunEnd::Deadline | RunEnd::Idle), "{end:?}");
-    assert_eq!(done.get(), EXCHANGES);
+    assert_eq!(world.run_until_clients_end(RUN_MAX), RunEnd::Stopped);
+    assert_eq!(done.get(), tasks * EXCHANGES);
 }
 
-fn turmoil(seed: u64, tick: Duration) {
+fn turmoil(seed: u64, Workload { tasks, interval, .. }: Workload, tick: Duration) {
     let done = Rc::new(Cell::new(0));
     let mut sim = turmoil::Builder::new()
         .rng_seed(seed)
         .tick_duration(tick)
-        .simulation_duration(RUN + Duration::from_secs(30))
+        .simulation_duration(RUN_MAX)
         .min_message_latency(Duration::from_micros(LATENCY.latency_us_min))
         .max_message_latency(Duration::from_micros(LATENCY.latency_us_max))
         .build();
@@ -105,18 +129,27 @@ fn turmoil(seed: u64, tick: Duration) {
         sim.host(format!("server-{server}"), || async { Ok(serve_turmoil().await?) });
     }
     let counter = Rc::clone(&done);
-    sim.client("client", async move { Ok(ask_turmoil(counter).await?) });
+    sim.client("client", async move {
+        Ok(concurrently(tasks, || ask_turmoil(Rc::clone(&counter), interval)).await?)
+    });
     sim.run().expect("the simulation runs");
-    assert_eq!(done.get(), EXCHANGES);
+    assert_eq!(done.get(), tasks * EXCHANGES);
 }
 
 fn main() {
-    type Contestant = (&'static str, fn(u64));
+    println!("{}", common::machine());
+    WORKLOADS.into_iter().for_each(compare);
+}
+
+fn compare(workload: Workload) {
+    type Contestant = (&'static str, fn(u64, Workload));
     let contestants: [Contestant; 4] = [
-        ("holdover, registered timers", |seed| holdover(seed, false)),
-        ("holdover, plain tokio timers", |seed| holdover(seed, true)),
-        ("turmoil, 1 ms tick", |seed| turmoil(seed, Duration::from_millis(1))),
-        ("turmoil, 10 ms tick", |seed| turmoil(seed, Duration::from_millis(10))),
+        ("holdover, registered timers", |seed, workload| holdover(seed, workload, false)),
+        ("holdover, plain tokio timers", |seed, workload| holdover(seed, workload, true)),
+        ("turmoil, 1 ms tick", |seed, workload| turmoil(seed, workload, Duration::from_millis(1))),
+        ("turmoil, 10 ms tick", |seed, workload| {
+            turmoil(seed, workload, Duration::from_millis(10))
+        }),
     ];
     let mut runs = [0_u32; 4];
     let mut spent = [Duration::ZERO; 4];
@@ -125,7 +158,7 @@ fn main() {
         for (index, (_, run)) in contestants.iter().enumerate() {
             let started = Stopwatch::start();
             loop {
-                run(seed);
+                run(seed, workload);
                 seed += 1;
                 runs[index] += 1;
                 if started.elapsed() >= SLICE {
@@ -140,8 +173,10 @@ fn main() {
         .zip(spent)
         .map(|(runs, spent)| f64::from(*runs) / spent.as_secs_f64())
         .collect();
-    println!("{}", common::machine());
-    println!("{:<30} {:>10} {:>16} {:>16}", "", "runs/s", "x turmoil 1 ms", "x turmoil 10 ms");
+    println!(
+        "{:<30} {:>10} {:>16} {:>16}",
+        workload.name, "runs/s", "x turmoil 1 ms", "x turmoil 10 ms"
+    );
     for (index, (name, _)) in contestants.iter().enumerate() {
         let [slow, fast] = [rate[index] / rate[2], rate[index] / rate[3]];
         println!("{name:<30} {:>10.1} {slow:>16.1} {fast:>16.1}", rate[index]);

@@ -1,4 +1,5 @@
-use std::{io, time::Duration};
+use std::sync::atomic::{AtomicU8, Ordering};
+use std::{io, sync::Arc, time::Duration};
 
 use holdover::prelude::*;
 use holdover_unchanged as _; // Sockets, files, clocks and threads are now simulated.
@@ -15,14 +16,16 @@ struct Written {
 
 async fn store() -> io::Result<()> {
     let listener = TcpListener::bind("0.0.0.0:7000").await?;
-    let mut fence = 0;
+    let fence = Arc::new(AtomicU8::new(0));
     loop {
         let (mut stream, _) = listener.accept().await?;
-        let Ok(epoch) = stream.read_u8().await else { continue };
-        if !FENCED || epoch >= fence {
-            fence = epoch;
-            emit(Written { epoch });
-        }
+        let fence = Arc::clone(&fence);
+        tokio::spawn(async move {
+            let Ok(epoch) = stream.read_u8().await else { return };
+            if !FENCED || epoch >= fence.fetch_max(epoch, Ordering::SeqCst) {
+                emit(Written { epoch });
+            }
+        });
     }
 }
 
