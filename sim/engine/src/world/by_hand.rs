@@ -1,9 +1,7 @@
-//! Control by hand: what a test does to a world between two runs of it, and code on a host in the middle of
-//! one.
+//! Manual fault injection, from the test or from code on a host.
 //!
-//! These are the faults of [plans](crate::fault), so they are in the trace and in the digest like any other.
-//! A test strikes where the world is at rest, when all has happened that happens until then;
-//! [`World::plan_so_far`] says when that was.
+//! These are the same [faults](crate::fault) as in plans, so they enter the trace and the digest.
+//! [`World::plan_so_far`] turns a manual scenario into a plan.
 
 use std::cell::RefCell;
 use std::net::IpAddr;
@@ -11,9 +9,10 @@ use std::net::IpAddr;
 use super::{Core, RunEnd, UnknownHost, World, context};
 use crate::fault::{Cut, FOR_EVER_US, Fault, PlannedFault, Trigger};
 
-/// Strikes or ends a fault at once. Comes from [`World::by_hand`] and, on a host, from [`by_hand()`].
+/// Injects or ends a fault immediately. Created by [`World::by_hand`] or, on a host, by
+/// [`by_hand()`].
 ///
-/// Its methods panic when there is no host of a name, and say which there are.
+/// All methods panic if a host name is unknown.
 ///
 /// ```
 /// use std::time::Duration;
@@ -46,9 +45,9 @@ use crate::fault::{Cut, FOR_EVER_US, Fault, PlannedFault, Trigger};
 #[must_use = "it has one thing done"]
 pub struct ByHand<'a>(Place<'a>);
 
-/// Where somebody stands who lends a hand.
+/// Where the injecting code runs.
 enum Place<'a> {
-    /// Beside the world, at this moment of it.
+    /// In the test, between runs.
     Beside {
         core: &'a RefCell<Core>,
         moment: Trigger,
@@ -56,7 +55,7 @@ enum Place<'a> {
     OnHost,
 }
 
-/// Control by hand for code on a host. What it does there is part of that code, and so of no plan.
+/// Injects faults from code on a host. They are part of that code and are not recorded in the plan.
 ///
 /// ```
 /// # use std::time::Duration;
@@ -74,36 +73,22 @@ enum Place<'a> {
 /// assert_eq!(world.records().len(), 1);
 /// ```
 ///
-/// Outside of a simulation there is nothing to strike, and its methods panic.
+/// The methods panic outside a simulation.
 pub fn by_hand() -> ByHand<'static> {
     ByHand(Place::OnHost)
 }
 
-/// The address of a host, for code on another.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, world::{RunEnd, WorldConfig}};
-/// # let mut world = World::new(Seed(1), WorldConfig::default());
-/// use holdover::{net::UdpSocket, world::lookup};
-///
-/// world.client("anna", || async {
-///     let socket = UdpSocket::bind((lookup("anna"), 80)).await.unwrap();
-///     assert_eq!(socket.local_addr().unwrap().ip(), lookup("anna"));
-/// });
-/// assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
-/// ```
+/// Returns a host's address, for code on any host.
 ///
 /// # Panics
 ///
-/// When there is no host of that name, and outside of a simulation.
+/// Panics if the host is unknown, or outside a simulation.
 #[track_caller]
 pub fn lookup(name: &str) -> IpAddr {
     on_host(|core, _| core.address_of(name)).unwrap_or_else(|unknown| panic!("{unknown}"))
 }
 
-/// How many open TCP connections the process of a host has, for code on any host: whoever forgets to close
-/// them has more and more.
+/// Returns the number of TCP connections that a host has open, to detect leaks.
 ///
 /// ```
 /// # use std::time::Duration;
@@ -128,7 +113,7 @@ pub fn lookup(name: &str) -> IpAddr {
 ///
 /// # Panics
 ///
-/// When there is no host of that name, and outside of a simulation.
+/// Panics if the host is unknown, or outside a simulation.
 #[track_caller]
 pub fn connections(name: &str) -> usize {
     let count = on_host(|core, _| {
@@ -144,8 +129,8 @@ fn on_host<R>(f: impl FnOnce(&mut Core, usize) -> R) -> R {
 }
 
 impl ByHand<'_> {
-    /// Any fault strikes. One that lasts [for ever](FOR_EVER_US) goes on until one of the other methods
-    /// ends it, or all heals.
+    /// Injects any fault. With a duration of [`FOR_EVER_US`], it lasts until another method ends it
+    /// or the world heals.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -177,8 +162,8 @@ impl ByHand<'_> {
         }
     }
 
-    /// Two hosts do not hear each other any more. What is on its way between them shares the fate of what
-    /// they send: a datagram is lost, a TCP segment arrives after the end, as if it had been sent again.
+    /// Blocks traffic between two hosts, including in-flight packets. Datagrams are dropped; TCP
+    /// segments arrive after the partition ends.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -209,177 +194,56 @@ impl ByHand<'_> {
         self.cut(&[(a, b), (b, a)], Cut::Whole);
     }
 
-    /// The same in one direction.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("anna", || async {});
-    /// # world.host("shop", || async {});
-    /// world.by_hand().partition_one_way("anna", "shop");
-    /// assert_eq!(world.faults_fired()[0].fault.to_string(), "cut anna -> shop for ever");
-    /// ```
+    /// Like [`partition`](Self::partition), in one direction.
     #[track_caller]
     pub fn partition_one_way(self, from: &str, to: &str) {
         self.cut(&[(from, to)], Cut::Whole);
     }
 
-    /// Ends every partition that keeps two hosts apart. One of whole groups ends as a whole.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # use holdover::fault::{Fault, FOR_EVER_US};
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("anna", || async {});
-    /// # world.host("shop", || async {});
-    /// let groups = vec![vec!["anna".into()], vec!["shop".into()]];
-    /// world.by_hand().strike(Fault::PartitionGroups { groups, for_us: FOR_EVER_US });
-    /// let _ = world.run_for(Duration::from_secs(2));
-    /// world.by_hand().repair("anna", "shop");
-    /// assert_eq!(world.plan_so_far()[0].fault.to_string(), "partition anna | shop for 2 s");
-    /// ```
+    /// Ends every partition between two hosts. A partition of groups ends entirely.
     #[track_caller]
     pub fn repair(self, a: &str, b: &str) {
         self.end(&[a, b], &|fault| parts(fault, a, b) || parts(fault, b, a));
     }
 
-    /// Ends every partition that keeps one host from hearing another.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("anna", || async {});
-    /// # world.host("shop", || async {});
-    /// world.by_hand().partition("anna", "shop");
-    /// let _ = world.run_for(Duration::from_secs(2));
-    /// world.by_hand().repair_one_way("anna", "shop"); // Only the shop hears again.
-    /// let plan = world.plan_so_far();
-    /// assert_eq!(plan[0].fault.to_string(), "cut anna -> shop for 2 s");
-    /// assert_eq!(plan[1].fault.to_string(), "cut shop -> anna for ever");
-    /// ```
+    /// Ends every partition that blocks traffic from `from` to `to`.
     #[track_caller]
     pub fn repair_one_way(self, from: &str, to: &str) {
         self.end(&[from, to], &|fault| parts(fault, from, to));
     }
 
-    /// All that two hosts send to each other is kept until it is [released](Self::release), and so is what
-    /// is on its way; nothing is lost.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # use holdover::net::UdpSocket;
-    /// # async fn shop() {
-    /// #     let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
-    /// #     while socket.recv_from(&mut [0; 8]).await.is_ok() { emit("ordered") }
-    /// # }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("shop", shop);
-    /// # world.client("anna", || async {
-    /// #     let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
-    /// #     for _ in 0..5 {
-    /// #         socket.send_to(b"order", "shop:80").await.unwrap();
-    /// #         sleep(Duration::from_secs(1)).await;
-    /// #     }
-    /// # });
-    /// world.by_hand().hold("anna", "shop");
-    /// let _ = world.run_until(Duration::from_secs(10)); // Anna orders five times.
-    /// assert_eq!(world.records().len(), 0);
-    /// world.by_hand().release("anna", "shop");
-    /// let _ = world.run_until(Duration::from_secs(11));
-    /// assert_eq!(world.records().len(), 5);
-    /// ```
+    /// Holds all packets between two hosts, including those in flight, until
+    /// [`release`](Self::release). None are dropped.
     #[track_caller]
     pub fn hold(self, a: &str, b: &str) {
         self.cut(&[(a, b), (b, a)], Cut::Held);
     }
 
-    /// The same in one direction.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("anna", || async {});
-    /// # world.host("shop", || async {});
-    /// world.by_hand().hold_one_way("anna", "shop");
-    /// assert_eq!(world.faults_fired()[0].fault.to_string(), "hold anna -> shop for ever");
-    /// ```
+    /// Like [`hold`](Self::hold), in one direction.
     #[track_caller]
     pub fn hold_one_way(self, from: &str, to: &str) {
         self.cut(&[(from, to)], Cut::Held);
     }
 
-    /// What is [held](Self::hold) between two hosts sets out, in order.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("anna", || async {});
-    /// # world.host("shop", || async {});
-    /// world.by_hand().hold_one_way("anna", "shop");
-    /// let _ = world.run_for(Duration::from_secs(2));
-    /// world.by_hand().release("anna", "shop");
-    /// assert_eq!(world.plan_so_far()[0].fault.to_string(), "hold anna -> shop for 2 s");
-    /// ```
+    /// Delivers the [held](Self::hold) packets between two hosts, in order.
     #[track_caller]
     pub fn release(self, a: &str, b: &str) {
         self.end(&[a, b], &|fault| holds(fault, a, b) || holds(fault, b, a));
     }
 
-    /// The same in one direction.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("anna", || async {});
-    /// # world.host("shop", || async {});
-    /// world.by_hand().hold("anna", "shop");
-    /// world.by_hand().release_one_way("shop", "anna"); // Anna hears again.
-    /// assert_eq!(world.plan_so_far()[0].fault.to_string(), "hold anna -> shop for ever");
-    /// ```
+    /// Like [`release`](Self::release), in one direction.
     #[track_caller]
     pub fn release_one_way(self, from: &str, to: &str) {
         self.end(&[from, to], &|fault| holds(fault, from, to));
     }
 
-    /// The process of a host stops, as by SIGSTOP.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("bell", bell);
-    /// let _ = world.run_until(Duration::from_secs(3));
-    /// world.by_hand().freeze("bell");
-    /// let _ = world.run_until(Duration::from_secs(8));
-    /// assert_eq!(world.records().len(), 3);
-    /// ```
+    /// Pauses a host's process, as `SIGSTOP` does.
     #[track_caller]
     pub fn freeze(self, host: &str) {
         self.strike(Fault::Freeze { host: host.into(), for_us: FOR_EVER_US });
     }
 
-    /// A host that was [frozen](Self::freeze) goes on.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("bell", bell);
-    /// world.by_hand().freeze("bell");
-    /// let _ = world.run_until(Duration::from_secs(5));
-    /// world.by_hand().thaw("bell"); // It has not even begun to count.
-    /// let _ = world.run_until(Duration::from_secs(8));
-    /// assert_eq!(world.records().len(), 3);
-    /// ```
+    /// Resumes a [frozen](Self::freeze) host.
     #[track_caller]
     pub fn thaw(self, host: &str) {
         self.end(
@@ -388,37 +252,13 @@ impl ByHand<'_> {
         );
     }
 
-    /// A machine loses power. It stays off until it is [bounced](Self::bounce).
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("bell", bell);
-    /// let _ = world.run_until(Duration::from_secs(3));
-    /// world.by_hand().crash("bell");
-    /// let _ = world.run_until(Duration::from_secs(8));
-    /// assert_eq!(world.records().len(), 3);
-    /// ```
+    /// Cuts a host's power. It stays off until it is [bounced](Self::bounce).
     #[track_caller]
     pub fn crash(self, host: &str) {
         self.strike(Fault::Crash { host: host.into(), restart_after_us: FOR_EVER_US });
     }
 
-    /// A machine boots anew: one that has crashed does so now, any other crashes first.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("bell", bell);
-    /// let _ = world.run_until(Duration::from_millis(3_500));
-    /// world.by_hand().bounce("bell");
-    /// let _ = world.run_until(Duration::from_secs(5));
-    /// assert_eq!(world.records()[3].at_ns, 4_500_000_000); // It began to count anew.
-    /// ```
+    /// Reboots a host, crashing it first if it is running.
     #[track_caller]
     pub fn bounce(self, host: &str) {
         let is_down = |fault: &Fault| fault.crashes() == Some(host);
@@ -435,7 +275,7 @@ impl ByHand<'_> {
         }
     }
 
-    /// Ends what is meant of all that is on; tells whether there was anything.
+    /// Ends the matching active faults, and returns whether there were any.
     #[track_caller]
     fn end(&self, hosts: &[&str], is_meant: &dyn Fn(&Fault) -> bool) -> bool {
         self.knows(hosts);
@@ -472,9 +312,10 @@ fn holds(fault: &Fault, from: &str, to: &str) -> bool {
 }
 
 impl World {
-    /// Control by hand: partitions and repairs, crashes and freezes between two runs. See [`ByHand`].
+    /// Injects faults between runs. See [`ByHand`].
     ///
-    /// Each time takes a microsecond at most, so that what was done first is first in a plan, too.
+    /// Each call advances time by at most a microsecond, so that a plan preserves the order of
+    /// calls.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -494,8 +335,8 @@ impl World {
         ByHand(Place::Beside { core: &self.core, moment })
     }
 
-    /// Comes to rest at a whole microsecond at which nobody has lent a hand yet. Gives it, if anything has
-    /// happened at all.
+    /// Advances to a whole microsecond without an earlier manual fault. Returns `None` before the
+    /// first run.
     fn rest(&mut self) -> Option<u64> {
         let at_us = {
             let core = &mut *self.core.borrow_mut();
@@ -513,13 +354,11 @@ impl World {
         Some(at_us)
     }
 
-    /// Every fault that was planned so far or struck by hand between two runs, with its moment and the time
-    /// that it lasted.
+    /// Returns all faults planned or injected between runs so far, with their times and durations.
     ///
-    /// Planned again before the first run of a world that is the same otherwise, they do the same at the same
-    /// moments, and the digest is the same. So a scenario that was played by hand becomes a
-    /// plan that can be saved, replayed and made small. A [heal](World::heal) is no fault, and
-    /// has to come again.
+    /// Planning them in an identical fresh world reproduces the digest, so a manual scenario can be
+    /// saved, replayed and shrunk. Calls to [`heal`](World::heal) are not included and must be
+    /// repeated.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -553,19 +392,11 @@ impl World {
         self.core.borrow().plans.planned.clone()
     }
 
-    /// The address of a host.
-    ///
-    /// ```
-    /// # use holdover::{prelude::*, world::WorldConfig};
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// world.host("anna", || async {});
-    /// world.host("shop", || async {});
-    /// assert_ne!(world.lookup("anna"), world.lookup("shop"));
-    /// ```
+    /// Returns a host's address.
     ///
     /// # Panics
     ///
-    /// When there is no host of that name.
+    /// Panics if the host is unknown.
     #[track_caller]
     pub fn lookup(&self, name: &str) -> IpAddr {
         self.core.borrow().address_of(name).unwrap_or_else(|unknown| panic!("{unknown}"))

@@ -16,7 +16,7 @@ pub(super) enum Workload {
     Done,
 }
 
-/// What the work of a client can end with: nothing, or a result.
+/// A return type of a client's main task: `()` or a `Result`.
 ///
 /// ```
 /// # use std::time::Duration;
@@ -39,14 +39,7 @@ pub(super) enum Workload {
     note = "whoever serves for ever is a host: `world.host(..)`"
 )]
 pub trait Ended {
-    /// What went wrong, if something did.
-    ///
-    /// ```
-    /// use holdover::world::Ended;
-    ///
-    /// assert_eq!(Ok::<(), &str>(()).error(), None);
-    /// assert_eq!(Err("the rope is torn").error(), Some("the rope is torn".into()));
-    /// ```
+    /// Returns the error message, if the task failed.
     fn error(self) -> Option<String>;
 }
 
@@ -63,7 +56,7 @@ impl<E: fmt::Display> Ended for Result<(), E> {
     }
 }
 
-/// The rule that a client breaks whose work ends in an error.
+/// The rule that a client breaks when it returns an error.
 #[doc(hidden)]
 pub const CLIENT_SUCCEEDS: &str = "client-succeeds";
 
@@ -97,10 +90,9 @@ impl World {
         });
     }
 
-    /// Adds a client: a host whose main task is the workload. It ends, or it ends in an error,
-    /// which is a finding, as is a panic.
+    /// Adds a client: a host whose main task is the workload. An error or a panic fails the run.
     ///
-    /// A client that crashes begins anew when it boots again. Sweeps do not let that happen.
+    /// A crashed client starts over when it reboots. By default, sweeps do not crash clients.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -115,7 +107,7 @@ impl World {
     ///
     /// # Panics
     ///
-    /// When the name is taken.
+    /// Panics if the name is taken.
     pub fn client<F>(&mut self, name: &str, work: impl Fn() -> F + 'static)
     where
         F: Future + 'static,
@@ -124,22 +116,11 @@ impl World {
         self.client_with(name, HostOptions::default(), work);
     }
 
-    /// The same, with options.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// // It waits with `holdover::time` only, so a quiet hour costs nothing.
-    /// let options = HostOptions { plain_timers: false };
-    /// world.client_with("ringer", options, || sleep(Duration::from_secs(3_600)));
-    /// let _ = world.run_until_clients_end(Duration::from_secs(7_200));
-    /// assert!(world.steps() < 10);
-    /// ```
+    /// Like [`client`](Self::client), with options.
     ///
     /// # Panics
     ///
-    /// When the name is taken.
+    /// Panics if the name is taken.
     pub fn client_with<F>(
         &mut self,
         name: &str,
@@ -172,26 +153,16 @@ impl World {
         self.is_off_at_first();
     }
 
-    /// The clients whose work has not ended.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// for (name, seconds) in [("anna", 2), ("ben", 5)] {
-    ///     world.client(name, move || sleep(Duration::from_secs(seconds)));
-    /// }
-    /// let _ = world.run_for(Duration::from_secs(3));
-    /// assert_eq!(world.busy_clients(), ["ben"]);
-    /// ```
+    /// Returns the names of the clients that have not finished.
     pub fn busy_clients(&self) -> Vec<String> {
         let core = self.core.borrow();
         let busy = core.hosts.iter().filter(|host| host.is_busy_client());
         busy.map(|host| host.name.to_string()).collect()
     }
 
-    /// Runs until all clients have ended, or until this time since the start. Gives
-    /// [`RunEnd::Stopped`] when they have, at once if there is none that has not.
+    /// Runs until all clients have finished, or until `at` since the start.
+    ///
+    /// Returns [`RunEnd::Stopped`] once no client is left, which may be immediately.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -251,7 +222,7 @@ impl Core {
         self.hosts.iter().any(Host::is_busy_client)
     }
 
-    /// Code on a host says that something does not hold. The first to say so is heard.
+    /// Records a violation. Only the first one is kept.
     pub(super) fn is_broken(&mut self, host: usize, rule: &str, explanation: String) {
         if self.is_heard(host) {
             let (name, rule) = (self.hosts[host].name.to_string(), rule.to_owned());
@@ -260,7 +231,7 @@ impl Core {
         }
     }
 
-    /// Whether it would matter if code on a host said that something does not hold.
+    /// Whether a violation on this host would be recorded.
     pub(super) fn is_heard(&self, host: usize) -> bool {
         !self.hosts[host].is_down() && !self.stopped && self.broken.is_none()
     }

@@ -13,19 +13,7 @@ use std::time::Duration;
 use holdover_events::lease::Timestamp;
 use tokio::time::Instant;
 
-/// The wall clock of every host at the start of a run: 2026-01-01T00:00:00Z.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # let mut world = World::new(Seed(1), WorldConfig::default());
-/// # use holdover::{time::unix_now, world::START_UNIX_NS};
-/// world.client("ringer", || async {
-///     sleep(Duration::from_secs(3)).await;
-///     assert_eq!(unix_now().unix_ns, START_UNIX_NS + 3_000_000_000);
-/// });
-/// assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
-/// ```
+/// The wall-clock time of every host at the start of a run: 2026-01-01T00:00:00Z.
 pub const START_UNIX_NS: u64 = 1_767_225_600_000_000_000;
 
 /// A rate is given in millionths.

@@ -1,10 +1,10 @@
-//! What a world and its hosts are like, and why a run of it ends.
+//! World and host options, and the result of a run.
 
 use serde::{Deserialize, Serialize};
 
 use super::{Capacity, LinkProfile, Order};
 
-/// What a world is like.
+/// The configuration of a [`World`](super::World).
 ///
 /// ```
 /// # use std::time::Duration;
@@ -20,29 +20,25 @@ use super::{Capacity, LinkProfile, Order};
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct WorldConfig {
-    /// How long packets travel.
+    /// The network latency.
     pub link: LinkProfile,
-    /// How much sockets hold.
+    /// The socket buffer sizes.
     pub capacity: Capacity,
-    /// How the order of packets is drawn that could arrive in any.
+    /// The strategy for ordering racing packets.
     pub order: Order,
-    /// How often hosts with plain timers are run, and so by how much such a timer may be
-    /// late, beyond the millisecond to which tokio rounds it up.
+    /// How often hosts with plain timers are run. Such timers can be late by this much, in addition
+    /// to tokio's rounding to milliseconds.
     pub timer_resolution_us: u64,
-    /// How often a disk that a plan restores is backed up.
+    /// The backup interval of disks that the plan restores.
     pub backup_every_us: u64,
-    /// How large the blocks of disks are. Who reads and writes past the cache (`O_DIRECT`) has to keep to
-    /// them: what works with the usual 512 bytes fails where they have 4,096.
+    /// The disk block size, to which `O_DIRECT` I/O must be aligned.
     pub block_bytes: u64,
-    /// How many steps a run may take: happenings and runs of hosts.
+    /// The step limit. Queue entries and host activations each count as a step.
     pub steps_max: u64,
-    /// How often the tasks of one host may be run at one instant. More than that is a host
-    /// that does not let time pass.
+    /// The number of task polls on one host at one instant that counts as a livelock.
     pub polls_at_instant_max: u64,
-    /// How much memory events and packets on their way may take, in bytes.
-    ///
-    /// What the code on the hosts allocates itself is not in it: that cannot be told apart
-    /// from the memory of other runs in this process.
+    /// The memory limit for events and in-flight packets. Allocations by the code under test are
+    /// not counted, because runs share the process's heap.
     pub memory_max_bytes: u64,
 }
 
@@ -62,28 +58,15 @@ impl Default for WorldConfig {
     }
 }
 
-/// What a host is like.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-/// let steps = |plain_timers| {
-///     let mut world = World::new(Seed(1), WorldConfig::default());
-///     world.host_with("bell", HostOptions { plain_timers }, bell);
-///     let _ = world.run_for(Duration::from_secs(3));
-///     world.steps()
-/// };
-/// assert!(steps(true) > 100 * steps(false));
-/// ```
+/// The configuration of a host.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct HostOptions {
-    /// Its code, or a library that it uses, calls tokio's timers directly.
+    /// Whether the host's code or its libraries use tokio's timers directly.
     ///
-    /// The engine cannot see such timers and runs the host every
-    /// [`timer_resolution_us`](WorldConfig::timer_resolution_us). Without them, idle time
-    /// costs nothing; code then uses [`time`](crate::time) instead. Tokio's timers still
-    /// fire there, but only when the host is run for another reason.
+    /// The engine cannot see those timers, so it runs the host every
+    /// [`timer_resolution_us`](WorldConfig::timer_resolution_us). Set this to `false` and use
+    /// [`time`](crate::time) to skip idle time. Tokio's timers then fire only when the host runs
+    /// for another reason.
     pub plain_timers: bool,
 }
 
@@ -111,41 +94,39 @@ impl Default for HostOptions {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[must_use = "a run may have ended because a host panicked"]
 pub enum RunEnd {
-    /// An observer has seen enough.
+    /// The awaited condition was met, or an observer stopped the run.
     Stopped,
-    /// The time is up.
+    /// The deadline was reached.
     Deadline,
-    /// Nothing is left that could happen.
+    /// No further event is scheduled.
     Idle,
-    /// The budget of steps is used up.
+    /// The step limit was exceeded.
     OutOfSteps {
         /// The host whose tasks were run most often.
         host: String,
     },
-    /// The budget of memory is used up.
+    /// The memory limit was exceeded.
     OutOfMemory {
         /// The host whose events and packets take most of it.
         host: String,
     },
-    /// Tasks on a host are run again and again without any time passing: they wake
-    /// themselves or each other, or wait for times that have come already.
+    /// A livelock: a host's tasks keep running without simulated time advancing.
     Stuck {
-        /// On which host.
+        /// The host.
         host: String,
     },
-    /// Code on a host says that something does not hold: see [`ensure!`](crate::ensure). A
-    /// [client](super::World::client) whose work ends in an error says so, too.
+    /// An [`ensure!`](crate::ensure) failed, or a [client](super::World::client) returned an error.
     Broken {
-        /// On which host.
+        /// The host.
         host: String,
-        /// The name of what has to hold.
+        /// The violated rule.
         rule: String,
-        /// What it means, in one sentence.
+        /// A one-sentence description of the violation.
         explanation: String,
     },
     /// A task on a host panicked.
     Panicked {
-        /// On which host.
+        /// The host.
         host: String,
         /// The message, with its place in the source.
         message: String,

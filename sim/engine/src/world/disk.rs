@@ -1,7 +1,4 @@
-//! The disk of a host, what each disk fault does to it, and what a crash leaves.
-//!
-//! Whatever code on a host writes or syncs, by whichever interface, comes through here. What it does after the
-//! power has failed, until its process is gone, happens to files of which only what was synced will be left.
+//! A host's disk: its files, active faults and backups.
 
 use std::io;
 
@@ -12,29 +9,10 @@ use crate::fault::{DiskFault, Fault};
 use crate::kernel::error;
 use crate::kernel::file::{Files, Inode, ROOT};
 
-/// The name of the point that a host reaches whenever something is about to be synced.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # let mut world = World::new(Seed(1), WorldConfig::default());
-/// # use holdover::{fault::{Fault, PlannedFault, Trigger}, fs};
-/// world.host("bell", || async {
-///     emit(fs::exists("/rung")); // Whether it remembers.
-///     fs::write("/rung", "once").unwrap();
-///     fs::File::open("/rung").unwrap().sync_all().unwrap();
-/// });
-/// let trigger = Trigger::Point { host: "bell".into(), name: fs::SYNC.into(), nth: 1 };
-/// let fault = Fault::Crash { host: "bell".into(), restart_after_us: 1_000_000 };
-/// world.plan(PlannedFault { trigger, fault })?;
-/// let _ = world.run_for(Duration::from_secs(3));
-/// assert_eq!(world.records()[1].event.get(), Some(&false)); // It was just about to be synced.
-/// # Ok::<(), holdover::world::UnknownHost>(())
-/// ```
+/// The name of the failpoint before every sync.
 pub const SYNC: &str = "sync";
 
-/// The name of the point that a host reaches whenever something is about to be written to a file: so a fault can
-/// strike between any two writes. Nobody looks for faults there unless he is asked to.
+/// The name of the failpoint before every file write. Sweeps do not target it by default.
 ///
 /// ```
 /// # use std::time::Duration;

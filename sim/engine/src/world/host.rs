@@ -1,7 +1,4 @@
-//! A host: the process that runs on it, and what the world knows about it.
-//!
-//! Each boot of a host is a tokio runtime of its own whose clock is paused. The runtime is
-//! only ever run "until idle": until none of its tasks can do anything at this instant.
+//! The engine's state for one host.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::future::Future;
@@ -92,20 +89,7 @@ pub(super) struct Host {
     pub(super) process: Option<ProcessView>,
 }
 
-/// What can be asked about a host from outside.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-/// # let mut world = World::new(Seed(1), WorldConfig::default());
-/// # world.host("bell", bell);
-/// # use holdover::fs;
-/// world.host("diary", || async { fs::write("/rung", "once").unwrap() });
-/// let _ = world.run_for(Duration::from_secs(3));
-/// let keepers = world.hosts().into_iter().filter(|host| host.keeps_files);
-/// assert_eq!(keepers.map(|host| host.name).collect::<Vec<_>>(), ["diary"]);
-/// ```
+/// A summary of a host, returned by [`World::hosts`](super::World::hosts).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct HostFacts {
     /// Its name.

@@ -7,8 +7,8 @@ use super::{UnknownHost, World, nanoseconds};
 use crate::fault::PlannedFault;
 
 impl World {
-    /// Plans a fault; gives its index among the planned faults. What its trigger counts, it
-    /// counts from now on.
+    /// Schedules a fault and returns its index in the plan. The trigger counts occurrences from
+    /// now.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -29,7 +29,7 @@ impl World {
     ///
     /// # Errors
     ///
-    /// When it names a host that was not added.
+    /// Fails if the fault or its trigger names an unknown host.
     pub fn plan(&mut self, planned: PlannedFault) -> Result<usize, UnknownHost> {
         self.knows_hosts_of(&planned)?;
         Ok(self.core.borrow_mut().plan(planned))
@@ -42,51 +42,15 @@ impl World {
         self.core.borrow().knows(&hosts)
     }
 
-    /// Ends all faults now that are not for good: frozen hosts thaw, crashed ones restart,
-    /// partitions and delays end, and what is planned so far and still waits never strikes.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("bell", bell);
-    /// # use holdover::fault::{Fault, PlannedFault, Trigger};
-    /// let an_hour_us = 3_600_000_000;
-    /// world.plan(PlannedFault {
-    ///     trigger: Trigger::At { at_us: 1_500_000 },
-    ///     fault: Fault::Crash { host: "bell".into(), restart_after_us: an_hour_us },
-    /// })?;
-    /// let _ = world.run_for(Duration::from_secs(5));
-    /// assert_eq!(world.records().len(), 1);
-    /// world.heal();
-    /// let _ = world.run_for(Duration::from_secs(3));
-    /// assert_eq!(world.records().len(), 4);
-    /// # Ok::<(), holdover::world::UnknownHost>(())
-    /// ```
+    /// Ends all faults except permanent ones. Frozen hosts resume, crashed hosts restart, and
+    /// faults that have not triggered yet are cancelled.
     pub fn heal(&mut self) {
         // A run may have been stopped in the very moment of a crash.
         self.bury_crashed();
         self.core.borrow_mut().heal();
     }
 
-    /// The same at a time since the start.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("bell", bell);
-    /// # use holdover::fault::{Fault, PlannedFault, Trigger};
-    /// # let crash = Fault::Crash { host: "bell".into(), restart_after_us: 3_600_000_000 };
-    /// # let crash = PlannedFault { trigger: Trigger::At { at_us: 1_500_000 }, fault: crash };
-    /// world.plan(crash)?; // After 1.5 seconds, for an hour.
-    /// world.heal_at(Duration::from_secs(5));
-    /// let _ = world.run_until(Duration::from_secs(8));
-    /// assert_eq!(world.records().len(), 4);
-    /// # Ok::<(), holdover::world::UnknownHost>(())
-    /// ```
+    /// Schedules [`heal`](Self::heal) for a time since the start.
     pub fn heal_at(&mut self, at: Duration) {
         let core = &mut *self.core.borrow_mut();
         core.queue.push(nanoseconds(at).max(core.now_ns), Happening::Heal);

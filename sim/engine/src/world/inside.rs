@@ -1,7 +1,7 @@
-//! What code on a host can say to the world, and ask of it.
+//! Functions for code on a host.
 //!
-//! Nothing here needs a handle: a thread runs one host at a time. Outside of a simulation all of it
-//! does what a process of its own would want, so code under test can keep it.
+//! They need no handle, because a thread runs one host at a time. All except [`random`] also work
+//! outside a simulation.
 
 use std::any::Any;
 use std::convert::Infallible;
@@ -15,12 +15,11 @@ use serde::Serialize;
 use super::{context, logged};
 use crate::evidence::Evidence;
 
-/// Emits an event, of the [vocabulary](holdover_events::event) or of any type of your own: as evidence of the run, and
-/// as a `tracing` event for whoever listens. Outside of a simulation it is that only.
+/// Emits an event for rules to check, and logs it with `tracing`. Outside a simulation it is only
+/// logged.
 ///
-/// An event of the vocabulary stands in logs as one does that code without this crate has logged: under the target
-/// `holdover`, with its fields. That is evidence of a run, too, so code that logs its receipts does not have to emit
-/// them.
+/// The event can be [built in](holdover_events::event) or of your own type. Built-in events that
+/// code logs under the `tracing` target `holdover` are recorded too, without a call to `emit`.
 ///
 /// ```
 /// #[derive(Debug, serde::Serialize)]
@@ -32,16 +31,8 @@ pub fn emit<E: Serialize + Debug + Send + Sync + 'static>(event: E) {
     emit_together(vec![event]);
 }
 
-/// Emits events that come true together, such as all that one write has made durable: a fault that
-/// waits for one of them strikes when all are evidence.
-///
-/// ```
-/// #[derive(Debug, serde::Serialize)]
-/// enum Account { Debited { cents: u64 }, Closed }
-///
-/// // One entry of the log has said both.
-/// holdover::world::emit_together(vec![Account::Debited { cents: 5 }, Account::Closed]);
-/// ```
+/// Emits several events atomically, such as those that one write made durable. A fault triggered by
+/// one of them is injected after the last.
 pub fn emit_together<E: Serialize + Debug + Send + Sync + 'static>(events: Vec<E>) {
     let evidence: Vec<_> = events.into_iter().map(Evidence::new).collect();
     for event in &evidence {
@@ -55,26 +46,16 @@ pub fn emit_together<E: Serialize + Debug + Send + Sync + 'static>(events: Vec<E
     context::with_current(|core, host| core.emit(host, evidence, None));
 }
 
-/// Says that something does not hold that has to: see [`ensure!`](crate::ensure).
-///
-/// ```
-/// let shop = holdover::system("shop", |world| {
-///     world.client("buyer", || async {
-///         holdover::world::broken("open", "the shop is closed".into());
-///     });
-/// });
-/// assert_eq!(shop.sweep().runs(1).run().failures[0].finding.class(), "open");
-/// ```
+/// Reports a violation of `rule`. See [`ensure!`](crate::ensure).
 pub fn broken(rule: &str, explanation: String) {
     tracing::error!(target: "holdover::rule", rule, explanation);
     context::with_current(|core, host| core.is_broken(host, rule, explanation));
 }
 
-/// Says what has to hold at this place of the code on a host: the name of the rule, what has to be
-/// true, and what it means if it is not.
+/// Asserts a named rule in code on a host.
 ///
-/// If it is not true, that is a finding, and ends the run at the next await. Outside of a simulation
-/// it is logged as an error, and the code goes on.
+/// Takes the rule's name, a condition and a formatted explanation. A violation ends the run at the
+/// next `await`. Outside a simulation it is logged as an error and execution continues.
 ///
 /// ```
 /// use holdover::ensure;
@@ -91,8 +72,10 @@ macro_rules! ensure {
     };
 }
 
-/// Shows something to whoever [watches](super::World::watch) the world, such as a message that has just
-/// arrived. It is no evidence and in no digest; outside of a simulation nobody sees it.
+/// Passes a value to the world's [watchers](super::World::watch), for example a message that has
+/// just arrived.
+///
+/// It is not an event and does not enter the digest. Does nothing outside a simulation.
 ///
 /// ```
 /// use holdover::situation;
@@ -106,17 +89,13 @@ pub fn show(what: &dyn Any) {
     context::with_current(|core, host| core.show(host, what));
 }
 
-/// The world's own time since the start, which no clock on a host can be trusted to show;
-/// `None` outside of a simulation. For workloads and for tests, not for code under test.
-///
-/// ```
-/// assert_eq!(holdover::world::since_start(), None);
-/// ```
+/// Returns the true simulated time since the start, unaffected by clock faults, or `None` outside a
+/// simulation. Use it in workloads and tests, not in the code under test.
 pub fn since_start() -> Option<Duration> {
     context::with_current(|core, _| Duration::from_nanos(core.now_ns))
 }
 
-/// The name of the host that the calling code runs on; `None` outside of a simulation.
+/// Returns the calling host's name, or `None` outside a simulation.
 ///
 /// ```
 /// use holdover::world::host_name;
@@ -131,16 +110,15 @@ pub fn host_name() -> Option<Arc<str>> {
     context::with_current(|core, host| core.hosts[host].name.clone())
 }
 
-/// What time it is in the world, and on which host this is, for whoever notes what code on it does. `None` also
-/// where the world itself is at work.
+/// The current time and host, for log collectors. `None` while the engine itself runs.
 #[doc(hidden)]
 pub fn witness() -> Option<(u64, Arc<str>)> {
     context::if_free(|core, host| (core.now_ns, core.hosts[host].name.clone()))
 }
 
-/// A random stream for this purpose on this host, different after every restart.
+/// Returns this host's random stream for `label`, which differs after each restart.
 ///
-/// Each call starts the stream anew: call it once and keep what it gives.
+/// Every call restarts the stream, so call it once and keep the result.
 ///
 /// ```
 /// use holdover::world::random;
@@ -158,32 +136,23 @@ pub fn witness() -> Option<(u64, Arc<str>)> {
 ///
 /// # Panics
 ///
-/// Outside of a simulation, where there is no seed.
+/// Panics outside a simulation.
 pub fn random(label: &str) -> ChaCha8Rng {
     context::with_current(|core, host| core.stream_of(host, label))
         .expect("holdover::world::random is for code on a simulated host")
 }
 
-/// How often the disk of this host was replaced by a backup: what whoever runs a restore tells
-/// the process, so no restore can set it back. Always 0 outside of a simulation.
-///
-/// ```
-/// // Whoever finds more than his own log knows of begins a new incarnation.
-/// assert_eq!(holdover::world::restores(), 0);
-/// ```
+/// Returns how often this host's disk was restored from a backup. The count is kept outside the
+/// disk, as an operator would know it. Always 0 outside a simulation.
 pub fn restores() -> u32 {
     context::with_current(|core, host| core.hosts[host].disk.restores()).unwrap_or(0)
 }
 
-/// Crashes the calling host; it boots again after this long.
+/// Crashes the calling host, which reboots after `restart_after`.
 ///
-/// For a process that must not go on, because its disk failed: what it could not sync is not
-/// known to be there, so nothing may be said that rests on it. As in any crash, its peers
-/// notice nothing until it is up again, and unsynced writes are gone; so are those that a
-/// real kernel could not write back.
-///
-/// Outside of a simulation this is `std::process::abort`, and starting again is up to a
-/// service manager.
+/// Use it when a process must not continue, such as after a failed sync. As in any crash, unsynced
+/// writes are lost and peers see only silence. Outside a simulation this calls
+/// `std::process::abort`.
 ///
 /// ```
 /// use std::time::Duration;

@@ -1,8 +1,8 @@
-//! Hears what code on hosts logs with `tracing`: an event under the target `holdover` is evidence, as if it had been
-//! [emitted](super::emit()), so that a service can say what has happened with the logging that it has.
+//! A `tracing` subscriber that records events with the target `holdover` as if they had been
+//! [emitted](super::emit()).
 //!
-//! Whoever listened before goes on to hear everything, and code that logs nothing pays nothing: there is one listener
-//! for the process, without a state of its own, which tells `tracing` that it wants to hear of nothing else.
+//! It forwards everything to the previous subscriber. Without one, it disables all other call
+//! sites, so they cost nothing.
 
 use std::cell::{Cell, RefCell};
 use std::sync::{Arc, OnceLock};
@@ -27,9 +27,10 @@ pub(super) fn listen() -> (Dispatch, DefaultGuard) {
     (listener, guard)
 }
 
-/// A subscriber that hears all that this one would, while the world hears what is evidence. Nobody has to call this but
-/// code on a host that listens to a part of itself, with `tracing::subscriber::with_default` or
-/// `WithSubscriber::with_subscriber`, and so keeps everybody else from hearing it.
+/// Wraps a subscriber so that the world still records logged events.
+///
+/// Needed only if code on a host installs its own scoped subscriber, with
+/// `tracing::subscriber::with_default` or `WithSubscriber::with_subscriber`.
 ///
 /// ```
 /// use holdover::world::heard_by;

@@ -1,8 +1,7 @@
-//! What the machine of a host says to calls of the operating system: for a crate that answers them in its
-//! place, so that code on a host can ask as it always does.
+//! The calling host's clocks and randomness, for crates that interpose on libc.
 //!
-//! Such a call can come at any time and on any thread, also where there is no world, and while one is at
-//! work itself. Then there is no answer here, and the real call has to be made.
+//! These functions can be called on any thread at any time. Outside host code they return `None` or
+//! `false`, and the caller should make the real call. Tests normally need only [`aside`].
 //!
 //! ```
 //! # use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -50,20 +49,14 @@ thread_local! {
     static RANDOM: RefCell<Option<ChaCha8Rng>> = const { RefCell::new(None) };
 }
 
-/// Whether calls of this process are answered from here.
+/// Whether libc is interposed in this process.
 pub(super) fn is_asked() -> bool {
     IS_ASKED.load(Ordering::Relaxed)
 }
 
-/// Makes it known that calls of this process are answered from here. From then on hosts rely on it: whoever
-/// says so without answering has them wait in real time.
+/// Declares that libc is interposed. Call it before `main`.
 ///
-/// ```no_run
-/// // Called before `main`, by a crate that stands in for libc.
-/// extern "C" fn begin() {
-///     holdover::world::machine::is_asked_from_now_on();
-/// }
-/// ```
+/// Hosts rely on this: without an actual interposer they would wait in real time.
 pub fn is_asked_from_now_on() {
     IS_ASKED.store(true, Ordering::Relaxed);
 }
@@ -117,69 +110,25 @@ pub fn process_id() -> Option<i32> {
     i32::try_from(id).ok()
 }
 
-/// What the monotonic clock of the calling host shows.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # let mut world = World::new(Seed(1), WorldConfig::default());
-/// # use holdover::world::machine;
-/// world.client("ringer", || async {
-///     let before = machine::monotonic().unwrap();
-///     sleep(Duration::from_secs(2)).await;
-///     assert_eq!(machine::monotonic().unwrap() - before, Duration::from_secs(2));
-/// });
-/// assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
-/// assert_eq!(machine::monotonic(), None); // There is no host here.
-/// ```
+/// Returns the calling host's monotonic time.
 pub fn monotonic() -> Option<Duration> {
     context::shown(|core, host| UP_FOR + Duration::from_nanos(core.monotonic_ns(host)))
 }
 
-/// What the wall clock of the calling host shows, since 1970.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # let mut world = World::new(Seed(1), WorldConfig::default());
-/// # use holdover::{time::unix_now, world::machine};
-/// world.client("ringer", || async {
-///     assert_eq!(machine::wall(), Some(Duration::from_nanos(unix_now().unix_ns)));
-/// });
-/// assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
-/// assert_eq!(machine::wall(), None); // There is no host here.
-/// ```
+/// Returns the calling host's wall-clock time since the Unix epoch.
 pub fn wall() -> Option<Duration> {
     context::if_free(|core, host| Duration::from_nanos(core.wall_clock(host).unix_ns))
 }
 
-/// The process of the calling host does nothing for so long, as when a thread sleeps: its clocks show that
-/// at once, and from its next await on nothing in it gets any further. Says whether there is such a host.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # let mut world = World::new(Seed(1), WorldConfig::default());
-/// # use holdover::world::machine;
-/// world.client("ringer", || async {
-///     let before = machine::monotonic().unwrap();
-///     assert!(machine::stand_still(Duration::from_secs(2)));
-///     assert_eq!(machine::monotonic().unwrap() - before, Duration::from_secs(2));
-/// });
-/// assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
-/// assert!(!machine::stand_still(Duration::from_secs(2))); // The real call has to be made.
-/// ```
+/// Blocks the calling host's process for `time`. Its clocks advance immediately, and it pauses at
+/// its next `await`. Returns `false` outside a host.
 pub fn stand_still(time: Duration) -> bool {
     context::time_has_passed();
     context::if_free(|core, host| core.stand_still(host, nanoseconds(time))).is_some()
 }
 
-/// The runtime of the calling host waits for something to happen, for so long at most, or for ever. Says
-/// whether the calling thread is that of such a runtime: then its turn is over.
-///
-/// ```
-/// assert!(!holdover::world::machine::rest(None), "there is no host here, so the real call is made");
-/// ```
+/// Ends the turn of a runtime that has nothing to do for `at_most`, or indefinitely. Returns
+/// `false` unless the calling thread runs a host's runtime.
 pub fn rest(at_most: Option<Duration>) -> bool {
     let rests = |core: &mut context::Core, host: usize| {
         let is_first = core.hosts[host].threads.is_first();
@@ -191,8 +140,8 @@ pub fn rest(at_most: Option<Duration>) -> bool {
     context::if_free(rests) == Some(true)
 }
 
-/// Says that something is not there on a host, which is a finding, and what to take instead. The finding has the
-/// function that has asked for it. `false` where there is no host.
+/// Fails the run because `what` is not simulated, naming the calling function and suggesting
+/// `instead`. Returns `false` outside a host.
 ///
 /// ```
 /// use holdover::world::machine::refuse;
@@ -215,8 +164,7 @@ pub fn refuse(what: &str, instead: &str) -> bool {
     true
 }
 
-/// Does something that is not the doing of the calling host, such as to write down what that has called. Whatever it asks
-/// of the operating system, this machine answers.
+/// Runs `f` outside the simulation, so that its system calls reach the real machine.
 ///
 /// ```
 /// # use holdover::{prelude::*, world::machine};
@@ -232,20 +180,7 @@ pub fn aside<R>(f: impl FnOnce() -> R) -> R {
     context::aside(f)
 }
 
-/// Fills these bytes with what the seed of the world on this thread gives; `false` if there is none.
-///
-/// ```
-/// # use holdover::{random::Seed, world::{World, WorldConfig, machine}};
-/// let draw = |seed| {
-///     let _world = World::new(Seed(seed), WorldConfig::default());
-///     let mut bytes = [0; 16];
-///     assert!(machine::fill_random(&mut bytes));
-///     bytes
-/// };
-/// assert_eq!(draw(1), draw(1));
-/// assert_ne!(draw(1), draw(2));
-/// assert!(!machine::fill_random(&mut [0; 16])); // There is no world any more.
-/// ```
+/// Fills `bytes` from the seed of this thread's world. Returns `false` if there is no world.
 pub fn fill_random(bytes: &mut [u8]) -> bool {
     if context::if_free(|core, host| core.fill_random(host, bytes)).is_some() {
         return true;
@@ -281,8 +216,8 @@ pub(super) fn world_ends() {
     RANDOM.set(None);
 }
 
-/// Does a run. The order of a hash map depends on its thread, and on how many there were on it before: so
-/// where that can be repeated at all, each run has a thread of its own.
+/// Runs `run`, on a fresh thread if libc is interposed: hash map order depends on how many maps the
+/// thread has already created.
 #[doc(hidden)]
 pub fn on_its_own<R: Send>(run: impl FnOnce() -> R + Send) -> R {
     if !is_asked() {

@@ -1,16 +1,14 @@
 //! A simulated world: hosts, the network between them, and time.
 //!
-//! The engine is driven by events. It keeps a queue of what will happen and when, takes the
-//! next instant, lets it happen, and runs only the hosts that it concerns, each until it is
-//! idle. Time between two events costs nothing.
+//! The engine jumps from one scheduled event to the next and runs only the affected hosts, so idle
+//! time costs nothing.
 //!
-//! * [`World`] adds hosts, plans faults and runs. Who writes a scenario step by step strikes
-//!   [by hand](World::by_hand): between two runs, or [from code on a host](by_hand()).
-//! * [`emit`], [`emit_together`], [`ensure!`](crate::ensure), [`show`], [`host_name`], [`random`],
-//!   [`since_start`] are for the code on the hosts.
+//! * [`World`] adds hosts, plans faults and runs. [`ByHand`] injects faults manually.
+//! * [`emit`], [`emit_together`], [`ensure!`](crate::ensure), [`show`], [`host_name`], [`random`]
+//!   and [`since_start`] are for code on the hosts.
 //!
-//! A sweep makes its worlds by itself. By hand it goes like this: two hosts, one of which is
-//! frozen just before its answer leaves.
+//! Sweeps create their own worlds. This example builds one directly and pauses a host just before
+//! it responds:
 //!
 //! ```
 //! use std::time::Duration;
@@ -42,53 +40,42 @@
 //! # Ok::<(), holdover::world::UnknownHost>(())
 //! ```
 //!
-//! # Whose code can run here
+//! # Supported code
 //!
-//! Any that is asynchronous on tokio: `tokio::spawn` and `spawn_local`, channels, `select!`,
-//! tokio's timers, codecs, hyper, axum. What has to change is where sockets and files come
-//! from, one line for each import: [`net`](crate::net) stands for `tokio::net`, [`fs`](crate::fs) for `std::fs`,
-//! [`time`](crate::time) for `tokio::time` (or keep tokio's own, see [`HostOptions`]).
-//! Randomness comes from [`random`]. The tests run an HTTP service made with axum.
+//! Hosts run async tokio code: `spawn`, `spawn_local`, channels, `select!`, timers, codecs, hyper
+//! and axum. Task, timer and packet order, ports, addresses and latencies are deterministic. Hosts
+//! that share memory can wake each other; that takes no simulated time and no fault affects it.
 //!
-//! # What cannot be controlled, and how it is noticed
+//! On Linux, `use holdover_unchanged as _;` also simulates the sockets, files, clocks, randomness
+//! and threads of unmodified code. Threads then run one at a time in a seeded order, sleep in
+//! simulated time, and pause and crash with their host.
 //!
-//! | in the code on a host | what happens |
+//! Without that crate, import [`net`](crate::net) and [`fs`](crate::fs), and optionally
+//! [`time`](crate::time) (see [`HostOptions`]). Use `BTreeMap` and [`random`], and set
+//! `auto_date_header(false)` on hyper servers.
+//!
+//! # Limits
+//!
+//! | Code on a host | Result |
 //! | --- | --- |
-//! | `spawn_blocking`, and so `tokio::fs`, `lookup_host`, standard input and output | with `holdover-unchanged` it is a thread of the host, see below; without, the task panics, and the run ends as [`RunEnd::Panicked`] with the host's name and what to use instead |
-//! | sockets of `tokio::net` | the same: the runtime has no I/O driver |
-//! | tasks that wake themselves or each other for ever, timers of zero | [`RunEnd::Stuck`] names the host; needs `tokio_unstable`, see below |
-//! | code that neither ends nor awaits | nothing inside of the process can interrupt it; a `Sweep` and a replay notice it from another thread, by the [`Pulse`], and name seed, plan and host; a plain [`World::run_for`] waits for ever |
-//! | the order of a `HashMap`, `getrandom`, `Instant::now`, `SystemTime::now`, a real thread, real files and sockets of `std` | intercepted only with `holdover-unchanged`, see below; if it changes the run, two runs of one seed differ, which `check_determinism` finds, and so does saving or replaying a failure: the first moment that differs is named, with its time and host |
-//! | memory that the code allocates itself | not counted: only events and packets are |
+//! | `tokio::net`, `spawn_blocking`, `tokio::fs` or tokio's standard streams, without `holdover-unchanged` | [`RunEnd::Panicked`], with a suggested replacement |
+//! | `HashMap` order, OS randomness, or the clocks, threads, files and sockets of `std`, without `holdover-unchanged` | Runs may differ. `Sweep::check_determinism`, and saving or replaying a failure, report the first difference |
+//! | Tasks that loop without simulated time advancing | [`RunEnd::Stuck`], with `tokio_unstable` |
+//! | A loop that never awaits | Sweeps and replays detect it through the [`Pulse`]; [`World::run_for`] hangs |
+//! | Heap allocations | Not counted towards the memory limit |
 //!
-//! What is deterministic without any help: the order of tasks, of timers, of packets and of
-//! `biased` selects, ports, addresses, latencies, [`random`], `tokio::time::Instant` and
-//! [`time::unix_now`](crate::time::unix_now).
+//! # `--cfg tokio_unstable`
 //!
-//! Hash keys, the machine's randomness and its clocks are not replaced here, because that takes
-//! functions of libc, for the whole process. The crate `holdover-unchanged` does it, on Linux: with
-//! `use holdover_unchanged as _;` in a test they are the host's, and no code has to change. Threads are then the
-//! host's, too: they take turns in an order that the seed gives, sleep and wait in simulated time, freeze and crash
-//! with their host, and a panic on one of them ends the run as one in a task does. Without it,
-//! use `BTreeMap`, [`random`] and [`time`](crate::time); with hyper's servers,
-//! `auto_date_header(false)`.
-//!
-//! # With `--cfg tokio_unstable`
-//!
-//! Tokio lets its own randomness be seeded and its tasks be counted in its unstable interface
-//! only. This repository sets it in `.cargo/config.toml`; in yours, do the same:
+//! Add this to `.cargo/config.toml`:
 //!
 //! ```toml
 //! [build]
 //! rustflags = ["--cfg", "tokio_unstable"]
 //! ```
 //!
-//! Then the order in which a `select!` without `biased` polls comes from the run's seed, and
-//! a busy loop is [`RunEnd::Stuck`]. Without it that order is the operating system's, so a
-//! `select!` has to be `biased`, and a busy loop looks like code that never awaits. The runs
-//! are the same in both cases, and as fast.
-//!
-//! Hosts that share memory can wake each other; that takes no time and no fault can stop it.
+//! The engine then seeds the branch order of `select!` and counts task polls. Without it, every
+//! `select!` must be `biased`, and a livelock looks like a loop that never awaits. Runs are
+//! otherwise identical and equally fast.
 
 mod budget;
 mod by_hand;
@@ -168,12 +155,10 @@ pub use sight::Watches;
 pub use sight::{Sight, SightKind};
 pub use trace::{Moment, What};
 
-/// A simulated world. See the [module](self).
+/// A simulated world. See the [module documentation](self).
 ///
-/// Hosts can be added at any time between two runs. From its first run on a world stays on its thread and
-/// is the only one there until it is dropped.
-///
-/// What its methods do is shown with this bell:
+/// Hosts can be added between runs. Once a world has started, it must be the only one on its thread
+/// until it is dropped.
 ///
 /// ```
 /// # use std::time::Duration;
@@ -205,14 +190,11 @@ struct Machine {
 }
 
 impl World {
-    /// A world without hosts, at time zero.
+    /// Creates an empty world at time zero.
     ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// let mut world = World::new(Seed(1), WorldConfig::default());
-    /// assert_eq!(world.run_for(Duration::from_secs(3)), RunEnd::Idle); // Nobody is there.
-    /// ```
+    /// # Panics
+    ///
+    /// Panics if the minimum latency exceeds the maximum.
     pub fn new(seed: Seed, config: WorldConfig) -> Self {
         let LinkProfile { latency_us_min, latency_us_max } = config.link;
         assert!(
@@ -231,3 +213,6 @@ impl World {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

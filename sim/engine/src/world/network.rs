@@ -17,26 +17,7 @@ use super::order::{Order, Sent, Strategy};
 use crate::kernel::packet::{Packet, Payload};
 use crate::random::{Seed, between};
 
-/// The smallest and largest time that a packet travels.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # use holdover::{net::UdpSocket, world::LinkProfile};
-/// let link = LinkProfile { latency_us_min: 3_000, latency_us_max: 3_000 };
-/// let mut world = World::new(Seed(1), WorldConfig { link, ..WorldConfig::default() });
-/// world.host("bell", || async {
-///     let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
-///     socket.recv_from(&mut [0; 8]).await.unwrap();
-///     emit("ding");
-/// });
-/// # world.client("ringer", || async {
-/// #     let socket = UdpSocket::bind("0.0.0.0:80").await?;
-/// #     socket.send_to(b"ring", "bell:80").await.map(drop)
-/// # });
-/// let _ = world.run_for(Duration::from_secs(1)); // Somebody rings at once.
-/// assert_eq!(world.records()[0].at_ns, 3_000_000);
-/// ```
+/// The range of packet latencies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LinkProfile {

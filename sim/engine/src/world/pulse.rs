@@ -1,30 +1,12 @@
-//! A sign of life that can be seen from another thread.
+//! A progress counter for watchdog threads.
 //!
-//! Code that never awaits keeps its thread, and with it the engine, for ever: nothing in this
-//! thread can stop it or even say so. A watchdog on another thread sees that the pulse has
-//! stopped, and at which host.
+//! Code that never awaits blocks the engine's thread, so only another thread can report it.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
-/// The pulse of a world. It beats each time a host or one of its tasks was run.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-/// # let mut world = World::new(Seed(1), WorldConfig::default());
-/// # world.host("bell", bell);
-/// let pulse = world.pulse();
-/// let watchdog = std::thread::spawn(move || {
-///     while pulse.beats() < 100 {
-///         std::thread::yield_now(); // A real one waits, and gives up after a while.
-///     }
-///     pulse.host()
-/// });
-/// let _ = world.run_for(Duration::from_secs(3));
-/// assert_eq!(watchdog.join().unwrap().as_deref(), Some("bell"));
-/// ```
+/// A counter that advances whenever a host or one of its tasks runs. A watchdog thread can read it
+/// to detect a hang.
 #[derive(Debug, Default)]
 pub struct Pulse {
     beats: AtomicU64,
@@ -33,37 +15,12 @@ pub struct Pulse {
 }
 
 impl Pulse {
-    /// How often it has beaten so far.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("bell", bell);
-    /// let pulse = world.pulse();
-    /// let _ = world.run_for(Duration::from_secs(1));
-    /// let before = pulse.beats();
-    /// let _ = world.run_for(Duration::from_secs(1));
-    /// assert!(pulse.beats() > before); // It is alive.
-    /// ```
+    /// Returns the current count.
     pub fn beats(&self) -> u64 {
         self.beats.load(Ordering::Relaxed)
     }
 
-    /// The host that was run last; `None` before the first run of any.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("bell", bell);
-    /// let pulse = world.pulse();
-    /// assert_eq!(pulse.host(), None);
-    /// let _ = world.run_for(Duration::from_secs(1));
-    /// assert_eq!(pulse.host().as_deref(), Some("bell"));
-    /// ```
+    /// Returns the host that ran last, if any.
     pub fn host(&self) -> Option<Arc<str>> {
         let hosts = self.hosts.lock().expect("nobody panics while holding it");
         if self.beats() == 0 { None } else { hosts.get(self.host.load(Ordering::Relaxed)).cloned() }

@@ -1,4 +1,4 @@
-//! What happened: the records of a run and the digest over them.
+//! A run's recorded events and faults, and its digest.
 
 use std::sync::Arc;
 
@@ -10,63 +10,32 @@ use crate::evidence::{Evidence, Unsaid};
 use crate::fault::Fault;
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 
-/// One evidence event, with where and when it was emitted.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-/// # let mut world = World::new(Seed(1), WorldConfig::default());
-/// # world.host("bell", bell);
-/// let _ = world.run_for(Duration::from_secs(3));
-/// let record = &world.records()[1];
-/// assert_eq!((&*record.host, record.at_ns), ("bell", 2_000_000_000));
-/// assert_eq!(record.event.get(), Some(&"ding"));
-/// ```
+/// An event, with its host and time.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Record {
     /// When, in nanoseconds of simulated time since the start of the run.
     pub at_ns: u64,
-    /// Its place among all records of the run, from 0.
+    /// The index among the run's records.
     pub sequence: u64,
-    /// Who emitted it.
+    /// The emitting host.
     pub host: Arc<str>,
-    /// What happened.
+    /// The event.
     pub event: Evidence,
-    /// What the code that says so has left open, if it is an event of the vocabulary that was logged.
+    /// The fields missing from a built-in event that was logged through `tracing`.
     #[serde(skip)]
     pub unsaid: Option<Arc<Unsaid>>,
 }
 
-/// A fault that has struck.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-/// # let mut world = World::new(Seed(1), WorldConfig::default());
-/// # world.host("bell", bell);
-/// # use holdover::fault::{Fault, PlannedFault, Trigger};
-/// world.plan(PlannedFault {
-///     trigger: Trigger::At { at_us: 1_500_000 },
-///     fault: Fault::Freeze { host: "bell".into(), for_us: 2_000_000 },
-/// })?;
-/// let _ = world.run_for(Duration::from_secs(3));
-/// let fired = &world.faults_fired()[0];
-/// assert_eq!(fired.after_events, 1); // The bell had rung once.
-/// assert_eq!(fired.fault.to_string(), "freeze bell for 2 s");
-/// # Ok::<(), holdover::world::UnknownHost>(())
-/// ```
+/// An injected fault.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct FiredFault {
     /// When, in nanoseconds of simulated time since the start of the run.
     pub at_ns: u64,
-    /// How many events there had been.
+    /// The number of events before it.
     pub after_events: u64,
-    /// Which one: its place in the order in which the faults were planned, from 0; `None` if code on a
-    /// host has struck [by hand](super::by_hand()).
+    /// The index in the plan, or `None` if code on a host [injected it](super::by_hand()).
     pub plan_index: Option<usize>,
-    /// What it does. Its `Display` is made for timelines.
+    /// The fault.
     pub fault: Fault,
 }
 

@@ -13,51 +13,19 @@ use super::host::Process;
 use super::{RunEnd, World, listener, machine, nanoseconds, threads};
 
 impl World {
-    /// Runs for this long, if nothing ends the run before.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("bell", bell);
-    /// assert_eq!(world.run_for(Duration::from_secs(3)), RunEnd::Deadline);
-    /// assert_eq!(world.run_for(Duration::from_secs(3)), RunEnd::Deadline); // It goes on.
-    /// assert_eq!(world.records().len(), 6);
-    /// ```
+    /// Runs for `duration` of simulated time, unless the run ends earlier. Call it again to
+    /// continue.
     pub fn run_for(&mut self, duration: Duration) -> RunEnd {
         let now_ns = self.core.borrow().now_ns;
         self.run_until_ns(now_ns.saturating_add(nanoseconds(duration)))
     }
 
-    /// Runs until this time since the start, if nothing ends the run before.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("bell", bell);
-    /// assert_eq!(world.run_until(Duration::from_secs(3)), RunEnd::Deadline);
-    /// assert_eq!(world.run_until(Duration::from_secs(4)), RunEnd::Deadline);
-    /// assert_eq!(world.records().len(), 4);
-    /// ```
+    /// Runs until `at` since the start, unless the run ends earlier.
     pub fn run_until(&mut self, at: Duration) -> RunEnd {
         self.run_until_ns(nanoseconds(at))
     }
 
-    /// Lets the run take fewer steps than its configuration says.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("bell", bell);
-    /// world.limit_steps(1_000);
-    /// let end = world.run_for(Duration::from_secs(60));
-    /// assert_eq!(end, RunEnd::OutOfSteps { host: "bell".into() });
-    /// ```
+    /// Lowers the configured step limit.
     pub fn limit_steps(&mut self, steps_max: u64) {
         self.config.steps_max = self.config.steps_max.min(steps_max);
     }

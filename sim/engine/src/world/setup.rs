@@ -8,7 +8,10 @@ use super::{HostOptions, Machine, World};
 use crate::kernel::socket::Sockets;
 
 impl World {
-    /// Adds a host that may use tokio's timers directly. See [`host_with`](Self::host_with).
+    /// Adds a host.
+    ///
+    /// `boot` creates its main task, at the start and after each crash. Spawned tasks keep running
+    /// when the main task ends.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -21,6 +24,10 @@ impl World {
     /// let _ = world.run_for(Duration::from_secs(3));
     /// assert_eq!(world.records().len(), 1);
     /// ```
+    ///
+    /// # Panics
+    ///
+    /// Panics if the name is taken.
     pub fn host<F: Future<Output = ()> + 'static>(
         &mut self,
         name: &str,
@@ -29,9 +36,7 @@ impl World {
         self.host_with(name, HostOptions::default(), boot);
     }
 
-    /// Adds a host. `boot` makes its main task, at the start and again at each restart.
-    ///
-    /// The host goes on when its main task ends, for the sake of the tasks that it spawned.
+    /// Like [`host`](Self::host), with options.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -47,7 +52,7 @@ impl World {
     ///
     /// # Panics
     ///
-    /// When the name is taken.
+    /// Panics if the name is taken.
     pub fn host_with<F: Future<Output = ()> + 'static>(
         &mut self,
         name: &str,
@@ -57,41 +62,21 @@ impl World {
         self.add_host(name, options, Rc::new(move || Box::pin(boot())));
     }
 
-    /// Has code on all hosts read a folder or file of the machine on which the world runs, where it looks for
-    /// one that the host does not have. Nothing is ever written there. `/usr`, `/proc` and certificates are
-    /// shared from the start.
+    /// Gives all hosts read-only access to a real file or directory, for paths that their own disks
+    /// lack. `/usr`, `/proc` and certificates are shared by default.
     ///
-    /// Only for code that opens files by itself, under `holdover-unchanged`: [`fs`](crate::fs) knows nothing
-    /// but the disk of the host.
-    ///
-    /// ```
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # use holdover::prelude::*;
-    /// # use holdover::world::WorldConfig;
-    /// world.share("/opt/dictionaries");
-    /// ```
+    /// Applies only with `holdover-unchanged`; [`fs`](crate::fs) sees only the simulated disk.
     pub fn share(&mut self, path: &str) {
         let path = path.trim_end_matches('/').as_bytes().to_vec();
         self.core.borrow_mut().shared.push(path);
     }
 
-    /// Adds a host that is off until it is [switched on](Self::switch_on): a replacement, or somebody
-    /// who looks at what is left in the end.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("bell", bell);
-    /// world.host_off("spare", HostOptions::default(), bell);
-    /// let _ = world.run_for(Duration::from_secs(3));
-    /// assert_eq!(world.records().len(), 3); // The spare bell is silent.
-    /// ```
+    /// Adds a host that stays off until [`switch_on`](Self::switch_on), such as a replacement
+    /// worker.
     ///
     /// # Panics
     ///
-    /// When the name is taken.
+    /// Panics if the name is taken.
     pub fn host_off<F: Future<Output = ()> + 'static>(
         &mut self,
         name: &str,
@@ -102,7 +87,7 @@ impl World {
         self.is_off_at_first();
     }
 
-    /// The host that was added last is off: to all others it is like one that has crashed.
+    /// Marks the last host as off. To its peers it looks crashed.
     pub(super) fn is_off_at_first(&mut self) {
         let core = &mut *self.core.borrow_mut();
         let host = core.hosts.last_mut().expect("one was just added");
@@ -110,24 +95,11 @@ impl World {
         host.is_off = true;
     }
 
-    /// Switches a host on that was [off](Self::host_off). One that is on stays so.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// # world.host("bell", bell);
-    /// world.host_off("spare", HostOptions::default(), bell);
-    /// let _ = world.run_until(Duration::from_secs(5));
-    /// world.switch_on("spare");
-    /// let _ = world.run_until(Duration::from_secs(8));
-    /// assert_eq!(world.records().len(), 8 + 3);
-    /// ```
+    /// Boots a host added with [`host_off`](Self::host_off). Does nothing if it is already on.
     ///
     /// # Panics
     ///
-    /// When there is no host of that name.
+    /// Panics if the host is unknown.
     pub fn switch_on(&mut self, name: &str) {
         let core = &mut *self.core.borrow_mut();
         let host = core.host_of(name);
@@ -157,21 +129,7 @@ impl World {
         }
     }
 
-    /// Runs every host that was added so far as one with [plain
-    /// timers](HostOptions::plain_timers), whatever its options say.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// world.host_with("bell", HostOptions { plain_timers: false }, || async {
-    ///     tokio::time::sleep(Duration::from_secs(1)).await; // Nobody would see that this is over.
-    ///     emit("ding");
-    /// });
-    /// world.expect_plain_timers();
-    /// let _ = world.run_for(Duration::from_secs(3));
-    /// assert_eq!(world.records().len(), 1);
-    /// ```
+    /// Enables [`HostOptions::plain_timers`] on every host added so far.
     pub fn expect_plain_timers(&mut self) {
         for host in &mut self.core.borrow_mut().hosts {
             host.plain_timers = true;

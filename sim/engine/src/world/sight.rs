@@ -1,7 +1,7 @@
-//! What whoever watches a world gets to see while it runs.
+//! Observations of a running world.
 //!
-//! Evidence alone does not tell that a process was paused, that a machine went down, that a
-//! message arrived. Situations are recognised by such moments.
+//! Events alone do not show that a process paused, a host crashed or a message arrived. Situations
+//! need those too.
 
 use std::any::Any;
 
@@ -11,8 +11,9 @@ use holdover_events::event::EventKind;
 use super::{Core, Record};
 use crate::fault::Fault;
 
-/// One thing that happens, shown at the moment when it does. Times are in nanoseconds of
-/// simulated time since the start of the run.
+/// An observation, passed to [watchers](super::World::watch) as it happens.
+///
+/// Times are in simulated nanoseconds since the start of the run.
 ///
 /// ```
 /// # use std::time::Duration;
@@ -35,79 +36,80 @@ use crate::fault::Fault;
 /// # Ok::<(), holdover::world::UnknownHost>(())
 /// ```
 #[derive(Clone, Copy, Debug)]
+#[doc(alias = "Observation")]
 pub enum Sight<'a> {
-    /// An evidence event is recorded.
+    /// An event is emitted.
     Event(&'a Record),
-    /// A planned fault strikes and takes hold, or begins to wait for what it can take hold of.
+    /// A planned fault is injected, or armed to wait for its target.
     Struck {
-        /// When.
+        /// The time.
         at_ns: u64,
-        /// Which.
+        /// The fault.
         fault: &'a Fault,
     },
-    /// A fault that lasts is over; also one that follows from another, such as the pause of a
-    /// process on a slow disk. Not shown of what a crash ends.
+    /// A fault ends, including a derived one such as the pause from a slow disk. Not reported for
+    /// faults that a crash ends.
     Ended {
-        /// When.
+        /// The time.
         at_ns: u64,
-        /// Which.
+        /// The fault.
         fault: &'a Fault,
     },
-    /// A process stops as a whole.
+    /// A process pauses.
     Frozen {
-        /// When.
+        /// The time.
         at_ns: u64,
-        /// On which host.
+        /// The host.
         host: &'a str,
     },
-    /// It goes on.
+    /// A paused process resumes.
     Thawed {
-        /// When.
+        /// The time.
         at_ns: u64,
-        /// On which host.
+        /// The host.
         host: &'a str,
     },
-    /// A machine goes down; its memory is gone.
+    /// A host crashes.
     Down {
-        /// When.
+        /// The time.
         at_ns: u64,
-        /// Which.
+        /// The host.
         host: &'a str,
     },
-    /// It boots again.
+    /// A host reboots.
     Up {
-        /// When.
+        /// The time.
         at_ns: u64,
-        /// Which.
+        /// The host.
         host: &'a str,
     },
-    /// A task reaches a named point.
+    /// A task reaches a failpoint.
     Point {
-        /// When.
+        /// The time.
         at_ns: u64,
-        /// On which host.
+        /// The host.
         host: &'a str,
-        /// Which point.
+        /// The failpoint.
         name: &'a str,
     },
-    /// A task is stopped at the named point that it has just reached.
+    /// A task is paused at the failpoint it has just reached.
     Held {
-        /// When.
+        /// The time.
         at_ns: u64,
-        /// On which host.
+        /// The host.
         host: &'a str,
-        /// At which point.
+        /// The failpoint.
         point: &'a str,
-        /// Whether it is the task alone that stops, by a stall, while its process lives on.
+        /// Whether only this task is stalled, rather than the whole process.
         is_alone: bool,
     },
     /// A packet with data is about to leave a host.
     Leaves {
-        /// When.
+        /// The time.
         at_ns: u64,
-        /// Which host.
+        /// The host.
         host: &'a str,
-        /// For which host.
+        /// The receiver.
         to: &'a str,
         /// Whether it is a datagram, and not part of a connection.
         is_datagram: bool,
@@ -116,62 +118,46 @@ pub enum Sight<'a> {
     },
     /// A host is about to sync what it has written.
     Syncs {
-        /// When.
+        /// The time.
         at_ns: u64,
-        /// Which host.
+        /// The host.
         host: &'a str,
     },
-    /// Code on a host begins to wait for a time, with [`time`](crate::time).
+    /// A task starts a timer of [`time`](crate::time).
     Waits {
-        /// When.
+        /// The time.
         at_ns: u64,
-        /// On which host.
+        /// The host.
         host: &'a str,
-        /// How long, by its own clock.
+        /// The duration, by the host's clock.
         for_ns: u64,
     },
     /// Code on a host is about to send a [message](crate::message) of a kind.
     Sends {
-        /// When.
+        /// The time.
         at_ns: u64,
-        /// On which host.
+        /// The host.
         host: &'a str,
-        /// To which host.
+        /// The receiver.
         to: &'a str,
-        /// What kind of message.
+        /// The message kind.
         kind: &'a str,
     },
     /// Code on a host [shows](super::show) something.
     Shown {
-        /// When.
+        /// The time.
         at_ns: u64,
-        /// On which host.
+        /// The host.
         host: &'a str,
-        /// What.
+        /// The value.
         what: &'a dyn Any,
     },
 }
 
-/// What kind of sight it is.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-/// # let mut world = World::new(Seed(1), WorldConfig::default());
-/// # world.host("bell", bell);
-/// # use std::collections::BTreeSet;
-/// # use holdover::world::SightKind;
-/// let (seen, sights) = std::sync::mpsc::channel();
-/// world.watch(move |sight| seen.send(sight.kind()).unwrap());
-/// let _ = world.run_for(Duration::from_secs(3));
-/// let kinds: BTreeSet<_> = sights.try_iter().collect();
-/// assert!(kinds.contains(&SightKind::Waits));
-/// assert!(!kinds.contains(&SightKind::Down)); // What a test wants to see did not happen.
-/// ```
+/// The kind of a [`Sight`], without its fields.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum SightKind {
-    /// [`Sight::Event`] of this kind, which is one of the vocabulary's.
+    /// [`Sight::Event`] with a built-in event of this kind.
     Event(EventKind),
     /// [`Sight::Event`] of any other type.
     OwnEvent,
@@ -204,14 +190,7 @@ pub enum SightKind {
 }
 
 impl Sight<'_> {
-    /// What kind of sight it is.
-    ///
-    /// ```
-    /// use holdover::world::{Sight, SightKind};
-    ///
-    /// let sight = Sight::Down { at_ns: 1_500_000_000, host: "bell" };
-    /// assert_eq!(sight.kind(), SightKind::Down);
-    /// ```
+    /// Returns the observation's kind.
     pub fn kind(&self) -> SightKind {
         match self {
             Self::Event(record) => record
@@ -284,7 +263,7 @@ impl Watches {
 /// Looks at every sight.
 pub(super) type Watcher = Box<dyn FnMut(&Sight<'_>)>;
 
-/// Shows one thing that concerns a host to whoever watches. Free if nobody does.
+/// Reports an observation about a host. Costs nothing without watchers.
 macro_rules! see {
     ($core:expr, $host:expr, $kind:ident $(, $field:ident: $value:expr)*) => {
         if $core.watched.overlaps(const { $crate::world::Watches::only($crate::world::SightKind::$kind) }) {

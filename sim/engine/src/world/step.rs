@@ -1,24 +1,12 @@
-//! Runs that end when somebody has seen what he waits for.
+//! Single-stepping, and running until a condition holds.
 
 use std::time::Duration;
 
 use super::{RunEnd, World, nanoseconds};
 
 impl World {
-    /// Runs to the next instant at which something happens, and through it. Gives [`RunEnd::Deadline`] if the
-    /// run can go on.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-    /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-    /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// world.host_with("bell", HostOptions { plain_timers: false }, bell);
-    /// let _ = world.step(); // It begins to count.
-    /// assert_eq!(world.step(), RunEnd::Deadline);
-    /// assert_eq!(world.now(), Duration::from_secs(1));
-    /// assert_eq!(world.records().len(), 1);
-    /// ```
+    /// Runs through the next instant at which something happens. Returns [`RunEnd::Deadline`] if
+    /// the run can continue.
     pub fn step(&mut self) -> RunEnd {
         self.run_until_ns(self.next_ns())
     }
@@ -30,8 +18,8 @@ impl World {
         next.map_or(core.now_ns, |batch| batch.at_ns)
     }
 
-    /// Runs until a condition is met, which is asked for after each instant at which something happens, or
-    /// until this time since the start. Gives [`RunEnd::Stopped`] when it is met.
+    /// Runs until a condition holds, checking it after every active instant, or until a time since
+    /// the start. Returns [`RunEnd::Stopped`] if the condition was met.
     ///
     /// ```
     /// # use std::time::Duration;

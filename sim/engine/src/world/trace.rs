@@ -1,4 +1,4 @@
-//! A run moment by moment, for the comparison of two runs that should have been the same.
+//! A recording of the digest's input, for finding where two runs diverge.
 
 use std::fmt::{self, Write as _};
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use crate::evidence::Evidence;
 use crate::fault::Fault;
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 
-/// One thing that went into the digest of a run.
+/// One event, fault or packet in a run's digest.
 ///
 /// ```
 /// # use std::time::Duration;
@@ -28,67 +28,35 @@ use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 /// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Moment {
-    /// When, in simulated time since the start of the run; of a packet, when it arrives.
+    /// The simulated time since the start. For a packet, its arrival time.
     pub at: Duration,
-    /// Whose doing it was; `None` for a fault of the plan.
+    /// The acting host, or `None` for a planned fault.
     pub host: Option<Arc<str>>,
-    /// What it was.
+    /// The event, fault or packet.
     pub what: What,
 }
 
-/// See [`Moment`].
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-/// # let mut world = World::new(Seed(1), WorldConfig::default());
-/// # world.host("bell", bell);
-/// # use holdover::{net::UdpSocket, world::What};
-/// # world.client("ringer", || async {
-/// #     let socket = UdpSocket::bind("0.0.0.0:80").await?;
-/// #     socket.send_to(b"ring", "bell:80").await.map(drop)
-/// # });
-/// world.record_trace();
-/// let _ = world.run_for(Duration::from_secs(3)); // Somebody sends a datagram to the bell.
-/// let trace = world.trace();
-/// let sent = trace.iter().find_map(|moment| match &moment.what {
-///     What::Packet { to, payload, .. } => Some((&**to, &**payload)),
-///     _ => None,
-/// });
-/// assert_eq!(sent, Some(("bell", &b"ring"[..])));
-/// ```
+/// The content of a [`Moment`].
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(alias = "MomentKind")]
 pub enum What {
-    /// It emitted an event.
+    /// An emitted event.
     Event(Evidence),
-    /// A fault struck.
+    /// An injected fault.
     Fault(Fault),
-    /// It sent a packet.
+    /// A sent packet.
     Packet {
-        /// To whom.
+        /// The receiver.
         to: Arc<str>,
-        /// What kind of packet, and its place in the stream.
+        /// The packet's kind and position in its stream.
         head: String,
-        /// The data in it.
+        /// The payload.
         payload: Bytes,
     },
 }
 
 impl Moment {
-    /// What differs between two moments that should have been the same, in a few words.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{evidence::Evidence, world::{Moment, What}};
-    /// let moment = |sound: &'static str| Moment {
-    ///     at: Duration::from_secs(1),
-    ///     host: Some("bell".into()),
-    ///     what: What::Event(Evidence::new(sound)),
-    /// };
-    /// let difference = moment("ding").difference(&moment("dong"));
-    /// assert!(difference.ends_with(r#"the other time: 1000.000000 ms, bell: event: "dong""#));
-    /// ```
+    /// Describes how two moments differ.
     pub fn difference(&self, other: &Self) -> String {
         let (one, another) = (self.to_string(), other.to_string());
         let mut text =

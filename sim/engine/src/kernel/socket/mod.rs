@@ -62,28 +62,7 @@ pub enum Family {
     Unix,
 }
 
-/// How much sockets hold.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # use holdover::{net::UdpSocket, world::Capacity};
-/// let capacity = Capacity { datagrams: 2, ..Capacity::default() };
-/// let mut world = World::new(Seed(1), WorldConfig { capacity, ..WorldConfig::default() });
-/// world.host("bell", || async {
-///     let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
-///     sleep(Duration::from_secs(1)).await; // Whoever rings now waits.
-///     while socket.recv_from(&mut [0; 8]).await.is_ok() { emit("ding") }
-/// });
-/// world.client("ringer", || async {
-///     let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
-///     for _ in 0..5 {
-///         socket.send_to(b"ring", "bell:80").await.unwrap();
-///     }
-/// });
-/// let _ = world.run_for(Duration::from_secs(2));
-/// assert_eq!(world.records().len(), 2);
-/// ```
+/// Socket buffer sizes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Capacity {

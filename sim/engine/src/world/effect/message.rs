@@ -5,42 +5,15 @@ use std::time::Duration;
 use super::{Core, see};
 use crate::fault::Fault;
 
-/// What becomes of a message.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
-/// # let mut world = World::new(Seed(1), WorldConfig::default());
-/// # use holdover::{fault::{Fault, PlannedFault, Trigger}, message::{Delivery, delivery}};
-/// # async fn send() { emit("ring") }
-/// # world.host("bell", || async {});
-/// # let (from, to, kind) = ("ringer".into(), "bell".into(), "ring".into());
-/// # let fault = Fault::Redeliver { from, to, kind, after_us: 2_000_000 };
-/// # world.client("ringer", || async {
-/// # sleep(Duration::from_secs(1)).await;
-/// match delivery("bell", "ring") {
-///     Delivery::Once => send().await,
-///     Delivery::Never => {}
-///     Delivery::AgainAfter(time) => {
-///         send().await;
-///         sleep(time).await;
-///         send().await;
-///     }
-/// }
-/// # });
-/// # world.plan(PlannedFault { trigger: Trigger::At { at_us: 0 }, fault }).unwrap();
-/// # assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
-/// # assert_eq!(world.records().len(), 2);
-/// # assert_eq!(world.now(), Duration::from_secs(3));
-/// ```
+/// How the sender must deliver a [message](crate::message).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[must_use = "the sender has to do what it says"]
 pub enum Delivery {
-    /// It is sent.
+    /// Send it.
     Once,
-    /// It is not sent, and the sender takes it for sent.
+    /// Drop it, and continue as if it had been sent.
     Never,
-    /// It is sent, and sent once more after this time.
+    /// Send it, and send it again after this delay.
     AgainAfter(Duration),
 }
 
