@@ -129,7 +129,7 @@ const BANS: &[Ban] = &[
         word: "spawn_blocking",
         reason: "a real thread is outside of the world",
         folders: SIMULATED,
-        exceptions: &[("sim/engine/src/world/host.rs", "says that it is refused")],
+        exceptions: &[("sim/engine/src/world/process.rs", "says that it is refused")],
     },
     Ban {
         word: "thread::",

@@ -258,6 +258,6 @@ fn a_name_that_nobody_has_is_an_error_that_says_who_is_there() {
     let end = world.run_for(Duration::from_secs(1));
     let RunEnd::Panicked { host, message } = end else { panic!("{end:?}") };
     assert_eq!(host, "typist");
-    let expected = "no host is called `sever`; there are: server, client, other, typist";
+    let expected = "unknown host `sever`; expected one of: server, client, other, typist";
     assert!(message.starts_with(expected) && message.contains("by_hand.rs"), "{message}");
 }

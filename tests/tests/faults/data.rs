@@ -13,7 +13,7 @@ fn a_plan_that_names_a_host_that_is_not_there_is_refused_with_what_there_is() {
     scene.host("client", ask_once);
     let trigger = Trigger::At { at_us: 0 };
     let error = scene.world.plan(PlannedFault { trigger, fault: freeze("sever", 1) }).unwrap_err();
-    assert_eq!(error.to_string(), "no host is called `sever`; there are: server, client");
+    assert_eq!(error.to_string(), "unknown host `sever`; expected one of: server, client");
 }
 
 #[test]

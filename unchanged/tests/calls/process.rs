@@ -17,8 +17,8 @@ fn print_receipt() {
 #[test]
 fn a_program_is_refused_with_the_function_that_wants_it() {
     let explanation = refusal(|| async { print_receipt() });
-    assert!(explanation.starts_with("on shop: its code asks for `posix_spawn"), "{explanation}");
-    assert!(explanation.contains("asked for by calls::process::print_receipt"), "{explanation}");
+    assert!(explanation.starts_with("on shop: the code uses `posix_spawn"), "{explanation}");
+    assert!(explanation.contains("called from calls::process::print_receipt"), "{explanation}");
     // It is the same in every run.
     assert_eq!(refusal(|| async { print_receipt() }), explanation);
     let on_a_thread = || async { tokio::task::spawn_blocking(print_receipt).await.unwrap() };

@@ -42,7 +42,7 @@ use crate::fault::{Cut, FOR_EVER_US, Fault, PlannedFault, Trigger};
 /// });
 /// assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
 /// ```
-#[must_use = "it has one thing done"]
+#[must_use = "call one of its methods to inject a fault"]
 pub struct ByHand<'a>(Place<'a>);
 
 /// Where the injecting code runs.
@@ -125,7 +125,7 @@ pub fn connections(name: &str) -> usize {
 
 #[track_caller]
 fn on_host<R>(f: impl FnOnce(&mut Core, usize) -> R) -> R {
-    context::with_current(f).expect("only code on a simulated host can reach its world so")
+    context::with_current(f).expect("this function works only on a simulated host")
 }
 
 impl ByHand<'_> {

@@ -6,15 +6,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::engine::Core;
-use super::host::Host;
+use super::host::{Host, Workload};
 use super::{HostOptions, RunEnd, World, context, nanoseconds};
-
-/// How far a client has come.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Workload {
-    Busy,
-    Done,
-}
 
 /// A return type of a client's main task: `()` or a `Result`.
 ///
@@ -35,8 +28,8 @@ pub(super) enum Workload {
 /// assert!(matches!(end, RunEnd::Broken { host, .. } if host == "ringer"));
 /// ```
 #[diagnostic::on_unimplemented(
-    message = "the work of a client ends with `()` or with a `Result<(), E>` whose error can be displayed",
-    note = "whoever serves for ever is a host: `world.host(..)`"
+    message = "a client must return `()` or `Result<(), E>` where `E: Display`",
+    note = "for a server that never returns, use `world.host(..)`"
 )]
 pub trait Ended {
     /// Returns the error message, if the task failed.
@@ -100,9 +93,9 @@ impl World {
     /// # let mut world = World::new(Seed(1), WorldConfig::default());
     /// world.client("ringer", || async { Err("the rope is torn") });
     /// let end = world.run_for(Duration::from_secs(3));
-    /// let RunEnd::Broken { host, explanation, .. } = end else { panic!("nobody has noticed") };
+    /// let RunEnd::Broken { host, explanation, .. } = end else { panic!("expected a violation") };
     /// assert_eq!(host, "ringer");
-    /// assert_eq!(explanation, "its work ended in an error: the rope is torn");
+    /// assert_eq!(explanation, "the client returned an error: the rope is torn");
     /// ```
     ///
     /// # Panics
@@ -201,7 +194,7 @@ impl Core {
             return self.task_fails(
                 host,
                 CLIENT_SUCCEEDS,
-                format!("its work ended in an error: {error}"),
+                format!("the client returned an error: {error}"),
             );
         }
         self.hosts[host].client = Some(Workload::Done);

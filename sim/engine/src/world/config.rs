@@ -10,7 +10,7 @@ use super::{Capacity, LinkProfile, Order};
 /// # use std::time::Duration;
 /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
 /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
-/// // Whoever needs more steps than this does not get anywhere.
+/// // Treat more steps than this as a runaway.
 /// let config = WorldConfig { steps_max: 10_000, ..WorldConfig::default() };
 /// let mut world = World::new(Seed(1), config);
 /// world.host("bell", bell);

@@ -10,13 +10,17 @@ use std::sync::Once;
 use std::sync::atomic::{Ordering, compiler_fence};
 use std::time::Duration;
 
+use tracing::dispatcher::{self, DefaultGuard, Dispatch};
+
+use super::deferred::{Later, Panic};
 pub(crate) use super::engine::Core;
-use super::listener;
 
 /// A world, and one of its hosts.
 type Current = Option<(Rc<RefCell<Core>>, usize)>;
 
 thread_local! {
+    /// Keeps the world's subscriber installed on a host's extra thread.
+    static LISTENS: RefCell<Option<DefaultGuard>> = const { RefCell::new(None) };
     static CURRENT: RefCell<Current> = const { RefCell::new(None) };
     /// Whether there is one. It can be asked at any time, also by who is just allocating memory.
     static IS_ON_HOST: Cell<bool> = const { Cell::new(false) };
@@ -31,21 +35,13 @@ thread_local! {
     static PANIC: RefCell<Option<Panic>> = const { RefCell::new(None) };
 }
 
-/// A panic inside a host.
-pub(super) struct Panic {
-    /// What it said, and where.
-    pub(super) message: String,
-    /// It was not code on the host, but the world that it asked, or somebody who looks on.
-    pub(super) is_of_world: bool,
-}
-
 /// Runs `f` with the current world and host; `None` outside of a simulation.
 pub(crate) fn with_current<R>(f: impl FnOnce(&mut Core, usize) -> R) -> Option<R> {
     CURRENT.with_borrow(|current| {
         let (core, host) = current.as_ref()?;
         let mut core = core.try_borrow_mut().expect(
-            "an observer must not emit, wait or ask for the time: it looks on from outside, \
-             and all that it may know is in the record",
+            "an observer must not emit, wait or read the time: it runs outside any host, so use \
+             the fields of the record",
         );
         Some(f(&mut core, *host))
     })
@@ -135,15 +131,6 @@ pub fn on_host_flag() -> *const bool {
     IS_ON_HOST.with(Cell::as_ptr)
 }
 
-/// What the world, or whoever runs it, does to threads of hosts while no host can be asked: it calls a waker.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Later {
-    /// Wakes so many at most of those who wait at an address.
-    Wake { address: usize, bits: u32, at_most: usize },
-    /// Writes to a counter.
-    Write { descriptor: i32 },
-}
-
 /// Has the world see to something as soon as it can, if there is one on this thread.
 pub(super) fn later(what: Later) {
     if IS_ON_HOST.get() || WORLD_LIVES.get() {
@@ -203,7 +190,7 @@ impl Place {
 
     /// The calling thread is there from now on.
     pub fn enter(self) {
-        listener::listen_on_thread(self.0.borrow().listener.as_ref());
+        listen_on_thread(self.0.borrow().listener.as_ref());
         set_current(Some((self.0, self.1)));
     }
 
@@ -297,4 +284,13 @@ pub(super) fn watch_panics() {
 /// The first panic inside a host since the last call.
 pub(super) fn take_panic() -> Option<Panic> {
     PANIC.take()
+}
+
+/// Has the world hear what the calling thread of a host logs, until that ends.
+fn listen_on_thread(listener: Option<&Dispatch>) {
+    LISTENS.with_borrow_mut(|listens| {
+        if listens.is_none() {
+            *listens = listener.map(dispatcher::set_default);
+        }
+    });
 }

@@ -8,59 +8,18 @@ mod crash_loop;
 mod message;
 mod network;
 mod stall;
+mod throttle;
 
-use std::task::Waker;
-
-use super::client::Workload;
+use super::active::{Active, Cause, State, Waiting};
 use super::engine::{Core, Happening};
+use super::host::Workload;
 use super::link::remove_one;
 use super::network::{Half, Loss};
 use super::queue::Last;
 use super::record::FiredFault;
 use super::sight::{Sight, see};
 use crate::fault::{Cut, FOR_EVER_US, Fault, GoneFault};
-pub use message::Delivery;
-use message::MessageFault;
 pub(crate) use stall::StallId;
-use stall::WaitingStall;
-
-/// A fault that is on.
-pub(super) struct Active {
-    id: u64,
-    fault: Fault,
-    state: State,
-    cause: Cause,
-    since_ns: u64,
-}
-
-/// Why a fault is on.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Cause {
-    /// It is the one with this index in the plan.
-    Plan(usize),
-    /// Code on this host struck by hand.
-    Host(usize),
-    /// It follows from another, or from what a process does itself.
-    Other,
-}
-
-/// What is special about a fault that is on.
-enum State {
-    /// Nothing.
-    Plain,
-    /// It stops a task, which is woken so at the end.
-    Stalls { host: usize, task: Option<Waker> },
-    /// It is between two crashes of a loop.
-    Rests,
-}
-
-/// Faults that have struck and wait for what they can take hold of. (Those that wait for a
-/// packet are kept by the network.)
-#[derive(Default)]
-pub(super) struct Waiting {
-    stalls: Vec<WaitingStall>,
-    messages: Vec<MessageFault>,
-}
 
 /// How long a fault is on once it has taken hold; `None` for what happens once and is over,
 /// waits for something, or never ends.

@@ -2,7 +2,7 @@
 
 /// A planned fault names a host that does not exist.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("no host is called `{name}`; there are: {known}")]
+#[error("unknown host `{name}`; expected one of: {known}")]
 pub struct UnknownHost {
     pub(super) name: String,
     pub(super) known: String,

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use super::engine::Happening;
+use super::engine::{Core, Happening};
+use super::queue::Last;
 use super::{UnknownHost, World, nanoseconds};
-use crate::fault::PlannedFault;
+use crate::fault::{DiskFault, Fault, PlannedFault, Trigger};
 
 impl World {
     /// Schedules a fault and returns its index in the plan. The trigger counts occurrences from
@@ -54,5 +55,42 @@ impl World {
     pub fn heal_at(&mut self, at: Duration) {
         let core = &mut *self.core.borrow_mut();
         core.queue.push(nanoseconds(at).max(core.now_ns), Happening::Heal);
+    }
+}
+
+impl Core {
+    /// Plans a fault, whose hosts are known to be there, and gives its index.
+    pub(super) fn plan(&mut self, planned: PlannedFault) -> usize {
+        let trigger = planned.trigger.clone();
+        let plan_index = self.keep(planned);
+        let in_ns = |at_us: u64| at_us.saturating_mul(1_000).max(self.now_ns);
+        let happening = Happening::Planned { plan_index };
+        match trigger {
+            Trigger::At { at_us } => self.queue.push(in_ns(at_us), happening),
+            Trigger::After { at_us: None } if !self.has_started => self.strike(plan_index),
+            Trigger::After { at_us } => {
+                self.queue.push_last(in_ns(at_us.unwrap_or(0)), Last::Begins, happening);
+            }
+            Trigger::Point { .. } | Trigger::BeforePacket { .. } | Trigger::Event { .. } => {}
+        }
+        plan_index
+    }
+
+    /// Adds a fault to the plan, and sees to the backups that it needs.
+    pub(super) fn keep(&mut self, planned: PlannedFault) -> usize {
+        self.back_up_for(&planned.fault);
+        let Self { hosts, plans, .. } = self;
+        let host_of = |name: &str| {
+            hosts.iter().position(|host| *host.name == *name).expect("the hosts of a plan exist")
+        };
+        plans.add(planned, host_of)
+    }
+
+    /// Has the disk backed up that a fault restores, if it does.
+    pub(super) fn back_up_for(&mut self, fault: &Fault) {
+        if let Fault::Disk(DiskFault::Restore { host, .. }) = fault {
+            let host = self.host_of(host);
+            self.hosts[host].disk.back_up(self.now_ns, self.backup_every_ns);
+        }
     }
 }

@@ -139,7 +139,7 @@ pub fn witness() -> Option<(u64, Arc<str>)> {
 /// Panics outside a simulation.
 pub fn random(label: &str) -> ChaCha8Rng {
     context::with_current(|core, host| core.stream_of(host, label))
-        .expect("holdover::world::random is for code on a simulated host")
+        .expect("holdover::world::random works only on a simulated host")
 }
 
 /// Returns how often this host's disk was restored from a backup. The count is kept outside the

@@ -7,7 +7,6 @@ use std::collections::VecDeque;
 
 use rand_chacha::ChaCha8Rng;
 
-use super::network::LinkProfile;
 use crate::kernel::packet::Packet;
 use crate::random::between;
 
@@ -151,4 +150,21 @@ impl DatagramFaults {
 pub(super) fn remove_one<T: PartialEq>(on: &mut Vec<T>, what: &T) {
     let index = on.iter().position(|one| one == what);
     on.remove(index.expect("what ends has begun"));
+}
+
+/// The range of packet latencies.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct LinkProfile {
+    /// The minimum latency.
+    pub latency_us_min: u64,
+    /// The maximum latency.
+    pub latency_us_max: u64,
+}
+
+impl LinkProfile {
+    /// How long the next packet travels.
+    pub(super) fn draw_ns(self, random: &mut ChaCha8Rng) -> u64 {
+        between(random, self.latency_us_min, self.latency_us_max).saturating_mul(1_000)
+    }
 }

@@ -4,7 +4,7 @@
 //! It forwards everything to the previous subscriber. Without one, it disables all other call
 //! sites, so they cost nothing.
 
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::sync::{Arc, OnceLock};
 
 use tracing::dispatcher::{self, DefaultGuard, Dispatch};
@@ -64,17 +64,6 @@ fn alone() -> Dispatch {
 
 thread_local! {
     static IS_LOGGING: Cell<bool> = const { Cell::new(false) };
-    /// On a thread of a host.
-    static LISTENS: RefCell<Option<DefaultGuard>> = const { RefCell::new(None) };
-}
-
-/// Has the world hear what the calling thread of a host logs, until that ends.
-pub(super) fn listen_on_thread(listener: Option<&Dispatch>) {
-    LISTENS.with_borrow_mut(|listens| {
-        if listens.is_none() {
-            *listens = listener.map(dispatcher::set_default);
-        }
-    });
 }
 
 struct Listener {

@@ -29,7 +29,8 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::Rng as _;
 
 pub use super::caller::caller;
-use super::{context, nanoseconds};
+pub use super::interposer::is_asked_from_now_on;
+use super::{context, interposer, nanoseconds};
 #[doc(hidden)]
 pub use super::{
     context::{natively, on_host_flag},
@@ -41,24 +42,9 @@ use crate::random::Seed;
 /// What the monotonic clock of every machine shows at the start of a run: code takes times from it.
 pub(super) const UP_FOR: Duration = Duration::from_secs(1_000_000);
 
-/// Set once, before anything runs.
-static IS_ASKED: AtomicBool = AtomicBool::new(false);
-
 thread_local! {
     /// The randomness of a thread on which a world lives, but for that of its hosts.
     static RANDOM: RefCell<Option<ChaCha8Rng>> = const { RefCell::new(None) };
-}
-
-/// Whether libc is interposed in this process.
-pub(super) fn is_asked() -> bool {
-    IS_ASKED.load(Ordering::Relaxed)
-}
-
-/// Declares that libc is interposed. Call it before `main`.
-///
-/// Hosts rely on this: without an actual interposer they would wait in real time.
-pub fn is_asked_from_now_on() {
-    IS_ASKED.store(true, Ordering::Relaxed);
 }
 
 struct ThreadHooks {
@@ -150,15 +136,15 @@ pub fn rest(at_most: Option<Duration>) -> bool {
 ///     world.client("clerk", || async { assert!(refuse("a printer", "paper")) });
 /// });
 /// let outcome = printer.sweep().runs(1).run();
-/// assert!(outcome.failures[0].finding.explanation().contains("asks for a printer"));
+/// assert!(outcome.failures[0].finding.explanation().contains("uses a printer"));
 /// assert!(!refuse("a printer", "paper"), "here there may be one");
 /// ```
 pub fn refuse(what: &str, instead: &str) -> bool {
     let Some(is_heard) = context::if_free(|core, host| core.is_heard(host)) else { return false };
     if is_heard {
-        let by = caller().map(|caller| format!("; asked for by {caller}")).unwrap_or_default();
+        let by = caller().map(|caller| format!("; called from {caller}")).unwrap_or_default();
         let explanation =
-            format!("its code asks for {what}, which is not simulated; use {instead}{by}");
+            format!("the code uses {what}, which is not simulated; use {instead}{by}");
         context::if_free(|core, host| core.is_broken(host, "all-is-simulated", explanation));
     }
     true
@@ -193,7 +179,7 @@ pub fn fill_random(bytes: &mut [u8]) -> bool {
 
 /// From now on the randomness of this thread is that of a world with this seed.
 pub(super) fn world_begins(seed: Seed) {
-    if is_asked() {
+    if interposer::is_active() {
         open_what_is_shared();
     }
     RANDOM.set(Some(seed.stream("machine")));
@@ -220,7 +206,7 @@ pub(super) fn world_ends() {
 /// thread has already created.
 #[doc(hidden)]
 pub fn on_its_own<R: Send>(run: impl FnOnce() -> R + Send) -> R {
-    if !is_asked() {
+    if !interposer::is_active() {
         return run();
     }
     let subscriber = tracing::dispatcher::get_default(Clone::clone);

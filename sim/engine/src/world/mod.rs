@@ -77,6 +77,7 @@
 //! `select!` must be `biased`, and a livelock looks like a loop that never awaits. Runs are
 //! otherwise identical and equally fast.
 
+mod active;
 mod budget;
 mod by_hand;
 mod caller;
@@ -84,14 +85,17 @@ mod client;
 mod clock;
 mod config;
 pub(crate) mod context;
+mod deferred;
 mod disk;
 mod effect;
 mod engine;
 mod error;
+mod hooks;
 mod host;
 mod inject;
 mod inside;
 mod inspect;
+mod interposer;
 mod link;
 mod listener;
 mod logged;
@@ -101,9 +105,11 @@ mod network;
 mod order;
 mod orphans;
 mod polling;
+mod process;
 mod pulse;
 mod queue;
 mod record;
+mod routing;
 mod run_loop;
 mod setup;
 mod sight;
@@ -112,7 +118,7 @@ mod step;
 pub mod syscall;
 mod teardown;
 mod threads;
-mod throttle;
+mod timers;
 mod trace;
 mod watch;
 
@@ -123,9 +129,10 @@ use std::sync::Arc;
 use crate::random::Seed;
 use context::Lives;
 use engine::Core;
-use host::{Boot, Process};
+use process::{Boot, Process};
 
 pub use crate::kernel::socket::Capacity;
+pub use active::Delivery;
 pub use by_hand::{ByHand, by_hand, connections, lookup};
 #[doc(hidden)]
 pub use client::CLIENT_SUCCEEDS;
@@ -135,7 +142,6 @@ pub use clock::START_UNIX_NS;
 pub use clock::nanoseconds;
 pub use config::{HostOptions, RunEnd, WorldConfig};
 pub use disk::{SYNC, WRITE};
-pub use effect::Delivery;
 pub(crate) use effect::StallId;
 pub use error::UnknownHost;
 pub use host::HostFacts;
@@ -145,8 +151,8 @@ pub use inside::witness;
 pub use inside::{
     broken, emit, emit_together, fail_stop, host_name, random, restores, show, since_start,
 };
+pub use link::LinkProfile;
 pub use listener::heard_by;
-pub use network::LinkProfile;
 pub use order::Order;
 pub use pulse::Pulse;
 pub use record::{FiredFault, Record};

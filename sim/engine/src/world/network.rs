@@ -10,29 +10,10 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use rand_chacha::ChaCha8Rng;
-
-use super::link::{DatagramFate, Link};
+use super::link::{DatagramFate, Link, LinkProfile};
 use super::order::{Order, Sent, Strategy};
 use crate::kernel::packet::{Packet, Payload};
-use crate::random::{Seed, between};
-
-/// The range of packet latencies.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct LinkProfile {
-    /// The smallest.
-    pub latency_us_min: u64,
-    /// The largest.
-    pub latency_us_max: u64,
-}
-
-impl LinkProfile {
-    /// How long the next packet travels.
-    pub(super) fn draw_ns(self, random: &mut ChaCha8Rng) -> u64 {
-        between(random, self.latency_us_min, self.latency_us_max).saturating_mul(1_000)
-    }
-}
+use crate::random::Seed;
 
 /// All links, and what the network remembers of the connections over them.
 pub(super) struct Network {

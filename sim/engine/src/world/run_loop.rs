@@ -9,7 +9,7 @@ use rand_core::Rng as _;
 use super::budget::Exceeded;
 use super::context::{self, Lives};
 use super::engine::Core;
-use super::host::Process;
+use super::process::Process;
 use super::{RunEnd, World, listener, machine, nanoseconds, threads};
 
 impl World {

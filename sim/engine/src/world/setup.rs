@@ -3,7 +3,8 @@
 use std::future::Future;
 use std::rc::Rc;
 
-use super::host::{Boot, Host};
+use super::host::Host;
+use super::process::Boot;
 use super::{HostOptions, Machine, World};
 use crate::kernel::socket::Sockets;
 
@@ -113,7 +114,7 @@ impl World {
         let mut core = self.core.borrow_mut();
         assert!(
             core.hosts.iter().all(|host| *host.name != *name),
-            "there already is a host called `{name}`",
+            "a host named `{name}` already exists",
         );
         let index = core.hosts.len();
         let addresses = core.network.add_host();

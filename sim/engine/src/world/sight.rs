@@ -8,7 +8,7 @@ use std::any::Any;
 use bytes::Bytes;
 use holdover_events::event::EventKind;
 
-use super::{Core, Record};
+use super::Record;
 use crate::fault::Fault;
 
 /// An observation, passed to [watchers](super::World::watch) as it happens.
@@ -274,11 +274,3 @@ macro_rules! see {
     };
 }
 pub(super) use see;
-
-impl Core {
-    pub(super) fn see(&mut self, sight: &Sight<'_>) {
-        for watcher in &mut self.watchers {
-            watcher(sight);
-        }
-    }
-}

@@ -1,7 +1,8 @@
 //! Dropping the processes of crashed hosts, and of all hosts when the world ends.
 
-use super::context::{self, Panic};
-use super::host::Process;
+use super::context;
+use super::deferred::Panic;
+use super::process::Process;
 use super::{RunEnd, World, machine, threads};
 use crate::kernel::descriptor::Descriptors;
 

@@ -13,8 +13,9 @@ use std::io::IoSlice;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use super::context;
 pub use super::context::Place;
-use super::context::{self, Later};
+use super::deferred::Later;
 use super::engine::Core;
 use super::host::Host;
 use super::orphans;

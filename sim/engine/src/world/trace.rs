@@ -60,7 +60,7 @@ impl Moment {
     pub fn difference(&self, other: &Self) -> String {
         let (one, another) = (self.to_string(), other.to_string());
         let mut text =
-            if one == another { one } else { format!("{one}; the other time: {another}") };
+            if one == another { one } else { format!("{one}; in the other run: {another}") };
         if let (What::Packet { payload: a, .. }, What::Packet { payload: b, .. }) =
             (&self.what, &other.what)
             && a != b
@@ -74,7 +74,7 @@ impl Moment {
             let (a, b) = (excerpt(a), excerpt(b));
             let _ = write!(
                 text,
-                "; its data differ from byte {equal} on: \"{a}\", the other time \"{b}\""
+                "; the payload differs from byte {equal}: \"{a}\", in the other run \"{b}\""
             );
         }
         text

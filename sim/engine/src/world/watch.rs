@@ -2,10 +2,8 @@
 
 use std::sync::Arc;
 
-use super::engine::{Core, Happening};
-use super::queue::Last;
 use crate::evidence::EventName;
-use crate::fault::{DiskFault, Fault, PlannedFault, Trigger};
+use crate::fault::{PlannedFault, Trigger};
 
 /// The faults planned for a run, and which of them still wait.
 #[derive(Default)]
@@ -32,7 +30,7 @@ enum Moment {
 
 impl Plans {
     /// Adds a fault and gives its index. If it waits for a time, somebody else has to see to that.
-    fn add(&mut self, planned: PlannedFault, host_of: impl Fn(&str) -> usize) -> usize {
+    pub(super) fn add(&mut self, planned: PlannedFault, host_of: impl Fn(&str) -> usize) -> usize {
         let plan_index = self.planned.len();
         let waits_for = match &planned.trigger {
             Trigger::At { .. } | Trigger::After { .. } => None,
@@ -97,42 +95,5 @@ impl Plans {
             true
         });
         due
-    }
-}
-
-impl Core {
-    /// Plans a fault, whose hosts are known to be there, and gives its index.
-    pub(super) fn plan(&mut self, planned: PlannedFault) -> usize {
-        let trigger = planned.trigger.clone();
-        let plan_index = self.keep(planned);
-        let in_ns = |at_us: u64| at_us.saturating_mul(1_000).max(self.now_ns);
-        let happening = Happening::Planned { plan_index };
-        match trigger {
-            Trigger::At { at_us } => self.queue.push(in_ns(at_us), happening),
-            Trigger::After { at_us: None } if !self.has_started => self.strike(plan_index),
-            Trigger::After { at_us } => {
-                self.queue.push_last(in_ns(at_us.unwrap_or(0)), Last::Begins, happening);
-            }
-            Trigger::Point { .. } | Trigger::BeforePacket { .. } | Trigger::Event { .. } => {}
-        }
-        plan_index
-    }
-
-    /// Adds a fault to the plan, and sees to the backups that it needs.
-    pub(super) fn keep(&mut self, planned: PlannedFault) -> usize {
-        self.back_up_for(&planned.fault);
-        let Self { hosts, plans, .. } = self;
-        let host_of = |name: &str| {
-            hosts.iter().position(|host| *host.name == *name).expect("the hosts of a plan exist")
-        };
-        plans.add(planned, host_of)
-    }
-
-    /// Has the disk backed up that a fault restores, if it does.
-    pub(super) fn back_up_for(&mut self, fault: &Fault) {
-        if let Fault::Disk(DiskFault::Restore { host, .. }) = fault {
-            let host = self.host_of(host);
-            self.hosts[host].disk.back_up(self.now_ns, self.backup_every_ns);
-        }
     }
 }

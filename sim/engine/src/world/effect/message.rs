@@ -4,28 +4,7 @@ use std::time::Duration;
 
 use super::{Core, see};
 use crate::fault::Fault;
-
-/// How the sender must deliver a [message](crate::message).
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[must_use = "the sender has to do what it says"]
-pub enum Delivery {
-    /// Send it.
-    Once,
-    /// Drop it, and continue as if it had been sent.
-    Never,
-    /// Send it, and send it again after this delay.
-    AgainAfter(Duration),
-}
-
-/// A fault that waits for messages of its kind.
-pub(super) struct MessageFault {
-    from: usize,
-    to: usize,
-    kind: String,
-    /// How many of them it strikes.
-    left: u32,
-    delivery: Delivery,
-}
+use crate::world::active::{Delivery, MessageFault};
 
 impl Core {
     pub(super) fn await_message(&mut self, fault: &Fault) {

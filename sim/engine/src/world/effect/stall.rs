@@ -4,16 +4,10 @@ use std::task::Waker;
 
 use super::{Active, Cause, Core, State};
 use crate::fault::Fault;
+use crate::world::active::WaitingStall;
 
 /// Identifies a stall that stops a task.
 pub(crate) type StallId = u64;
-
-/// A stall that waits for a task to come by.
-pub(super) struct WaitingStall {
-    host: usize,
-    point: String,
-    fault: Fault,
-}
 
 impl Core {
     pub(super) fn await_stall(&mut self, host: &str, point: &str, fault: Fault) {

@@ -12,8 +12,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::link::Link;
-use super::network::LinkProfile;
+use super::link::{Link, LinkProfile};
 use crate::random::Seed;
 
 /// The strategy for ordering packets that race to the same host.
@@ -55,9 +54,9 @@ impl Order {
 impl fmt::Display for Order {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Uniform => f.write_str("each latency on its own"),
+            Self::Uniform => f.write_str("independent latencies"),
             Self::Priority { depth } => write!(f, "latencies by priority, depth {depth}"),
-            Self::Race => f.write_str("latencies by place in the race"),
+            Self::Race => f.write_str("latencies by rank among racing packets"),
         }
     }
 }

@@ -7,7 +7,8 @@ use libc::{EAGAIN, EINVAL};
 use super::{Answer, ask};
 use crate::kernel::descriptor::{Open, host_of};
 use crate::kernel::error;
-use crate::world::context::{self, Later};
+use crate::world::context;
+use crate::world::deferred::Later;
 use crate::world::engine::Core;
 
 /// `read`, `readv`: how many bytes came.

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use crate::kernel::threads::Threads;
 pub use crate::kernel::threads::{Awaits, Name, Waited};
-use crate::world::context::{self, Later, Place as At};
+use crate::world::context::{self, Place as At};
+use crate::world::deferred::Later;
 use crate::world::machine::{self, UP_FOR};
 use crate::world::nanoseconds;
 pub use crate::world::threads::{Place, Seat};

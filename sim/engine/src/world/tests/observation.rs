@@ -132,5 +132,5 @@ fn a_difference_shows_the_other_moment() {
         what: What::Event(Evidence::new(sound)),
     };
     let difference = moment("ding").difference(&moment("dong"));
-    assert!(difference.ends_with(r#"the other time: 1000.000000 ms, bell: event: "dong""#));
+    assert!(difference.ends_with(r#"in the other run: 1000.000000 ms, bell: event: "dong""#));
 }

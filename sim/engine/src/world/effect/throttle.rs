@@ -1,35 +1,15 @@
-//! A process that does not get the processor whenever it has something to do.
+//! CPU throttling: delaying a runnable host.
 
-use rand_chacha::ChaCha8Rng;
-
-use super::engine::{Core, Happening};
-use super::link::remove_one;
+use super::{Core, Happening};
 use crate::random::between;
-
-/// What keeps the process of a host waiting for its turns.
-#[derive(Default)]
-pub(super) struct Throttle {
-    /// For how long at most, by each fault that is on.
-    by_us: Vec<u64>,
-    /// When it gets the turn for which it waits.
-    turn_ns: Option<u64>,
-    /// Draws how long it waits, once it had to.
-    random: Option<ChaCha8Rng>,
-}
-
-impl Throttle {
-    /// Nobody waits any more, because the process is gone.
-    pub(super) fn give_up(&mut self) {
-        self.turn_ns = None;
-    }
-}
+use crate::world::link::remove_one;
 
 impl Core {
-    pub(super) fn throttle(&mut self, host: usize, by_us: u64) {
+    pub(in crate::world) fn throttle(&mut self, host: usize, by_us: u64) {
         self.hosts[host].throttle.by_us.push(by_us);
     }
 
-    pub(super) fn end_throttle(&mut self, host: usize, by_us: u64) {
+    pub(in crate::world) fn end_throttle(&mut self, host: usize, by_us: u64) {
         let throttle = &mut self.hosts[host].throttle;
         remove_one(&mut throttle.by_us, &by_us);
         if throttle.by_us.is_empty() && throttle.turn_ns.take().is_some() {
@@ -38,7 +18,7 @@ impl Core {
     }
 
     /// Whether a host that has something to do has to wait for its turn.
-    pub(super) fn waits_for_turn(&mut self, host: usize) -> bool {
+    pub(in crate::world) fn waits_for_turn(&mut self, host: usize) -> bool {
         let throttle = &mut self.hosts[host].throttle;
         if throttle.by_us.is_empty() {
             return false;
@@ -57,7 +37,7 @@ impl Core {
     }
 
     /// A host gets the turn for which it has waited, if it still does.
-    pub(super) fn take_turn(&mut self, host: usize) {
+    pub(in crate::world) fn take_turn(&mut self, host: usize) {
         let throttle = &mut self.hosts[host].throttle;
         if throttle.turn_ns.take_if(|turn_ns| *turn_ns == self.now_ns).is_some() {
             self.let_run(host);

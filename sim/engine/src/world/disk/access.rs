@@ -1,0 +1,189 @@
+//! Writes, syncs and disk faults. Every write and sync of a host passes through here.
+//!
+//! A crashed process keeps using its files until it is dropped, but only data synced before the
+//! crash survives.
+
+use std::io;
+
+use libc::ENOSPC;
+
+use super::{WRITE, Write};
+use crate::fault::{DiskFault, Fault};
+use crate::kernel::error;
+use crate::kernel::file::{Files, Inode, ROOT};
+use crate::world::engine::Core;
+
+impl Core {
+    pub(in crate::world) fn begin_disk(&mut self, fault: &DiskFault) {
+        let host = self.host_of(fault.host());
+        match fault {
+            DiskFault::Tear { kept_bytes, .. } => {
+                self.stop(host);
+                self.hosts[host].disk.lose_power(*kept_bytes);
+            }
+            DiskFault::Restore { age_us, .. } => {
+                self.stop(host);
+                let taken_by_ns = self.now_ns.checked_sub(age_us.saturating_mul(1_000));
+                self.hosts[host].disk.restore(taken_by_ns);
+            }
+            DiskFault::Fail { .. } => self.hosts[host].disk.failing += 1,
+            DiskFault::Slow { by_us, .. } => self.hosts[host].disk.slowed_ns += slowed_ns(*by_us),
+            DiskFault::Fill { free_bytes, .. } => {
+                let disk = &mut self.hosts[host].disk;
+                let room = if disk.fills == 0 { u64::MAX } else { disk.free_bytes };
+                disk.free_bytes = room.min(*free_bytes);
+                disk.fills += 1;
+            }
+        }
+    }
+
+    pub(in crate::world) fn end_disk(&mut self, fault: &DiskFault) {
+        let host = self.host_of(fault.host());
+        let disk = &mut self.hosts[host].disk;
+        match fault {
+            DiskFault::Tear { .. } | DiskFault::Restore { .. } => self.restart(host),
+            DiskFault::Fail { .. } => disk.failing -= 1,
+            DiskFault::Slow { by_us, .. } => disk.slowed_ns -= slowed_ns(*by_us),
+            DiskFault::Fill { .. } => disk.fills -= 1,
+        }
+    }
+
+    /// A host crashes because its own process says so.
+    pub(in crate::world) fn fail_stop(&mut self, host: usize, restart_after_us: u64) {
+        if self.hosts[host].is_down() {
+            return; // The rest of a poll in which the host crashed.
+        }
+        self.flush();
+        self.stop(host);
+        self.hosts[host].disk.lose_power(0);
+        let host = self.hosts[host].name.to_string();
+        self.holds(Fault::Crash { host, restart_after_us });
+    }
+
+    /// The process of a host that has crashed is gone.
+    pub(in crate::world) fn forget_process(&mut self, host: usize) {
+        self.hosts[host].folder = ROOT;
+        self.hosts[host].disk.is_cut_off(self.now_ns);
+    }
+
+    // What code on a host does to its files.
+
+    /// The files of a host, and what time it is there.
+    pub(in crate::world) fn files(&mut self, host: usize) -> &mut Files {
+        let now_ns = self.wall_clock(host).unix_ns;
+        let files = &mut self.hosts[host].disk.files;
+        files.now_ns = now_ns;
+        files
+    }
+
+    /// Gives how many bytes were written.
+    pub(in crate::world) fn write_file(
+        &mut self,
+        host: usize,
+        inode: Inode,
+        offset: u64,
+        bytes: &[u8],
+    ) -> io::Result<usize> {
+        for plan_index in self.plans.at_point(host, WRITE) {
+            self.strike(plan_index);
+        }
+        let is_down = self.hosts[host].is_down();
+        let files = self.files(host);
+        files.write_back(inode);
+        let growth = (offset + bytes.len() as u64).saturating_sub(files.stat(inode).length);
+        let disk = &mut self.hosts[host].disk;
+        let length = if is_down { bytes.len() } else { disk.admit(bytes.len(), growth)? };
+        disk.files.write(inode, offset, &bytes[..length])?;
+        if length > 0 && !is_down {
+            disk.last_write = Some(Write { inode, offset, length });
+        }
+        self.block(host);
+        Ok(length)
+    }
+
+    pub(in crate::world) fn set_file_length(
+        &mut self,
+        host: usize,
+        inode: Inode,
+        length: u64,
+    ) -> io::Result<()> {
+        if !self.hosts[host].is_down() {
+            self.hosts[host].disk.is_writable()?;
+        }
+        let files = self.files(host);
+        files.write_back(inode);
+        files.set_length(inode, length)
+    }
+
+    /// Makes a file durable, or the names in a folder.
+    pub(in crate::world) fn sync_file(&mut self, host: usize, inode: Inode) -> io::Result<()> {
+        self.before_sync(host);
+        if self.hosts[host].is_down() {
+            return Ok(()); // The power failed just now, or earlier in this poll.
+        }
+        let now_ns = self.now_ns;
+        self.files(host).write_back(inode);
+        let disk = &mut self.hosts[host].disk;
+        disk.is_writable()?;
+        disk.files.sync(inode, now_ns);
+        disk.last_write.take_if(|write| write.inode == inode);
+        self.block(host);
+        Ok(())
+    }
+
+    /// Makes everything on the disk durable.
+    pub(in crate::world) fn sync_files(&mut self, host: usize) -> io::Result<()> {
+        self.before_sync(host);
+        if self.hosts[host].is_down() {
+            return Ok(());
+        }
+        let now_ns = self.now_ns;
+        let disk = &mut self.hosts[host].disk;
+        disk.is_writable()?;
+        disk.files.sync_all(now_ns);
+        disk.last_write = None;
+        self.block(host);
+        Ok(())
+    }
+
+    /// Makes a file so long, and is sure that there is room for it.
+    pub(in crate::world) fn allocate_file(
+        &mut self,
+        host: usize,
+        inode: Inode,
+        length: u64,
+    ) -> io::Result<()> {
+        let is_down = self.hosts[host].is_down();
+        let growth = length.saturating_sub(self.files(host).stat(inode).length);
+        let disk = &mut self.hosts[host].disk;
+        if !is_down {
+            disk.is_writable()?;
+            if disk.fills > 0 && growth > disk.free_bytes {
+                return Err(error(ENOSPC));
+            }
+            disk.free_bytes = disk.free_bytes.saturating_sub(growth);
+        }
+        if growth > 0 { self.set_file_length(host, inode, length) } else { Ok(()) }
+    }
+
+    /// A slow disk blocks the process, from its next await on.
+    fn block(&mut self, host: usize) {
+        let now_ns = self.now_ns;
+        let disk = &mut self.hosts[host].disk;
+        if disk.slowed_ns == 0 || disk.loss.is_some() {
+            return;
+        }
+        disk.blocks_until_ns = disk.blocks_until_ns.max(now_ns).saturating_add(disk.slowed_ns);
+        let for_us = (disk.blocks_until_ns - now_ns) / 1_000;
+        self.flush();
+        if self.freeze(host) {
+            let host = self.hosts[host].name.to_string();
+            self.holds(Fault::Freeze { host, for_us });
+        }
+    }
+}
+
+/// Far beyond any run, and small enough that many of them can be added.
+fn slowed_ns(by_us: u64) -> u64 {
+    by_us.saturating_mul(1_000).min(u64::MAX >> 20)
+}

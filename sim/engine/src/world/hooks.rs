@@ -1,0 +1,103 @@
+//! Events and failpoints: recording them, notifying watchers and firing their triggers.
+
+use std::any::Any;
+use std::sync::Arc;
+use std::task::Waker;
+
+use super::budget;
+use super::disk::SYNC;
+use super::effect::StallId;
+use super::engine::Core;
+use super::record::Record;
+use super::sight::{Sight, see};
+use crate::evidence::{Evidence, Unsaid};
+
+impl Core {
+    /// Records events that come true together, and then lets everybody act who waits for one of
+    /// them.
+    pub(super) fn emit(
+        &mut self,
+        host: usize,
+        events: Vec<Evidence>,
+        unsaid: Option<&Arc<Unsaid>>,
+    ) {
+        if self.hosts[host].is_down() {
+            return; // The rest of a poll in which the host crashed.
+        }
+        let first = self.records.len();
+        for event in events {
+            self.record(host, event, unsaid.cloned());
+        }
+        for place in first..self.records.len() {
+            let kind = self.records[place].event.kind();
+            for plan_index in self.plans.at_event(host, &kind) {
+                self.strike(plan_index);
+            }
+        }
+    }
+
+    fn record(&mut self, host: usize, event: Evidence, unsaid: Option<Arc<Unsaid>>) {
+        let sequence = self.records.len() as u64;
+        let name = self.hosts[host].name.clone();
+        let record = Record { at_ns: self.now_ns, sequence, host: name, event, unsaid };
+        let written = self.digest.event(host, &record);
+        self.hosts[host].record_bytes += budget::record_bytes(written);
+        if !self.stopped {
+            for observer in &mut self.observers {
+                self.stopped |= observer(&record).is_break();
+            }
+            if self.stopped {
+                self.interrupt(host);
+            }
+        }
+        self.see(&Sight::Event(&record));
+        self.records.push(record);
+    }
+
+    /// Gives the stall that stops the task at the point, if one does.
+    pub(crate) fn reach_point(&mut self, host: usize, name: &str) -> Option<StallId> {
+        if !self.hosts[host].is_down() {
+            see!(self, host, Point, name: name);
+        }
+        for plan_index in self.plans.at_point(host, name) {
+            self.strike(plan_index);
+        }
+        let stall = self.stall_at(host, name);
+        let is_frozen = !self.hosts[host].runs() && !self.hosts[host].is_down();
+        if is_frozen || stall.is_some() {
+            see!(self, host, Held, point: name, is_alone: !is_frozen);
+        }
+        stall
+    }
+
+    /// The same for a sync, at which no code can be held.
+    pub(crate) fn before_sync(&mut self, host: usize) {
+        if !self.hosts[host].is_down() {
+            see!(self, host, Syncs);
+        }
+        for plan_index in self.plans.at_point(host, SYNC) {
+            self.strike(plan_index);
+        }
+    }
+
+    pub(super) fn show(&mut self, host: usize, what: &dyn Any) {
+        if !self.hosts[host].is_down() {
+            see!(self, host, Shown, what: what);
+        }
+    }
+
+    /// Whether nothing on the host gets any further for now.
+    pub(crate) fn is_halted(&self, host: usize) -> bool {
+        !self.hosts[host].runs()
+    }
+
+    pub(crate) fn wake_at_thaw(&mut self, host: usize, waker: &Waker) {
+        self.hosts[host].thaw_wakers.push(waker.clone());
+    }
+
+    pub(super) fn see(&mut self, sight: &Sight<'_>) {
+        for watcher in &mut self.watchers {
+            watcher(sight);
+        }
+    }
+}

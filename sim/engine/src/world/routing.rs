@@ -1,0 +1,163 @@
+//! Moving packets between hosts' sockets and the network.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+
+use super::engine::{Core, Happening};
+use super::network::{Fate, NO_ANSWER_NS, NO_ROUTE_NS};
+use super::sight::{SightKind, Watches, see};
+use crate::kernel::packet::{Packet, Signal};
+use crate::kernel::socket::Sockets;
+
+impl Core {
+    pub(super) fn arrive(&mut self, from: usize, to: usize, packet: Packet) {
+        let host = &mut self.hosts[to];
+        if host.is_down() {
+            let given_up = packet.given_up();
+            if !packet.can_be_lost() {
+                host.inbox.push_back((from, packet));
+            }
+            return self.gives_up(from, given_up);
+        }
+        host.sockets.deliver(packet);
+        self.note_sockets(to);
+        if self.can_go_on(to) {
+            self.mark_ready(to);
+        }
+    }
+
+    /// The sockets of a host may have something to send.
+    pub(super) fn has_unsent(&mut self, host: usize) {
+        if !std::mem::replace(&mut self.hosts[host].is_unsent, true) {
+            self.unsent.push_back(host);
+        }
+    }
+
+    pub(crate) fn sockets(&mut self, host: usize) -> &mut Sockets {
+        &mut self.hosts[host].sockets
+    }
+
+    /// The sockets of a host may have changed.
+    pub(crate) fn note_sockets(&mut self, host: usize) {
+        if self.hosts[host].sockets.has_outgoing() {
+            self.has_unsent(host);
+        }
+        while let Some(place) = self.hosts[host].sockets.next_changed() {
+            self.happened(host, place);
+        }
+    }
+
+    /// The addresses that a name stands for, the best first; none if it stands for nobody.
+    pub(crate) fn lookup(&self, name: &str) -> &[IpAddr] {
+        const LOCALHOST: &[IpAddr] =
+            &[IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V6(Ipv6Addr::LOCALHOST)];
+        if name == "localhost" {
+            return LOCALHOST;
+        }
+        let host = self.hosts.iter().find(|host| *host.name == *name);
+        host.map_or(&[], |host| host.sockets.addresses())
+    }
+
+    /// Sends what the sockets of all hosts have to send.
+    pub(super) fn flush(&mut self) {
+        if let Some(host) = self.running {
+            self.has_unsent(host);
+        }
+        let mut egress = std::mem::take(&mut self.egress);
+        while let Some(from) = self.unsent.pop_front() {
+            let host = &mut self.hosts[from];
+            host.is_unsent = false;
+            host.sockets.take_outgoing(&mut egress);
+            for packet in egress.drain(..) {
+                self.leave(from, packet);
+            }
+        }
+        self.egress = egress;
+        if self.running.is_none() {
+            for host in self.cut_off.drain(..) {
+                self.hosts[host].cut_off = false;
+            }
+        }
+    }
+
+    /// A packet leaves its host.
+    fn leave(&mut self, from: usize, packet: Packet) {
+        if self.is_for_name_server(from, &packet) {
+            return;
+        }
+        let mut targets = self.network.targets(from, &packet);
+        let Some(last) = targets.next_back() else {
+            // Nobody answers, until the machine itself gives up.
+            if !self.hosts[from].is_down()
+                && let Some(answer) = packet.refusal(Signal::NoRoute)
+            {
+                self.arrives(self.now_ns.saturating_add(NO_ROUTE_NS), (from, from), answer);
+            }
+            return;
+        };
+        for to in targets {
+            self.leave_for((from, to), packet.clone());
+        }
+        self.leave_for((from, last), packet);
+    }
+
+    fn leave_for(&mut self, (from, to): (usize, usize), packet: Packet) {
+        if from != to && packet.has_data() && !self.hosts[from].is_down() {
+            if self.watched.overlaps(Watches::only(SightKind::Leaves)) {
+                let to = self.hosts[to].name.clone();
+                let (is_datagram, data) = (packet.can_be_lost(), packet.data());
+                see!(self, from, Leaves, to: &to, is_datagram: is_datagram, data: data);
+            }
+            for plan_index in self.plans.at_packet(from, to) {
+                self.strike_now(plan_index);
+            }
+        }
+        self.dispatch((from, to), packet);
+    }
+
+    /// Decides about a packet that is about to leave its host.
+    pub(super) fn dispatch(&mut self, ends: (usize, usize), packet: Packet) {
+        let host = &mut self.hosts[ends.0];
+        if host.is_down() {
+            return;
+        }
+        // A frozen process sends nothing, but its kernel answers what arrives.
+        if host.frozen > 0 && (host.cut_off || packet.is_from_process()) {
+            host.outbox.push_back((ends.1, packet));
+        } else if self.network.take_loss(ends, &packet) {
+            self.reset_connection(ends, &packet);
+        } else {
+            self.transmit(ends, packet);
+        }
+    }
+
+    pub(super) fn transmit(&mut self, ends: (usize, usize), packet: Packet) {
+        self.packets += 1;
+        match self.network.transmit(self.now_ns, ends, &packet) {
+            Fate::Arrives { at_ns, again_at_ns } => {
+                if let Some(again_at_ns) = again_at_ns {
+                    self.arrives(again_at_ns, ends, packet.clone());
+                }
+                self.arrives(at_ns, ends, packet);
+            }
+            Fate::Stopped => {
+                let given_up = packet.given_up();
+                self.network.link(ends.0, ends.1).stop(packet);
+                self.gives_up(ends.0, given_up);
+            }
+            Fate::Lost => {}
+        }
+    }
+
+    /// What a host has sent does not arrive for now. If that lasts, this ends its wait.
+    pub(super) fn gives_up(&mut self, host: usize, given_up: Option<Packet>) {
+        if let Some(packet) = given_up {
+            let at_ns = self.now_ns.saturating_add(NO_ANSWER_NS);
+            self.queue.push(at_ns, Happening::Arrival { from: host, to: host, packet });
+        }
+    }
+
+    pub(super) fn arrives(&mut self, at_ns: u64, (from, to): (usize, usize), packet: Packet) {
+        self.digest.packet(at_ns, from, to, &packet);
+        self.queue.push(at_ns, Happening::Arrival { from, to, packet });
+    }
+}

@@ -1,0 +1,116 @@
+//! Reading hosts' clocks and scheduling their deadlines.
+
+use std::task::Waker;
+use std::time::Duration;
+
+use holdover_events::lease::Timestamp;
+use tokio::time::Instant;
+
+use super::engine::{Core, Happening};
+use super::host::{Host, TimerId};
+use super::nanoseconds;
+use super::sight::see;
+use crate::fault::Fault;
+
+impl Core {
+    /// Wakes `waker` when the host's clock shows `deadline`; `None` if it does already.
+    pub(crate) fn register_timer(
+        &mut self,
+        host: usize,
+        deadline: Instant,
+        waker: &Waker,
+    ) -> Option<TimerId> {
+        let state = &mut self.hosts[host];
+        let deadline_ns = state.process.as_ref()?.clock.monotonic_ns(deadline);
+        let now_ns = state.clock.monotonic_ns(self.now_ns);
+        if deadline_ns <= now_ns {
+            return None;
+        }
+        see!(self, host, Waits, for_ns: deadline_ns - now_ns);
+        let state = &mut self.hosts[host];
+        let id = state.timers.insert(deadline_ns, waker.clone());
+        self.schedule_timers(host);
+        Some(id)
+    }
+
+    /// Keeps a registered deadline, with another waker; `false` if it has come.
+    pub(crate) fn keep_timer(&mut self, host: usize, id: TimerId, waker: &Waker) -> bool {
+        let state = &mut self.hosts[host];
+        let waits = id.0 > state.clock.monotonic_ns(self.now_ns);
+        if waits {
+            state.timers.rewake(id, waker);
+        }
+        waits
+    }
+
+    pub(crate) fn cancel_timer(&mut self, host: usize, id: TimerId) {
+        self.hosts[host].timers.remove(id);
+    }
+
+    pub(crate) fn wall_clock(&self, host: usize) -> Timestamp {
+        self.hosts[host].clock.wall(self.local_ns(host))
+    }
+
+    pub(super) fn monotonic_ns(&self, host: usize) -> u64 {
+        self.hosts[host].clock.monotonic_ns(self.local_ns(host))
+    }
+
+    /// The world's time as far as the process of a host has got.
+    fn local_ns(&self, host: usize) -> u64 {
+        self.now_ns.max(self.hosts[host].stands_until_ns)
+    }
+
+    /// The process does nothing for so long.
+    pub(super) fn stand_still(&mut self, host: usize, for_ns: u64) {
+        self.stand_still_until(host, self.local_ns(host).saturating_add(for_ns));
+    }
+
+    /// The process does nothing until then. What it still does before its next await happens at once, but its
+    /// clocks go on.
+    pub(super) fn stand_still_until(&mut self, host: usize, until_ns: u64) {
+        self.hosts[host].stands_until_ns = until_ns;
+        let lasts_us = (until_ns - self.now_ns).div_ceil(1_000);
+        self.flush();
+        if self.freeze(host) {
+            let host = self.hosts[host].name.to_string();
+            self.holds(Fault::Freeze { host, for_us: lasts_us });
+        }
+    }
+
+    pub(super) fn timers_due(&mut self, host: usize) {
+        if !self.hosts[host].runs() {
+            return; // They are overdue when it runs again.
+        }
+        let state = &mut self.hosts[host];
+        let monotonic_ns = state.clock.monotonic_ns(self.now_ns);
+        state.timers.fire(monotonic_ns);
+        if state.timers.has_rested(monotonic_ns) || self.can_go_on(host) {
+            self.mark_ready(host);
+        }
+        self.schedule_timers(host);
+    }
+
+    /// The runtime of a host has nothing to do at this instant, and before so much time has passed.
+    pub(super) fn rests(&mut self, host: usize, at_most: Option<Duration>) {
+        let until_ns =
+            at_most.map(|time| self.monotonic_ns(host).saturating_add(nanoseconds(time)));
+        self.hosts[host].timers.rests_until_ns = until_ns;
+        self.schedule_timers(host);
+        if let Some(process) = &self.hosts[host].process {
+            process.idle.end_run();
+        }
+    }
+
+    pub(super) fn schedule_timers(&mut self, host: usize) {
+        let now_ns = self.monotonic_ns(host);
+        let Host { timers, threads, clock, .. } = &mut self.hosts[host];
+        // A thread whose deadline has come gets its turn now.
+        let deadlines = timers.earliest_ns().into_iter().chain(threads.earliest_ns(now_ns));
+        let Some(earliest_ns) = deadlines.min() else { return };
+        let earliest_ns = clock.world_ns(earliest_ns);
+        if timers.scheduled_ns.is_none_or(|scheduled_ns| earliest_ns < scheduled_ns) {
+            timers.scheduled_ns = Some(earliest_ns);
+            self.queue.push(earliest_ns, Happening::Timers { host });
+        }
+    }
+}
