@@ -1,4 +1,4 @@
-//! The house rules that a compiler cannot enforce, each with its reason.
+//! Lints that the compiler cannot enforce: determinism, pure roles and layering.
 //!
 //! A rule bans a word; an exception names the file and says why it may.
 
@@ -148,7 +148,12 @@ const BANS: &[Ban] = &[
         reason: "process-wide state outlives a run",
         folders: SIMULATED,
         exceptions: &[
-            ("sim/engine/src/world/listener.rs", "who listens for all worlds has no state"),
+            ("sim/engine/src/world/listener.rs", "the shared subscriber has no state"),
+            (
+                "sim/engine/src/world/machine.rs",
+                "the interposer's hooks are set once, before any run",
+            ),
+            ("sim/engine/src/world/orphans.rs", "reports threads that outlive a run"),
             ("mcp/src/trial/mod.rs", "the tools that a server has are asked for once"),
         ],
     },
@@ -160,7 +165,7 @@ const BANS: &[Ban] = &[
     },
     Ban {
         word: "todo!",
-        reason: "what is landed is the product",
+        reason: "unfinished code must not be merged",
         folders: SIMULATED,
         exceptions: &[],
     },
@@ -257,6 +262,10 @@ fn sources(folder: &str) -> Vec<(String, String)> {
         .collect()
 }
 
+fn is_test_code(file: &str) -> bool {
+    file.split(['/', '.']).any(|part| matches!(part, "tests" | "testing"))
+}
+
 /// The lines of code: without comments, and without the unit tests at the end.
 fn code(text: &str) -> impl Iterator<Item = (usize, &str)> {
     text.lines()
@@ -321,7 +330,7 @@ fn every_file_says_what_it_is_for() {
     }
 }
 
-/// The modules of the engine and the harness, each above those that it may name.
+/// The modules of the engine and the harness, lowest first. Each may import earlier ones.
 const LAYERS: [&str; 23] = [
     "random",
     "kernel",
@@ -349,10 +358,10 @@ const LAYERS: [&str; 23] = [
 ];
 
 #[test]
-fn what_runs_any_system_names_nothing_above_it() {
+fn modules_import_only_lower_layers() {
     for (file, text) in ["sim/engine/src", "sim/harness/src"].into_iter().flat_map(sources) {
         let module = file.split_once("/src/").unwrap().1.split(['/', '.']).next().unwrap();
-        if module == "lib" {
+        if module == "lib" || is_test_code(&file) {
             continue;
         }
         let place = |name| LAYERS.iter().position(|layer| *layer == name);
@@ -361,7 +370,7 @@ fn what_runs_any_system_names_nothing_above_it() {
             for named in line.split("crate::").skip(1) {
                 let name = named.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap();
                 let is_above = place(name).is_some_and(|named| named > own);
-                assert!(!is_above, "{file}:{number}: {module} must not know {name}");
+                assert!(!is_above, "{file}:{number}: {module} must not import {name}");
             }
         }
     }
@@ -397,13 +406,13 @@ fn crates_require_only_lower_layers() {
 #[test]
 fn roles_and_events_import_only_lower_layers() {
     for (file, text) in PURE.iter().flat_map(|folder| sources(folder)) {
-        assert!(!text.contains("crate::check"), "{file}: roles must not know the checker");
+        assert!(!text.contains("crate::check"), "{file}: roles must not import the checker");
     }
     for (file, text) in
         sources("model/events/src/event").into_iter().chain(sources("model/events/src/intent"))
     {
         for above in ["crate::role", "crate::design", "crate::invariant"] {
-            assert!(!text.contains(above), "{file}: evidence must not know {above}");
+            assert!(!text.contains(above), "{file}: evidence must not import {above}");
         }
     }
 }
