@@ -593,3 +593,36 @@ fn approval_bound_and_used_once() {
     let again = [grant("a-1", "one"), usage("a-1", "op-1", "one"), usage("a-1", "op-1", "one")];
     holds(Guarantee::default(), &again);
 }
+
+#[test]
+fn a_successors_write_fences_without_a_takeover_event() {
+    let (old, new) =
+        (effect("op-1", "a", holder("A", 41), 0), effect("op-2", "b", holder("B", 42), 1));
+    for fenced_from in [FencedFrom::Grant, FencedFrom::Ready, FencedFrom::FirstWrite] {
+        let guarantee = Guarantee { rejects_invented_epochs: false, ..claims(fenced_from) };
+        holds(guarantee, &[old.clone(), new.clone()]);
+        let violation = breaks(guarantee, InvariantId::NoStaleEffect, &[new.clone(), old.clone()]);
+        assert!(violation.explanation.ends_with("epoch 42 had written"), "{violation}");
+    }
+    let events = [granted("A", 41), granted("B", 42), new, old];
+    breaks(Guarantee::default(), InvariantId::NoStaleEffect, &events);
+    holds(claims(FencedFrom::Never), &events);
+}
+
+/// A sweep that checks only some invariants ignores the others' violations.
+#[test]
+fn a_missing_grant_or_claim_hides_no_other_violation() {
+    let write = || effect("op-1", "a", holder("A", 41), 0);
+    let other_intent = completed("op-1", "b", receipt("op-1", "b", holder("A", 41), 0));
+    for (first, second, invariant) in [
+        (effect("op-2", "b", holder("B", 42), 0), write(), InvariantId::NoStaleEffect),
+        (ended("A", 41, LeaseEnd::Revoked), write(), InvariantId::NoStaleEffect),
+        (dispatched("op-1", "a"), dispatched("op-1", "b"), InvariantId::OneIntentPerOperation),
+        (write(), other_intent, InvariantId::OneIntentPerOperation),
+    ] {
+        let mut monitor = Monitor::new(Guarantee::default());
+        let is_broken =
+            |event| monitor.observe_each(event).iter().any(|one| one.invariant == invariant);
+        assert_eq!([&first, &second].map(is_broken), [false, true], "{first}; {second}");
+    }
+}

@@ -1,4 +1,4 @@
-//! What a consent was given for, and for what it is used: approval-bound.
+//! The approval-bound invariant.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,8 +8,8 @@ use crate::design::guarantee::Guarantee;
 use crate::event::Event;
 use crate::identity::{ApprovalId, OperationId};
 use crate::intent::IntentHash;
-use crate::invariant::violation::violation;
-use crate::invariant::{InvariantId, Subject, Violation};
+use crate::invariant::violation::Violations;
+use crate::invariant::{InvariantId, Subject};
 use crate::unordered;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -17,7 +17,7 @@ pub(super) struct Approvals {
     guarantee: Guarantee,
     #[serde(serialize_with = "unordered::serialize")]
     granted: BTreeSet<(ApprovalId, IntentHash)>,
-    /// The first operation, and its intent, for which each consent was used.
+    /// The first operation, and its intent, for which each approval was used.
     used: BTreeMap<ApprovalId, (OperationId, IntentHash)>,
 }
 
@@ -26,34 +26,33 @@ impl Approvals {
         Self { guarantee, granted: BTreeSet::new(), used: BTreeMap::new() }
     }
 
-    pub(super) fn observe(&mut self, event: &Event) -> Result<(), Box<Violation>> {
+    pub(super) fn observe(&mut self, event: &Event, found: &mut Violations) {
         match event {
             Event::ApprovalGranted { approval_id, intent_hash } => {
                 self.granted.insert((approval_id.clone(), *intent_hash));
-                Ok(())
             }
             Event::ApprovalUsed { approval_id, operation_id, intent_hash } => {
                 let use_now = (operation_id.clone(), *intent_hash);
                 let first = self.used.entry(approval_id.clone()).or_insert(use_now.clone());
-                // Where an intent may get a second id, one consent covers both.
+                // Where an intent may get a second id, one approval covers both.
                 let is_first =
                     *first == use_now || first.1 == *intent_hash && !self.guarantee.stable_identity;
                 let first = first.0.clone();
                 let explanation = if !self.granted.contains(&(approval_id.clone(), *intent_hash)) {
-                    format!("{approval_id} was not granted for what {operation_id} does")
+                    format!("{approval_id} was not granted for the intent of {operation_id}")
                 } else if !is_first {
                     format!("{approval_id} was used for {first} and again for {operation_id}")
                 } else {
-                    return Ok(());
+                    return;
                 };
                 let subject = Subject {
                     operations: vec![first, operation_id.clone()],
                     intents: vec![*intent_hash],
                     ..Subject::default()
                 };
-                violation(InvariantId::ApprovalBound, subject, explanation)
+                found.add(InvariantId::ApprovalBound, subject, explanation);
             }
-            _ => Ok(()),
+            _ => {}
         }
     }
 }

@@ -1,4 +1,4 @@
-//! How often an effect happens: at-most-one-effect.
+//! The at-most-one-effect invariant.
 
 use std::collections::BTreeMap;
 
@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use crate::event::Event;
 use crate::identity::OperationId;
 use crate::intent::IntentHash;
-use crate::invariant::violation::violation;
-use crate::invariant::{InvariantId, Subject, Violation};
+use crate::invariant::violation::Violations;
+use crate::invariant::{InvariantId, Subject};
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Effects {
@@ -17,8 +17,8 @@ pub(super) struct Effects {
 }
 
 impl Effects {
-    pub(super) fn observe(&mut self, event: &Event) -> Result<(), Box<Violation>> {
-        let Event::EffectCommitted { receipt, .. } = event else { return Ok(()) };
+    pub(super) fn observe(&mut self, event: &Event, found: &mut Violations) {
+        let Event::EffectCommitted { receipt, .. } = event else { return };
         let operation_id = &receipt.operation_id;
         let previous = self.by_intent.insert(receipt.intent_hash, operation_id.clone());
         let is_repeated =
@@ -31,13 +31,13 @@ impl Effects {
                 "the intent {:?} has changed {} twice: as {earlier} and as {operation_id}",
                 receipt.intent_hash, receipt.resource
             ),
-            None => return Ok(()),
+            None => return,
         };
         let subject = Subject {
             resource: Some(receipt.resource.clone()),
             operations: previous.into_iter().chain([operation_id.clone()]).collect(),
             intents: vec![receipt.intent_hash],
         };
-        violation(InvariantId::AtMostOneEffect, subject, explanation)
+        found.add(InvariantId::AtMostOneEffect, subject, explanation);
     }
 }

@@ -1,4 +1,4 @@
-//! Which invariants there are: their names, and when each of them holds.
+//! The names, definitions and inputs of the invariants.
 
 use std::fmt;
 
@@ -27,7 +27,7 @@ macro_rules! invariants {
                 match self { $(Self::$name => $label,)* }
             }
 
-            /// When it holds, in one sentence.
+            /// Returns the definition, in one sentence.
             pub fn holds_when(self) -> &'static str {
                 match self { $(Self::$name => $holds_when,)* }
             }
@@ -37,35 +37,35 @@ macro_rules! invariants {
 
 invariants! {
     NoStaleEffect = "no-stale-effect":
-        "No effect commits under an epoch after the point from which the design claims to fence it.",
+        "No effect commits under an epoch that the design guarantees to have fenced.",
     NoForgedEpoch = "no-forged-epoch":
-        "No effect commits under an epoch that the authority never issued to that worker for that resource, if the design claims to reject invented epochs.",
+        "Every effect uses an epoch that the authority issued to that worker for that resource, if the design claims to reject invented epochs.",
     EpochMonotonic = "epoch-monotonic":
         "The epochs of a resource strictly increase.",
     SingleHolder = "single-holder":
-        "At most one unexpired lease per resource, by the authority's time.",
+        "A resource has at most one unexpired lease, by the authority's clock.",
     OneIntentPerOperation = "one-intent-per-operation":
-        "No operation id ever names two intents: in the ledger, at dispatch, in receipts.",
+        "An operation id refers to the same intent in the ledger, at dispatch and in receipts.",
     OneOperationPerIntent = "one-operation-per-intent":
-        "No intent is given two operation ids, if the design claims that identities are stable.",
+        "An intent gets only one operation id, if the design claims stable identities.",
     AtMostOneEffect = "at-most-one-effect":
-        "No operation, and no intent, has two effects.",
+        "Each operation and each intent takes effect at most once.",
     ReceiptBindsIntent = "receipt-binds-intent":
-        "Every receipt used to complete an operation names that operation, that intent and a version that exists.",
+        "The receipt that completes an operation names that operation, its intent and the version it produced.",
     ClaimBeforeDispatch = "claim-before-dispatch":
-        "Nothing is dispatched that is not durably claimed.",
+        "An operation is durably claimed before it is dispatched.",
     CollisionBlocks = "collision-blocks":
-        "After an identity collision the ledger lets nothing that it touches be dispatched or committed.",
+        "After an identity collision, the ledger neither dispatches nor commits the operation.",
     UnknownStaysUnknown = "unknown-stays-unknown":
-        "Unknown leaves only by a reconcile, nothing completes without a receipt, and what counts as failed has no effect, if the design claims definite outcomes.",
+        "Only a reconcile resolves an unknown outcome, every completion has a receipt, and a failed operation has no effect, if the design claims definite outcomes.",
     NoLostUpdate = "no-lost-update":
-        "The state that an effect was to replace is the state that it replaced.",
+        "A conditional write replaces the version that it expected.",
     RejectionLeavesNoTrace = "rejection-leaves-no-trace":
         "A rejected write changes nothing.",
     DurableEvidence = "durable-evidence":
-        "An effect and its receipt survive restart: a destination that had an effect does not deny it.",
+        "Receipts survive restarts: a destination never denies an effect that it committed.",
     ApprovalBound = "approval-bound":
-        "Every consent that is used was granted for exactly that intent, and is used for one operation.",
+        "An approval is used for one operation only, and only for the intent it was granted for.",
     NoPayloadInEvidence = "no-payload-in-evidence":
         "No payload appears in an event.",
     EveryOperationSettles = "every-operation-settles":
@@ -73,7 +73,7 @@ invariants! {
 }
 
 impl InvariantId {
-    /// The kinds of events that it is about: without any of them it holds for lack of evidence.
+    /// Returns the event kinds that the invariant checks. Without any of them, it is not checked.
     pub fn speaks_of(self) -> &'static [EventKind] {
         use EventKind::{
             ApprovalUsed, Dispatched, EffectCommitted, EffectRejected, IdentityCollision,
@@ -86,7 +86,13 @@ impl InvariantId {
             | Self::AtMostOneEffect
             | Self::NoLostUpdate => &[EffectCommitted],
             Self::EpochMonotonic | Self::SingleHolder => &[LeaseGranted],
-            Self::OneIntentPerOperation => &[OperationClaimed, Dispatched, EffectCommitted],
+            Self::OneIntentPerOperation => &[
+                OperationClaimed,
+                Dispatched,
+                EffectCommitted,
+                EventKind::EffectReplayed,
+                OperationCompleted,
+            ],
             Self::OneOperationPerIntent => &[OperationClaimed],
             Self::ReceiptBindsIntent => &[OperationCompleted],
             Self::ClaimBeforeDispatch => &[Dispatched],
@@ -101,8 +107,8 @@ impl InvariantId {
 }
 
 impl InvariantId {
-    /// What it cannot be judged without, although the events that it is about are events without that, too. If one of
-    /// them [lacks](crate::event::line::Read::lacks) such a field, what it says from then on means nothing.
+    /// Returns the optional fields that the invariant needs. Its result is unreliable after an
+    /// event that [lacks](crate::event::line::Read::lacks) one.
     pub fn rests_on(self) -> &'static [(EventKind, Field)] {
         use EventKind::{
             EffectCommitted, EffectRejected, LeaseGranted, LeaseRenewed, OperationCompleted,

@@ -1,5 +1,5 @@
-//! Which intent an operation id names: one-intent-per-operation, one-operation-per-intent,
-//! receipt-binds-intent, claim-before-dispatch, collision-blocks.
+//! Identity invariants: one-intent-per-operation, one-operation-per-intent, receipt-binds-intent,
+//! claim-before-dispatch and collision-blocks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,8 +9,8 @@ use crate::design::guarantee::Guarantee;
 use crate::event::{Event, OperationStatus};
 use crate::identity::OperationId;
 use crate::intent::IntentHash;
-use crate::invariant::violation::violation;
-use crate::invariant::{InvariantId, Subject, Violation};
+use crate::invariant::violation::Violations;
+use crate::invariant::{InvariantId, Subject};
 use crate::receipt::Receipt;
 use crate::resource::{ResourceId, ResourceVersion};
 use crate::unordered;
@@ -23,7 +23,7 @@ pub(super) struct Identity {
     claimed: BTreeMap<OperationId, IntentHash>,
     #[serde(serialize_with = "unordered::serialize")]
     collided: BTreeSet<OperationId>,
-    /// Every state that an effect made, and by which operation.
+    /// The operation that produced each version.
     versions: BTreeMap<(ResourceId, ResourceVersion), OperationId>,
 }
 
@@ -38,11 +38,11 @@ impl Identity {
         }
     }
 
-    pub(super) fn observe(&mut self, event: &Event) -> Result<(), Box<Violation>> {
+    pub(super) fn observe(&mut self, event: &Event, found: &mut Violations) {
         match event {
             Event::OperationClaimed { operation_id, intent_hash, .. } => {
-                self.name(operation_id, *intent_hash, "claimed")?;
-                self.claim(operation_id, *intent_hash)
+                self.name(operation_id, *intent_hash, "claimed", found);
+                self.claim(operation_id, *intent_hash, found);
             }
             Event::Dispatched { envelope, resource, .. } => {
                 let operation_id = &envelope.operation_id;
@@ -54,13 +54,12 @@ impl Identity {
                     };
                     let explanation =
                         format!("{operation_id} was dispatched, but no ledger had claimed it");
-                    return violation(InvariantId::ClaimBeforeDispatch, subject, explanation);
+                    found.add(InvariantId::ClaimBeforeDispatch, subject, explanation);
                 }
-                self.name(operation_id, envelope.intent_hash, "dispatched")
+                self.name(operation_id, envelope.intent_hash, "dispatched", found);
             }
             Event::IdentityCollision { receipt } => {
                 self.collided.insert(receipt.conflicting_operation_id.clone());
-                Ok(())
             }
             Event::StatusChanged {
                 operation_id,
@@ -70,22 +69,24 @@ impl Identity {
                 let subject =
                     Subject { operations: vec![operation_id.clone()], ..Subject::default() };
                 let explanation =
-                    format!("{operation_id} names two intents and is {} all the same", to.as_str());
-                violation(InvariantId::CollisionBlocks, subject, explanation)
+                    format!("{operation_id} was {} despite an identity collision", to.as_str());
+                found.add(InvariantId::CollisionBlocks, subject, explanation);
             }
             Event::EffectCommitted { receipt, .. } => {
                 let state = (receipt.resource.clone(), receipt.version_after);
                 self.versions.insert(state, receipt.operation_id.clone());
-                self.name(&receipt.operation_id, receipt.intent_hash, "committed")
+                self.name(&receipt.operation_id, receipt.intent_hash, "committed", found);
             }
-            Event::OperationCompleted {
-                operation_id,
-                intent_hash,
-                resource,
-                receipt: Some(receipt),
-                ..
-            } => self.completed(operation_id, *intent_hash, resource, receipt),
-            _ => Ok(()),
+            Event::EffectReplayed { receipt, .. } => {
+                self.name(&receipt.operation_id, receipt.intent_hash, "replayed", found);
+            }
+            Event::OperationCompleted { operation_id, intent_hash, resource, receipt, .. } => {
+                if let Some(receipt) = receipt {
+                    self.completed(operation_id, *intent_hash, resource, receipt, found);
+                }
+                self.name(operation_id, *intent_hash, "completed", found);
+            }
+            _ => {}
         }
     }
 
@@ -94,10 +95,11 @@ impl Identity {
         operation_id: &OperationId,
         intent_hash: IntentHash,
         how: &str,
-    ) -> Result<(), Box<Violation>> {
+        found: &mut Violations,
+    ) {
         let first = *self.names.entry(operation_id.clone()).or_insert(intent_hash);
         if first == intent_hash {
-            return Ok(());
+            return;
         }
         let subject = Subject {
             resource: None,
@@ -105,16 +107,17 @@ impl Identity {
             intents: vec![first, intent_hash],
         };
         let explanation = format!(
-            "{operation_id} named the intent {first:?} and was then {how} for {intent_hash:?}"
+            "{operation_id} was bound to intent {first:?} and then {how} for intent {intent_hash:?}"
         );
-        violation(InvariantId::OneIntentPerOperation, subject, explanation)
+        found.add(InvariantId::OneIntentPerOperation, subject, explanation);
     }
 
     fn claim(
         &mut self,
         operation_id: &OperationId,
         intent_hash: IntentHash,
-    ) -> Result<(), Box<Violation>> {
+        found: &mut Violations,
+    ) {
         let other = self
             .claimed
             .iter()
@@ -124,16 +127,16 @@ impl Identity {
         match other {
             Some(other) if self.guarantee.stable_identity => {
                 let explanation = format!(
-                    "the intent {intent_hash:?} is {other} and was then claimed as {operation_id}"
+                    "intent {intent_hash:?} was claimed as {other} and again as {operation_id}"
                 );
                 let subject = Subject {
                     operations: vec![other, operation_id.clone()],
                     intents: vec![intent_hash],
                     ..Subject::default()
                 };
-                violation(InvariantId::OneOperationPerIntent, subject, explanation)
+                found.add(InvariantId::OneOperationPerIntent, subject, explanation);
             }
-            _ => Ok(()),
+            _ => {}
         }
     }
 
@@ -143,18 +146,22 @@ impl Identity {
         intent_hash: IntentHash,
         resource: &ResourceId,
         receipt: &Receipt,
-    ) -> Result<(), Box<Violation>> {
+        found: &mut Violations,
+    ) {
         let state = (receipt.resource.clone(), receipt.version_after);
         let flaw = if receipt.operation_id != *operation_id {
             format!("belongs to {}", receipt.operation_id)
         } else if receipt.intent_hash != intent_hash {
-            format!("proves the intent {:?}", receipt.intent_hash)
+            format!("is for intent {:?}", receipt.intent_hash)
         } else if receipt.resource != *resource {
-            format!("is about {}", receipt.resource)
+            format!("is for resource {}", receipt.resource)
         } else if self.versions.get(&state) != Some(operation_id) {
-            format!("names {} at {}, a state that it never made", receipt.resource, state.1)
+            format!(
+                "names {} at {}, a version that the operation had not produced",
+                receipt.resource, state.1
+            )
         } else {
-            return Ok(());
+            return;
         };
         let subject = Subject {
             resource: Some(resource.clone()),
@@ -162,8 +169,8 @@ impl Identity {
             intents: vec![intent_hash, receipt.intent_hash],
         };
         let explanation = format!(
-            "{operation_id} was completed for the intent {intent_hash:?} on {resource} with a receipt that {flaw}"
+            "{operation_id} was completed for intent {intent_hash:?} on {resource} with a receipt that {flaw}"
         );
-        violation(InvariantId::ReceiptBindsIntent, subject, explanation)
+        found.add(InvariantId::ReceiptBindsIntent, subject, explanation);
     }
 }

@@ -1,8 +1,7 @@
-//! What must hold, as folds over events.
+//! The built-in invariants, as folds over events.
 //!
-//! Every invariant sees every event in the order in which the facts became true, keeps
-//! what it needs, and says in one sentence what broke. Invariants know nothing of roles
-//! or of the world: a production system that logs the same events can be checked by them.
+//! Each invariant observes the events in the order in which they happened. Invariants depend on
+//! neither the protocol roles nor the simulator, so they also check production logs.
 //!
 //! ```
 //! use holdover_events::event::Event;
@@ -53,7 +52,7 @@ pub struct Monitor {
 }
 
 impl Monitor {
-    /// Invariants that have seen nothing yet; `guarantee` is what the design claims.
+    /// Creates a monitor for a design that claims `guarantee`.
     pub fn new(guarantee: Guarantee) -> Self {
         Self {
             ownership: ownership::Ownership::new(guarantee),
@@ -66,41 +65,34 @@ impl Monitor {
         }
     }
 
-    /// Takes the next event.
+    /// Observes the next event.
     ///
     /// # Errors
     ///
-    /// When an invariant is broken by it.
+    /// Returns the first violation that the event causes.
     pub fn observe(&mut self, event: &Event) -> Result<(), Box<Violation>> {
-        self.settling.observe(event);
-        self.ownership.observe(event)?;
-        self.identity.observe(event)?;
-        self.effect.observe(event)?;
-        self.state.observe(event)?;
-        self.recovery.observe(event)?;
-        self.approval.observe(event)
+        let first = self.observe_each(event).into_iter().next();
+        first.map_or(Ok(()), |violation| Err(Box::new(violation)))
     }
 
-    /// The same, but every invariant is asked, also when an earlier one is broken: for those who have
-    /// to keep some of them only.
+    /// Observes the next event and returns every violation that it causes.
     pub fn observe_each(&mut self, event: &Event) -> Vec<Violation> {
         self.settling.observe(event);
-        let found = [
-            self.ownership.observe(event),
-            self.identity.observe(event),
-            self.effect.observe(event),
-            self.state.observe(event),
-            self.recovery.observe(event),
-            self.approval.observe(event),
-        ];
-        found.into_iter().filter_map(|found| found.err().map(|violation| *violation)).collect()
+        let mut found = violation::Violations::default();
+        self.ownership.observe(event, &mut found);
+        self.identity.observe(event, &mut found);
+        self.effect.observe(event, &mut found);
+        self.state.observe(event, &mut found);
+        self.recovery.observe(event, &mut found);
+        self.approval.observe(event, &mut found);
+        found.0
     }
 
-    /// Looks at what is left once faults have stopped and everything has had its time.
+    /// Checks liveness, once faults have stopped and the system has had time to recover.
     ///
     /// # Errors
     ///
-    /// When an operation has not settled.
+    /// Returns a violation if a request or operation has not settled.
     pub fn finish(&self) -> Result<(), Box<Violation>> {
         self.settling.finish()
     }
@@ -110,7 +102,7 @@ impl Monitor {
         self.settling.is_settled()
     }
 
-    /// How many requests have been answered.
+    /// Returns the number of answered requests.
     pub fn answered(&self) -> usize {
         self.settling.answered()
     }

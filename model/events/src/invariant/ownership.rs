@@ -1,5 +1,4 @@
-//! Who may change a resource: no-stale-effect, no-forged-epoch, epoch-monotonic,
-//! single-holder.
+//! Lease invariants: no-stale-effect, no-forged-epoch, epoch-monotonic and single-holder.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use crate::design::guarantee::{FencedFrom, Guarantee};
 use crate::event::{Event, LeaseEnd};
 use crate::identity::WorkerId;
-use crate::invariant::violation::violation;
-use crate::invariant::{InvariantId, Subject, Violation};
+use crate::invariant::violation::Violations;
+use crate::invariant::{InvariantId, Subject};
 use crate::lease::{Epoch, Lease};
 use crate::receipt::Receipt;
 use crate::resource::ResourceId;
@@ -20,9 +19,12 @@ struct Seen {
     issued: BTreeMap<Epoch, WorkerId>,
     /// The lowest epoch that may still have an effect, by the design's claim.
     fenced_below: Epoch,
+    /// Whether a write raised the fence, rather than a lease event.
+    #[serde(default)]
+    is_fenced_by_write: bool,
     /// Epochs whose lease is over, where the design claims that this ends their effects.
     over: BTreeSet<Epoch>,
-    /// The lease that nothing has ended yet but, perhaps, the time.
+    /// The latest lease that no event has ended. It may have expired.
     unended: Option<Lease>,
 }
 
@@ -33,8 +35,8 @@ pub(super) struct Ownership {
 }
 
 impl Seen {
-    /// Whatever has an effect under an epoch below the fence is stale, whoever had that epoch
-    /// and however it ended. Only the last one issued is what the next has to exceed.
+    /// Forgets fenced epochs, whose effects are stale in any case. The last issued epoch stays,
+    /// because the next must exceed it.
     fn forget_below_fence(&mut self) {
         let last = self.issued.last_key_value().map(|(epoch, _)| *epoch);
         self.issued.retain(|epoch, _| *epoch >= self.fenced_below || Some(*epoch) == last);
@@ -52,14 +54,18 @@ impl Ownership {
     }
 
     fn fence(&mut self, resource: &ResourceId, epoch: Epoch, point: FencedFrom) {
-        if self.guarantee.fenced_from == point {
+        let (claim, is_write) = (self.guarantee.fenced_from, point == FencedFrom::FirstWrite);
+        // A successor that writes was granted its lease and is ready, even if no event says so.
+        if claim == point || is_write && claim != FencedFrom::Never {
             let seen = self.seen(resource);
-            seen.fenced_below = seen.fenced_below.max(epoch);
+            if epoch > seen.fenced_below {
+                (seen.fenced_below, seen.is_fenced_by_write) = (epoch, is_write);
+            }
             seen.forget_below_fence();
         }
     }
 
-    pub(super) fn observe(&mut self, event: &Event) -> Result<(), Box<Violation>> {
+    pub(super) fn observe(&mut self, event: &Event, found: &mut Violations) {
         match event {
             Event::LeaseGranted { lease, granted_at } => {
                 let seen = self.seen(&lease.resource);
@@ -67,29 +73,21 @@ impl Ownership {
                     && lease.epoch <= *last
                 {
                     let explanation = format!(
-                        "{} got {} for {}, but {last} had been issued before",
+                        "{} was granted {} for {}, but {last} had already been issued",
                         lease.worker, lease.epoch, lease.resource
                     );
-                    return violation(
-                        InvariantId::EpochMonotonic,
-                        about(&lease.resource),
-                        explanation,
-                    );
+                    found.add(InvariantId::EpochMonotonic, about(&lease.resource), explanation);
                 }
                 let overlapping =
                     seen.unended.as_ref().filter(|earlier| earlier.expires_at > *granted_at);
                 if let Some(earlier) = overlapping {
                     let explanation = format!(
-                        "{} got {} while the lease of {} had not ended",
+                        "{} was granted {} before the lease of {} had ended",
                         lease.worker,
                         lease.resource,
                         earlier.holder()
                     );
-                    return violation(
-                        InvariantId::SingleHolder,
-                        about(&lease.resource),
-                        explanation,
-                    );
+                    found.add(InvariantId::SingleHolder, about(&lease.resource), explanation);
                 }
                 seen.unended = Some(lease.clone());
                 seen.issued.insert(lease.epoch, lease.worker.clone());
@@ -113,8 +111,8 @@ impl Ownership {
             Event::LeaseEnded { resource, holder, cause, asked_for, lapsed_at } => {
                 let term_ends_at = self.seen(resource).unended.as_ref().map(|held| held.expires_at);
                 let ends = match cause {
-                    // If the authority's clock has not shown the end of its term, whether its
-                    // time was up is judged at the next grant.
+                    // Without `lapsed_at`, the next grant's time shows whether the lease had
+                    // expired.
                     LeaseEnd::Expired => *lapsed_at >= term_ends_at && lapsed_at.is_some(),
                     // A release ends the lease that it is about, and no other.
                     LeaseEnd::Released => asked_for.as_ref() == Some(holder),
@@ -127,7 +125,7 @@ impl Ownership {
                 let is_claimed = match cause {
                     LeaseEnd::Expired => self.guarantee.expiry,
                     LeaseEnd::Revoked | LeaseEnd::Released => self.guarantee.revocation,
-                    // From which point this fences is the guarantee's `fenced-from`.
+                    // The guarantee's `fenced-from` decides when a takeover fences.
                     LeaseEnd::TakenOver => false,
                 };
                 if is_claimed {
@@ -136,15 +134,14 @@ impl Ownership {
                     seen.forget_below_fence();
                 }
             }
-            Event::EffectCommitted { receipt, .. } => return self.effect(receipt),
+            Event::EffectCommitted { receipt, .. } => self.effect(receipt, found),
             _ => {}
         }
-        Ok(())
     }
 
-    fn effect(&mut self, receipt: &Receipt) -> Result<(), Box<Violation>> {
+    fn effect(&mut self, receipt: &Receipt, found: &mut Violations) {
         let Receipt { resource, holder, operation_id, .. } = receipt;
-        let claim = self.guarantee.fenced_from;
+        let Guarantee { fenced_from: claim, rejects_invented_epochs, .. } = self.guarantee;
         let seen = self.seen(resource);
         let subject = || Subject {
             resource: Some(resource.clone()),
@@ -153,34 +150,34 @@ impl Ownership {
         };
         if holder.epoch < seen.fenced_below {
             let point = match claim {
-                FencedFrom::Grant => "was granted",
-                FencedFrom::Ready => "was ready",
-                FencedFrom::FirstWrite => "had written",
-                FencedFrom::Never => unreachable!("then no epoch is fenced"),
+                FencedFrom::Grant if !seen.is_fenced_by_write => "was granted the lease",
+                FencedFrom::Ready if !seen.is_fenced_by_write => "was ready",
+                _ => "had written",
             };
             let explanation = format!(
                 "{operation_id} changed {resource} under {holder}, after the holder of {} {point}",
                 seen.fenced_below
             );
-            return violation(InvariantId::NoStaleEffect, subject(), explanation);
+            return found.add(InvariantId::NoStaleEffect, subject(), explanation);
         }
         if seen.issued.get(&holder.epoch) != Some(&holder.worker) {
-            if !self.guarantee.rejects_invented_epochs {
-                // What was never issued says nothing of what was.
-                return Ok(());
+            if rejects_invented_epochs {
+                let explanation = format!(
+                    "{operation_id} changed {resource} under {holder}, which the authority never issued to that worker"
+                );
+                found.add(InvariantId::NoForgedEpoch, subject(), explanation);
+            } else if !seen.issued.is_empty() {
+                // The design tolerates an invented epoch, so it fences no real one. A system that
+                // emits no grants is checked by its writes alone.
+                return;
             }
-            let explanation = format!(
-                "{operation_id} changed {resource} under {holder}, which the authority never issued"
-            );
-            return violation(InvariantId::NoForgedEpoch, subject(), explanation);
         }
         if seen.over.contains(&holder.epoch) {
             let explanation =
                 format!("{operation_id} changed {resource} under {holder}, whose lease was over");
-            return violation(InvariantId::NoStaleEffect, subject(), explanation);
+            found.add(InvariantId::NoStaleEffect, subject(), explanation);
         }
         self.fence(resource, holder.epoch, FencedFrom::FirstWrite);
-        Ok(())
     }
 }
 

@@ -1,4 +1,4 @@
-//! What is concluded from silence: unknown-stays-unknown, durable-evidence.
+//! Recovery invariants: unknown-stays-unknown and durable-evidence.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,23 +8,22 @@ use crate::design::guarantee::Guarantee;
 use crate::event::{Event, OperationStatus, Outcome};
 use crate::identity::OperationId;
 use crate::intent::IntentHash;
-use crate::invariant::violation::violation;
-use crate::invariant::{InvariantId, Subject, Violation};
+use crate::invariant::violation::Violations;
+use crate::invariant::{InvariantId, Subject};
 use crate::unordered;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub(super) struct Recovery {
     guarantee: Guarantee,
-    /// Operations whose fate the destination has told since their latest try, while that
-    /// is not recorded.
+    /// Operations reconciled since their latest attempt, until the ledger records the result.
     #[serde(serialize_with = "unordered::serialize")]
     reconciled: BTreeSet<OperationId>,
-    /// Operations whose fate is recorded.
+    /// Operations whose outcome the ledger has recorded.
     #[serde(serialize_with = "unordered::serialize")]
     settled: BTreeSet<OperationId>,
     /// Operations and intents that have had their effect.
     effects: BTreeMap<OperationId, IntentHash>,
-    /// What counts as failed, for the ledger and for an agent.
+    /// Operations that the ledger recorded as failed.
     #[serde(serialize_with = "unordered::serialize")]
     failed: BTreeSet<OperationId>,
     #[serde(serialize_with = "unordered::serialize")]
@@ -43,49 +42,41 @@ impl Recovery {
         }
     }
 
-    pub(super) fn observe(&mut self, event: &Event) -> Result<(), Box<Violation>> {
-        match self.judge(event) {
-            Err(violation)
-                if violation.invariant == InvariantId::UnknownStaysUnknown
-                    && !self.guarantee.definite_outcomes =>
-            {
-                Ok(())
-            }
-            verdict => verdict,
+    pub(super) fn observe(&mut self, event: &Event, found: &mut Violations) {
+        self.judge(event, found);
+        if !self.guarantee.definite_outcomes {
+            found.0.retain(|violation| violation.invariant != InvariantId::UnknownStaysUnknown);
         }
     }
 
-    fn judge(&mut self, event: &Event) -> Result<(), Box<Violation>> {
+    fn judge(&mut self, event: &Event, found: &mut Violations) {
         match event {
             Event::Reconciled { operation_id, committed, .. } => {
                 if !self.settled.contains(operation_id) {
                     self.reconciled.insert(operation_id.clone());
                 }
                 if !committed && self.effects.contains_key(operation_id) {
-                    let explanation =
-                        format!("{operation_id} has had its effect, and the destination denies it");
-                    return violation(InvariantId::DurableEvidence, of(operation_id), explanation);
+                    let explanation = format!(
+                        "{operation_id} took effect, but the destination reports no effect"
+                    );
+                    found.add(InvariantId::DurableEvidence, of(operation_id), explanation);
                 }
             }
             Event::StatusChanged { operation_id, from, to } => {
-                return self.status(operation_id, *from, *to);
+                self.status(operation_id, *from, *to, found);
             }
             Event::EffectCommitted { receipt, .. } => {
                 let (operation_id, intent_hash) = (&receipt.operation_id, receipt.intent_hash);
                 self.effects.insert(operation_id.clone(), intent_hash);
                 if self.failed.contains(operation_id) || self.given_up.contains(&intent_hash) {
                     let explanation =
-                        format!("{operation_id} had its effect after it had counted as failed");
-                    return violation(
-                        InvariantId::UnknownStaysUnknown,
-                        of(operation_id),
-                        explanation,
-                    );
+                        format!("{operation_id} took effect after it was recorded as failed");
+                    found.add(InvariantId::UnknownStaysUnknown, of(operation_id), explanation);
                 }
             }
             Event::OperationCompleted { operation_id, receipt: None, .. } => {
                 let explanation = format!("{operation_id} was completed without a receipt");
-                return violation(InvariantId::UnknownStaysUnknown, of(operation_id), explanation);
+                found.add(InvariantId::UnknownStaysUnknown, of(operation_id), explanation);
             }
             Event::IntentAnswered { intent_hash, outcome: Outcome::Failed } => {
                 self.given_up.insert(*intent_hash);
@@ -93,15 +84,14 @@ impl Recovery {
                     self.effects.iter().find(|(_, effect)| *effect == intent_hash)
                 {
                     let explanation = format!(
-                        "{operation_id} has had its effect, and its agent was told that it failed"
+                        "{operation_id} took effect, but its client was told that it failed"
                     );
                     let subject = Subject { intents: vec![*intent_hash], ..of(operation_id) };
-                    return violation(InvariantId::UnknownStaysUnknown, subject, explanation);
+                    found.add(InvariantId::UnknownStaysUnknown, subject, explanation);
                 }
             }
             _ => {}
         }
-        Ok(())
     }
 
     fn status(
@@ -109,11 +99,12 @@ impl Recovery {
         operation_id: &OperationId,
         from: OperationStatus,
         to: OperationStatus,
-    ) -> Result<(), Box<Violation>> {
+        found: &mut Violations,
+    ) {
         use OperationStatus::{Blocked, Dispatched, FailedBeforeEffect, NeverSent, Unknown};
         match to {
             Dispatched => {
-                // What was told of earlier tries says nothing of this one.
+                // A reconcile of earlier attempts does not cover this one.
                 self.reconciled.remove(operation_id);
                 self.failed.remove(operation_id);
             }
@@ -131,16 +122,16 @@ impl Recovery {
             Dispatched | Unknown => self.reconciled.contains(operation_id),
             _ => self.reconciled.remove(operation_id),
         };
-        let explanation = if from == Unknown && to != Blocked && !was_reconciled {
-            format!("{operation_id} was unknown and became {} without a reconcile", to.as_str())
-        } else if matches!(to, FailedBeforeEffect | NeverSent)
+        let explanation = if matches!(to, FailedBeforeEffect | NeverSent)
             && self.effects.contains_key(operation_id)
         {
-            format!("{operation_id} has had its effect and counts as {}", to.as_str())
+            format!("{operation_id} took effect but was recorded as {}", to.as_str())
+        } else if from == Unknown && to != Blocked && !was_reconciled {
+            format!("{operation_id} went from unknown to {} without a reconcile", to.as_str())
         } else {
-            return Ok(());
+            return;
         };
-        violation(InvariantId::UnknownStaysUnknown, of(operation_id), explanation)
+        found.add(InvariantId::UnknownStaysUnknown, of(operation_id), explanation);
     }
 }
 

@@ -1,4 +1,4 @@
-//! That everything comes to an end: every-operation-settles.
+//! The liveness invariant, every-operation-settles.
 
 use std::collections::BTreeMap;
 
@@ -7,14 +7,13 @@ use serde::{Deserialize, Serialize};
 use crate::event::{Event, OperationStatus, Outcome};
 use crate::identity::OperationId;
 use crate::intent::IntentHash;
-use crate::invariant::violation::violation;
 use crate::invariant::{InvariantId, Subject, Violation};
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Settling {
     requests: BTreeMap<IntentHash, Option<Outcome>>,
     operations: BTreeMap<OperationId, (IntentHash, OperationStatus)>,
-    /// How many requests and operations are still open, so that asking costs nothing.
+    /// The number of open requests and operations, cached for frequent queries.
     open: usize,
 }
 
@@ -59,6 +58,7 @@ impl Settling {
     }
 
     pub(super) fn finish(&self) -> Result<(), Box<Violation>> {
+        let invariant = InvariantId::EveryOperationSettles;
         for (operation_id, (intent_hash, status)) in &self.operations {
             if !status.is_settled() {
                 let subject = Subject {
@@ -67,7 +67,7 @@ impl Settling {
                     ..Subject::default()
                 };
                 let explanation = format!("{operation_id} is still {}", status.as_str());
-                return violation(InvariantId::EveryOperationSettles, subject, explanation);
+                return Err(Box::new(Violation { invariant, explanation, subject }));
             }
         }
         for (intent_hash, outcome) in &self.requests {
@@ -75,7 +75,7 @@ impl Settling {
                 let subject = Subject { intents: vec![*intent_hash], ..Subject::default() };
                 let explanation =
                     format!("the request for the intent {intent_hash:?} was never answered");
-                return violation(InvariantId::EveryOperationSettles, subject, explanation);
+                return Err(Box::new(Violation { invariant, explanation, subject }));
             }
         }
         Ok(())

@@ -1,23 +1,22 @@
-//! What a write does to a resource: no-lost-update, rejection-leaves-no-trace,
-//! no-payload-in-evidence.
+//! Resource state invariants: no-lost-update, rejection-leaves-no-trace and no-payload-in-evidence.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use crate::event::Event;
-use crate::invariant::violation::violation;
-use crate::invariant::{InvariantId, Subject, Violation};
+use crate::invariant::violation::Violations;
+use crate::invariant::{InvariantId, Subject};
 use crate::resource::{ResourceId, ResourceVersion};
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub(super) struct States {
-    /// The state of each resource after what was last seen to happen to it.
+    /// The last observed version of each resource.
     versions: BTreeMap<ResourceId, ResourceVersion>,
 }
 
 impl States {
-    pub(super) fn observe(&mut self, event: &Event) -> Result<(), Box<Violation>> {
+    pub(super) fn observe(&mut self, event: &Event, found: &mut Violations) {
         match event {
             Event::ResourceRecreated { resource, version } => {
                 self.versions.insert(resource.clone(), *version);
@@ -31,10 +30,10 @@ impl States {
                 self.versions.insert(receipt.resource.clone(), receipt.version_after);
                 if let Some(expected) = expected.filter(|state| *state != receipt.version_before) {
                     let explanation = format!(
-                        "{} was to replace {} at {expected} and replaced {}",
+                        "{} expected {} at version {expected} but overwrote version {}",
                         receipt.operation_id, receipt.resource, receipt.version_before
                     );
-                    return violation(InvariantId::NoLostUpdate, subject, explanation);
+                    found.add(InvariantId::NoLostUpdate, subject, explanation);
                 }
             }
             Event::EffectRejected { envelope, resource, version, payload, .. } => {
@@ -45,22 +44,21 @@ impl States {
                 };
                 if payload.is_some() {
                     let explanation = format!(
-                        "the record of the rejected {} has its payload",
+                        "the rejection of {} was logged with its payload",
                         envelope.operation_id
                     );
-                    return violation(InvariantId::NoPayloadInEvidence, subject(), explanation);
+                    found.add(InvariantId::NoPayloadInEvidence, subject(), explanation);
                 }
-                let before = *self.versions.entry(resource.clone()).or_insert(*version);
+                let before = self.versions.insert(resource.clone(), *version).unwrap_or(*version);
                 if before != *version {
                     let explanation = format!(
                         "{} was rejected, but {resource} went from {before} to {version}",
                         envelope.operation_id
                     );
-                    return violation(InvariantId::RejectionLeavesNoTrace, subject(), explanation);
+                    found.add(InvariantId::RejectionLeavesNoTrace, subject(), explanation);
                 }
             }
             _ => {}
         }
-        Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! How an invariant says that it is broken, and by what.
+//! Violations and their subjects.
 
 use std::fmt;
 
@@ -10,7 +10,7 @@ use crate::intent::IntentHash;
 use crate::invariant::InvariantId;
 use crate::resource::ResourceId;
 
-/// What a violation is about: enough to pick the events that matter from a long run.
+/// The names involved in a violation, for selecting the relevant events of a run.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Subject {
     /// The resource.
@@ -22,7 +22,7 @@ pub struct Subject {
 }
 
 impl Subject {
-    /// Whether an event is about the same thing.
+    /// Returns whether an event mentions any of these names.
     pub fn concerns(&self, event: &Event) -> bool {
         event.resource().is_some_and(|resource| Some(resource) == self.resource.as_ref())
             || event.operation_id().is_some_and(|id| self.operations.contains(id))
@@ -30,14 +30,14 @@ impl Subject {
     }
 }
 
-/// One invariant, broken.
+/// A violation of one invariant.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Violation {
-    /// Which invariant.
+    /// The invariant.
     pub invariant: InvariantId,
-    /// What happened, in one sentence.
+    /// A one-sentence description.
     pub explanation: String,
-    /// What it is about.
+    /// The names involved.
     pub subject: Subject,
 }
 
@@ -49,11 +49,12 @@ impl fmt::Display for Violation {
 
 impl std::error::Error for Violation {}
 
-/// An invariant is broken.
-pub(super) fn violation(
-    invariant: InvariantId,
-    subject: Subject,
-    explanation: String,
-) -> Result<(), Box<Violation>> {
-    Err(Box::new(Violation { invariant, explanation, subject }))
+/// The violations caused by one event. One violation never hides another.
+#[derive(Default)]
+pub(super) struct Violations(pub(super) Vec<Violation>);
+
+impl Violations {
+    pub(super) fn add(&mut self, invariant: InvariantId, subject: Subject, explanation: String) {
+        self.0.push(Violation { invariant, explanation, subject });
+    }
 }
