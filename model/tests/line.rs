@@ -345,10 +345,13 @@ fn what_a_line_says_beside_an_event_does_no_harm_and_what_it_contradicts_does() 
         r#""host": "a", "span": {"name": ["x"]}, "epoch": null, "attempt_id": 1, "holdover": 1"#;
     assert_eq!(read(&format!("{{{line}, {more}}}")), plain);
     let error = |more: &str| read(&format!("{{{line}, {more}}}")).unwrap_err().to_string();
-    assert_eq!(error(r#""attempt_id": 2"#), "`attempt_id` of outcome-unknown stands there twice");
-    assert_eq!(error(r#""holdover": 2"#), "version 2 of the format is not known: expected 1");
+    assert_eq!(
+        error(r#""attempt_id": 2"#),
+        "`attempt_id` of outcome-unknown appears twice with different values"
+    );
+    assert_eq!(error(r#""holdover": 2"#), "unsupported format version 2: expected 1");
     let error = read(r#"{"event": "effect-commited"}"#).unwrap_err().to_string();
-    assert!(error.starts_with("no event is called `effect-commited`: expected one of `intent-"));
+    assert!(error.starts_with("unknown event `effect-commited`: expected one of `intent-"));
 }
 
 #[test]

@@ -1,21 +1,20 @@
-//! The events that can stand in a receipt, and what each of them says.
+//! The receipt events and their fields.
 //!
-//! The names are stable: an event or a field is never renamed, and what may be left out today may be left out for ever.
-//! What is new comes with a name of its own.
+//! Events and fields are never renamed, and an optional field never becomes required.
 
-/// Whether a receipt says something about this.
+/// Whether a receipt has this field.
 pub type Said = bool;
 
-/// An event as data, for whoever writes receipts in another way.
+/// The schema of an event, for code that writes receipts without the macro.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Described {
     /// Its name: the message of the `tracing` event.
     pub name: &'static str,
-    /// What has happened.
+    /// The meaning of the event.
     pub meaning: &'static str,
-    /// The fields that it has to have.
+    /// The required fields.
     pub needed: &'static [&'static str],
-    /// Those that it can have.
+    /// The optional fields.
     pub optional: &'static [&'static str],
 }
 
@@ -27,12 +26,12 @@ macro_rules! events {
         $(
             #[doc = $meaning]
             ///
-            /// A receipt of it has to say:
+            /// Required fields:
             ///
             $(#[doc = concat!("* `", stringify!($needed), "`")])*
             $(
                 ///
-                /// It can say:
+                /// Optional fields:
                 ///
                 $(#[doc = concat!("* `", stringify!($optional), "`")])*
             )?
@@ -47,17 +46,17 @@ macro_rules! events {
                 /// Its name in logs.
                 pub const NAME: &'static str = $label;
 
-                /// A receipt that says nothing yet.
+                /// A receipt without fields.
                 #[doc(hidden)]
                 pub const NOTHING: Self =
                     Self { $($needed: false,)* $($($optional: false,)*)? };
 
-                /// Looks while it is compiled whether a receipt says all that it has to.
+                /// Checks at compile time that all required fields are present.
                 #[doc(hidden)]
                 pub const fn assert_whole(self) {
                     $(assert!(
                         self.$needed,
-                        concat!("a receipt of ", $label, " has to say `", stringify!($needed), "`")
+                        concat!("a receipt of ", $label, " requires `", stringify!($needed), "`")
                     );)*
                 }
             }
@@ -74,22 +73,22 @@ macro_rules! events {
 }
 
 events! {
-    /// An agent wants an effect: from now on it is owed an answer.
+    /// A client requested an effect and now awaits a response.
     IntentRequested = "intent-requested" { intent_hash, resource }
-    /// An agent has its answer.
+    /// A client received its response.
     IntentAnswered = "intent-answered" { intent_hash, outcome }
     /// The authority recorded a new lease.
     LeaseGranted = "lease-granted" { resource, worker, epoch, expires_at_ns, granted_at_ns }
     /// The authority extended a lease.
     LeaseRenewed = "lease-renewed" { resource, worker, epoch, expires_at_ns }
-    /// A lease is over.
+    /// A lease ended.
     LeaseEnded = "lease-ended" { resource, worker, epoch, cause }
         [asked_for_worker, asked_for_epoch, lapsed_at_ns]
     /// The authority, restored from a backup, declared every earlier lease void.
     LeasesVoided = "leases-voided" { resource, below_epoch }
-    /// The destination durably changed whom it admits.
+    /// The destination durably changed the holder that it admits.
     FenceAdvanced = "fence-advanced" { resource, epoch } [worker, admits_epoch]
-    /// A successor is told that it is ready.
+    /// A successor was told that it is ready.
     TakeoverComplete = "takeover-complete" { resource, worker, epoch }
     /// An operation id was durably bound to an intent.
     OperationClaimed = "operation-claimed" { operation_id, intent_hash, resource }
@@ -105,9 +104,9 @@ events! {
     EffectCommitted = "effect-committed"
         { operation_id, intent_hash, resource, worker, epoch, version_before, version_after }
         [attempt_id, payload_hash, expected]
-    /// Somebody else deleted a resource and made it anew.
+    /// A third party deleted and recreated a resource.
     ResourceRecreated = "resource-recreated" { resource, version }
-    /// The destination refused a mutation and left the resource as it was.
+    /// The destination rejected a mutation and left the resource unchanged.
     EffectRejected = "effect-rejected"
         { operation_id, intent_hash, resource, worker, epoch, reason, version }
         [attempt_id, run_id, call_id, approval_id]
@@ -117,16 +116,16 @@ events! {
         [attempt_id, payload_hash, repeated_attempt_id]
     /// A worker does not know whether its mutation took effect.
     OutcomeUnknown = "outcome-unknown" { operation_id } [attempt_id]
-    /// The destination said what became of an operation.
+    /// The destination reported whether an operation took effect.
     Reconciled = "reconciled" { operation_id, committed } [attempt_id]
-    /// A worker told an agent that its effect has happened; with the receipt, if it has one.
+    /// A worker reported success to a client, with the receipt if it has one.
     OperationCompleted = "operation-completed" { operation_id, intent_hash, resource, worker }
         [
             receipt_operation_id, receipt_intent_hash, receipt_version_after, receipt_attempt_id, receipt_resource,
             receipt_worker, receipt_epoch, receipt_version_before, receipt_payload_hash
         ]
-    /// A person consented to an effect.
+    /// A person approved an effect.
     ApprovalGranted = "approval-granted" { approval_id, intent_hash }
-    /// The ledger let an operation leave under a consent.
+    /// The ledger released an operation for dispatch under an approval.
     ApprovalUsed = "approval-used" { approval_id, operation_id, intent_hash }
 }

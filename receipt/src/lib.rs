@@ -1,14 +1,14 @@
-//! Receipts: what a service says when a lease was granted, an effect committed, an operation completed.
+//! Receipts: log events for granted leases, committed effects and completed operations.
 //!
-//! They are ordinary `tracing` events under the target [`holdover`](TARGET), with the name of the event as the message.
-//! In a simulation they are the evidence on which a run is judged; in production `holdover audit` judges the log.
-//! Nobody needs this crate for that: it spares a misspelt name, which would be found out only there.
+//! A receipt is an ordinary `tracing` event with the target [`holdover`](TARGET) and the event name
+//! as its message. Sweeps check receipts in simulation, and `holdover audit` checks them in
+//! production logs. This crate is optional: it catches missing and misspelt fields at compile time.
 //!
 //! ```
 //! use holdover_receipts::receipt;
 //!
 //! # let (operation_id, intent_hash) = ("op-7", format!("sha256:{}", "a".repeat(64)));
-//! // In the same transaction the route was changed, under the epoch that the request came with.
+//! // Log this once the change is durable, with the epoch of the request.
 //! receipt!(EffectCommitted {
 //!     operation_id,
 //!     intent_hash,
@@ -27,8 +27,8 @@
 //! );
 //! ```
 //!
-//! What has to be said of each event, and what can be, is in the documentation of its type in [`event`]. With the feature
-//! `file` there is a layer, `file::ReceiptFile`, that writes receipts as JSON Lines and drops none.
+//! The types in [`event`] list the fields of each event. The `file` feature adds
+//! `file::ReceiptFile`, a layer that writes receipts as JSON Lines without dropping any.
 
 pub mod event;
 #[cfg(feature = "file")]
@@ -42,13 +42,13 @@ pub use tracing;
 /// The target of every receipt.
 pub const TARGET: &str = "holdover";
 
-/// The version of the form in which receipts stand in logs. It changes when an older reader would read a line wrongly.
+/// The version of the receipt format. It changes if an older reader would misread a line.
 pub const VERSION: u64 = 1;
 
 /// Logs a receipt: the [type of the event](event), with its fields.
 ///
-/// Names and texts are anything that can be displayed; epochs and times are `u64`, tries `u32`, and versions numbers or
-/// texts.
+/// Names are any `Display` value. Epochs and times are `u64`, attempts are `u32`, and versions are
+/// numbers or strings.
 ///
 /// ```
 /// # use holdover_receipts::receipt;
@@ -56,7 +56,7 @@ pub const VERSION: u64 = 1;
 /// receipt!(TakeoverComplete { resource: "routes/eu", worker, epoch });
 /// ```
 ///
-/// What has to be said and is not does not compile, and neither does a name that the event does not have:
+/// A missing required field or an unknown field does not compile:
 ///
 /// ```compile_fail
 /// # use holdover_receipts::receipt;
@@ -81,7 +81,7 @@ macro_rules! receipt {
     }};
 }
 
-/// A field without a value has that of the variable with its name.
+/// A field without a value takes the variable of the same name.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! value_of {

@@ -1,4 +1,4 @@
-//! What each field takes, as a function with its name: so the wrong kind of value does not compile.
+//! One function per field, so that a value of the wrong type does not compile.
 
 use std::fmt::Display;
 
@@ -66,7 +66,7 @@ fields! {
     version: version version_before version_after expected receipt_version_before receipt_version_after;
 }
 
-/// The state of a resource: a number, or with the incarnation of the resource a text such as `v1.4`.
+/// A resource version: a number, or a string with the incarnation, such as `v1.4`.
 pub trait Version: Value {}
 
 impl Version for u64 {}

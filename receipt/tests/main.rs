@@ -122,7 +122,7 @@ fn what_is_not_ours_is_left_alone() {
     let path = folder.path().join("receipts.jsonl");
     let _first = ReceiptFile::of("a").open(&path).unwrap();
     let error = ReceiptFile::of("b").open(&path).err().unwrap();
-    assert!(error.to_string().ends_with("another process writes to it: expected a file for each"));
+    assert!(error.to_string().ends_with("another process writes to it: use one file per process"));
 
     let path = folder.path().join("notes.txt");
     fs::write(&path, "buy bread\n").unwrap();

@@ -45,10 +45,9 @@ fn settings() -> String {
 
 fn invariants() -> String {
     let mut page = format!(
-        "# Rules that come with holdover\n\nThey speak of the events of `holdover::evidence`. A system that emits these \
-         has them checked on each; one that\nhas events of its own writes rules of its own. A rule whose events never \
-         came holds for lack of them, and a sweep says\nso.\n\nThis page is rendered from `model/src/invariant`: \
-         {RENDERED}.\n"
+        "# Built-in rules\n\nThese invariants check the [built-in events](receipts.md). A system with its own events \
+         defines its own rules.\nA rule that receives none of its events is not checked, and sweeps and audits \
+         report that.\n\nThis page is generated from `model/events/src/invariant`: {RENDERED}.\n"
     );
     for invariant in InvariantId::ALL {
         let kinds = invariant.speaks_of().iter().map(|kind| kind.as_str());
@@ -75,7 +74,8 @@ fn what_can_stand_in_a_receipt_is_up_to_date() {
 }
 
 fn receipts() -> String {
-    let mut tables = String::from("| event | has to say | can say |\n| --- | --- | --- |\n");
+    let mut tables =
+        String::from("| Event | Required fields | Optional fields |\n| --- | --- | --- |\n");
     let quoted = |names: &[&str]| {
         names.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ")
     };
@@ -84,13 +84,13 @@ fn receipts() -> String {
         let meaning = event.meaning;
         let _ = writeln!(tables, "| `{}`: {meaning} | {needed} | {optional} |", event.name);
     }
-    tables += "\nA plain `tracing` event can leave out these fields where nobody asks for the rule that rests on them:\n\n";
+    tables += "\nA plain `tracing` event may omit these fields if the sweep does not check the rule that needs them:\n\n";
     for invariant in InvariantId::ALL.iter().filter(|invariant| !invariant.rests_on().is_empty()) {
         let rests_on = invariant.rests_on().iter();
         let rests_on = rests_on.map(|(event, field)| format!("`{}` of `{event}`", field.as_str()));
         let _ = writeln!(tables, "* `{invariant}`: {}", rests_on.collect::<Vec<_>>().join(", "));
     }
-    tables += "\n| field | what stands in it |\n| --- | --- |\n";
+    tables += "\n| Field | Meaning |\n| --- | --- |\n";
     for field in Field::ALL {
         let _ = writeln!(tables, "| `{}` | {} |", field.as_str(), field.meaning());
     }

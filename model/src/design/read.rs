@@ -1,8 +1,7 @@
-//! The strict reader: a design out of TOML, or one line that says where the text is wrong and
-//! what would be accepted.
+//! Strict parsing of design files. Each error gives the line and the accepted values.
 //!
-//! A setting that is misspelt and ignored is a safeguard that is off without anybody having
-//! switched it off (`milvus-io/milvus#53449`), so nothing unknown is let through.
+//! Unknown keys are errors, because an ignored typo silently disables a safeguard
+//! (`milvus-io/milvus#53449`).
 
 use std::ops::Range;
 
@@ -18,21 +17,24 @@ use crate::design::vocabulary::{Section, Setting};
 use crate::design::{Design, DesignError, sections};
 use crate::invariant::InvariantId;
 
-/// What stands before the first section.
+/// The top-level keys.
 const HEAD: &[&str] = &["name", "summary", "source", EXPECT, FIXED];
 const EXPECT: &str = "expect";
 const FIXED: &str = "fixed";
 
-/// The table of what changes cost.
+/// The table of change costs.
 const COST: &str = "cost";
 
 impl Design {
+    /// The size limit of a design file: 1 MiB.
+    pub const FILE_BYTES_MAX: usize = 1 << 20;
+
     /// Reads a design from TOML. `file` is only used in errors.
     ///
     /// # Errors
     ///
-    /// When the text is not TOML, or has a section, setting or value that is not known: one
-    /// line with the file, the line, the nearest word that is known, and all that are.
+    /// Fails if the text is too large, is not TOML, or has an unknown section, setting or value.
+    /// The error names the file, the line and the accepted alternatives.
     pub fn from_toml(file: &str, text: &str) -> Result<Self, DesignError> {
         read(file, text)
     }
@@ -44,13 +46,16 @@ fn read(file: &str, text: &str) -> Result<Design, DesignError> {
         line: line_of(text, span.start),
         problem,
     };
+    if text.len() > Design::FILE_BYTES_MAX {
+        return Err(malformed((0..0, "the design exceeds the limit of 1 MiB".into())));
+    }
     let table = DeTable::parse(text).map_err(|error| malformed(not_toml(text, &error)))?;
     check_document(table.get_ref()).map_err(malformed)?;
     Design::deserialize(toml::de::Deserializer::from(table))
         .map_err(|error| malformed((error.span().unwrap_or(0..0), one_line(error.message()))))
 }
 
-/// Where the text is wrong, and what the problem is.
+/// The span and description of an error.
 type Wrong = (Range<usize>, String);
 
 fn line_of(text: &str, offset: usize) -> usize {
@@ -91,7 +96,7 @@ fn check_document(document: &DeTable<'_>) -> Result<(), Wrong> {
 
 fn unknown_key(name: &str) -> String {
     if let Some(home) = sections().find(|section| section.setting(name).is_some()) {
-        return format!("{} is a setting of [{}], not of a design", quoted(name), home.name);
+        return format!("{} belongs in the section [{}]", quoted(name), home.name);
     }
     let sections = sections().map(|section| section.name);
     let known = HEAD.iter().copied().chain(sections).chain([COST]);
@@ -108,7 +113,7 @@ fn check_head(name: &str, value: &Spanned<DeValue<'_>>) -> Result<(), Wrong> {
         DeValue::String(_) if name != EXPECT && name != FIXED => return Ok(()),
         _ if name == EXPECT => "a list of invariants",
         _ if name == FIXED => "a list of settings and sections",
-        _ => "a text",
+        _ => "a string",
     };
     let found = kind(value.get_ref());
     Err((value.span(), format!("{name}: expected {expected}, found {found}")))
@@ -127,7 +132,7 @@ fn check_fixed(parts: &[Spanned<DeValue<'_>>]) -> Result<(), Wrong> {
                 }
                 Err(error) => error.to_string(),
             },
-            other => format!("expected a list of words, found {} in it", kind(other)),
+            other => format!("expected a list of strings, found {} in it", kind(other)),
         };
         return Err((part.span(), format!("{FIXED}: {problem}")));
     }
@@ -160,7 +165,7 @@ fn check_costs(value: &Spanned<DeValue<'_>>) -> Result<(), Wrong> {
             }
             other => kind(other),
         };
-        let expected = format!("expected a whole number from 1 to {}", Cost::MAX);
+        let expected = format!("expected an integer from 1 to {}", Cost::MAX);
         return Err((value.span(), format!("{COST}: {}: {expected}, found {found}", quoted(name))));
     }
     Ok(())
@@ -184,7 +189,7 @@ fn check_section(section: &Section, value: &Spanned<DeValue<'_>>) -> Result<(), 
 fn unknown_setting(section: &Section, name: &str) -> String {
     let elsewhere = sections().find(|other| other.setting(name).is_some());
     let problem = match elsewhere {
-        Some(home) => format!("{} is a setting of [{}]", quoted(name), home.name),
+        Some(home) => format!("{} belongs in the section [{}]", quoted(name), home.name),
         None => refusal(name, "a setting", section.settings.iter().map(|setting| setting.name)),
     };
     format!("{}: {problem}", section.name)
@@ -218,8 +223,8 @@ fn check_setting(
             let words = words.join(", ");
             let (expected, accepted) = match (setting.is_truth(), setting.listable.is_empty()) {
                 (true, _) => ("true or false", String::new()),
-                (false, true) => ("a word", format!("; accepted: {words}")),
-                (false, false) => ("a word or a list", format!("; accepted: {words}")),
+                (false, true) => ("a string", format!("; accepted: {words}")),
+                (false, false) => ("a string or a list", format!("; accepted: {words}")),
             };
             let found = kind(other);
             Err((value.span(), format!("{name}: expected {expected}, found {found}{accepted}")))
@@ -247,7 +252,7 @@ fn check_words(
                 seen.push(word);
                 continue;
             }
-            other => format!("expected a list of words, found {} in it", kind(other)),
+            other => format!("expected a list of strings, found {} in it", kind(other)),
         };
         return Err((element.span(), format!("{name}: {problem}")));
     }
@@ -258,7 +263,7 @@ fn kind(value: &DeValue<'_>) -> String {
     match value {
         DeValue::Integer(_) => "an integer".into(),
         DeValue::Array(_) => "a list".into(),
-        DeValue::String(_) => "a text".into(),
+        DeValue::String(_) => "a string".into(),
         other => format!("a {}", other.type_str()),
     }
 }

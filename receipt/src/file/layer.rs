@@ -1,4 +1,4 @@
-//! From a `tracing` event to a line.
+//! Formatting of `tracing` events as receipt lines.
 
 use std::fmt::{self, Write as _};
 use std::io::Write as _;
@@ -12,18 +12,8 @@ use tracing_subscriber::layer::{Context, Layer};
 use super::Open;
 use crate::TARGET;
 
-/// Writes what is logged under the target [`holdover`](TARGET) to a file, and leaves alone all that is not.
-///
-/// ```
-/// # use holdover_receipts::file::ReceiptFile;
-/// # use tracing_subscriber::layer::SubscriberExt as _;
-/// # let folder = tempfile::tempdir()?;
-/// let receipts = ReceiptFile::of("payments-1").open(folder.path().join("receipts.jsonl"))?;
-/// // Beside whatever else listens.
-/// let subscriber = tracing_subscriber::registry().with(receipts.layer());
-/// # drop(subscriber);
-/// # Ok::<(), std::io::Error>(())
-/// ```
+/// A layer that writes events with the target [`holdover`](TARGET) to a file and ignores all
+/// others.
 pub struct ReceiptLayer {
     file: Arc<Open>,
     host: Arc<str>,
@@ -58,7 +48,7 @@ struct Line(Vec<u8>);
 
 impl Line {
     fn name(&mut self, name: &str) {
-        // The message of a receipt is what has happened.
+        // The message is the event name.
         let name = if name == "message" { "event" } else { name };
         self.0.push(b',');
         self.escaped(name);

@@ -1,4 +1,4 @@
-//! The file itself, and those that were full.
+//! The active receipt file and its rotation.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Write as _};
@@ -12,12 +12,12 @@ pub(super) struct Log {
     file: File,
     bytes: u64,
     rotated_at_bytes: u64,
-    /// Whether its folder is known to have it on disk.
+    /// Whether the directory entry has been synced.
     is_listed: bool,
 }
 
 impl Log {
-    /// Opens a file, and says which number comes next.
+    /// Opens a file and returns the next line number.
     pub(super) fn open(path: &Path, rotated_at_bytes: u64) -> io::Result<(Self, u64)> {
         let at = |error| named(path, &error);
         let mut file = open(OpenOptions::new().create(true), path).map_err(at)?;
@@ -27,8 +27,7 @@ impl Log {
             Some(last_number) => last_number,
             None if bytes == 0 || is_cut => last_rotated(path).map_err(at)?,
             None => {
-                let problem =
-                    "what is in it are no receipts: expected an empty file, or one of this layer";
+                let problem = "the file contains no receipts: expected an empty file or one written by this layer";
                 return Err(at(io::Error::new(io::ErrorKind::InvalidData, problem)));
             }
         };
@@ -41,7 +40,7 @@ impl Log {
         Ok((Self { path, file, bytes, rotated_at_bytes, is_listed: false }, next_number))
     }
 
-    /// Writes as much as the disk takes. What is left is the rest.
+    /// Writes as much as possible and leaves the rest in the buffer.
     pub(super) fn write(&mut self, rest: &mut &[u8]) -> io::Result<()> {
         while !rest.is_empty() {
             match self.file.write(rest) {
@@ -59,7 +58,7 @@ impl Log {
 
     pub(super) fn sync(&mut self) -> io::Result<()> {
         self.file.sync_data().map_err(|error| self.named(&error))?;
-        // A folder cannot be synced everywhere, and does not have to be where it cannot.
+        // Platforms that cannot sync a directory do not need to.
         if cfg!(unix) && !self.is_listed {
             let folder = File::open(folder(&self.path)).and_then(|folder| folder.sync_all());
             folder.map_err(|error| self.named(&error))?;
@@ -72,9 +71,9 @@ impl Log {
         self.bytes >= self.rotated_at_bytes
     }
 
-    /// Puts the file aside under its last number, and begins the next one.
+    /// Renames the file after its last number and starts a new one.
     pub(super) fn rotate(&mut self, last_number: u64) -> io::Result<()> {
-        // It is not there if the next file could not be begun the last time.
+        // The file is missing if the last rotation failed halfway.
         if self.path.try_exists()? {
             let aside = rotated(&self.path, last_number);
             if aside.try_exists()? {
@@ -93,7 +92,7 @@ impl Log {
     }
 }
 
-/// The error with the file that it is about.
+/// Adds the path to an error.
 fn named(path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }
@@ -102,10 +101,10 @@ fn open(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
     let file = options.read(true).append(true).open(path)?;
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => {
-            let problem = "another process writes to it: expected a file for each";
+            let problem = "another process writes to it: use one file per process";
             Err(io::Error::new(io::ErrorKind::ResourceBusy, problem))
         }
-        // Where nothing can be locked, it is up to whoever starts processes.
+        // Without file locks, the operator has to ensure a single writer.
         Err(TryLockError::Error(error)) if error.kind() != io::ErrorKind::Unsupported => Err(error),
         _ => Ok(file),
     }
@@ -118,13 +117,13 @@ fn folder(path: &Path) -> &Path {
     }
 }
 
-/// What a file is called once it is full: `receipts.00000000000000004711.jsonl`, so that names have the order of lines.
+/// Returns the name of a rotated file. Zero padding makes the names sort chronologically.
 fn rotated(path: &Path, last_number: u64) -> PathBuf {
     let end = path.extension().unwrap_or_default().to_string_lossy();
     path.with_extension(format!("{last_number:020}.{end}"))
 }
 
-/// The last number that is in any file that was full; 0 if there is none.
+/// Returns the highest number in any rotated file, or 0.
 fn last_rotated(path: &Path) -> io::Result<u64> {
     let mut last_number = 0;
     for entry in fs::read_dir(folder(path))? {

@@ -1,7 +1,7 @@
-//! Receipts in a file, as JSON Lines: appended, numbered, and none is dropped.
+//! A lossless, append-only JSON Lines file of numbered receipts.
 //!
-//! A queue stands between the code that logs and the disk. When it is full, code waits: a receipt is never dropped. What
-//! the disk refuses is tried again until it takes it, and every failure is told.
+//! Receipts are queued for a writer thread. Logging blocks while the queue is full. Failed writes
+//! are reported and retried until they succeed.
 //!
 //! ```
 //! use holdover_receipts::file::ReceiptFile;
@@ -37,7 +37,7 @@ pub use layer::ReceiptLayer;
 use log::Log;
 use writer::Queue;
 
-/// How a file of receipts is to be written. See the [module](self).
+/// Options for a receipt file. See the [module](self).
 pub struct Options {
     host: String,
     rotated_at_bytes: u64,
@@ -46,32 +46,34 @@ pub struct Options {
 }
 
 impl Options {
-    /// How large a file becomes before the next one is begun; 256 MiB if nothing is said. It can exceed that by what
-    /// was in the queue. `receipts.jsonl` then becomes `receipts.00000000000000004711.jsonl`, after its last number, and
-    /// is never touched again.
+    /// Sets the size at which the file is rotated (default: 256 MiB). The file may exceed it by the
+    /// contents of the queue. `receipts.jsonl` is then renamed after its last number, as in
+    /// `receipts.00000000000000004711.jsonl`, and never changed again.
     #[must_use]
     pub fn rotated_at_bytes(self, rotated_at_bytes: u64) -> Self {
         Self { rotated_at_bytes, ..self }
     }
 
-    /// How much can wait for the disk before code that logs a receipt has to wait, too; 1 MiB if nothing is said.
+    /// Sets the queue size at which logging blocks (default: 1 MiB).
     #[must_use]
     pub fn queue_bytes_max(self, queue_bytes_max: usize) -> Self {
         Self { queue_bytes_max, ..self }
     }
 
-    /// Who is told when the disk fails; if nothing is said, it is written to standard error. It must not log receipts.
+    /// Sets the handler for disk errors, which must not log receipts. By default, errors go to
+    /// standard error.
     #[must_use]
     pub fn on_error(self, tell: impl Fn(&io::Error) + Send + 'static) -> Self {
         Self { tell: Box::new(tell), ..self }
     }
 
-    /// Opens a file, or goes on with one that is there: numbers go on, also after a line that a crash has cut short.
-    /// That one stays as it is, so that it is seen.
+    /// Creates the file or appends to it. Numbering continues, even after a line truncated by a
+    /// crash. That line is kept so that an audit reports it.
     ///
     /// # Errors
     ///
-    /// When it cannot be read and written, when another process writes to it, or when what is in it are no receipts.
+    /// Fails if the file is inaccessible, is in use by another process, or does not contain
+    /// receipts.
     pub fn open(self, path: impl AsRef<Path>) -> io::Result<ReceiptFile> {
         let path = path.as_ref();
         let (log, next_number) = Log::open(path, self.rotated_at_bytes)?;
@@ -84,14 +86,14 @@ impl Options {
     }
 }
 
-/// A file that is open for receipts. When it is dropped, all that was logged before is on disk, or the failure was told.
-/// What is logged later through its [layer](Self::layer) is still written.
+/// An open receipt file. Dropping it syncs all receipts or reports the failure. Its
+/// [layer](Self::layer) keeps working afterwards.
 pub struct ReceiptFile {
     queue: Arc<Open>,
     host: Arc<str>,
 }
 
-/// Has the writer end when nobody can log any more.
+/// Stops the writer when the last handle is dropped.
 struct Open(Arc<Queue>);
 
 impl Drop for Open {
@@ -101,8 +103,7 @@ impl Drop for Open {
 }
 
 impl ReceiptFile {
-    /// Receipts of a host: a process, a pod, whatever there is one of at a time. Its name tells its lines from those of
-    /// others.
+    /// Starts the options for a host's file. The name must identify one process or pod at a time.
     pub fn of(host: &str) -> Options {
         Options {
             host: host.to_owned(),
@@ -112,17 +113,17 @@ impl ReceiptFile {
         }
     }
 
-    /// What hears of receipts, for a `tracing-subscriber`.
+    /// Returns a `tracing-subscriber` layer that writes to this file.
     pub fn layer(&self) -> ReceiptLayer {
         ReceiptLayer::new(Arc::clone(&self.queue), Arc::clone(&self.host))
     }
 
-    /// Waits until all that was logged so far is on disk: for code that must not go on before.
+    /// Blocks until all receipts logged so far are durable.
     ///
     /// # Errors
     ///
-    /// When the disk fails. The receipts are kept and tried again; whether they are on disk is not known. A disk that has
-    /// failed to sync once is not believed any more, and every later call says so.
+    /// Fails on a disk error. The receipts are retried, and may or may not be durable. After a
+    /// failed sync, every later call fails too.
     pub fn sync(&self) -> io::Result<()> {
         self.queue.0.sync()
     }
@@ -130,7 +131,7 @@ impl ReceiptFile {
 
 impl Drop for ReceiptFile {
     fn drop(&mut self) {
-        // A failure was told by the one who writes.
+        // The writer has already reported any failure.
         let _ = self.sync();
     }
 }

@@ -1,11 +1,11 @@
-//! How far the numbers of a file go, read from its end.
+//! Recovery of the last line number from the end of a file.
 
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 
 use crate::VERSION;
 
-/// With what a line begins.
+/// The prefix of every line.
 pub(super) fn head(number: u64) -> String {
     format!(r#"{{"holdover":{VERSION},"number":{number}"#)
 }
@@ -13,7 +13,7 @@ pub(super) fn head(number: u64) -> String {
 /// The number of a line, which may be cut short after it.
 fn number_of(line: &[u8]) -> Option<u64> {
     let line = line.strip_prefix(head(0).trim_end_matches('0').as_bytes())?;
-    // Without what comes after it, it could go on.
+    // Without a terminator, the number itself may be truncated.
     let end = line.iter().position(|byte| !byte.is_ascii_digit())?;
     str::from_utf8(&line[..end]).ok()?.parse().ok()
 }
@@ -25,11 +25,11 @@ pub(super) struct Tail {
     pub(super) last_number: Option<u64>,
     /// The last line was cut short.
     pub(super) is_cut: bool,
-    /// So short that its number is not there.
+    /// The last line was truncated before the end of its number.
     pub(super) has_lost_number: bool,
 }
 
-/// How much of a file is read first. Then twice as much, until there is a number.
+/// The size of the first read. It doubles until a number is found.
 const READ_FIRST: u64 = 64 << 10;
 
 impl Tail {
@@ -41,7 +41,7 @@ impl Tail {
             file.seek(SeekFrom::Start(start))?;
             let mut bytes = Vec::new();
             file.by_ref().take(length - start).read_to_end(&mut bytes)?;
-            // What is before the first end of a line may be a part of one.
+            // The text before the first newline may be a partial line.
             let whole = match bytes.iter().position(|byte| *byte == b'\n') {
                 _ if start == 0 => &bytes[..],
                 Some(end) => &bytes[end + 1..],

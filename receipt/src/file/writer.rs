@@ -1,4 +1,4 @@
-//! What waits for the disk, and the thread that writes it.
+//! The receipt queue and its writer thread.
 
 use std::io;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::log::Log;
 
-/// How long the writer waits before it tries again what has failed.
+/// The delay before a failed write is retried.
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 
 /// Lines on their way to the disk, in the order of their numbers.
@@ -25,9 +25,9 @@ struct State {
     synced_below: u64,
     wants_sync: bool,
     is_closed: bool,
-    /// Nobody writes any more.
+    /// Whether the writer has stopped.
     has_ended: bool,
-    /// Why the disk does not take what it is given, as long as it does not.
+    /// The current disk error.
     failure: Option<(io::ErrorKind, String)>,
 }
 
@@ -77,7 +77,7 @@ impl Queue {
                 return Err(io::Error::new(*kind, problem.clone()));
             }
             if state.has_ended {
-                return Err(io::Error::other("whoever was told of a failure has panicked"));
+                return Err(io::Error::other("the error handler panicked"));
             }
             state.wants_sync = true;
             self.changed.notify_all();
@@ -86,7 +86,7 @@ impl Queue {
         Ok(())
     }
 
-    /// Says why the disk does not take what it is given: to whoever waits for it, and once to whoever is to be told.
+    /// Passes a disk error to waiting callers, and once to the error handler.
     fn fails(&self, error: &io::Error, tell: &dyn Fn(&io::Error)) {
         let failure = Some((error.kind(), error.to_string()));
         let is_news = std::mem::replace(&mut self.state().failure, failure.clone()) != failure;
@@ -96,7 +96,7 @@ impl Queue {
         }
     }
 
-    /// Nothing is added any more. Waits until the file is closed, unless the disk fails.
+    /// Closes the queue and waits for the file to close, unless the disk fails.
     pub(super) fn close(&self) {
         let mut state = self.state();
         state.is_closed = true;
@@ -107,7 +107,7 @@ impl Queue {
     }
 }
 
-/// Says that nobody writes any more, whatever the reason.
+/// Marks the writer as stopped, even after a panic.
 struct Ends<'a>(&'a Queue);
 
 impl Drop for Ends<'_> {
@@ -117,12 +117,12 @@ impl Drop for Ends<'_> {
     }
 }
 
-/// Writes what is in the queue until that is closed and empty.
+/// Writes queued lines until the queue is closed and empty.
 pub(super) fn run(queue: &Queue, log: Log, tell: &dyn Fn(&io::Error)) {
     let _ends = Ends(queue);
-    // So that it is closed before.
+    // Declared last, so that the file is closed first.
     let mut log = log;
-    // What a disk has taken and then not synced may be gone, and it would not say so a second time.
+    // A failed sync may lose data, and a second sync would not report that.
     let mut is_reliable = true;
     loop {
         let mut state = queue.state();
@@ -156,7 +156,7 @@ pub(super) fn run(queue: &Queue, log: Log, tell: &dyn Fn(&io::Error)) {
             }
             queue.changed.notify_all();
         }
-        // If the next file cannot be begun, this one goes on.
+        // If rotation fails, writing continues in the current file.
         if is_full && let Err(error) = log.rotate(below - 1) {
             tell(&error);
         }

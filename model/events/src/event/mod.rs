@@ -1,8 +1,7 @@
-//! The evidence vocabulary: where roles, world and invariants meet.
+//! The built-in event schema, shared by the protocol roles, the simulator and the invariants.
 //!
-//! An event is what a production system would log at the moment a fact becomes durable.
-//! A system of your own takes part by emitting the same events; nothing else ties it to
-//! this software. No event carries a payload, only its hash.
+//! A system emits an event when a fact becomes durable. Any system that emits these events can be
+//! checked by the built-in invariants. Events carry hashes, never payloads.
 
 mod describe;
 pub mod line;
@@ -18,14 +17,14 @@ use crate::resource::{ResourceId, ResourceVersion};
 
 macro_rules! events {
     ($($(#[$meta:meta])* $name:ident { $($(#[$field_meta:meta])* $field:ident: $type:ty),* $(,)? } = $label:literal,)*) => {
-        /// One fact, at the moment it became durable where it was decided.
+        /// A fact that has become durable.
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
         #[serde(rename_all = "kebab-case")]
         pub enum Event {
             $($(#[$meta])* $name { $($(#[$field_meta])* $field: $type),* },)*
         }
 
-        /// The kind of an event, without its fields: what counters and triggers name.
+        /// The kind of an event, as used by counters and fault triggers.
         #[derive(
             Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize,
         )]
@@ -54,18 +53,18 @@ macro_rules! events {
 }
 
 events! {
-    /// An agent wants an effect: from now on it is owed an answer.
+    /// A client requested an effect and now awaits a response.
     IntentRequested {
-        /// The effect it wants.
+        /// The requested intent.
         intent_hash: IntentHash,
-        /// What would change.
+        /// The target resource.
         resource: ResourceId,
     } = "intent-requested",
-    /// An agent has its answer.
+    /// A client received its response.
     IntentAnswered {
-        /// The effect it had asked for.
+        /// The requested intent.
         intent_hash: IntentHash,
-        /// How that ended.
+        /// The outcome.
         outcome: Outcome,
     } = "intent-answered",
     /// The authority recorded a new lease.
@@ -80,15 +79,15 @@ events! {
         /// The lease, with its new expiry.
         lease: Lease,
     } = "lease-renewed",
-    /// A lease is over.
+    /// A lease ended.
     LeaseEnded {
-        /// What it covered.
+        /// The leased resource.
         resource: ResourceId,
-        /// Who held it, under which epoch.
+        /// The holder and epoch.
         holder: Holder,
-        /// Why it is over.
+        /// The cause.
         cause: LeaseEnd,
-        /// Whose lease the request was about that ended it, if there was one.
+        /// The lease named in the request that ended this one, if any.
         asked_for: Option<Holder>,
         /// The end of the term, if the authority's own clock has shown it. A clock that is set
         /// back afterwards does not bring the lease back.
@@ -97,21 +96,21 @@ events! {
     /// The authority, restored from a backup, declared every earlier lease void, whether it
     /// knew of it or not.
     LeasesVoided {
-        /// What they covered.
+        /// The leased resource.
         resource: ResourceId,
         /// The epochs below this one are void.
         below: Epoch,
     } = "leases-voided",
-    /// The destination durably changed whom it admits.
+    /// The destination durably changed the holder that it admits.
     FenceAdvanced {
         /// The fenced resource.
         resource: ResourceId,
-        /// Whom it admits; nobody if `None`.
+        /// The admitted holder, or `None` if the fence is sealed.
         admits: Option<Holder>,
         /// The highest epoch that it has been told of.
         epoch: Epoch,
     } = "fence-advanced",
-    /// A successor is told that it is ready.
+    /// A successor was told that it is ready.
     TakeoverComplete {
         /// The resource that it may now mutate.
         resource: ResourceId,
@@ -124,16 +123,16 @@ events! {
         operation_id: OperationId,
         /// The intent.
         intent_hash: IntentHash,
-        /// What it would change.
+        /// The target resource.
         resource: ResourceId,
     } = "operation-claimed",
     /// The ledger moved an operation to another status.
     StatusChanged {
         /// The operation.
         operation_id: OperationId,
-        /// Where it was.
+        /// The previous status.
         from: OperationStatus,
-        /// Where it is.
+        /// The new status.
         to: OperationStatus,
     } = "status-changed",
     /// One operation id was claimed for two intents.
@@ -143,9 +142,9 @@ events! {
     } = "identity-collision",
     /// A worker is about to send a mutation to the destination.
     Dispatched {
-        /// What travels with it.
+        /// The request's identifiers.
         envelope: Envelope,
-        /// What it would change.
+        /// The target resource.
         resource: ResourceId,
         /// The authority under which it is sent.
         holder: Holder,
@@ -157,74 +156,74 @@ events! {
         /// The state that the mutation was to replace, if it named one.
         expected: Option<ResourceVersion>,
     } = "effect-committed",
-    /// Somebody else deleted a resource and made it anew.
+    /// A third party deleted and recreated a resource.
     ResourceRecreated {
         /// The resource.
         resource: ResourceId,
         /// Its first state.
         version: ResourceVersion,
     } = "resource-recreated",
-    /// The destination refused a mutation and left the resource as it was.
+    /// The destination rejected a mutation and left the resource unchanged.
     EffectRejected {
-        /// What came with it.
+        /// The request's identifiers.
         envelope: Envelope,
-        /// What it would have changed.
+        /// The target resource.
         resource: ResourceId,
         /// The authority under which it was sent.
         holder: Holder,
-        /// Why it was refused.
+        /// The reason.
         reason: Rejection,
         /// The state of the resource after that.
         version: ResourceVersion,
-        /// The payload, which has no business here.
+        /// A leaked payload, which violates `no-payload-in-evidence`.
         payload: Option<Payload>,
     } = "effect-rejected",
     /// The destination answered a repeated mutation from its stored receipt.
     EffectReplayed {
         /// The stored evidence.
         receipt: Receipt,
-        /// The repeated try.
+        /// The repeated attempt.
         attempt_id: AttemptId,
     } = "effect-replayed",
     /// A worker does not know whether its mutation took effect.
     OutcomeUnknown {
         /// The operation.
         operation_id: OperationId,
-        /// The try whose fate is unknown.
+        /// The attempt.
         attempt_id: AttemptId,
     } = "outcome-unknown",
-    /// The destination said what became of an operation.
+    /// The destination reported whether an operation took effect.
     Reconciled {
         /// The operation.
         operation_id: OperationId,
-        /// The try up to which the question went; none of them can take effect any more.
+        /// The last attempt covered. No attempt up to this one can take effect any more.
         attempt_id: AttemptId,
         /// Whether there is an effect.
         committed: bool,
     } = "reconciled",
-    /// A worker told an agent that its effect has happened, with this evidence.
+    /// A worker reported success to a client, with the receipt if it has one.
     OperationCompleted {
         /// The operation.
         operation_id: OperationId,
         /// The intent that the agent had asked for.
         intent_hash: IntentHash,
-        /// What the agent had asked to change.
+        /// The requested resource.
         resource: ResourceId,
-        /// Who says so.
+        /// The reporting worker.
         worker: WorkerId,
         /// The evidence.
         receipt: Option<Receipt>,
     } = "operation-completed",
-    /// A person consented to an effect.
+    /// A person approved an effect.
     ApprovalGranted {
-        /// The consent.
+        /// The approval.
         approval_id: ApprovalId,
         /// The effect.
         intent_hash: IntentHash,
     } = "approval-granted",
-    /// The ledger let an operation leave under a consent.
+    /// The ledger released an operation for dispatch under an approval.
     ApprovalUsed {
-        /// The consent.
+        /// The approval.
         approval_id: ApprovalId,
         /// The operation.
         operation_id: OperationId,
@@ -303,7 +302,7 @@ impl Event {
         }
     }
 
-    /// What it should name and does not, if it leaves a name empty: such an event is about nothing.
+    /// Returns a description of the required name that is empty, if any.
     pub fn lacks(&self) -> Option<&'static str> {
         let is_empty = |name: &str| name.trim().is_empty();
         if self.resource().is_some_and(|resource| is_empty(resource.as_str())) {
@@ -332,7 +331,7 @@ impl Event {
     }
 }
 
-/// Why a lease is over.
+/// The reason why a lease ended.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LeaseEnd {
@@ -346,21 +345,21 @@ pub enum LeaseEnd {
     TakenOver,
 }
 
-/// Where an operation is in its life.
+/// The lifecycle status of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OperationStatus {
-    /// Claimed; nothing has left.
+    /// Claimed but not dispatched.
     Prepared,
-    /// A try may have left.
+    /// An attempt may have been sent.
     Dispatched,
     /// Its effect is there, with a receipt.
     Committed,
-    /// Its tries so far had no effect and can have none any more.
+    /// No attempt took effect, and none can any more.
     FailedBeforeEffect,
-    /// A try left and nobody knows what became of it.
+    /// An attempt was sent, and its outcome is unknown.
     Unknown,
-    /// Closed without a try.
+    /// Closed without an attempt.
     NeverSent,
     /// Nothing may be dispatched or completed until a person decides.
     Blocked,
@@ -380,7 +379,7 @@ impl OperationStatus {
         }
     }
 
-    /// Whether an operation can rest here for good.
+    /// Returns whether the status can be final.
     pub fn is_settled(self) -> bool {
         match self {
             Self::Committed | Self::FailedBeforeEffect | Self::NeverSent | Self::Blocked => true,
@@ -389,7 +388,7 @@ impl OperationStatus {
     }
 }
 
-/// How a request ended for the agent.
+/// The outcome of a request, as the client sees it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
@@ -401,17 +400,17 @@ pub enum Outcome {
     Blocked,
 }
 
-/// Why a destination refused a mutation.
+/// The reason why a destination rejected a mutation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Rejection {
     /// The epoch is older than the fence.
     StaleEpoch,
-    /// The epoch is newer than the fence: nobody has issued it, as far as is known here.
+    /// The epoch is newer than any that the fence knows.
     UnknownEpoch,
     /// The epoch is right and the worker is not its holder.
     OtherWorker,
-    /// The fence admits nobody: the lease was expired or revoked.
+    /// The fence is closed, because the lease expired or was revoked.
     Sealed,
     /// The resource is not in the expected state.
     VersionConflict,

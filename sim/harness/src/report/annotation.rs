@@ -1,4 +1,4 @@
-//! Failed cases as GitHub shows them beside a change: lines that a step of a workflow prints.
+//! GitHub Actions annotations for failed cases.
 //!
 //! ```
 //! use holdover::report::{annotation, case::{Came, Case}};
@@ -11,28 +11,16 @@
 //! );
 //! ```
 
+use holdover_events::text::one_line;
+
 use super::case::{Came, Case};
 
-/// Whether this process runs in a step of a workflow.
-///
-/// ```
-/// use holdover::report::annotation;
-///
-/// let is_in_a_workflow = std::env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true");
-/// assert_eq!(annotation::are_wanted(), is_in_a_workflow);
-/// ```
+/// Returns whether this process runs in GitHub Actions.
 pub fn are_wanted() -> bool {
     std::env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true")
 }
 
-/// A line for each case that failed.
-///
-/// ```
-/// use holdover::report::{annotation, case::{Came, Case}};
-///
-/// let passed = Case::new("shop.rules", "closed", "The shop closes.", Came::Passed);
-/// assert_eq!(annotation::lines(&[passed]), "");
-/// ```
+/// Returns an `::error` command for each failed case.
 pub fn lines(cases: &[Case]) -> String {
     let line = |case: &Case| {
         let Came::Failed { why, text, file } = &case.came else { return None };
@@ -45,12 +33,12 @@ pub fn lines(cases: &[Case]) -> String {
     cases.iter().filter_map(line).collect()
 }
 
-/// What stands after the last colons, in one line.
+/// Escapes the message of a command.
 fn data(text: &str) -> String {
-    text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A")
+    one_line(&text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A"))
 }
 
-/// What stands between the colons.
+/// Escapes a property of a command.
 fn property(text: &str) -> String {
     data(text).replace(':', "%3A").replace(',', "%2C")
 }

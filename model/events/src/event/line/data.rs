@@ -1,4 +1,4 @@
-//! A line as an object of JSON, or of anything else that serde reads and writes.
+//! Serde support for flat fields.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -42,7 +42,7 @@ impl fmt::Display for Value<'_> {
 }
 
 impl<'de: 'a, 'a> Deserialize<'de> for Fields<'a> {
-    /// Takes an object, and of that what is a field. What is `null` is not there.
+    /// Reads the built-in fields of an object. A `null` value counts as missing.
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Line;
 

@@ -1,9 +1,8 @@
-//! An event as flat names and values: as a log has it, whoever wrote it.
+//! The flat form of events in logs: names with strings, numbers and booleans.
 //!
-//! Production code tells of the same facts as the roles do, with the logging that it has, and a log knows texts,
-//! numbers and flags only. So each event has one flat form here. What is read leniently is the spelling: a number may
-//! come as a text, a version with or without its incarnation. What an event is about has to be there; what only some
-//! invariants ask for may be missing, and then [`Read::lacks`] says what cannot be judged.
+//! A number may be written as a string, and a version with or without its incarnation. Fields that
+//! identify an event are required. Fields that only some invariants need may be missing, and are
+//! then listed in [`Read::lacks`].
 //!
 //! ```
 //! use holdover_events::event::line::{Field, Fields};
@@ -18,7 +17,7 @@
 //! fields.set(Field::Event, "takeover-complete");
 //! fields.set(Field::Resource, "routes");
 //! let error = fields.read().unwrap_err();
-//! assert_eq!(error.to_string(), "takeover-complete lacks `worker`: expected a text that is not empty");
+//! assert_eq!(error.to_string(), "takeover-complete lacks `worker`: expected a non-empty string");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
@@ -35,12 +34,12 @@ use thiserror::Error;
 use super::{Event, EventKind};
 use crate::resource::{Incarnation, ResourceVersion, Version};
 
-/// The version of this form: it changes when a line of an older one could be read wrongly.
+/// The format version. It changes if a line in an older format could be misread.
 pub const VERSION: u64 = 1;
 
 macro_rules! fields {
     ($($(#[doc = $meaning:literal])* $name:ident = $label:literal,)*) => {
-        /// What can stand in a line.
+        /// A field of a log line.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         pub enum Field {
             $($(#[doc = $meaning])* $name,)*
@@ -58,7 +57,7 @@ macro_rules! fields {
                 match self { $(Self::$name => $label,)* }
             }
 
-            /// What stands in it.
+            /// Returns a description of the field.
             pub fn meaning(self) -> &'static str {
                 match self { $(Self::$name => concat!($($meaning),*).trim_ascii(),)* }
             }
@@ -67,176 +66,177 @@ macro_rules! fields {
 }
 
 fields! {
-    /// The version of the form in which the line is written; without it, the newest.
+    /// The format version. Defaults to the latest.
     Holdover = "holdover",
     /// The kind of the event.
     Event = "event",
-    /// Who says so: a host, a process, a pod.
+    /// The host, process or pod that logged the line.
     Host = "host",
-    /// Which of the lines of its host it is: higher than that of every line before, also after a restart.
+    /// The host's sequence number. It increases with every line, including across restarts.
     Number = "number",
-    /// The place in one order of all lines of all hosts, if somebody knows one: the offset in a shared log, the
-    /// sequence of a database.
+    /// The position in a total order across hosts, such as a shared log offset or a database
+    /// sequence.
     Order = "order",
-    /// When, in nanoseconds since 1970 by the clock of its host. For people: no verdict rests on it.
+    /// The host's Unix time in nanoseconds.
     AtNs = "at_ns",
-    /// The place in the code that says so.
+    /// The source location of the logging call.
     Source = "source",
-    /// What is mutated.
+    /// The resource being changed.
     Resource = "resource",
-    /// Who acts, or who holds the lease.
+    /// The acting worker or lease holder.
     Worker = "worker",
-    /// Under which epoch.
+    /// The fencing token.
     Epoch = "epoch",
     /// The operation.
     OperationId = "operation_id",
     /// The hash of the intent: `sha256:` and 64 hexadecimal digits.
     IntentHash = "intent_hash",
-    /// The how-manieth try it is, from 1.
+    /// The attempt number, counted from 1.
     AttemptId = "attempt_id",
     /// The run of the agent.
     RunId = "run_id",
     /// The call of the agent.
     CallId = "call_id",
-    /// The consent.
+    /// The approval.
     ApprovalId = "approval_id",
-    /// How a request ended: `committed`, `failed` or `blocked`.
+    /// The outcome of a request: `committed`, `failed` or `blocked`.
     Outcome = "outcome",
-    /// When a lease ends, in nanoseconds since 1970 by the authority's clock.
+    /// The lease's expiry in Unix nanoseconds, by the authority's clock.
     ExpiresAtNs = "expires_at_ns",
-    /// When a lease was granted, by the same clock.
+    /// The time of the grant, by the same clock.
     GrantedAtNs = "granted_at_ns",
-    /// Why a lease is over: `expired`, `revoked`, `released` or `taken-over`.
+    /// The reason why a lease ended: `expired`, `revoked`, `released` or `taken-over`.
     Cause = "cause",
-    /// About whose lease the request was that ended one.
+    /// The worker named in the request that ended a lease.
     AskedForWorker = "asked_for_worker",
-    /// About which epoch it was.
+    /// The epoch named in that request.
     AskedForEpoch = "asked_for_epoch",
-    /// The end of the term that the authority's clock has shown.
+    /// The expiry time that the authority's clock was seen to reach.
     LapsedAtNs = "lapsed_at_ns",
     /// The epochs below this one are void.
     BelowEpoch = "below_epoch",
-    /// Which epoch a fence admits, if that is not the highest that it has been told of.
+    /// The epoch that a fence admits, if it is not the highest known epoch.
     AdmitsEpoch = "admits_epoch",
-    /// The status in which an operation was: `prepared`, `dispatched`, `committed`, `failed_before_effect`, `unknown`,
-    /// `never_sent` or `blocked`.
+    /// The previous status: `prepared`, `dispatched`, `committed`, `failed_before_effect`,
+    /// `unknown`, `never_sent` or `blocked`.
     From = "from",
-    /// The status in which it is, one of the same.
+    /// The new status, with the same values.
     To = "to",
     /// The intent that an operation id named first.
     FirstIntentHash = "first_intent_hash",
-    /// What that would have changed.
+    /// The resource of that first intent.
     FirstResource = "first_resource",
     /// Whether a collision keeps the operation from being dispatched.
     DispatchBlocked = "dispatch_blocked",
-    /// The state that an effect replaced.
+    /// The version that an effect replaced.
     VersionBefore = "version_before",
-    /// The state that it made.
+    /// The version that an effect produced.
     VersionAfter = "version_after",
-    /// The state that it was to replace, if it named one.
+    /// The version that a conditional write expected.
     Expected = "expected",
-    /// The hash of what was written.
+    /// The hash of the payload.
     PayloadHash = "payload_hash",
-    /// The state of a resource: a number, or with its incarnation a text such as `v1.4`. So with every other state.
+    /// The version of a resource. Every version is a number, or a string with the incarnation, such
+    /// as `v1.4`.
     Version = "version",
-    /// Why a mutation was refused: `stale-epoch`, `unknown-epoch`, `other-worker`, `sealed`, `version-conflict`,
-    /// `identity-collision`, `attempt-closed` or `misconfigured`.
+    /// The reason for a rejection: `stale-epoch`, `unknown-epoch`, `other-worker`, `sealed`,
+    /// `version-conflict`, `identity-collision`, `attempt-closed` or `misconfigured`.
     Reason = "reason",
-    /// A payload, which has no business in a log: there to be found.
+    /// A leaked payload. It is only read to report the leak.
     Payload = "payload",
-    /// The try that was answered from a stored receipt.
+    /// The attempt that was answered from a stored receipt.
     RepeatedAttemptId = "repeated_attempt_id",
     /// Whether there is an effect.
     Committed = "committed",
-    /// The operation that a receipt names, and so with the other fields that begin like this.
+    /// The operation in the receipt that completed an operation.
     ReceiptOperationId = "receipt_operation_id",
-    /// The intent that it names.
+    /// The intent in that receipt.
     ReceiptIntentHash = "receipt_intent_hash",
-    /// The try that had the effect.
+    /// The attempt in that receipt.
     ReceiptAttemptId = "receipt_attempt_id",
-    /// What was changed.
+    /// The resource in that receipt.
     ReceiptResource = "receipt_resource",
-    /// Who changed it.
+    /// The worker in that receipt.
     ReceiptWorker = "receipt_worker",
-    /// Under which epoch.
+    /// The epoch in that receipt.
     ReceiptEpoch = "receipt_epoch",
-    /// The state that was replaced.
+    /// The replaced version in that receipt.
     ReceiptVersionBefore = "receipt_version_before",
-    /// The state that was made.
+    /// The produced version in that receipt.
     ReceiptVersionAfter = "receipt_version_after",
-    /// The hash of what was written.
+    /// The payload hash in that receipt.
     ReceiptPayloadHash = "receipt_payload_hash",
 }
 
-/// What stands in a field.
+/// The value of a field.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Value<'a> {
-    /// A text.
+    /// A string.
     Text(Cow<'a, str>),
     /// A number that is not negative.
     Number(u64),
-    /// Yes or no.
+    /// A boolean.
     Flag(bool),
-    /// What no field of an event is: a list, an object, a fraction.
+    /// A value that no field accepts, such as a list or an object.
     Other,
 }
 
-/// The fields of one line, in its order. What is not one of an event is left out.
+/// The built-in fields of one line, in their original order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Fields<'a> {
     all: Vec<(Field, Value<'a>)>,
-    /// A bit for each field that is there, because most that are asked for are not.
+    /// A bit for each present field, because most lookups miss.
     there: u64,
-    /// Where each of those is found first, or from where on.
+    /// The index at which the search for each field starts.
     places: [u8; Field::ALL.len()],
 }
 
-/// An event that was read, and what it does not say.
+/// A parsed event and its missing fields.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Read {
-    /// The event; where a field is missing, it says nothing in particular.
+    /// The event, with placeholders for missing fields.
     pub event: Event,
-    /// Fields that are missing although invariants ask for them: each invariant says on which it rests.
+    /// The missing fields that some invariants need.
     pub lacks: Vec<Field>,
 }
 
-/// What is wrong with a line.
+/// The reason why a line is not a valid event.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum LineError {
-    /// It does not say what has happened.
+    /// The line names no event.
     #[error("no event: expected `event` with one of {}", names())]
     NoEvent,
-    /// Nothing of the vocabulary is called so.
-    #[error("no event is called `{name}`: expected one of {}", names())]
+    /// The event name is unknown.
+    #[error("unknown event `{name}`: expected one of {}", names())]
     UnknownEvent {
-        /// What it is called.
+        /// The name.
         name: String,
     },
     /// It was written by a newer version.
-    #[error("version {0} of the format is not known: expected {VERSION}")]
+    #[error("unsupported format version {0}: expected {VERSION}")]
     UnknownVersion(String),
-    /// Something is missing without which the event is about nothing.
+    /// A required field is missing.
     #[error("{event} lacks `{}`: expected {expected}", field.as_str())]
     Lacks {
         /// The event.
         event: EventKind,
-        /// What it lacks.
+        /// The field.
         field: Field,
-        /// What would be accepted.
+        /// The accepted values.
         expected: String,
     },
-    /// A field has a value that it cannot have. The value is not repeated: it may be a secret.
+    /// A field has an invalid value. The value is not quoted, because it may be a secret.
     #[error("`{}` of {event} cannot be read: expected {expected}", field.as_str())]
     Malformed {
         /// The event.
         event: EventKind,
         /// The field.
         field: Field,
-        /// What would be accepted.
+        /// The accepted values.
         expected: String,
     },
-    /// A field stands there twice, with different values.
-    #[error("`{}` of {event} stands there twice", field.as_str())]
+    /// A field appears twice with different values.
+    #[error("`{}` of {event} appears twice with different values", field.as_str())]
     Twice {
         /// The event.
         event: EventKind,
@@ -277,7 +277,7 @@ impl<'a> Fields<'a> {
         self.all.push((field, value.into()));
     }
 
-    /// What stands in a field.
+    /// Returns the first value of a field.
     pub fn get(&self, field: Field) -> Option<&Value<'a>> {
         if self.there & field.bit() == 0 {
             return None;
@@ -293,7 +293,7 @@ impl<'a> Fields<'a> {
 }
 
 impl Value<'_> {
-    /// The number that this is, also if it is written as a text.
+    /// Returns the number, even if it is written as a string.
     pub fn number(&self) -> Option<u64> {
         match self {
             Self::Number(number) => Some(*number),

@@ -1,18 +1,11 @@
-//! From a name to its field: logs have more names than anything else.
+//! Field lookup by name, on the hot path of an audit.
 //!
-//! A name is looked at as two numbers, its first and its last bytes, and these give it a place that no other field has.
+//! A perfect hash over the first and last bytes of each name is computed at compile time.
 
 use super::Field;
 
 impl Field {
-    /// The field of this name.
-    ///
-    /// ```
-    /// use holdover_events::event::line::Field;
-    ///
-    /// assert_eq!(Field::named("epoch"), Some(Field::Epoch));
-    /// assert_eq!(Field::named("Epoch"), None);
-    /// ```
+    /// Returns the field with exactly this name.
     #[inline]
     pub fn named(name: &str) -> Option<Self> {
         Self::of(name.as_bytes())
@@ -28,7 +21,7 @@ impl Field {
     }
 }
 
-/// What tells names apart: all bytes of those that have sixteen at most.
+/// The length and outer bytes of a name, which identify a name of up to 16 bytes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Ends {
     length: usize,
@@ -88,10 +81,10 @@ const FACTOR: u64 = {
     factor
 };
 
-/// Which field has each place.
+/// The field in each slot.
 const PLACES: [u8; 256] = places(FACTOR).expect("the factor was chosen for that");
 
-/// Which field has each place, if no two have the same.
+/// Returns the field in each slot, unless two collide.
 const fn places(factor: u64) -> Option<[u8; 256]> {
     let (mut places, mut is_taken) = ([0; 256], [false; 256]);
     let mut field = 0;

@@ -1,7 +1,7 @@
-//! A line of JSON as nearly all are, in one pass.
+//! A single-pass parser for flat JSON lines.
 //!
-//! What reads any JSON takes most of the time that an audit has for a line. Lines of logs are flat, and their names and
-//! hashes have nothing to escape.
+//! A general JSON parser would dominate the time of an audit. Most receipts are flat and have no
+//! escapes.
 
 #![expect(
     clippy::inline_always,
@@ -11,8 +11,8 @@
 use super::{Field, Fields, Value};
 
 impl<'a> Fields<'a> {
-    /// Reads an object of texts without escapes, whole numbers, flags and nulls. Says nothing of any other text: that is
-    /// for serde, which then gives the fields, or the error.
+    /// Parses an object of unescaped strings, unsigned integers, booleans and nulls. Returns `None`
+    /// for any other input, which the caller passes to serde.
     ///
     /// ```
     /// use holdover_events::event::line::{Field, Fields, Value};
@@ -22,7 +22,7 @@ impl<'a> Fields<'a> {
     /// assert_eq!(Fields::quick(r#"{"event":["dispatched"]}"#), None);
     /// ```
     pub fn quick(text: &'a str) -> Option<Self> {
-        // All of it is looked at, also when the answer is known: so the processor takes many bytes at once.
+        // The scan has no early exit, so that it vectorises.
         let note = |(lowest, escapes): (u8, u8), byte: u8| {
             (lowest.min(byte), escapes | u8::from(byte == b'\\'))
         };
@@ -60,7 +60,8 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// Where it goes on after a mark, if that is next. There are no other blanks here than spaces, and few writers put any.
+/// Returns the position after `mark`, if that comes next. Spaces are rare, and other white space
+/// was excluded.
 #[inline(always)]
 fn after(bytes: &[u8], at: usize, mark: u8) -> Option<usize> {
     let next = *bytes.get(at)?;
@@ -80,7 +81,7 @@ fn blanks(bytes: &[u8]) -> usize {
     bytes.iter().take_while(|byte| **byte == b' ').count()
 }
 
-/// What is no text: its value, or nothing if it is null, and where it ends.
+/// Parses a number, boolean or null, and returns its end.
 #[inline(always)]
 fn word(bytes: &[u8], at: usize) -> Option<(Option<Value<'static>>, usize)> {
     let at = if bytes.get(at) == Some(&b' ') { at + blanks(&bytes[at..]) } else { at };
@@ -97,7 +98,7 @@ fn word(bytes: &[u8], at: usize) -> Option<(Option<Value<'static>>, usize)> {
 /// A whole number, and where it ends.
 #[inline(always)]
 fn number(bytes: &[u8], begin: usize) -> Option<(u64, usize)> {
-    /// So many digits are never too much.
+    /// A number of this length always fits in a `u64`.
     const DIGITS_MAX: usize = 19;
     let (mut number, mut end) = (0_u64, begin);
     while let Some(eight) = bytes[end..].first_chunk() {
@@ -120,10 +121,10 @@ fn number(bytes: &[u8], begin: usize) -> Option<(u64, usize)> {
 /// The lowest bit of each of eight bytes.
 const ONES: u64 = u64::MAX / 0xff;
 
-/// How much a number grows when so many digits follow.
+/// Powers of ten.
 const POWERS: [u64; 9] = [1, 10, 100, 1_000, 10_000, 100_000, 1_000_000, 10_000_000, 100_000_000];
 
-/// With how many digits eight bytes begin, and what number these are.
+/// Returns the count and value of the leading digits in eight bytes.
 #[inline(always)]
 fn digits(eight: u64) -> (usize, u64) {
     let values = eight ^ (ONES * u64::from(b'0'));
@@ -140,8 +141,8 @@ fn digits(eight: u64) -> (usize, u64) {
     (count, (fours.wrapping_mul(10_000) + (fours >> 32)) & 0xffff_ffff)
 }
 
-/// Where the next quote stands. Eight bytes are looked at together: most names and values are too short for what it costs
-/// to begin with more.
+/// Finds the next quote, eight bytes at a time. Most strings are too short for wider vectors to pay
+/// off.
 #[inline(always)]
 fn quote(bytes: &[u8], begin: usize) -> Option<usize> {
     let (mut at, mut rest) = (begin, &bytes[begin..]);

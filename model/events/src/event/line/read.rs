@@ -1,4 +1,4 @@
-//! From flat names and values to an event.
+//! Parsing of flat fields into an event.
 
 use serde::de::value::{Error as NameError, StrDeserializer};
 use serde::de::{DeserializeOwned, IntoDeserializer};
@@ -17,7 +17,7 @@ impl Fields<'_> {
     ///
     /// # Errors
     ///
-    /// When the line names none, or one that nobody knows, or was written in a form that nobody knows.
+    /// Fails if the event name is missing or unknown, or the format version is unsupported.
     pub fn kind(&self) -> Result<EventKind, LineError> {
         if let Some(version) = self.get(Field::Holdover)
             && version.number() != Some(VERSION)
@@ -32,8 +32,7 @@ impl Fields<'_> {
     ///
     /// # Errors
     ///
-    /// When the kind is unknown, when something is missing without which the event is about nothing, or when a value is
-    /// not what the field can have.
+    /// Fails if the kind is unknown, a required field is missing, or a value is invalid.
     pub fn read(&self) -> Result<Read, LineError> {
         let mut reader = Reader { fields: self, event: self.kind()?, lacks: Vec::new() };
         reader.refuse_contradictions()?;
@@ -42,7 +41,7 @@ impl Fields<'_> {
     }
 }
 
-/// The one of several names that this is.
+/// Parses the name of an enum variant.
 fn named<T: DeserializeOwned>(name: &Value<'_>) -> Option<T> {
     let Value::Text(name) = name else { return None };
     let name: StrDeserializer<'_, NameError> = (&**name).into_deserializer();
@@ -60,7 +59,7 @@ const HASH_EXPECTED: &str = "`sha256:` and 64 lower-case hexadecimal digits";
 const TIME_EXPECTED: &str = "nanoseconds since 1970";
 
 impl<'a> Reader<'a> {
-    /// Who says two things in one line says neither.
+    /// Rejects a line that has two different values for one field.
     fn refuse_contradictions(&self) -> Result<(), LineError> {
         let Fields { all, there, .. } = self.fields;
         if there.count_ones() as usize == all.len() {
@@ -87,7 +86,7 @@ impl<'a> Reader<'a> {
         read(value).map(Some).ok_or_else(malformed)
     }
 
-    /// A field without which the event is about nothing.
+    /// A required field.
     fn needed<T>(
         &self,
         field: Field,
@@ -113,12 +112,12 @@ impl<'a> Reader<'a> {
     }
 
     fn name<T: for<'b> From<&'b str>>(&self, field: Field) -> Result<T, LineError> {
-        self.needed(field, "a text that is not empty", name)
+        self.needed(field, "a non-empty string", name)
     }
 
     /// A name that may be missing, and then is empty.
     fn some_name<T: for<'b> From<&'b str>>(&self, field: Field) -> Result<T, LineError> {
-        let found = self.optional(field, "a text", |value| match value {
+        let found = self.optional(field, "a string", |value| match value {
             Value::Text(text) => Some(T::from(text)),
             value => name(value),
         });
@@ -126,7 +125,7 @@ impl<'a> Reader<'a> {
     }
 
     fn epoch(&self, field: Field) -> Result<Epoch, LineError> {
-        self.needed(field, "a number", Value::number).map(Epoch)
+        self.needed(field, "a non-negative integer", Value::number).map(Epoch)
     }
 
     fn time(&mut self, field: Field) -> Result<Timestamp, LineError> {
@@ -137,7 +136,7 @@ impl<'a> Reader<'a> {
         self.needed(field, HASH_EXPECTED, intent_hash)
     }
 
-    /// What was written is named by its hash, and nobody judges it.
+    /// No invariant checks the payload hash, so it is optional.
     fn payload_hash(&self, field: Field) -> Result<PayloadHash, LineError> {
         let found = self.optional(field, HASH_EXPECTED, |value| match value {
             Value::Text(text) => PayloadHash::from_text(text),
@@ -203,27 +202,24 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// The receipt with which an operation was completed, if there was one. What it does not say is taken from
-    /// the operation.
+    /// Reads the receipt of a completion, if any. Missing fields default to those of the operation.
     fn shown_receipt(
         &mut self,
         resource: &ResourceId,
         worker: &WorkerId,
     ) -> Result<Option<Receipt>, LineError> {
-        let operation_id =
-            self.optional(Field::ReceiptOperationId, "a text that is not empty", name);
+        let operation_id = self.optional(Field::ReceiptOperationId, "a non-empty string", name);
         let Some(operation_id) = operation_id? else {
-            // Part of a receipt is not none: that would be another story.
+            // A partial receipt must not be read as a completion without a receipt.
             let is_there =
                 self.fields.iter().any(|(field, _)| field.as_str().starts_with("receipt_"));
-            let expected = "a text that is not empty".into();
+            let expected = "a non-empty string".into();
             let lacks =
                 LineError::Lacks { event: self.event, field: Field::ReceiptOperationId, expected };
             return if is_there { Err(lacks) } else { Ok(None) };
         };
-        let resource_named =
-            self.optional(Field::ReceiptResource, "a text that is not empty", name)?;
-        let worker_named = self.optional(Field::ReceiptWorker, "a text that is not empty", name)?;
+        let resource_named = self.optional(Field::ReceiptResource, "a non-empty string", name)?;
+        let worker_named = self.optional(Field::ReceiptWorker, "a non-empty string", name)?;
         let epoch = self.optional(Field::ReceiptEpoch, "a number", Value::number)?;
         let before =
             self.optional(Field::ReceiptVersionBefore, VERSION_EXPECTED, Value::version)?;
@@ -250,10 +246,10 @@ impl<'a> Reader<'a> {
         let holder = self.holder()?;
         let names = "`expired`, `revoked`, `released` or `taken-over`";
         let cause = self.one_of(Field::Cause, names)?;
-        let worker = self.optional(Field::AskedForWorker, "a text that is not empty", name)?;
+        let worker = self.optional(Field::AskedForWorker, "a non-empty string", name)?;
         let epoch = self.optional(Field::AskedForEpoch, "a number", Value::number)?;
         let asked_for = match (worker, epoch) {
-            // Who gives a lease back asks for that one, if nothing else is said.
+            // By default, a release names the lease that it ends.
             (None, None) if cause == LeaseEnd::Released => Some(holder.clone()),
             (None, None) => None,
             (worker, epoch) => Some(Holder {
@@ -273,7 +269,7 @@ impl<'a> Reader<'a> {
 
     fn fence_advanced(&self) -> Result<Event, LineError> {
         let epoch = self.epoch(Field::Epoch)?;
-        let worker = self.optional(Field::Worker, "a text that is not empty", name)?;
+        let worker = self.optional(Field::Worker, "a non-empty string", name)?;
         let admitted = self.optional(Field::AdmitsEpoch, "a number", Value::number)?;
         let admits = worker.map(|worker| Holder { worker, epoch: admitted.map_or(epoch, Epoch) });
         Ok(Event::FenceAdvanced { resource: self.resource()?, admits, epoch })
@@ -351,7 +347,7 @@ impl<'a> Reader<'a> {
                 holder: self.holder()?,
                 reason: self.one_of(Field::Reason, REASON)?,
                 version: self.judged(Field::Version, VERSION_EXPECTED, Value::version)?,
-                // Whatever it is, it should not be there.
+                // Any value counts as a leak.
                 payload: self
                     .fields
                     .get(Field::Payload)

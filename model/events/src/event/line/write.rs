@@ -1,4 +1,4 @@
-//! From an event to flat names and values.
+//! Conversion of an event to flat fields.
 
 use std::borrow::Cow;
 
@@ -12,7 +12,7 @@ use crate::receipt::Receipt;
 use crate::resource::ResourceVersion;
 
 impl<'a> From<&'a Event> for Fields<'a> {
-    /// Every field that the event has, its kind first. A payload is not repeated, but that there was one is said.
+    /// Returns all fields of the event, starting with its kind. A payload is redacted.
     fn from(event: &'a Event) -> Self {
         let mut fields = Self::default();
         fields.set(Field::Event, event.kind().as_str());
