@@ -1,17 +1,22 @@
-//! How many lines a second are judged on one core, and how much memory that takes.
+//! Throughput and peak memory of the audit on one core.
 //!
-//! `cargo bench -p holdover-audit --bench audit`. Five hosts write eight lines for each operation, as texts of JSON that
-//! are parsed here, too. 100,000 operations are open at any time, on 1,000 resources whose leases are renewed and taken
-//! over. `-- 1000000` judges so many lines instead of ten millions. What counts is the time that the processor has worked
-//! for this process, without that in which the log is written.
+//! Run `cargo bench -p holdover-audit --bench audit`, with `-- 1000000` for another number of lines
+//! than ten million. Five hosts log eight JSON lines per operation. 100,000 operations are open at
+//! any time, on 1,000 resources whose leases are renewed and taken over. The time is this process's
+//! CPU time for parsing and checking, without generating the log.
+//!
+//! The `wrapped` row logs the same events as winston would, with camelCase names and bare
+//! hexadecimal hashes, inside Docker's json-file envelope. It is read from zstd files.
 
 use std::cell::RefCell;
 use std::fmt::Write as _;
 use std::fs::{self, File};
+use std::io::Write as _;
 use std::os::unix::fs::FileExt as _;
 use std::process::Command;
 use std::rc::Rc;
 
+use holdover_audit::read::Logs;
 use holdover_audit::{Audit, Next, Report, Source, Step};
 use holdover_model::design::Design;
 use holdover_model::event::line::Fields;
@@ -27,7 +32,7 @@ const TAKEOVER_EVERY: u64 = 100;
 const RENEWAL_EVERY: u64 = 25;
 const HOSTS: [&str; 5] = ["agent", "authority", "destination", "ledger", "worker"];
 
-/// What a host has written and nobody has read.
+/// A host's unread output.
 type Written = Rc<RefCell<String>>;
 
 struct Log {
@@ -56,7 +61,7 @@ impl Source for Log {
     }
 }
 
-/// Writes what happens to a system in which nothing goes wrong.
+/// Generates the logs of a correct system.
 struct Writer {
     written: [Written; HOSTS.len()],
     lines: u64,
@@ -142,7 +147,7 @@ fn intent(operation: u64) -> String {
     format!("sha256:{:016x}{:016x}{:016x}{operation:016x}", part(1), part(2), part(3))
 }
 
-/// What processors have done for this process. It stays open, because it is asked twice for each thousand lines.
+/// The CPU time of this process. The file stays open, because it is read often.
 struct Worked(File);
 
 impl Worked {
@@ -150,7 +155,7 @@ impl Worked {
         Self(File::open("/proc/self/schedstat").expect("this is measured on Linux"))
     }
 
-    /// For how long they have worked, in nanoseconds.
+    /// Returns the CPU time in nanoseconds.
     fn ns(&self) -> u64 {
         let mut text = [0; 64];
         let length = self.0.read_at(&mut text, 0).expect("it can be read again");
@@ -159,14 +164,14 @@ impl Worked {
     }
 }
 
-/// The most memory that this process has had.
+/// Returns the peak resident memory.
 fn memory_mib_max() -> u64 {
     let text = fs::read_to_string("/proc/self/status").expect("this is measured on Linux");
     let line = text.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("it is there");
     line.trim().trim_end_matches(" kB").parse::<u64>().expect("it is a number") / 1024
 }
 
-/// Writes and judges so many lines, and says how long the second took.
+/// Generates and audits `lines` lines, and returns the audit's CPU time.
 fn judge(lines: u64, has_order: bool) -> (Report, u64) {
     let written: [Written; HOSTS.len()] = Default::default();
     let logs = written.iter().map(|written| Log {
@@ -204,16 +209,61 @@ fn judge(lines: u64, has_order: bool) -> (Report, u64) {
     (report, taken_ns + worked.ns() - began_ns)
 }
 
+/// Wraps a receipt in a winston record and a Docker envelope.
+fn wrap(line: &str) -> String {
+    let fields = line
+        .replace(r#""holdover":1,"#, "")
+        .replace("sha256:", "")
+        .replace("_id", "Id")
+        .replace("_hash", "Hash");
+    let log = format!("{{\"level\":\"info\",\"message\":\"receipt\",\"metadata\":{fields}}}\n");
+    serde_json::json!({ "log": log, "stream": "stdout", "time": "2026-09-21T14:13:00.123456789Z" })
+        .to_string()
+}
+
+/// Like [`judge`], for wrapped lines in files. They are compressed to spare the disk.
+fn judge_wrapped(lines: u64) -> (Report, u64) {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let mut files = HOSTS.map(|host| {
+        let file = File::create(directory.path().join(host)).expect("a new file");
+        zstd::Encoder::new(file, 1).expect("a valid level").auto_finish()
+    });
+    let mut writer = Writer { written: Default::default(), lines: 0, has_order: false };
+    for operation in 0_u64.. {
+        writer.begin(operation);
+        if let Some(earlier) = operation.checked_sub(OPEN) {
+            writer.end(earlier);
+        }
+        for (written, file) in writer.written.iter().zip(&mut files) {
+            for line in written.take().lines() {
+                writeln!(file, "{}", wrap(line)).expect("the disk has room");
+            }
+        }
+        if writer.lines >= lines {
+            break;
+        }
+    }
+    drop(files);
+    let (design, worked) = (Design::default(), Worked::new());
+    let began_ns = worked.ns();
+    let logs = Logs::open(&[directory.path().into()], false).expect("the files exist").logs;
+    let mut audit = Audit::new(&design, logs).waiting_as_in(&design);
+    while !matches!(audit.step(), Step::Done) {}
+    let report = audit.finish();
+    assert_eq!(report.counts.lines, writer.lines);
+    (report, worked.ns() - began_ns)
+}
+
 #[expect(clippy::cast_precision_loss, reason = "these are shown to people")]
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let asked = arguments.iter().find_map(|argument| argument.parse().ok());
     let lines: u64 = asked.unwrap_or(10_000_000);
-    let orders = [("in-one-order", true), ("each-host-in-its-own", false)];
+    let orders = [("in-one-order", true), ("each-host-in-its-own", false), ("wrapped", false)];
     let Some((name, has_order)) =
         orders.iter().find(|(name, _)| arguments.iter().any(|one| one == name))
     else {
-        // Each has a process of its own, because memory that was used before is slower, and counts.
+        // Each row runs in a fresh process, so that its memory is measured alone.
         let itself = std::env::current_exe().expect("it is running");
         for (name, _) in orders {
             let status = Command::new(&itself).args([&lines.to_string(), name]).status();
@@ -221,7 +271,8 @@ fn main() {
         }
         return;
     };
-    let (report, taken_ns) = judge(lines, *has_order);
+    let (report, taken_ns) =
+        if *name == "wrapped" { judge_wrapped(lines) } else { judge(lines, *has_order) };
     assert!(report.is_clean() && report.unjudged.is_empty(), "{report:?}");
     assert_eq!(report.unfinished_count, OPEN);
     let seconds = taken_ns as f64 / 1e9;

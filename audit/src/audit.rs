@@ -1,7 +1,7 @@
-//! Takes lines from sources, and gives each to what it is about.
+//! The merge of all sources, and the routing of each line to its operation and resource.
 //!
-//! The sources are read side by side, so that what belongs together comes together and little has to be kept: next is
-//! the line with the lowest `order`, or with the earliest time. No verdict rests on that, a clock that is wrong costs
+//! The next line is the one with the lowest `order` or the earliest time, so that related lines
+//! meet and few have to be stored. The merge order is not evidence: a wrong clock only costs
 //! memory.
 
 use std::cmp::Reverse;
@@ -9,37 +9,55 @@ use std::collections::BinaryHeap;
 
 use holdover_model::design::Design;
 use holdover_model::event::EventKind;
+use holdover_model::event::line::Field;
+use holdover_model::invariant::InvariantId;
 
-use crate::ahead::{ReadAhead, Waiting};
+use crate::ahead::ReadAhead;
 use crate::case::Rest;
 use crate::findings::Findings;
 use crate::judge::Claims;
+use crate::logged::Citations;
 use crate::operation::Operations;
 use crate::order::Waits;
+use crate::repeats::Repeats;
 use crate::report::{Report, Step};
 use crate::resource::Resources;
+use crate::rules::RuleResult;
 use crate::source::Source;
 
-/// Judges the lines of several sources together.
+/// Checks the events of several sources against the built-in invariants.
 #[derive(Debug)]
 pub struct Audit<S> {
     sources: Vec<ReadAhead<S>>,
-    /// The sources that have a line, by when it is its turn.
+    /// The sources that have a line, by its merge key.
     turns: BinaryHeap<Reverse<(u64, usize)>>,
     /// Sources that have nothing for now.
     idle: Vec<usize>,
-    /// Whether every line so far had its place in one order.
+    /// Whether all lines so far came in one global `order`.
     is_ordered: bool,
     operations: Operations,
     resources: Resources,
+    repeats: Repeats,
     findings: Findings,
 }
 
-/// How many lines are read at most before whoever asks has a say again.
+/// The complete result of an audit.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Conclusion {
+    /// The findings and counts.
+    pub report: Report,
+    /// The result for every built-in rule.
+    pub rules: Vec<RuleResult>,
+    /// The logged fields of the lines that the report cites.
+    pub citations: Citations,
+}
+
+/// The most lines that one step reads.
 const LINES_MAX: usize = 10_000;
 
 impl<S: Source> Audit<S> {
-    /// Judges what these sources say by what a design claims.
+    /// Creates an audit that checks the guarantees of `design`.
     pub fn new(design: &Design, sources: Vec<S>) -> Self {
         let mut findings =
             Findings::new(Claims { guarantee: design.guarantee, ..Claims::default() });
@@ -54,28 +72,29 @@ impl<S: Source> Audit<S> {
             is_ordered: true,
             operations: Operations::default(),
             resources: Resources::default(),
+            repeats: Repeats::default(),
             findings,
         }
     }
 
-    /// Takes it for known that in the system people wait for each other as a design says: that a successor is told when
-    /// its fence is installed, that an outcome stays unknown until the destination was asked. So more can be said of
-    /// lines without an `order`, as long as the system is what the design describes.
+    /// Assumes that the system waits as `design` says: a successor is ready only after its fence is
+    /// installed, and an outcome stays unknown until it is reconciled. This decides more findings
+    /// in logs without `order`, provided that the system follows the design.
     #[must_use]
     pub fn waiting_as_in(mut self, design: &Design) -> Self {
         self.findings.claims.waits = Waits::of(design);
         self
     }
 
-    /// Takes it for known that the logs end when the system had come to rest, as after it was drained or a test was over.
-    /// Then what is unfinished will not end any more, and breaks a rule.
+    /// Assumes that the system was idle when the logs end, as after a drain or a test. An
+    /// unfinished operation is then a violation.
     #[must_use]
     pub fn ending_at_rest(mut self) -> Self {
         self.findings.claims.is_at_rest = true;
         self
     }
 
-    /// Reads on until there is something to say, and at most some thousand lines.
+    /// Reads until there is a result, or for at most 10,000 lines.
     pub fn step(&mut self) -> Step {
         for source in std::mem::take(&mut self.idle) {
             let next = self.next_turn(source);
@@ -97,12 +116,12 @@ impl<S: Source> Audit<S> {
         }
     }
 
-    /// What is known of the lines that have not been taken.
+    /// Returns the knowledge about unread lines.
     fn rest(&self) -> Rest {
         if self.idle.is_empty() && self.is_ordered { Rest::Later } else { Rest::Open }
     }
 
-    /// Takes lines from a source until it is the turn of another one, and says how many.
+    /// Takes lines from a source until another source is next, and returns their number.
     fn take_from(&mut self, source: usize, lines_max: usize) -> usize {
         let others = self.turns.peek().map_or(u64::MAX, |Reverse((turn, _))| *turn);
         let mut lines = 0;
@@ -122,62 +141,77 @@ impl<S: Source> Audit<S> {
         self.turns.extend(turn.map(|turn| Reverse((turn, source))));
     }
 
-    /// When it is the turn of the next line of a source, if it has one.
+    /// Returns the merge key of a source's next line.
     fn next_turn(&mut self, source: usize) -> Option<u64> {
         let reader = &mut self.sources[source];
-        if reader.read_on(&mut self.findings) {
+        if reader.read_on(&mut self.findings, &mut self.repeats) {
             self.idle.push(source);
         }
         self.is_ordered &= reader.is_ordered;
         reader.turn()
     }
 
-    /// Gives the next line of a source to what it is about.
+    /// Routes the next line of a source.
     fn take(&mut self, source: usize) {
         let rest = self.rest();
         let Self { sources, resources, operations, findings, .. } = self;
-        let reader = &mut sources[source];
-        let Some(Waiting { line, unjudged, .. }) = reader.next() else { return };
-        let is_repeated = match line.event.kind() {
+        let Some(line) = sources[source].take() else { return };
+        let is_about_resource = match line.event.kind() {
+            EventKind::EffectCommitted => line.has(Field::Epoch),
+            EventKind::EffectRejected => true,
             EventKind::LeaseGranted
             | EventKind::LeaseRenewed
             | EventKind::LeaseEnded
             | EventKind::LeasesVoided
             | EventKind::FenceAdvanced
             | EventKind::TakeoverComplete
-            | EventKind::ResourceRecreated => resources.take(line, *unjudged, rest, findings),
-            EventKind::EffectCommitted | EventKind::EffectRejected => {
-                resources.take(line, *unjudged, rest, findings)
-                    | operations.take(line, *unjudged, rest, findings)
-            }
-            _ => operations.take(line, *unjudged, rest, findings),
+            | EventKind::ResourceRecreated => return resources.take(line, rest, findings),
+            _ => false,
         };
-        findings.report.counts.repeated += u64::from(is_repeated);
-        reader.pass();
-    }
-
-    /// Takes it that whatever has happened until now has been read, and that a host that is silent has nothing to say.
-    ///
-    /// Who follows logs that grow says so when nothing has come for a moment. Then that is found, too, which is wrong
-    /// for want of a line, if all lines have an `order`: without one no line is ever known to be missing.
-    pub fn catch_up(&mut self) {
-        if self.is_ordered {
-            self.resources.judge(Rest::Later, &mut self.findings);
-            self.operations.judge(Rest::Later, &mut self.findings);
+        if is_about_resource {
+            resources.take(line, rest, findings);
+        }
+        if line.has(Field::OperationId) || line.event.operation_id().is_none() {
+            operations.take(line, rest, findings);
         }
     }
 
-    /// Judges what is still waiting for lines that will not come, and says all that there is to say.
-    pub fn finish(mut self) -> Report {
+    /// Returns the logged fields of the lines that findings have cited so far.
+    pub fn citations(&self) -> &Citations {
+        &self.findings.citations
+    }
+
+    /// Declares that every event so far has been read, including those of silent hosts.
+    ///
+    /// Call this when followed logs have been idle for a moment. If all lines have an `order`,
+    /// violations that consist of a missing line are then reported.
+    pub fn catch_up(&mut self) {
+        if self.is_ordered {
+            self.resources.catch_up(&mut self.findings);
+            self.operations.catch_up(&mut self.findings);
+        }
+    }
+
+    /// Decides all pending findings and returns the report.
+    pub fn finish(self) -> Report {
+        self.conclude().report
+    }
+
+    /// Like [`finish`](Self::finish), but also returns the result for each rule.
+    pub fn conclude(mut self) -> Conclusion {
         while let Some(Reverse((_, source))) = self.turns.pop() {
             self.take(source);
             let next = self.sources[source].turn();
             self.await_turn(source, next);
         }
-        let rest = if self.is_ordered { Rest::Later } else { Rest::Over };
-        self.resources.judge(rest, &mut self.findings);
-        self.operations.judge(rest, &mut self.findings);
-        self.operations.finish(&mut self.findings);
-        self.findings.report()
+        let rest = if self.is_ordered { Rest::Later } else { Rest::Open };
+        self.resources.close(rest, &mut self.findings);
+        let exceeds_window = self.operations.exceeds_window();
+        self.operations.close(rest, &mut self.findings);
+        let rule =
+            |invariant: &InvariantId| RuleResult::new(*invariant, &self.findings, exceeds_window);
+        let rules = InvariantId::ALL.iter().map(rule).collect();
+        let (report, citations) = self.findings.finish();
+        Conclusion { report, rules, citations }
     }
 }

@@ -1,41 +1,36 @@
-//! Lines that belong together, and what has been said about them.
+//! The lines of one operation or resource, and the certainty of each violation in them.
 //!
-//! Here is decided how certain a verdict is. Some lines may be missing: because they come later, because their host is
-//! silent, or because the log begins in the middle. What only breaks for want of a line is broken only if that line
-//! would have been there.
+//! A line may be missing because it comes later, because the system does not log it, or because
+//! the log starts in the middle. Its absence only breaks a rule if none of these can be the cause.
 
-use holdover_model::event::{Event, EventKind};
+use holdover_model::event::EventKind;
 use holdover_model::invariant::InvariantId;
 
 use crate::findings::Findings;
-use crate::judge::{Invariants, Judged, judge};
+use crate::judge::judge;
 use crate::line::Line;
-use crate::report::Verdict;
-use crate::source::Place;
+use crate::needs;
 
-/// What is known of lines that have not been read.
+/// Knowledge about the lines that have not been read yet.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Rest {
-    /// Any line of another host may still come.
+    /// They may include earlier events of other hosts.
     Open,
-    /// All that happened before has been read.
+    /// They all happened later.
     Later,
-    /// Nothing will come, or it is not waited for any longer.
-    Over,
 }
 
-/// Lines that belong together.
 #[derive(Debug, Default)]
 pub(crate) struct Case {
     pub(crate) lines: Vec<Line>,
-    /// What was said, and of which line.
-    told: Vec<(InvariantId, Place)>,
-    /// What cannot be judged, because one of the lines does not say enough.
-    pub(crate) unjudged: Invariants,
+    /// The violations that were already handled, each with the id of its line.
+    reported: Vec<(InvariantId, (usize, u64))>,
+    /// Whether earlier lines were evicted, so that an absence means nothing.
+    is_partial: bool,
 }
 
-/// What stays broken whatever else there is to be read.
-const LASTING: Invariants = Invariants::of(&[
+/// The invariants whose violation no further line can undo.
+const LASTING: &[InvariantId] = &[
     InvariantId::AtMostOneEffect,
     InvariantId::CollisionBlocks,
     InvariantId::EpochMonotonic,
@@ -45,65 +40,108 @@ const LASTING: Invariants = Invariants::of(&[
     InvariantId::OneIntentPerOperation,
     InvariantId::OneOperationPerIntent,
     InvariantId::SingleHolder,
-]);
+];
 
-/// How many lines a case has at most, if nothing is wrong with it.
+/// The capacity that suffices for a case without violations.
 const LINES_USUAL: usize = 16;
 
 impl Case {
-    /// Has the lines judged, and tells what is news.
-    pub(crate) fn judge(&mut self, asked: Invariants, rest: Rest, findings: &mut Findings) {
-        for judged in judge(&self.lines, asked.without(self.unjudged), findings.claims) {
-            let about = (judged.violation.invariant, self.lines[judged.at].place);
-            if self.told.contains(&about) {
+    /// Reports the violations that are already certain. Returns whether any others are pending.
+    pub(crate) fn judge(
+        &mut self,
+        asked: &[InvariantId],
+        rest: Rest,
+        findings: &mut Findings,
+    ) -> bool {
+        self.decide(asked, rest, false, findings)
+    }
+
+    /// Reports all violations, without waiting for further lines.
+    pub(crate) fn close(&mut self, asked: &[InvariantId], rest: Rest, findings: &mut Findings) {
+        self.decide(asked, rest, true, findings);
+    }
+
+    fn decide(
+        &mut self,
+        asked: &[InvariantId],
+        rest: Rest,
+        is_final: bool,
+        findings: &mut Findings,
+    ) -> bool {
+        let mut is_pending = false;
+        for judged in judge(&self.lines, asked, findings.claims) {
+            let (invariant, line) = (judged.invariant(), &self.lines[judged.at]);
+            if self.reported.contains(&(invariant, line.id())) {
                 continue;
             }
-            let verdict = match judged.lacks {
-                _ if rest == Rest::Open
-                    && !(judged.is_certain && judged.lacks.is_none() && LASTING.has(about.0)) =>
-                {
+            let support = judged.support(&self.lines);
+            let is_absence = support.missing_line().is_some();
+            let excuse = support
+                .excuses()
+                .into_iter()
+                .find(|excuse| !findings.inventory.is_reliable(excuse.need));
+            let is_lasting = judged.is_certain && !is_absence && LASTING.contains(&invariant);
+            if !is_final && (excuse.is_some() || rest == Rest::Open && !is_lasting) {
+                is_pending = true;
+                continue;
+            }
+            self.reported.push((invariant, line.id()));
+            if !needs::is_claimed(invariant, findings.claims.guarantee) {
+                // Other resources have lease events, but this write could not be compared with any.
+                if is_absence && excuse.is_none() {
+                    findings.weaken(
+                        InvariantId::NoStaleEffect,
+                        (EventKind::LeaseGranted, None),
+                        Some(line.place),
+                    );
+                }
+                continue;
+            }
+            if let Some(kind) = support.missing_line().filter(|_| self.is_partial) {
+                findings.weaken(invariant, (kind, None), Some(line.place));
+                continue;
+            }
+            if let Some(excuse) = excuse {
+                findings.weaken(invariant, excuse.need, Some(line.place));
+                if !excuse.is_suspicious {
                     continue;
                 }
-                // Nobody logs that at all.
-                Some(kind) if kind != EventKind::Reconciled && !findings.has_heard(kind) => {
-                    self.told.push(about);
-                    findings.cannot_judge(about.0, kind, None, Some(about.1));
-                    continue;
-                }
-                Some(_) if rest == Rest::Later && self.has_begun(&judged) => Verdict::Broken,
-                None if judged.is_certain => Verdict::Broken,
-                _ => Verdict::Undetermined { unordered: None },
-            };
-            self.told.push(about);
-            findings.tell(&judged, &self.lines, verdict);
+            }
+            let is_proven = !is_absence || rest == Rest::Later && support.covers_missing_line();
+            findings.violation(
+                &judged,
+                &self.lines,
+                judged.is_certain && is_proven && excuse.is_none(),
+            );
+        }
+        is_pending
+    }
+
+    /// Adds a line of an evicted operation. Its own violations were reported before the eviction.
+    pub(crate) fn recall(&mut self, line: &Line, asked: &[InvariantId]) {
+        if self.lines.iter().all(|own| own.id() != line.id()) {
+            let incomplete = asked.iter().filter(|invariant| !LASTING.contains(invariant));
+            self.reported.extend(incomplete.map(|invariant| (*invariant, line.id())));
+            self.lines.push(line.clone());
+            self.is_partial = true;
         }
     }
 
-    /// Whether a line that is missing would be in the log: because it speaks of what must have come before it.
-    fn has_begun(&self, judged: &Judged) -> bool {
-        let broken_by = &self.lines[judged.at].event;
-        self.lines.iter().any(|line| match (&line.event, broken_by) {
-            (Event::LeaseGranted { lease, .. }, Event::EffectCommitted { receipt, .. }) => {
-                lease.epoch < receipt.holder.epoch
-            }
-            (Event::IntentRequested { .. } | Event::OperationClaimed { .. }, _) => true,
-            _ => false,
-        })
+    /// Moves another case into this one.
+    pub(crate) fn absorb(&mut self, other: Self) {
+        self.lines.extend(other.lines);
+        self.reported.extend(other.reported);
+        self.is_partial |= other.is_partial;
     }
 
-    /// The same memory, for other lines.
+    /// Empties the case and keeps its memory.
     pub(crate) fn emptied(mut self) -> Self {
         self.lines.clear();
         self.lines.shrink_to(LINES_USUAL);
         Self { lines: self.lines, ..Self::default() }
     }
 
-    /// Whether a line is there already, because its file is there twice.
-    pub(crate) fn has(&self, line: &Line) -> bool {
-        self.lines.iter().any(|own| own.repeats(line))
-    }
-
-    /// Forgets the lines that are not to be kept, and what was said of them.
+    /// Keeps the lines that `is_kept` selects by index and content.
     pub(crate) fn retain(&mut self, mut is_kept: impl FnMut(usize, &Line) -> bool) {
         let mut place = 0;
         self.lines.retain(|line| {
@@ -111,6 +149,6 @@ impl Case {
             is_kept(place - 1, line)
         });
         let lines = &self.lines;
-        self.told.retain(|(_, place)| lines.iter().any(|line| line.place == *place));
+        self.reported.retain(|(_, id)| lines.iter().any(|line| line.id() == *id));
     }
 }

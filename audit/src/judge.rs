@@ -1,188 +1,187 @@
-//! Has some lines judged by the invariants, in the orders in which they may have happened.
+//! Evaluation of the invariants over a group of lines, in the orders that the evidence allows.
 
 use holdover_model::design::guarantee::Guarantee;
-use holdover_model::event::{Event, EventKind, OperationStatus};
+use holdover_model::event::EventKind;
+use holdover_model::event::line::Field;
 use holdover_model::invariant::{InvariantId, Monitor, Violation};
 
 use crate::line::Line;
-use crate::order::{Waits, arrange};
+use crate::order::{Orders, Waits};
+use crate::support::Support;
 
-/// What is taken for true while a log is judged.
+/// The assumptions of an audit.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Claims {
-    /// What has to hold.
     pub(crate) guarantee: Guarantee,
-    /// What is known of the order of things.
     pub(crate) waits: Waits,
-    /// Whether nothing was going on any more when the logs end.
+    /// Whether the system was idle when the logs end.
     pub(crate) is_at_rest: bool,
 }
 
-/// Some invariants.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Invariants(u32);
-
-impl Invariants {
-    pub(crate) const fn of(all: &[InvariantId]) -> Self {
-        let (mut bits, mut at) = (0, 0);
-        while at < all.len() {
-            bits |= 1 << all[at] as u32;
-            at += 1;
-        }
-        Self(bits)
-    }
-
-    pub(crate) fn has(self, invariant: InvariantId) -> bool {
-        self.0 & 1 << invariant as u32 != 0
-    }
-
-    pub(crate) fn add(&mut self, other: Self) {
-        self.0 |= other.0;
-    }
-
-    pub(crate) fn without(self, other: Self) -> Self {
-        Self(self.0 & !other.0)
-    }
-}
-
-/// An invariant that is broken in some order or in all of them.
+/// A violation in at least one possible order.
 #[derive(Clone, Debug)]
 pub(crate) struct Judged {
     pub(crate) violation: Violation,
-    /// The line with which it broke.
+    /// The index of the violating line.
     pub(crate) at: usize,
+    /// Whether the violation occurs in every possible order.
     pub(crate) is_certain: bool,
-    /// An order in which it is broken, up to that line.
-    pub(crate) course: Vec<usize>,
-    /// What is missing, if it would hold with another line.
-    pub(crate) lacks: Option<EventKind>,
+    /// The lines before the violating one, in an order that shows the violation.
+    earlier: Vec<usize>,
 }
 
-/// What the lines break of some invariants.
-pub(crate) fn judge(lines: &[Line], asked: Invariants, claims: Claims) -> Vec<Judged> {
-    let (lenient, strict) = arrange(lines, claims.waits);
-    let lenient = broken(lines, &lenient, asked, claims.guarantee);
-    let Some(strict) = strict else { return lenient };
-    let strict = broken(lines, &strict, asked, claims.guarantee);
-    let has = |all: &[Judged], one: &Judged| {
-        all.iter().any(|other| other.violation.invariant == one.violation.invariant)
-    };
-    let is_certain = |one: &Judged| has(&lenient, one) && has(&strict, one);
-    let only_strict = strict.iter().filter(|one| !has(&lenient, one));
-    let all = lenient.iter().chain(only_strict);
-    all.map(|one| Judged { is_certain: is_certain(one), ..one.clone() }).collect()
-}
-
-/// What has not come to an end, if anything has not.
-pub(crate) fn unsettled(lines: &[Line], claims: Claims) -> Option<Violation> {
-    let mut monitor = Monitor::new(claims.guarantee);
-    for line in arrange(lines, claims.waits).0 {
-        monitor.observe_each(&lines[line].event);
-    }
-    monitor.finish().err().map(|violation| *violation)
-}
-
-fn broken(lines: &[Line], order: &[usize], asked: Invariants, guarantee: Guarantee) -> Vec<Judged> {
-    let mut monitor = Monitor::new(guarantee);
-    let mut found = Vec::new();
-    for (count, at) in order.iter().copied().enumerate() {
-        let violations = monitor.observe_each(&lines[at].event).into_iter();
-        for violation in violations.filter(|violation| asked.has(violation.invariant)) {
-            let lacks = lacks(lines, violation.invariant, &lines[at].event);
-            let course = order[..=count].to_vec();
-            found.push(Judged { violation, at, is_certain: true, course, lacks });
+/// Returns the violations of the `asked` invariants.
+pub(crate) fn judge(lines: &[Line], asked: &[InvariantId], claims: Claims) -> Vec<Judged> {
+    let mut found = in_all_orders(lines, asked, claims);
+    if !found.is_empty() && lines.iter().any(|line| line.may_be_repeat) {
+        let originals: Vec<_> = lines.iter().filter(|line| !line.may_be_repeat).cloned().collect();
+        let certain = in_all_orders(&originals, asked, claims);
+        for one in &mut found {
+            one.is_certain &= certain
+                .iter()
+                .any(|other| other.is_certain && other.invariant() == one.invariant());
         }
     }
     found
 }
 
-/// What kind of line is missing, if there is none without which this invariant is broken.
-fn lacks(lines: &[Line], invariant: InvariantId, broken_by: &Event) -> Option<EventKind> {
-    let is_there = |is_it: &dyn Fn(&Event) -> bool| lines.iter().any(|line| is_it(&line.event));
-    let (is_there, kind) = match (invariant, broken_by) {
-        (InvariantId::ClaimBeforeDispatch, event) => {
-            let id = event.operation_id();
-            let is_claim = |other: &Event| {
-                matches!(other, Event::OperationClaimed { .. }) && other.operation_id() == id
-            };
-            (is_there(&is_claim), EventKind::OperationClaimed)
-        }
-        (InvariantId::NoForgedEpoch, Event::EffectCommitted { receipt, .. }) => {
-            let is_grant = |other: &Event| matches!(other, Event::LeaseGranted { lease, .. } if lease.epoch == receipt.holder.epoch);
-            (is_there(&is_grant), EventKind::LeaseGranted)
-        }
-        (InvariantId::ApprovalBound, Event::ApprovalUsed { approval_id, .. }) => {
-            let is_grant = |other: &Event| matches!(other, Event::ApprovalGranted { approval_id: granted, .. } if granted == approval_id);
-            (is_there(&is_grant), EventKind::ApprovalGranted)
-        }
-        (
-            InvariantId::ReceiptBindsIntent,
-            Event::OperationCompleted {
-                operation_id,
-                intent_hash,
-                resource,
-                receipt: Some(receipt),
-                ..
-            },
-        ) => {
-            let is_bound =
-                receipt.binds(operation_id, *intent_hash) && receipt.resource == *resource;
-            let is_effect = |other: &Event| matches!(other, Event::EffectCommitted { receipt, .. } if receipt.operation_id == *operation_id);
-            (!is_bound || is_there(&is_effect), EventKind::EffectCommitted)
-        }
-        (
-            InvariantId::UnknownStaysUnknown,
-            Event::StatusChanged { from: OperationStatus::Unknown, .. },
-        ) => {
-            let is_answer = |other: &Event| matches!(other, Event::Reconciled { .. });
-            (is_there(&is_answer), EventKind::Reconciled)
-        }
-        _ => return None,
+fn in_all_orders(lines: &[Line], asked: &[InvariantId], claims: Claims) -> Vec<Judged> {
+    let orders = Orders::of(lines, claims.waits);
+    let check = |order: &[usize]| in_order(lines, order, asked, claims.guarantee);
+    let mut found = check(&orders.lenient);
+    let Some(strict) = &orders.strict else { return found };
+    let mut strict = check(strict);
+    // A violation that only a missing line causes confirms no other violation, and hides none.
+    let class = |one: &Judged| {
+        (one.invariant(), one.support(lines).excuses().first().map(|excuse| excuse.need))
     };
-    (!is_there).then_some(kind)
+    let strict_classes: Vec<_> = strict.iter().map(class).collect();
+    let lenient_classes: Vec<_> = found.iter().map(class).collect();
+    for (one, class) in found.iter_mut().zip(&lenient_classes) {
+        one.is_certain = if one.invariant() == InvariantId::NoStaleEffect {
+            // More lines only fence more, so the lines that must precede the write decide.
+            let forced = check(&orders.up_to(one.at));
+            let same = forced
+                .into_iter()
+                .find(|other| (other.at, other.invariant()) == (one.at, one.invariant()));
+            same.map(|same| *one = same).is_some()
+        } else {
+            strict_classes.contains(class)
+        };
+    }
+    strict.retain(|one| !lenient_classes.contains(&class(one)));
+    found.extend(strict.into_iter().map(|one| Judged { is_certain: false, ..one }));
+    found
+}
+
+fn in_order(
+    lines: &[Line],
+    order: &[usize],
+    asked: &[InvariantId],
+    guarantee: Guarantee,
+) -> Vec<Judged> {
+    // A log may lack any grant. With this claim, a write under an unknown epoch still fences
+    // lower epochs. The caller drops `no-forged-epoch` if the design does not claim it.
+    let guarantee = Guarantee { rejects_invented_epochs: true, ..guarantee };
+    let mut monitor = Monitor::new(guarantee);
+    // A placeholder must not count as a second intent, so that rule gets the other lines only.
+    let is_identity =
+        |violation: &Violation| violation.invariant == InvariantId::OneIntentPerOperation;
+    let lacks_intent = |line: &Line| {
+        line.event.intent_hash().is_some()
+            && !line.has(Field::IntentHash)
+            && !line.has(Field::ReceiptIntentHash)
+    };
+    let mut identity = lines.iter().any(lacks_intent).then(|| Monitor::new(guarantee));
+    let mut found = Vec::new();
+    for (count, at) in order.iter().copied().enumerate() {
+        let (line, earlier) = (&lines[at], &order[..count]);
+        let mut violations = monitor.observe_each(&line.event);
+        if let Some(identity) = &mut identity {
+            violations.retain(|violation| !is_identity(violation));
+            if !lacks_intent(line) {
+                violations
+                    .extend(identity.observe_each(&line.event).into_iter().filter(is_identity));
+            }
+        }
+        for violation in violations {
+            let invariant = violation.invariant;
+            if asked.contains(&invariant)
+                && (Support { invariant, lines, earlier, line }).is_logged()
+            {
+                found.push(Judged { violation, at, is_certain: true, earlier: earlier.to_vec() });
+            }
+        }
+    }
+    found
+}
+
+/// Returns the first request or operation that has not settled.
+pub(crate) fn unsettled(lines: &[Line], claims: Claims) -> Option<Violation> {
+    let mut monitor = Monitor::new(claims.guarantee);
+    for line in Orders::of(lines, claims.waits).lenient {
+        monitor.observe_each(&lines[line].event);
+    }
+    monitor.finish().err().map(|violation| *violation)
 }
 
 impl Judged {
-    /// Those lines of the course that it cannot do without, and that with which it broke.
-    pub(crate) fn grounds(&self, lines: &[Line], guarantee: Guarantee) -> Vec<usize> {
-        /// With more lines than that, those that are about the same are taken.
-        const LINES_MAX: usize = 64;
-        let mut kept = self.course.clone();
-        if kept.len() > LINES_MAX {
-            kept.retain(|line| {
-                *line == self.at || self.violation.subject.concerns(&lines[*line].event)
-            });
-            kept.drain(..kept.len().saturating_sub(LINES_MAX));
-            return kept;
+    pub(crate) fn invariant(&self) -> InvariantId {
+        self.violation.invariant
+    }
+
+    pub(crate) fn support<'a>(&'a self, lines: &'a [Line]) -> Support<'a> {
+        Support {
+            invariant: self.invariant(),
+            lines,
+            earlier: &self.earlier,
+            line: &lines[self.at],
         }
-        let invariant = self.violation.invariant;
-        let mut place = kept.len() - 1;
-        while place > 0 {
-            place -= 1;
-            let line = kept.remove(place);
-            if !breaks(lines, &kept, invariant, guarantee) {
-                kept.insert(place, line);
+    }
+
+    /// Returns everything that a subset of the lines has to reproduce.
+    fn signature(&self, lines: &[Line]) -> ((usize, u64), &str, bool, Option<(EventKind, bool)>) {
+        let support = self.support(lines);
+        let missing = support.missing_line().map(|kind| (kind, support.covers_missing_line()));
+        (lines[self.at].id(), &self.violation.explanation, self.is_certain, missing)
+    }
+
+    /// Shrinks the lines to those that give the same finding on their own, including those that
+    /// only establish the order. The violating line comes last.
+    pub(crate) fn grounds(&self, lines: &[Line], claims: Claims) -> Vec<usize> {
+        let signature = self.signature(lines);
+        let reproduces = |kept: &[usize]| {
+            let subset: Vec<_> = kept.iter().map(|index| lines[*index].clone()).collect();
+            judge(&subset, &[self.invariant()], claims)
+                .iter()
+                .any(|other| other.signature(&subset) == signature)
+        };
+        let mut kept: Vec<_> = (0..lines.len()).collect();
+        let mut chunk = kept.len();
+        while chunk > 1 {
+            chunk = chunk.div_ceil(2);
+            for removed in kept.clone().rchunks(chunk) {
+                let stays = |index: &usize| *index == self.at || !removed.contains(index);
+                let candidate: Vec<_> = kept.iter().copied().filter(stays).collect();
+                if reproduces(&candidate) {
+                    kept = candidate;
+                }
             }
         }
+        let position =
+            |index: usize| self.earlier.iter().position(|own| *own == index).unwrap_or(usize::MAX);
+        kept.sort_by_key(|index| (*index == self.at, position(*index)));
         kept
     }
 
-    /// Two of these lines that may have happened the other way round.
+    /// Returns two of the `grounds` whose order is unknown.
     pub(crate) fn unordered(&self, lines: &[Line], grounds: &[usize]) -> Option<(usize, usize)> {
-        let other = grounds
+        let is_unordered = |line: &&usize| lines[**line].is_before(&lines[self.at]).is_none();
+        grounds
             .iter()
             .rev()
-            .find(|line| **line != self.at && lines[**line].is_before(&lines[self.at]).is_none());
-        other.map(|line| (*line, self.at))
+            .find(is_unordered)
+            .filter(|_| !self.is_certain)
+            .map(|line| (*line, self.at))
     }
-}
-
-/// Whether the last of these lines breaks an invariant.
-fn breaks(lines: &[Line], order: &[usize], invariant: InvariantId, guarantee: Guarantee) -> bool {
-    let mut monitor = Monitor::new(guarantee);
-    let mut last = Vec::new();
-    for line in order {
-        last = monitor.observe_each(&lines[*line].event);
-    }
-    last.iter().any(|violation| violation.invariant == invariant)
 }

@@ -1,13 +1,12 @@
-//! Judges what production recorded, by the same invariants that a sweep uses.
+//! Checks production logs against the invariants that a sweep uses.
 //!
-//! Whoever reads the logs is a [`Source`] for each of them. An [`Audit`] takes lines from these, from which one it
-//! likes, and says what it has found as soon as that is certain; at the end it gives a [`Report`]. It keeps what is
-//! open, and not the log.
+//! An [`Audit`] merges the events of several [`Source`]s and reports each violation as soon as it
+//! is certain. It stores open operations, not the log. [`read`] provides sources for log files, and
+//! [`decode`] parses log formats line by line.
 //!
 //! ```
 //! use holdover_audit::{Audit, Next, Source, Step, Verdict};
 //! use holdover_model::design::Design;
-//! use holdover_model::event::line::Fields;
 //! use holdover_model::invariant::InvariantId;
 //!
 //! struct Lines(Vec<&'static str>, usize);
@@ -35,18 +34,28 @@
 mod ahead;
 mod audit;
 mod case;
+pub mod decode;
 mod findings;
 mod judge;
+mod lenient;
 mod line;
+mod logged;
+mod needs;
 mod operation;
 mod order;
 pub mod read;
+mod repeats;
 mod report;
 mod resource;
+mod rules;
 mod source;
+mod support;
 #[cfg(test)]
 mod tests;
 
-pub use audit::Audit;
+pub use audit::{Audit, Conclusion};
+pub use lenient::read_event;
+pub use logged::Citations;
 pub use report::{Counts, Finding, Report, Step, Unfinished, Unjudged, Unknown, Verdict, Witness};
+pub use rules::{Gap, RuleResult, RuleStatus};
 pub use source::{Next, Place, Source};

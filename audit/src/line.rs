@@ -1,17 +1,18 @@
-//! A line as the audit keeps it, and what its place says of when it happened.
+//! A stored line, and the order that two lines give by themselves.
 
 use std::num::NonZeroU64;
 
 use holdover_model::event::Event;
+use holdover_model::event::line::Field;
 
+use crate::logged::Logged;
 use crate::source::Place;
 
-/// Who says something: its place among the hosts of the audit.
+/// The index of a host.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Host(pub(crate) u32);
 
-/// A number that a line may lack, in the room of a number: so many lines are kept that this shows. The highest one is
-/// taken for none.
+/// An `Option<u64>` in eight bytes, because many lines are stored. `u64::MAX` counts as `None`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Given(Option<NonZeroU64>);
 
@@ -27,50 +28,62 @@ impl From<Option<u64>> for Given {
     }
 }
 
-/// A line that was read, and what it says.
+/// An event with its position in the logs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Line<T = Event> {
     pub(crate) place: Place,
+    /// The position among the events of its source. One line of a file may hold many events.
+    pub(crate) index: u64,
     pub(crate) host: Host,
     pub(crate) number: Given,
     pub(crate) order: Given,
     pub(crate) at_ns: Given,
+    /// Whether this may be a second delivery of an earlier line.
+    pub(crate) may_be_repeat: bool,
+    pub(crate) logged: Logged,
     pub(crate) event: T,
 }
 
 impl<T> Line<T> {
-    /// The same line, if what it says is put otherwise.
+    /// Returns the same line with another representation of its event.
     pub(crate) fn with<U>(&self, event: U) -> Line<U> {
-        let Self { place, host, number, order, at_ns, .. } = *self;
-        Line { place, host, number, order, at_ns, event }
+        let Self { place, index, host, number, order, at_ns, may_be_repeat, .. } = *self;
+        Line {
+            place,
+            index,
+            host,
+            number,
+            order,
+            at_ns,
+            may_be_repeat,
+            logged: self.logged.clone(),
+            event,
+        }
     }
-}
 
-impl Line {
-    /// Whether the two lines themselves say that this one came first: by the order of all lines, or of those of their
-    /// host. `None` if they say nothing of it.
-    pub(crate) fn is_before(&self, other: &Self) -> Option<bool> {
-        if let (Some(own), Some(other)) = (self.order.get(), other.order.get()) {
+    /// Returns a key that no other line has.
+    pub(crate) fn id(&self) -> (usize, u64) {
+        (self.place.source, self.index)
+    }
+
+    /// Returns whether the field was logged. If not, the event holds a placeholder.
+    pub(crate) fn has(&self, field: Field) -> bool {
+        self.logged.present.has(field)
+    }
+
+    /// Returns whether this line came first, if the global order or their common host tells.
+    pub(crate) fn is_before<U>(&self, other: &Line<U>) -> Option<bool> {
+        if let (Some(own), Some(other)) = (self.order.get(), other.order.get())
+            && own != other
+        {
             return Some(own < other);
         }
         if self.host != other.host {
             return None;
         }
         match (self.number.get(), other.number.get()) {
-            (Some(own), Some(other)) => Some(own < other),
-            _ if self.place.source == other.place.source => {
-                Some(self.place.line < other.place.line)
-            }
-            _ => None,
+            (Some(own), Some(other)) if own != other => Some(own < other),
+            _ => (self.place.source == other.place.source).then_some(self.index < other.index),
         }
-    }
-
-    /// Whether this is the same line once more, from a file that is there twice.
-    pub(crate) fn repeats(&self, other: &Self) -> bool {
-        self.place.source != other.place.source
-            && self.host == other.host
-            && (self.number, self.order, self.at_ns) == (other.number, other.order, other.at_ns)
-            && [self.number, self.order, self.at_ns] != [Given::default(); 3]
-            && self.event == other.event
     }
 }

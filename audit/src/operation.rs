@@ -1,10 +1,9 @@
-//! What belongs to one operation: its claim, its tries, its effect, and what was said of them.
+//! The claims, attempts, effects and outcomes of each operation.
 //!
-//! Operations, intents and consents that name each other are one case. Most of them live as they should, and that is
-//! seen from a [`Sketch`], which costs a few comparisons a line. Only the others are put before the invariants. What is
-//! settled is remembered for a while, because lines of slower hosts and late repetitions may come, and then let go;
-//! of that only where its effect stands is remembered, for longer. Memory that is touched again after a while is what
-//! costs most time here, so an operation to which nothing more has to come keeps only its claim, consent and effect.
+//! Operations, intents and approvals that refer to each other form one case. A [`Sketch`] clears
+//! ordinary cases with a few comparisons per line, and only the rest go to the invariants. A
+//! settled operation is kept for a while, because slower hosts may still add lines. After its
+//! eviction, only its identity is remembered.
 
 mod brief;
 mod past;
@@ -12,23 +11,22 @@ mod sketch;
 
 use std::collections::VecDeque;
 
+use holdover_model::event::line::Field;
 use holdover_model::event::{Event, EventKind};
-use holdover_model::invariant::{InvariantId, Subject};
-use holdover_model::receipt::Receipt;
+use holdover_model::invariant::{InvariantId, Violation};
 
 use crate::case::{Case, Rest};
-use crate::findings::Findings;
-use crate::judge::{Invariants, unsettled};
+use crate::findings::{Findings, as_logged};
+use crate::judge::unsettled;
 use crate::line::Line;
-use crate::report::{Finding, Report, Unfinished, Unknown, Verdict};
-use crate::source::Place;
+use crate::report::{Report, Unfinished, Unknown, Verdict};
 
 use brief::Brief;
-use past::{Known, Name, Names};
+use past::{Identity, Known, Name, Names};
 use sketch::Sketch;
 
 /// The invariants that are about operations.
-const ASKED: Invariants = Invariants::of(&[
+const ASKED: &[InvariantId] = &[
     InvariantId::ApprovalBound,
     InvariantId::AtMostOneEffect,
     InvariantId::ClaimBeforeDispatch,
@@ -39,44 +37,42 @@ const ASKED: Invariants = Invariants::of(&[
     InvariantId::OneOperationPerIntent,
     InvariantId::ReceiptBindsIntent,
     InvariantId::UnknownStaysUnknown,
-]);
+];
 
-/// How many that are settled are remembered with their lines, because some may still be missing.
+/// The number of settled operations that keep their lines, because more may follow.
 const SETTLED_MAX: usize = 10_000;
-/// How many of which no line is missing: as many as a processor has at hand.
+/// The same for complete operations: as many as fit in a CPU cache.
 const COMPLETE_MAX: usize = 500;
-/// How many lines of one operation are kept.
+/// The most lines kept for one operation.
 const LINES_MAX: usize = 512;
 
 #[derive(Debug, Default)]
 struct Operation {
     sketch: Sketch,
-    /// Its lines, as long as nothing has to be judged.
+    /// The lines, while the operation is ordinary.
     brief: Vec<Line<Brief>>,
-    /// Its lines from then on.
+    /// The lines, once the invariants have needed them.
     case: Case,
-    /// Whether it waits for being let go.
+    /// Whether the operation is queued for eviction.
     is_settled: bool,
-    /// Where the effect stands that it has had before, if it was let go since.
-    earlier: Option<Place>,
 }
 
 impl Operation {
-    /// Makes room for another one, in the memory that this one had.
+    /// Resets the operation and keeps its memory.
     fn clear(&mut self) {
         let Self { case, mut brief, .. } = std::mem::take(self);
         brief.clear();
         *self = Self { case: case.emptied(), brief, ..Self::default() };
     }
 
-    /// Its lines, to be judged.
+    /// Returns the case, with all lines rebuilt.
     fn case(&mut self) -> &mut Case {
         let brief = self.brief.drain(..).map(|line| line.whole(&self.sketch));
         self.case.lines.extend(brief);
         &mut self.case
     }
 
-    /// Adds a line, and says how many there are.
+    /// Adds a line and returns the number of lines.
     fn push(&mut self, line: &Line, is_plain: bool) -> usize {
         if is_plain && self.case.lines.is_empty() {
             let is_full = self.brief.len() == self.brief.capacity();
@@ -89,79 +85,119 @@ impl Operation {
         lines.len()
     }
 
-    /// Where each of its lines stands, and what it says if that is more than its sketch knows.
-    fn events(&self) -> impl DoubleEndedIterator<Item = (Place, Option<&Event>)> {
-        let brief = self.brief.iter().map(|line| match &line.event {
-            Brief::Whole(event) => (line.place, Some(&**event)),
-            _ => (line.place, None),
-        });
-        brief.chain(self.case.lines.iter().map(|line| (line.place, Some(&line.event))))
+    /// Returns whether `line` is known to come after an event that it should precede.
+    fn is_too_late(&self, line: &Line) -> bool {
+        let Some(kind) = self.sketch.premature(&line.event) else { return false };
+        self.brief.iter().any(|own| own.kind() == kind && own.is_before(line) == Some(true))
+            || self
+                .case
+                .lines
+                .iter()
+                .any(|own| own.event.kind() == kind && own.is_before(line) == Some(true))
     }
 
-    /// Where it was said last that nobody knows whether it had an effect.
-    fn unknown(&self) -> Option<Place> {
-        let is_it = |event: &Event| matches!(event, Event::OutcomeUnknown { .. });
-        let mut all = self.events().rev().filter(|(_, event)| event.is_some_and(is_it));
-        all.next().map(|(place, _)| place).filter(|_| self.sketch.is_unknown)
+    /// Returns whether `line` happened before the line that was read last.
+    fn is_out_of_order(&self, line: &Line) -> bool {
+        self.brief.last().is_some_and(|last| line.is_before(last) == Some(true))
+            || self.case.lines.last().is_some_and(|last| line.is_before(last) == Some(true))
     }
 
-    /// Whether something is still to come.
+    fn last_line(&self) -> Option<u64> {
+        let last = self.case.lines.last().map(|line| line.place);
+        last.or(self.brief.last().map(|line| line.place)).map(|place| place.line)
+    }
+
+    /// Returns the line since which the outcome is unknown.
+    fn unknown(&mut self) -> Option<&Line> {
+        let lines = if self.sketch.is_unknown { &self.case().lines[..] } else { &[] };
+        lines.iter().rfind(|line| line.event.kind() == EventKind::OutcomeUnknown)
+    }
+
     fn is_unfinished(&self, findings: &Findings) -> bool {
-        let has_answers = findings.has_heard(EventKind::IntentAnswered);
-        // Several that are one case are told apart by the invariant only.
-        let is_told =
-            self.sketch.is_odd && has_answers && findings.has_heard(EventKind::StatusChanged);
-        self.sketch.is_open(has_answers)
-            || is_told && unsettled(&self.case.lines, findings.claims).is_some()
+        let is_logged = |kind| findings.inventory.has((kind, None));
+        // The sketch cannot tell several operations in one case apart, or follow late lines.
+        if self.sketch.is_odd
+            && [EventKind::IntentAnswered, EventKind::StatusChanged, EventKind::OperationClaimed]
+                .into_iter()
+                .all(is_logged)
+        {
+            return unsettled(&self.case.lines, findings.claims).is_some();
+        }
+        self.sketch.is_open(&findings.inventory)
+    }
+
+    fn unfinished(&mut self, findings: &Findings) -> Violation {
+        self.case();
+        let exact =
+            self.sketch.is_odd.then(|| unsettled(&self.case.lines, findings.claims)).flatten();
+        exact.unwrap_or_else(|| {
+            let (explanation, subject) = self.sketch.explanation();
+            Violation { invariant: InvariantId::EveryOperationSettles, explanation, subject }
+        })
+    }
+
+    fn close(&mut self, rest: Rest, findings: &mut Findings) {
+        if !self.sketch.is_plain(Rest::Later) {
+            self.case().close(ASKED, rest, findings);
+        }
+    }
+
+    /// Passes on the lines by which the operation is remembered: its effects, or else the first
+    /// line that names an intent.
+    fn identities(&mut self, mut remember: impl FnMut(Line<Identity>)) {
+        fn identity<T>(line: &Line<T>, event: &Event) -> Option<Line<Identity>> {
+            let (operation_id, intent_hash) = (event.operation_id()?.clone(), event.intent_hash()?);
+            Some(line.with(Identity { kind: event.kind(), operation_id, intent_hash }))
+        }
+        let is_effect = |event: &Event| event.kind() == EventKind::EffectCommitted;
+        let brief = self.brief.iter().filter_map(|line| match &line.event {
+            Brief::Whole(event) if is_effect(event) => identity(line, event),
+            _ => None,
+        });
+        let whole = self.case.lines.iter().filter(|line| is_effect(&line.event));
+        let mut has_effect = false;
+        for effect in brief.chain(whole.filter_map(|line| identity(line, &line.event))) {
+            has_effect = true;
+            remember(effect);
+        }
+        if !has_effect {
+            let kinds = InvariantId::OneIntentPerOperation.speaks_of();
+            let first = self
+                .case()
+                .lines
+                .iter()
+                .find(|line| kinds.contains(&line.event.kind()) && line.has(Field::IntentHash));
+            first.and_then(|line| identity(line, &line.event)).into_iter().for_each(remember);
+        }
     }
 }
 
-/// All operations that are not over.
+/// The open and recently settled operations.
 #[derive(Debug, Default)]
 pub(crate) struct Operations {
     all: Vec<Operation>,
     free: Vec<u32>,
     names: Names,
-    /// Where the last line went, because most often the next one is about the same operation.
+    /// The operation of the last line, which is usually that of the next.
     last: u32,
     settled: VecDeque<u32>,
 }
 
 impl Operations {
-    /// Takes a line. Says whether it was there before.
-    pub(crate) fn take(
-        &mut self,
-        line: &Line,
-        unjudged: Invariants,
-        rest: Rest,
-        findings: &mut Findings,
-    ) -> bool {
+    pub(crate) fn take(&mut self, line: &Line, rest: Rest, findings: &mut Findings) {
         let place = self.place(&line.event);
         let operation = &mut self.all[place as usize];
-        let was_odd = operation.sketch.is_odd;
+        operation.sketch.is_odd |= operation.is_too_late(line) || operation.is_out_of_order(line);
         operation.sketch.note(&line.event);
-        if operation.sketch.is_odd && operation.case().has(line) {
-            if !was_odd {
-                operation.sketch = Sketch::of(&operation.case.lines);
-            }
-            return true;
-        }
-        if let (Event::EffectCommitted { receipt, .. }, Some(earlier)) =
-            (&line.event, operation.earlier)
-        {
-            tell_repeated(receipt, earlier, line, findings);
-        }
-        operation.case.unjudged.add(unjudged);
         let is_plain = operation.sketch.is_plain(rest);
         let count = operation.push(line, is_plain);
-        // Where everything is wrong with one operation, it is not judged anew for each line.
+        // A large case is not checked again for every line.
         let is_time = count < 64 || count.is_power_of_two();
         if is_time && !is_plain {
             operation.case().judge(ASKED, rest, findings);
         }
         if count > LINES_MAX {
-            let over = if rest == Rest::Later { rest } else { Rest::Over };
-            operation.case().judge(ASKED, over, findings);
+            operation.case().close(ASKED, rest, findings);
             operation.case.retain(|place, _| place >= LINES_MAX / 2);
         }
         if operation.sketch.is_complete() {
@@ -171,20 +207,19 @@ impl Operations {
             });
             operation.case.retain(|_, line| can_be_contradicted(&line.event));
         }
-        let is_open = operation.sketch.is_open(findings.has_heard(EventKind::IntentAnswered));
+        let is_open = operation.sketch.is_open(&findings.inventory);
         if !is_open && !operation.is_settled {
             operation.is_settled = true;
             self.settled.push_back(place);
-            if self.is_one_to_go() {
-                self.let_one_go(rest, findings);
+            if self.should_evict() {
+                self.evict_oldest(rest, findings);
             }
         }
-        false
     }
 
-    /// Where the operation is kept that an event is about. If it says that several are one, they are made one.
+    /// Returns the index of an event's operation, merging cases that the event links.
     fn place(&mut self, event: &Event) -> u32 {
-        let (mut place, mut earlier) = (None, None);
+        let (mut place, mut recalled) = (None, Vec::new());
         let mut unknown = [None; NAMES_MAX];
         for (name, unknown) in names(event).zip(&mut unknown) {
             let likely = place.unwrap_or(self.last);
@@ -201,8 +236,10 @@ impl Operations {
                 (None, Some(Known::Here(known))) => place = Some(known),
                 (_, known) => {
                     *unknown = Some(key);
-                    if let Some(Known::Gone(gone)) = known {
-                        earlier = self.names.effect(gone);
+                    if let Some(Known::Gone(gone)) = known
+                        && !recalled.contains(&gone)
+                    {
+                        recalled.push(gone);
                     }
                 }
             }
@@ -210,25 +247,29 @@ impl Operations {
         let place = place.unwrap_or_else(|| {
             self.free.pop().unwrap_or_else(|| {
                 self.all.push(Operation::default());
-                u32::try_from(self.all.len() - 1).expect("no memory has so many")
+                u32::try_from(self.all.len() - 1).expect("fewer than 2^32 operations fit in memory")
             })
         });
         for key in unknown.into_iter().flatten() {
             self.names.set(key, Known::Here(place));
         }
         self.last = place;
-        let operation = &mut self.all[place as usize];
-        operation.earlier = operation.earlier.or(earlier);
+        for line in recalled.into_iter().filter_map(|gone| self.names.recall(gone)) {
+            let operation = &mut self.all[place as usize];
+            operation.case().recall(&line, ASKED);
+            operation.sketch.note(&line.event);
+            operation.sketch.is_odd = true;
+        }
         place
     }
 
-    /// Two that were taken for different ones are one.
+    /// Merges two cases.
     fn join(&mut self, from: u32, to: u32) {
         let mut joined = std::mem::take(&mut self.all[from as usize]);
         let is_settled = joined.is_settled;
         joined.case();
         let case = joined.case;
-        // It stands among the settled ones, and its place is free when its turn comes.
+        // A queued slot is freed when the queue reaches it.
         self.all[from as usize].is_settled = is_settled;
         if !is_settled {
             self.free.push(from);
@@ -240,39 +281,35 @@ impl Operations {
             }
         }
         let operation = &mut self.all[to as usize];
-        operation.case().lines.extend(case.lines);
-        operation.case.unjudged.add(case.unjudged);
+        operation.case().absorb(case);
+        let is_odd = operation.sketch.is_odd || joined.sketch.is_odd;
         operation.sketch = Sketch::of(&operation.case.lines);
+        operation.sketch.is_odd |= is_odd;
     }
 
-    /// Whether the first that was settled is long past.
-    fn is_one_to_go(&self) -> bool {
+    /// Returns whether the oldest settled operation is due for eviction.
+    fn should_evict(&self) -> bool {
         let is_complete = |place: &u32| self.all[*place as usize].sketch.is_complete();
         let count = self.settled.len();
         count > SETTLED_MAX || count > COMPLETE_MAX && self.settled.front().is_some_and(is_complete)
     }
 
-    fn let_one_go(&mut self, rest: Rest, findings: &mut Findings) {
+    fn evict_oldest(&mut self, rest: Rest, findings: &mut Findings) {
         let Some(place) = self.settled.pop_front() else { return };
         let operation = &mut self.all[place as usize];
         operation.is_settled = false;
         if operation.is_unfinished(findings) {
             return;
         }
-        let over = if rest == Rest::Later { rest } else { Rest::Over };
-        if !operation.sketch.is_plain(over) {
-            operation.case().judge(ASKED, over, findings);
-        }
-        let mut has_effect = false;
-        for (place, event) in operation.events() {
-            if let Some(Event::EffectCommitted { receipt, .. }) = event {
-                self.names.let_go(&receipt.operation_id, receipt.intent_hash, place);
-                has_effect = true;
-            }
-        }
-        // What its effect was called is remembered now.
+        operation.close(rest, findings);
+        let mut has_identity = false;
+        operation.identities(|line| {
+            has_identity = true;
+            self.names.remember(line);
+        });
+        // Remembered names already point to the evicted operation.
         let is_remembered = |name: &Name<'_>| {
-            has_effect && !operation.sketch.is_odd && !matches!(name, Name::Approval(_))
+            has_identity && !operation.sketch.is_odd && !matches!(name, Name::Approval(_))
         };
         let others = operation.case.lines.iter().flat_map(|line| names(&line.event));
         let all = operation.sketch.names().chain(others);
@@ -284,77 +321,52 @@ impl Operations {
         self.free.push(place);
     }
 
-    /// Judges whatever is not plainly right.
-    pub(crate) fn judge(&mut self, rest: Rest, findings: &mut Findings) {
-        for operation in &mut self.all {
-            if !operation.sketch.is_plain(rest) {
-                operation.case().judge(ASKED, rest, findings);
-            }
+    /// Checks pending violations again, now that all earlier lines have been read.
+    pub(crate) fn catch_up(&mut self, findings: &mut Findings) {
+        for operation in self.all.iter_mut().filter(|one| !one.sketch.is_plain(Rest::Later)) {
+            operation.case().judge(ASKED, Rest::Later, findings);
         }
     }
 
-    /// Says what has not come to an end.
-    pub(crate) fn finish(mut self, findings: &mut Findings) {
+    /// Returns whether some operations were too far apart to be compared.
+    pub(crate) fn exceeds_window(&self) -> bool {
+        self.names.has_forgotten()
+    }
+
+    /// Reports the remaining violations, unfinished operations and unknown outcomes.
+    pub(crate) fn close(mut self, rest: Rest, findings: &mut Findings) {
         let (mut unfinished, mut unknown) = (Vec::new(), Vec::new());
-        for (place, operation) in self.all.iter().enumerate() {
-            let Some((last, _)) = operation.events().next_back() else { continue };
+        for (place, operation) in self.all.iter_mut().enumerate() {
+            let Some(last) = operation.last_line() else { continue };
+            operation.close(rest, findings);
             if operation.is_unfinished(findings) {
-                unfinished.push((last.line, place));
+                unfinished.push((last, place));
             }
-            if let Some(since) = operation.unknown() {
-                unknown.push((since.line, place));
-            }
+            unknown.extend(operation.unknown().map(|since| (since.place.line, place)));
         }
         unfinished.sort_unstable();
         unknown.sort_unstable();
+        let answers = (EventKind::IntentAnswered, None);
         if findings.claims.is_at_rest
-            && findings.has_heard(EventKind::IntentRequested)
-            && !findings.has_heard(EventKind::IntentAnswered)
+            && findings.inventory.has((EventKind::IntentRequested, None))
+            && !findings.inventory.has(answers)
         {
-            // Whoever never says that a request was answered does not say that one was not.
-            let settles = InvariantId::EveryOperationSettles;
-            findings.cannot_judge(settles, EventKind::IntentAnswered, None, None);
+            findings.weaken(InvariantId::EveryOperationSettles, answers, None);
+        }
+        for (_, place) in unfinished {
+            report_unfinished(&mut self.all[place], findings);
         }
         findings.report.unknown_count = unknown.len() as u64;
-        if !findings.claims.is_at_rest {
-            findings.report.unfinished_count = unfinished.len() as u64;
-        }
-        for (count, (_, place)) in unfinished.into_iter().enumerate() {
-            let (invariant, verdict) = (InvariantId::EveryOperationSettles, Verdict::Broken);
-            let is_told = if findings.claims.is_at_rest {
-                findings.count(invariant, &verdict)
-            } else {
-                count < Report::FINDINGS_MAX
-            };
-            if !is_told {
-                continue;
-            }
-            let operation = &mut self.all[place];
-            let lines = &operation.case().lines;
-            let mut rests_on: Vec<_> = lines.iter().map(|line| findings.witness(line)).collect();
-            let is_odd = operation.sketch.is_odd;
-            let open = is_odd.then(|| unsettled(&operation.case.lines, findings.claims)).flatten();
-            let (explanation, subject) = open.map_or_else(
-                || operation.sketch.explanation(),
-                |open| (open.explanation, open.subject),
-            );
-            if findings.claims.is_at_rest {
-                findings.add(Finding { invariant, verdict, explanation, subject, rests_on });
-            } else if let Some(last) = rests_on.pop() {
-                findings.report.unfinished.push(Unfinished { explanation, subject, last });
-            }
-        }
         for (_, place) in unknown.into_iter().take(Report::FINDINGS_MAX) {
-            let operation = &mut self.all[place];
-            let since = operation.unknown();
-            let lines = &operation.case().lines;
-            let Some(line) = lines.iter().find(|line| Some(line.place) == since) else { continue };
-            let Event::OutcomeUnknown { operation_id, attempt_id } = &line.event else { continue };
-            let (lines_since, age_ns) = findings.since(line);
+            let Some(line) = self.all[place].unknown() else { continue };
+            let Event::OutcomeUnknown { operation_id, attempt_id } = line.event.clone() else {
+                continue;
+            };
+            let ((lines_since, age_ns), since) = (findings.since(line), findings.witness(line));
             findings.report.unknown.push(Unknown {
-                operation_id: operation_id.clone(),
-                attempt_id: *attempt_id,
-                since: findings.witness(line),
+                operation_id,
+                attempt_id,
+                since,
                 lines_since,
                 age_ns,
             });
@@ -362,7 +374,36 @@ impl Operations {
     }
 }
 
-/// Whether a later line could still be wrong because of this one, when nothing more has to come.
+fn report_unfinished(operation: &mut Operation, findings: &mut Findings) {
+    if findings.claims.is_at_rest {
+        // The operation may have ended with an event that the system does not log.
+        let is_logged = |kind| findings.inventory.is_reliable((kind, None));
+        let is_broken = is_logged(EventKind::StatusChanged)
+            || operation.sketch.is_unanswered() && is_logged(EventKind::IntentAnswered);
+        if !is_broken {
+            findings.weaken(
+                InvariantId::EveryOperationSettles,
+                (EventKind::StatusChanged, None),
+                None,
+            );
+        }
+        if findings.count(InvariantId::EveryOperationSettles, is_broken) {
+            let verdict =
+                if is_broken { Verdict::Broken } else { Verdict::Undetermined { unordered: None } };
+            findings.add(operation.unfinished(findings), verdict, &operation.case.lines);
+        }
+        return;
+    }
+    findings.report.unfinished_count += 1;
+    if findings.report.unfinished.len() < Report::FINDINGS_MAX {
+        let Violation { explanation, subject, .. } =
+            as_logged(operation.unfinished(findings), &operation.case.lines);
+        let last = findings.witness(operation.case.lines.last().expect("the operation has a line"));
+        findings.report.unfinished.push(Unfinished { explanation, subject, last });
+    }
+}
+
+/// Returns whether a later line could conflict with this event of a complete operation.
 fn can_be_contradicted(event: &Event) -> bool {
     matches!(
         event.kind(),
@@ -373,29 +414,10 @@ fn can_be_contradicted(event: &Event) -> bool {
     )
 }
 
-/// An operation that was let go has one more effect.
-fn tell_repeated(receipt: &Receipt, earlier: Place, line: &Line, findings: &mut Findings) {
-    let (invariant, verdict) = (InvariantId::AtMostOneEffect, Verdict::Broken);
-    if !findings.count(invariant, &verdict) {
-        return;
-    }
-    let explanation = format!(
-        "{} has changed {} again: it, or its intent, had its effect at {earlier}",
-        receipt.operation_id, receipt.resource
-    );
-    let subject = Subject {
-        resource: Some(receipt.resource.clone()),
-        operations: vec![receipt.operation_id.clone()],
-        intents: vec![receipt.intent_hash],
-    };
-    let rests_on = vec![findings.witness(line)];
-    findings.add(Finding { invariant, verdict, explanation, subject, rests_on });
-}
-
-/// How many names an event has at most.
+/// The most names that an event has.
 const NAMES_MAX: usize = 3;
 
-/// All that names the operation that an event is about.
+/// Returns the names that link an event to its operation.
 fn names(event: &Event) -> impl Iterator<Item = Name<'_>> {
     let (intent, other) = match event {
         Event::IdentityCollision { receipt } => {

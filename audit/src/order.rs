@@ -1,28 +1,19 @@
-//! In which order things may have happened.
+//! The orders in which events may have happened.
 //!
-//! If every line has an `order`, that is the one. Else some pairs of lines are known, and the rest are not:
+//! If every line has an `order`, there is only one. Otherwise two facts give a partial order:
 //!
-//! * Lines of one host are in the order of their numbers, or of their file.
-//! * Who uses what somebody else has made comes after that. An epoch is made by the grant, and its worker learns it
-//!   when it is told that it is ready; the number of a try is made when the ledger sends an operation out; a version
-//!   of a resource by the effect that has made it; a receipt by its effect; a consent by the person who gave it.
+//! * The lines of one host follow their `number`, or their position in the file.
+//! * A value is created before it is used. A grant creates an epoch, which its worker learns when
+//!   it is ready. The ledger creates attempt numbers, an effect creates a version and a receipt,
+//!   and a person creates an approval.
 //!
-//! These hold in every system, because nobody knows a number before it is there. What only a good design does is not
-//! taken for known, for it is what is asked: that an operation is claimed before it is dispatched, that a fence is
-//! installed before a successor is told, that an unknown outcome is asked about before it is settled. So a takeover
-//! after which the former holder's last write has left no trace in the log of anybody else is `undetermined`: only an
-//! `order` tells whether that write came first.
+//! These hold in every system. Orderings that only a correct design has are not assumed, because
+//! they are under test: claim before dispatch, fence before takeover, reconcile before settling.
+//! [`Waits`] adds some of them if the user vouches for the design. Host clocks are never used.
 //!
-//! A team that has written its design down can say that the system waits as it does. Then [`Waits`] is known, too, as far
-//! as the design has it, and the report rests on that.
-//!
-//! Clocks are never asked.
-//!
-//! Invariants are folds over one order. Two of those that are possible are judged: in the [`Lenient`](Leaning::Lenient)
-//! one what permits comes as early and what forbids as late as is known, in the [`Strict`](Leaning::Strict) one it is
-//! the other way round. What breaks in both is broken. That is exact for each invariant that rests on two hosts, because
-//! one line of one host is then held against those of one other; where more take part a violation may be called
-//! undetermined, never the reverse.
+//! Two of the possible orders are checked. The [`Lenient`](Leaning::Lenient) one puts permissions
+//! early and prohibitions late, and the [`Strict`](Leaning::Strict) one does the opposite. A
+//! violation in both is broken, and a violation in one is undetermined.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -37,21 +28,21 @@ use holdover_model::resource::{ResourceId, ResourceVersion};
 
 use crate::line::Line;
 
-/// Whom an order favours where it is free to.
+/// The way in which unordered events are arranged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Leaning {
-    /// Those who acted.
+    /// Avoids violations.
     Lenient,
-    /// Those who say that they must not have.
+    /// Seeks violations.
     Strict,
 }
 
-/// Who waits for whom in a design.
+/// The orderings that a design enforces.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Waits {
-    /// A successor is told when its fence is installed, and a lease is over when it is sealed.
+    /// A takeover or revocation completes only after the fence has advanced.
     for_fence: bool,
-    /// An expired lease, too.
+    /// So does an expiry.
     for_seal_of_expired: bool,
     /// An outcome stays unknown until the destination has been asked.
     for_reconcile: bool,
@@ -101,22 +92,44 @@ impl Waits {
     }
 }
 
-/// The places of the lines in two orders that are possible: the lenient one, and the strict one if it may be another.
-pub(crate) fn arrange(lines: &[Line], waits: Waits) -> (Vec<usize>, Option<Vec<usize>>) {
-    if lines.iter().all(|line| line.order.get().is_some()) {
-        let mut order: Vec<usize> = (0..lines.len()).collect();
-        order.sort_by_key(|line| lines[*line].order.get());
-        return (order, None);
-    }
-    let known = Known::of(lines, waits);
-    (known.arrange(lines, Leaning::Lenient), Some(known.arrange(lines, Leaning::Strict)))
+/// The extreme orders of some lines, as indices.
+pub(crate) struct Orders {
+    pub(crate) lenient: Vec<usize>,
+    /// `None` if only one order is possible.
+    pub(crate) strict: Option<Vec<usize>>,
+    /// For each line, the lines known to come after it.
+    successors: Vec<Vec<usize>>,
 }
 
-/// What is known of the order of some lines.
+impl Orders {
+    pub(crate) fn of(lines: &[Line], waits: Waits) -> Self {
+        let mut sorted: Vec<usize> = (0..lines.len()).collect();
+        sorted.sort_by_key(|line| lines[*line].order.get());
+        if sorted.is_sorted_by(|one, next| lines[*one].is_before(&lines[*next]) == Some(true)) {
+            return Self { lenient: sorted, strict: None, successors: Vec::new() };
+        }
+        let known = Known::of(lines, waits);
+        let (lenient, strict) =
+            (known.arrange(lines, Leaning::Lenient), known.arrange(lines, Leaning::Strict));
+        Self { lenient, strict: Some(strict), successors: known.waiting }
+    }
+
+    /// Returns the lines known to precede `last` in a partial order, followed by `last`.
+    pub(crate) fn up_to(&self, last: usize) -> Vec<usize> {
+        let mut is_before = vec![false; self.lenient.len()];
+        for line in self.lenient.iter().copied().rev() {
+            is_before[line] =
+                line == last || self.successors[line].iter().any(|next| is_before[*next]);
+        }
+        self.lenient.iter().copied().filter(|line| is_before[*line]).collect()
+    }
+}
+
+/// A partial order of lines.
 struct Known {
-    /// For each line how many have to come before it.
+    /// The number of predecessors of each line.
     awaited: Vec<usize>,
-    /// For each line those that have to come after it.
+    /// The successors of each line.
     waiting: Vec<Vec<usize>>,
 }
 
@@ -131,7 +144,7 @@ impl Known {
         for later in 0..lines.len() {
             let mut awaited: Vec<usize> = Vec::new();
             for earlier in 0..lines.len() {
-                // What was made twice was there after the first time.
+                // A value that was created twice exists from the first time on.
                 let is_first = || {
                     let is_same = |other: &&usize| {
                         lines[**other].host == lines[earlier].host
@@ -153,16 +166,13 @@ impl Known {
     }
 
     fn arrange(&self, lines: &[Line], leaning: Leaning) -> Vec<usize> {
-        let with_rank = |line: usize| {
-            let stage = stage(&lines[line].event);
-            Reverse((if leaning == Leaning::Strict { u8::MAX - stage } else { stage }, line))
-        };
+        let with_rank = |line: usize| Reverse((rank(&lines[line].event, leaning), line));
         let mut awaited = self.awaited.clone();
         let is_free = |line: &usize| awaited[*line] == 0;
         let mut free: BinaryHeap<_> = (0..lines.len()).filter(is_free).map(with_rank).collect();
         let mut is_left = vec![true; lines.len()];
         let mut arranged = Vec::with_capacity(lines.len());
-        // Lines that contradict each other all wait for another: then the first one goes ahead.
+        // Contradictory lines form a cycle, which is broken at its first line.
         while let Some(next) = free
             .pop()
             .map(|Reverse((_, line))| line)
@@ -181,14 +191,14 @@ impl Known {
     }
 }
 
-/// The try that the ledger speaks of in each of its lines: it counts those that it has let leave.
+/// Returns the attempt that each status change refers to, by counting the ledger's dispatches.
 fn attempts(lines: &[Line]) -> Vec<Option<AttemptId>> {
     let count = |line: &Line| {
         let Event::StatusChanged { operation_id, .. } = &line.event else { return None };
         let has_left = |other: &&Line| match &other.event {
             Event::StatusChanged { operation_id: id, to: OperationStatus::Dispatched, .. } => {
                 id == operation_id
-                    && (other.place == line.place || other.is_before(line) == Some(true))
+                    && (other.id() == line.id() || other.is_before(line) == Some(true))
             }
             _ => false,
         };
@@ -197,11 +207,15 @@ fn attempts(lines: &[Line]) -> Vec<Option<AttemptId>> {
     lines.iter().map(count).collect()
 }
 
-/// Whether one event has made something that the other one uses.
+/// Returns whether one event creates a value that the other uses.
 fn makes((maker, attempt): (&Event, Option<AttemptId>), user: &Event) -> bool {
     match (maker, user) {
+        // Grants carry the authority's own time, whichever host logs them.
+        (Event::LeaseGranted { granted_at, .. }, Event::LeaseGranted { granted_at: later, .. }) => {
+            granted_at < later && later.unix_ns != u64::MAX
+        }
         (Event::LeaseGranted { lease, .. }, user) => {
-            epoch(user) == Some((&lease.resource, lease.epoch))
+            used_epoch(user) == Some((&lease.resource, lease.epoch))
         }
         (Event::TakeoverComplete { resource, holder }, user) => {
             written_by(user) == Some((resource, holder))
@@ -221,7 +235,7 @@ fn makes((maker, attempt): (&Event, Option<AttemptId>), user: &Event) -> bool {
     }
 }
 
-/// Under whose lease somebody wrote.
+/// Returns the resource and holder of a write.
 fn written_by(event: &Event) -> Option<(&ResourceId, &Holder)> {
     match event {
         Event::EffectCommitted { receipt, .. } => Some((&receipt.resource, &receipt.holder)),
@@ -230,15 +244,15 @@ fn written_by(event: &Event) -> Option<(&ResourceId, &Holder)> {
     }
 }
 
-/// The epoch that an event shows, if somebody else has made it.
-fn epoch(event: &Event) -> Option<(&ResourceId, Epoch)> {
+/// Returns the epoch that a destination received.
+fn used_epoch(event: &Event) -> Option<(&ResourceId, Epoch)> {
     match event {
         Event::FenceAdvanced { resource, epoch, .. } => Some((resource, *epoch)),
         event => written_by(event).map(|(resource, holder)| (resource, holder.epoch)),
     }
 }
 
-/// The try that an event is about.
+/// Returns the attempt of an event. An unnumbered attempt is at least the first.
 fn tried(event: &Event) -> Option<(&OperationId, AttemptId)> {
     let attempt_id = match event {
         Event::Dispatched { envelope, .. } | Event::EffectRejected { envelope, .. } => {
@@ -250,10 +264,10 @@ fn tried(event: &Event) -> Option<(&OperationId, AttemptId)> {
         }
         _ => return None,
     };
-    event.operation_id().map(|id| (id, attempt_id))
+    event.operation_id().map(|id| (id, attempt_id.max(AttemptId(1))))
 }
 
-/// The state of a resource that an event knows of.
+/// Returns the resource version that an event observed.
 fn version(event: &Event) -> Option<(&ResourceId, ResourceVersion)> {
     match event {
         Event::EffectCommitted { receipt, .. } => Some((&receipt.resource, receipt.version_before)),
@@ -265,8 +279,31 @@ fn version(event: &Event) -> Option<(&ResourceId, ResourceVersion)> {
     }
 }
 
-/// What comes before what, if everybody did as they should: consents and claims, then effects, then what is concluded
-/// from them, and last what ends a lease.
+/// Returns the epoch of a lease event or a committed write.
+pub(crate) fn epoch(event: &Event) -> Option<Epoch> {
+    match event {
+        Event::LeaseGranted { lease, .. } | Event::LeaseRenewed { lease } => Some(lease.epoch),
+        Event::TakeoverComplete { holder, .. } | Event::LeaseEnded { holder, .. } => {
+            Some(holder.epoch)
+        }
+        Event::FenceAdvanced { epoch, .. } => Some(*epoch),
+        Event::EffectCommitted { receipt, .. } => Some(receipt.holder.epoch),
+        _ => None,
+    }
+}
+
+/// Returns the sort key among unordered events. A strict order puts writes of high epochs first.
+fn rank(event: &Event, leaning: Leaning) -> (u8, u64) {
+    let (stage, epoch) = (stage(event), epoch(event).unwrap_or_default().0);
+    match (leaning, event) {
+        (Leaning::Lenient, _) => (stage, epoch),
+        (Leaning::Strict, Event::EffectCommitted { .. }) => (u8::MAX - stage, u64::MAX - epoch),
+        (Leaning::Strict, _) => (u8::MAX - stage, epoch),
+    }
+}
+
+/// Returns the event's position in a correct run: approvals and claims, effects, conclusions, and
+/// then lease changes.
 fn stage(event: &Event) -> u8 {
     match event {
         Event::IntentRequested { .. } | Event::ApprovalGranted { .. } => 0,

@@ -1,4 +1,4 @@
-//! What an audit says.
+//! The findings and counts of an audit.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +9,14 @@ use holdover_model::invariant::{InvariantId, Subject};
 
 use crate::source::Place;
 
-/// What an audit says when it was let go on.
+/// The result of [`Audit::step`](crate::Audit::step).
 #[derive(Debug)]
 pub enum Step {
-    /// It has found something.
+    /// A new finding.
     Found(Box<Finding>),
-    /// It has come to a line that cannot be read.
+    /// A line that is not a valid event.
     Refused(Place, LineError),
-    /// It has read some lines, and there are more: a moment to show how far it is.
+    /// Some lines were read, and more are available.
     Going,
     /// No source has anything for now, but more may come.
     Waiting,
@@ -24,30 +24,29 @@ pub enum Step {
     Done,
 }
 
-/// Something that an invariant has to say.
+/// A certain or possible violation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Finding {
-    /// Which invariant.
+    /// The invariant.
     pub invariant: InvariantId,
     /// Whether it is broken, or may be.
     pub verdict: Verdict,
-    /// What happened, in one sentence.
+    /// A one-sentence description.
     pub explanation: String,
-    /// What it is about.
+    /// The resource, operations and intents involved.
     pub subject: Subject,
-    /// The lines on which it rests, in an order in which they may have happened. The last one is that with which it
-    /// broke.
+    /// The lines that establish the finding. The violating line comes last.
     pub rests_on: Vec<Witness>,
 }
 
-/// How certain a finding is.
+/// The certainty of a finding.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// The invariant is broken, in whichever order things happened that the evidence allows.
+    /// The invariant is broken in every order that the evidence allows.
     Broken,
-    /// The invariant is broken in some of the orders that the evidence allows, and holds in others.
+    /// The violation depends on an unknown order, or on a line that may be missing or duplicated.
     Undetermined {
-        /// Two lines, of which nobody can say which came first, if it is up to two.
+        /// Two lines whose order would decide the finding.
         unordered: Option<(Place, Place)>,
     },
 }
@@ -55,26 +54,27 @@ pub enum Verdict {
 /// A line that a finding rests on.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Witness {
-    /// Where it stands.
+    /// The location.
     pub place: Place,
-    /// Who says so, if the line does.
+    /// The host, if the line names one.
     pub host: Option<String>,
-    /// When, by the clock of that host, in nanoseconds since 1970. For people.
+    /// The host's Unix time in nanoseconds, for display.
     pub at_ns: Option<u64>,
-    /// What it says.
+    /// The event, with placeholders for missing and opaque values.
+    /// [`Citations::fields`](crate::Citations::fields) returns the logged values.
     pub event: Event,
 }
 
-/// What could not be judged, because the evidence does not say enough.
+/// Lines that an invariant could not be checked on.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unjudged {
     /// The invariant.
     pub invariant: InvariantId,
-    /// The events that do not say enough, or that are not there.
+    /// The kind of event that is missing or incomplete.
     pub event: EventKind,
-    /// The field that they would need; if `None`, there are no such events at all, or not for what others speak of.
+    /// The missing field, or `None` if the event itself is missing.
     pub field: Option<Field>,
-    /// How many lines are concerned.
+    /// The number of affected lines.
     pub lines: u64,
     /// The first of them, if there is one.
     pub first: Option<Place>,
@@ -83,72 +83,73 @@ pub struct Unjudged {
 /// An operation that has not settled, or a request without an answer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unfinished {
-    /// What is unfinished, in one sentence.
+    /// A one-sentence description.
     pub explanation: String,
-    /// What it is about.
+    /// The resource, operations and intents involved.
     pub subject: Subject,
-    /// The last line that speaks of it.
+    /// The operation's last line.
     pub last: Witness,
 }
 
-/// An operation of which its worker does not know whether it had its effect, and nothing was heard since.
+/// An operation whose outcome is still unknown at the end of the logs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unknown {
     /// The operation.
     pub operation_id: OperationId,
-    /// The try.
+    /// The attempt, or 0 if the line does not number it.
     pub attempt_id: AttemptId,
-    /// The line that says so.
+    /// The `outcome-unknown` line.
     pub since: Witness,
-    /// How many lines its file has had since.
+    /// The number of later lines in the same log.
     pub lines_since: u64,
-    /// How long ago that was, by the clock of that host when it last said something. For people.
+    /// The time until the host's last event, by the host's clock.
     pub age_ns: Option<u64>,
 }
 
-/// How much there was.
+/// Input statistics.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Counts {
-    /// Lines that were taken, also those that could not be read.
+    /// All lines taken from the sources, including refused and repeated ones.
     pub lines: u64,
     /// Lines that could not be read.
     pub refused: u64,
-    /// Lines that were there twice, and counted once.
+    /// Redelivered lines, which were skipped.
     pub repeated: u64,
     /// Events by their kind.
     pub events: BTreeMap<EventKind, u64>,
-    /// Hosts that said something.
+    /// Hosts with at least one event.
     pub hosts: u64,
 }
 
-/// All that is to be said at the end.
+/// The findings and counts at the end of an audit.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Report {
-    /// What was found, in the order in which it became certain; of each invariant at most the first
-    /// [`FINDINGS_MAX`](Report::FINDINGS_MAX) that are broken, and as many that are undetermined.
+    /// The findings, in the order of their discovery: at most
+    /// [`FINDINGS_MAX`](Report::FINDINGS_MAX) per invariant and verdict.
     pub findings: Vec<Finding>,
-    /// How often each invariant was found to be broken.
+    /// The number of certain violations of each invariant.
     pub broken: BTreeMap<InvariantId, u64>,
-    /// How often the order on which an invariant rests could not be known.
+    /// The number of undetermined findings for each invariant.
     pub undetermined: BTreeMap<InvariantId, u64>,
-    /// What could not be judged.
+    /// Lines that lacked evidence. See [`Conclusion::rules`](crate::Conclusion::rules) for each
+    /// rule's status.
     pub unjudged: Vec<Unjudged>,
     /// Lines that could not be read, at most the first [`FINDINGS_MAX`](Report::FINDINGS_MAX).
     pub refused: Vec<(Place, LineError)>,
-    /// What is unfinished, the oldest first, at most [`FINDINGS_MAX`](Report::FINDINGS_MAX).
+    /// Unfinished operations, oldest first, at most [`FINDINGS_MAX`](Report::FINDINGS_MAX).
     pub unfinished: Vec<Unfinished>,
-    /// How many are.
+    /// The total number of unfinished operations.
     pub unfinished_count: u64,
     /// Outcomes that are unknown, the oldest first, at most [`FINDINGS_MAX`](Report::FINDINGS_MAX).
     pub unknown: Vec<Unknown>,
-    /// How many are.
+    /// The total number of unknown outcomes.
     pub unknown_count: u64,
-    /// How much there was.
+    /// Input statistics.
     pub counts: Counts,
 }
 
 impl Report {
-    /// How many of a kind are told in full. All are counted.
+    /// The number of entries of each kind that are listed. All are counted.
     pub const FINDINGS_MAX: usize = 100;
 
     /// Whether nothing is broken, nothing undetermined, and every line could be read.

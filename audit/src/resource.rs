@@ -1,224 +1,205 @@
-//! What belongs to one resource: who was given it, and what was written to it under which epoch.
+//! The leases and writes of each resource.
 //!
-//! A resource has as many lines as the log. Of those that say the same again (writes under one epoch, renewals) the
-//! first and the last are kept, and of epochs that are long past nothing.
+//! Only a window of lines is kept per resource. A run of writes or renewals under one epoch is
+//! reduced to its first and last line, and old epochs are dropped.
 
 use hashbrown::HashMap;
+use holdover_model::event::line::Field;
 use holdover_model::event::{Event, EventKind};
-use holdover_model::identity::WorkerId;
 use holdover_model::invariant::InvariantId;
-use holdover_model::lease::Epoch;
+use holdover_model::lease::{Epoch, Holder};
 use holdover_model::resource::{ResourceId, ResourceVersion};
 
 use crate::case::{Case, Rest};
 use crate::findings::Findings;
-use crate::judge::Invariants;
 use crate::line::Line;
+use crate::order::epoch;
 
-/// The invariants that are about resources.
-const ASKED: Invariants = Invariants::of(&[
+/// The invariants about resources.
+const ASKED: &[InvariantId] = &[
     InvariantId::EpochMonotonic,
     InvariantId::NoForgedEpoch,
     InvariantId::NoLostUpdate,
     InvariantId::NoStaleEffect,
     InvariantId::RejectionLeavesNoTrace,
     InvariantId::SingleHolder,
-]);
+];
 
-/// How many lines of one resource are kept before the older half is let go.
-const LINES_MAX: usize = 32;
+/// The number of recent lines that survive an eviction, and of new lines between two evictions.
+const RECENT_LINES: usize = 16;
 
 #[derive(Debug, Default)]
 struct Resource {
     case: Case,
-    /// Who may write, as far as nothing speaks against it.
-    holder: Option<(WorkerId, Epoch)>,
-    is_ready: bool,
+    /// The number of lines that the last eviction kept.
+    kept: usize,
+    /// The author of the last write, if no lease has changed and no higher epoch has written.
+    writer: Option<Holder>,
+    /// Writes under lower epochs may be stale, so each one is checked.
+    superseded_below: Epoch,
     version: Option<ResourceVersion>,
-    /// Whether something is to be judged when it is known what else there is.
-    is_waiting: bool,
-    /// Whether there are lines that have not been judged.
+    /// Whether the case has to be checked again before lines are dropped.
+    is_pending: bool,
+    /// Whether the case has lines to check now.
     has_news: bool,
 }
 
-/// All resources.
 #[derive(Debug, Default)]
 pub(crate) struct Resources {
     all: Vec<Resource>,
     places: HashMap<ResourceId, usize>,
-    /// Those that have news.
-    stirred: Vec<usize>,
+    /// The resources that have news.
+    changed: Vec<usize>,
 }
 
 impl Resources {
-    /// Takes a line. Says whether it was there before.
-    pub(crate) fn take(
-        &mut self,
-        line: &Line,
-        unjudged: Invariants,
-        rest: Rest,
-        findings: &mut Findings,
-    ) -> bool {
-        let Some(id) = line.event.resource() else { return false };
+    pub(crate) fn take(&mut self, line: &Line, rest: Rest, findings: &mut Findings) {
+        let Some(id) = line.event.resource().filter(|_| line.has(Field::Resource)) else { return };
         let place = self.places.get(id).copied().unwrap_or_else(|| {
             self.places.insert(id.clone(), self.all.len());
             self.all.push(Resource::default());
             self.all.len() - 1
         });
         let resource = &mut self.all[place];
-        resource.case.unjudged.add(unjudged);
-        let news = resource.note(&line.event);
-        if news == News::Odd && resource.case.has(line) {
-            return true;
-        }
-        match news {
-            News::Nothing => return false,
-            News::Again => {
-                // What says the same for the third time stands in for the second.
-                let is_same = |other: &Line| {
-                    other.host == line.host
-                        && other.event.kind() == line.event.kind()
-                        && epoch(&other.event) == epoch(&line.event)
-                };
-                let lines = &mut resource.case.lines;
-                if let [.., before, last] = &mut lines[..]
-                    && is_same(before)
-                    && is_same(last)
+        let is_late =
+            resource.case.lines.last().is_some_and(|last| line.is_before(last) == Some(true));
+        match resource.classify(line) {
+            Novelty::None => return,
+            Novelty::Routine if !is_late => {
+                // The order of this line and those of other hosts may be unknown.
+                resource.is_pending |= rest == Rest::Open;
+                if let [.., first, last] = &mut resource.case.lines[..]
+                    && continues(first, last)
+                    && continues(last, line)
                 {
                     *last = line.clone();
-                    return false;
+                    return;
                 }
-                lines.push(line.clone());
             }
-            News::Odd => {
-                resource.case.lines.push(line.clone());
-                resource.is_waiting |= rest == Rest::Open;
+            _ => {
                 if !std::mem::replace(&mut resource.has_news, true) {
-                    self.stirred.push(place);
+                    self.changed.push(place);
                 }
             }
         }
-        if resource.case.lines.len() > LINES_MAX {
-            resource.let_go(rest, findings);
+        // Many logs have a resource per job, with few lines each.
+        if resource.case.lines.is_empty() {
+            resource.case.lines.reserve_exact(1);
         }
-        false
+        resource.case.lines.push(line.clone());
+        if resource.case.lines.len() > resource.kept.max(RECENT_LINES) + RECENT_LINES {
+            resource.close(rest, findings);
+            resource.evict();
+        }
     }
 
-    /// Judges what is new. A takeover is several lines, so they are judged together.
+    /// Checks the resources with news. This is batched, because a takeover has several lines.
     pub(crate) fn judge_news(&mut self, rest: Rest, findings: &mut Findings) {
-        for place in self.stirred.drain(..) {
+        for place in self.changed.drain(..) {
             let resource = &mut self.all[place];
             if std::mem::take(&mut resource.has_news) {
-                resource.case.judge(ASKED, rest, findings);
+                resource.is_pending = resource.case.judge(ASKED, rest, findings);
             }
         }
     }
 
-    /// Judges whatever waits for that.
-    pub(crate) fn judge(&mut self, rest: Rest, findings: &mut Findings) {
+    /// Checks pending violations again, now that all earlier lines have been read.
+    pub(crate) fn catch_up(&mut self, findings: &mut Findings) {
+        for resource in self.all.iter_mut().filter(|resource| resource.is_pending) {
+            resource.is_pending = resource.case.judge(ASKED, Rest::Later, findings);
+        }
+    }
+
+    pub(crate) fn close(&mut self, rest: Rest, findings: &mut Findings) {
         for resource in &mut self.all {
-            if resource.is_to_be_judged() {
-                resource.case.judge(ASKED, rest, findings);
-            }
+            resource.close(rest, findings);
         }
     }
 }
 
-/// What a line says.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum News {
-    /// Nothing that any invariant would ask for.
-    Nothing,
-    /// The same as the one before, of another moment.
-    Again,
-    /// Something that has to be judged.
-    Odd,
+enum Novelty {
+    /// No invariant needs the line.
+    None,
+    /// The line breaks no rule unless an earlier line of its kind does.
+    Routine,
+    /// The line has to be checked.
+    New,
 }
 
 impl Resource {
-    fn note(&mut self, event: &Event) -> News {
-        match event {
-            Event::EffectCommitted { receipt, expected } => {
+    fn classify(&mut self, line: &Line) -> Novelty {
+        match &line.event {
+            Event::EffectCommitted { receipt, .. } => {
                 self.version = Some(receipt.version_after);
-                let is_held = self.is_ready
-                    && self.holder.as_ref().is_some_and(|(worker, epoch)| {
-                        (*worker == receipt.holder.worker) && *epoch == receipt.holder.epoch
-                    });
-                let is_expected =
-                    expected.is_none_or(|expected| expected == receipt.version_before);
-                // Without a grant there is nothing to hold a write against.
-                self.is_waiting |= self.holder.is_none();
-                let is_usual = is_held || self.holder.is_none();
-                if is_usual && is_expected { News::Again } else { News::Odd }
+                if self.writer.as_ref() == Some(&receipt.holder) && !is_lost_update(line) {
+                    return Novelty::Routine;
+                }
+                self.superseded_below = self.superseded_below.max(receipt.holder.epoch);
+                self.writer =
+                    (receipt.holder.epoch == self.superseded_below).then(|| receipt.holder.clone());
             }
             Event::EffectRejected { version, .. } => {
-                let known = self.version.replace(*version);
-                if known == Some(*version) { News::Nothing } else { News::Odd }
+                if !line.has(Field::Version) || self.version.replace(*version) == Some(*version) {
+                    return Novelty::None;
+                }
             }
-            Event::ResourceRecreated { version, .. } => {
-                self.version = Some(*version);
-                News::Odd
+            Event::ResourceRecreated { version, .. } => self.version = Some(*version),
+            Event::FenceAdvanced { .. } | Event::LeaseRenewed { .. } => return Novelty::Routine,
+            event => {
+                let has_ended = event.kind() == EventKind::LeaseEnded;
+                let bound = epoch(event).unwrap_or_default().0.saturating_add(has_ended.into());
+                (self.writer, self.superseded_below) =
+                    (None, self.superseded_below.max(Epoch(bound)));
             }
-            Event::FenceAdvanced { .. } => News::Again,
-            Event::LeaseRenewed { lease } => {
-                let is_held = self.holder.as_ref().is_some_and(|(_, epoch)| *epoch == lease.epoch);
-                if is_held { News::Again } else { News::Odd }
-            }
-            Event::LeaseGranted { lease, .. } => {
-                self.holder = Some((lease.worker.clone(), lease.epoch));
-                self.is_ready = false;
-                News::Odd
-            }
-            Event::TakeoverComplete { holder, .. } => {
-                let is_held = self.holder.as_ref().is_some_and(|(_, epoch)| *epoch == holder.epoch);
-                self.is_ready = is_held;
-                News::Odd
-            }
-            Event::LeaseEnded { .. } | Event::LeasesVoided { .. } => {
-                self.is_ready = false;
-                News::Odd
-            }
-            _ => News::Nothing,
+        }
+        Novelty::New
+    }
+
+    fn close(&mut self, rest: Rest, findings: &mut Findings) {
+        if std::mem::take(&mut self.has_news) | std::mem::take(&mut self.is_pending) {
+            self.case.close(ASKED, rest, findings);
         }
     }
 
-    /// Whether something has not been judged, or has to be once more. Whoever asks judges it, so it is no news after that.
-    fn is_to_be_judged(&mut self) -> bool {
-        std::mem::take(&mut self.has_news) || self.is_waiting
-    }
-
-    /// Lets go what is long past: the older half, but for who had the resource in the newer one.
-    fn let_go(&mut self, rest: Rest, findings: &mut Findings) {
-        if self.is_to_be_judged() || rest == Rest::Over {
-            let over = if rest == Rest::Later { rest } else { Rest::Over };
-            self.case.judge(ASKED, over, findings);
-        }
-        let newer = &self.case.lines[LINES_MAX / 2..];
-        let held = self.holder.as_ref().map(|(_, epoch)| *epoch);
-        let live: Vec<_> = newer.iter().map(|line| epoch(&line.event)).chain([held]).collect();
-        self.case.retain(|place, line| {
-            let is_ownership = match line.event.kind() {
-                EventKind::LeaseGranted
-                | EventKind::LeaseRenewed
-                | EventKind::LeaseEnded
-                | EventKind::TakeoverComplete => live.contains(&epoch(&line.event)),
-                _ => false,
-            };
-            place >= LINES_MAX / 2 || is_ownership
+    /// Drops old lines, except those that later lines may have to be compared with.
+    fn evict(&mut self) {
+        use EventKind::{EffectCommitted, EffectRejected, LeaseGranted, TakeoverComplete};
+        let keys: Vec<_> =
+            self.case.lines.iter().map(|line| (line.event.kind(), epoch(&line.event))).collect();
+        let (old, recent) = keys.split_at(keys.len() - RECENT_LINES);
+        let highest = |kind| keys.iter().filter(|key| key.0 == kind).filter_map(|key| key.1).max();
+        let last_write = old.iter().rfind(|key| key.0 == EffectCommitted).and_then(|key| key.1);
+        let anchors = [
+            highest(LeaseGranted),
+            highest(TakeoverComplete),
+            highest(EffectCommitted),
+            last_write,
+            None,
+        ];
+        let is_live = |epoch| anchors.contains(&epoch) || recent.iter().any(|key| key.1 == epoch);
+        // The last old line of each kind stands for its epoch.
+        self.case.retain(|place, _| {
+            old.get(place).is_none_or(|key| {
+                key.0 != EffectRejected && is_live(key.1) && !old[place + 1..].contains(key)
+            })
         });
+        self.kept = self.case.lines.len();
     }
 }
 
-/// The epoch that an event is about.
-fn epoch(event: &Event) -> Option<Epoch> {
-    match event {
-        Event::LeaseGranted { lease, .. } | Event::LeaseRenewed { lease } => Some(lease.epoch),
-        Event::TakeoverComplete { holder, .. } | Event::LeaseEnded { holder, .. } => {
-            Some(holder.epoch)
+fn is_lost_update(line: &Line) -> bool {
+    matches!(&line.event, Event::EffectCommitted { receipt, expected: Some(expected) }
+        if *expected != receipt.version_before && line.has(Field::VersionBefore))
+}
+
+/// Returns whether `next` continues the run of `line` and adds nothing else.
+fn continues(line: &Line, next: &Line) -> bool {
+    let is_alike = match (&line.event, &next.event) {
+        (Event::EffectCommitted { receipt, .. }, Event::EffectCommitted { receipt: other, .. }) => {
+            receipt.holder == other.holder && !is_lost_update(next)
         }
-        Event::FenceAdvanced { epoch, .. } => Some(*epoch),
-        Event::EffectCommitted { receipt, .. } => Some(receipt.holder.epoch),
-        Event::EffectRejected { holder, .. } => Some(holder.epoch),
-        _ => None,
-    }
+        (event, other) => event.kind() == other.kind() && epoch(event) == epoch(other),
+    };
+    is_alike && line.host == next.host && line.is_before(next) == Some(true) && !next.may_be_repeat
 }

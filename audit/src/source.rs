@@ -1,24 +1,24 @@
-//! From where lines come.
+//! The input of an audit.
 
 use std::fmt;
 
 use holdover_model::event::line::Fields;
 
-/// One log, or one of the files that it was written to: its lines in the order in which they were written.
+/// The events of one log, in the order in which they were written.
 pub trait Source {
-    /// The next line. What is not a line of an event is passed over; who reads it says so if it should have been one.
-    /// Whoever has said that nothing will come may be asked again.
+    /// Returns the next event. The source skips other lines, and reports any that it cannot read.
+    /// This may be called again after [`Next::End`].
     fn next(&mut self) -> Next<'_>;
 }
 
-/// What a source has to give.
+/// The result of [`Source::next`].
 #[derive(Debug)]
 pub enum Next<'a> {
-    /// A line: which one of its file, from 1, and what it says.
+    /// An event, with its line number counted from 1.
     Line(u64, Fields<'a>),
     /// Nothing for now, but more may come.
     Later,
-    /// Nothing, and nothing will come.
+    /// The end of the log.
     End,
 }
 
@@ -28,12 +28,12 @@ impl<S: Source + ?Sized> Source for Box<S> {
     }
 }
 
-/// Where a line stands.
+/// The location of a line.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Place {
-    /// Which of the sources of the audit it came from, from 0.
+    /// The index of the source, counted from 0.
     pub source: usize,
-    /// Which line of that it is, from 1.
+    /// The line number, counted from 1.
     pub line: u64,
 }
 

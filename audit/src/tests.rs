@@ -1,4 +1,4 @@
-//! What is said of logs that are written by hand.
+//! Unit tests of the audit on small synthetic logs.
 
 use holdover_model::design::Design;
 use holdover_model::event::EventKind;
@@ -73,6 +73,7 @@ fn a_write_after_one_of_the_successor_is_stale_whatever_clocks_say() {
     assert_eq!(finding.verdict, Verdict::Broken);
     let places: Vec<_> = finding.rests_on.iter().map(|witness| witness.place).collect();
     assert!(places.contains(&Place { source: 0, line: 3 }), "{places:?}");
+    assert!(places.contains(&Place { source: 0, line: 2 }), "it gives the order: {places:?}");
     assert!(places.contains(&Place { source: 1, line: 4 }), "the successor was ready: {places:?}");
 }
 
@@ -133,11 +134,12 @@ fn a_late_repetition_is_found_when_its_operation_was_let_go_long_ago() {
         )
     };
     let mut lines: Vec<_> = (0..25_000).map(settled).collect();
-    lines.push(settled(0));
+    lines.push(settled(1));
+    lines.push(settled(0).replace(r#""version_after":2"#, r#""version_after":3"#));
     let report = audit(vec![file(&lines)]);
     assert_eq!(report.broken.get(&InvariantId::AtMostOneEffect), Some(&1), "{:?}", report.broken);
-    let told = &report.findings.last().unwrap().explanation;
-    assert!(told.contains("line 1 of file 1"), "{told}");
+    let cited: Vec<_> = report.findings[0].rests_on.iter().map(|one| one.place.line).collect();
+    assert_eq!((cited, report.counts.repeated), (vec![1, 25_002], 1));
 }
 
 #[test]

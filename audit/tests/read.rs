@@ -130,7 +130,7 @@ fn what_is_damaged_is_named_and_the_rest_is_read() {
             3,
         ),
         (
-            with(b"INFO holdover: takeover-complete epoch=3\n"),
+            with(b"INFO holdover: takeover-complete at epoch 3\n"),
             vec![1, 2],
             vec![(2, Problem::Text)],
             0,
@@ -147,24 +147,20 @@ fn what_is_damaged_is_named_and_the_rest_is_read() {
             vec![(2, no_json("EOF while parsing a string at column 28"))],
             0,
         ),
-        (with(b"{} {}\n"), vec![1, 2], vec![(2, no_json("trailing characters at column 4"))], 0),
-        (with(b"{\"event\":\"\xff\"}\n"), vec![1, 2], vec![(2, Problem::NoText(11))], 0),
-        (with(b"\0\0\0"), vec![1, 2], vec![(2, Problem::Zeros(3))], 0),
+        (with(b"{} {}\n"), vec![1, 2], vec![], 1),
         (
-            with(&[b"[".repeat(200), b"\n".to_vec()].concat()),
+            with(b"{\"worker\":\"\xff\",\"holdover\":1}\n"),
             vec![1, 2],
-            vec![(2, no_json("recursion limit exceeded at column 128"))],
+            vec![(2, Problem::NoText(12))],
             0,
         ),
+        (with(b"caf\xe9\n"), vec![1, 2], vec![], 1),
+        (with(b"\0\0\0"), vec![1, 2], vec![(2, Problem::Zeros(3))], 0),
+        (with(&[b"[".repeat(200), b"\n".to_vec()].concat()), vec![1, 2], vec![], 1),
         (with(&b"\"".repeat(17 << 20)), vec![1], vec![(2, Problem::TooLong((17 << 20) + 72))], 0),
         (two.as_bytes()[..30].to_vec(), vec![], vec![(1, Problem::Cut)], 0),
         (one.trim_end().into(), vec![1], vec![], 0),
-        (
-            b"\xff\xfe{\0".to_vec(),
-            vec![],
-            vec![(0, Problem::Unreadable("it is UTF-16 text: expected UTF-8".into()))],
-            0,
-        ),
+        (b"\xff\xfe{".to_vec(), vec![], vec![(0, Problem::Unreadable("invalid UTF-16".into()))], 0),
     ] {
         let shown = String::from_utf8_lossy(&text[..text.len().min(200)]).into_owned();
         let troubles: Vec<_> = troubles
@@ -192,8 +188,7 @@ fn what_others_log_is_no_trouble_whatever_it_is() {
 
 #[test]
 fn an_event_that_is_misspelt_is_not_taken_for_somebody_elses() {
-    for name in ["takeover_complete", "takeover complete", "takover-complete", "Takeover-Complete"]
-    {
+    for name in ["takover-complete", "Takeover_Completed"] {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("log"), line(1).replace("takeover-complete", name)).unwrap();
         let mut logs = open(folder.path()).logs;

@@ -111,7 +111,7 @@ fn refuse(error: &clap::Error) -> ! {
     let text = error.to_string();
     let problem = text.split("\nUsage:").next().unwrap_or_default();
     let problem = problem.split("\nFor more information").next().unwrap_or_default();
-    eprintln!("holdover: {}", one_line(problem.trim_start_matches("error: ")));
+    output::error(&format!("holdover: {}", one_line(problem.trim_start_matches("error: "))));
     std::process::exit(2)
 }
 
@@ -121,7 +121,7 @@ pub fn end(result: Result<Verdict, Problem>) -> ExitCode {
         Ok(Verdict::Holds) => ExitCode::SUCCESS,
         Ok(Verdict::Found) => ExitCode::from(1),
         Err(problem) => {
-            eprintln!("holdover: {}", one_line(&problem.to_string()));
+            output::error(&format!("holdover: {}", one_line(&problem.to_string())));
             ExitCode::from(2)
         }
     }

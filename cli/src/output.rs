@@ -1,54 +1,117 @@
-//! What a command says, and where: results on standard output, all else on standard error.
+//! Command output: results go to standard output, everything else to standard error.
 //!
-//! With `--quiet` only errors are said, and the exit code is the result.
+//! With `--quiet`, only errors are printed.
 
-use std::io::Write;
+use std::fmt::Write as _;
+use std::io::Write as _;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use holdover::events::text::{one_line, printable};
 use holdover::report::Page;
 
-/// A process has one standard output, so this is said once.
+/// Whether `--quiet` was given.
 static QUIET: AtomicBool = AtomicBool::new(false);
 
-/// The flag that every command has.
+/// The global `--quiet` flag.
 #[derive(clap::Args, Clone, Copy)]
 pub struct Loudness {
-    /// Say nothing: the exit code is the result. Errors are still told.
+    /// Print only errors; the exit code gives the result.
     #[arg(long, short, global = true)]
     quiet: bool,
 }
 
 impl Loudness {
-    /// Says no more than is asked for from now on.
+    /// Applies the flag to all later output.
     pub fn apply(self) {
         QUIET.store(self.quiet, Ordering::Relaxed);
     }
 }
 
-/// Whether nothing is to be said.
+/// Returns whether `--quiet` was given.
 pub(crate) fn is_quiet() -> bool {
     QUIET.load(Ordering::Relaxed)
 }
 
-/// Prints a text. Whoever reads it may have heard enough and gone: that is no error.
+/// Prints a result. A closed pipe is not an error.
 pub fn say(text: &str) {
     if !is_quiet() {
-        // It takes colours out where they are not wanted: in a file, or with `NO_COLOR`.
-        let _ = writeln!(anstream::stdout(), "{text}");
+        // anstream strips colours if the output is not a terminal, or with `NO_COLOR`.
+        let _ = writeln!(anstream::stdout(), "{}", escaped(text));
     }
 }
 
-/// Says on standard error what is no result: what is being done, and how far it is.
+/// Prints a progress or status message to standard error.
 pub fn note(text: &str) {
     if !is_quiet() {
-        eprintln!("{text}");
+        error(text);
     }
 }
 
-/// Standard output as what reports are written on: as wide as the terminal, or as `COLUMNS` says.
+/// Prints to standard error, even with `--quiet`.
+pub fn error(text: &str) {
+    let _ = writeln!(anstream::stderr(), "{}", escaped(text));
+}
+
+/// Escapes anything in `text` that a terminal or a CI runner would execute, except colours.
+///
+/// Reports escape the names in them. This is the last line of defence, and it also covers a `::`
+/// that wrapping moved to the start of a line.
+fn escaped(text: &str) -> String {
+    if text.starts_with(['{', '[']) && serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok() {
+        return escaped_json(text);
+    }
+    let mut parts = text.split('\u{1b}');
+    let mut escaped = printable(parts.next().unwrap_or_default());
+    for part in parts {
+        let end = part
+            .strip_prefix('[')
+            .map(|code| code.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';'));
+        match end.and_then(|end| end.strip_prefix('m')) {
+            Some(rest) => {
+                escaped.extend(["\u{1b}", &part[..part.len() - rest.len()], &printable(rest)])
+            }
+            None => escaped.extend([r"\u{1b}", &printable(part)]),
+        }
+    }
+    escaped
+}
+
+/// Uses JSON's own escapes, so that the values stay the same.
+fn escaped_json(json: &str) -> String {
+    let mut escaped = String::with_capacity(json.len());
+    for character in json.replace("##[", r"##\u005b").chars() {
+        if character > '~' && one_line(character.encode_utf8(&mut [0; 4])).is_ascii() {
+            let _ = write!(escaped, "\\u{:04x}", u32::from(character));
+        } else {
+            escaped.push(character);
+        }
+    }
+    escaped
+}
+
+/// Returns the layout for reports. Its width is `COLUMNS`, or else that of the terminal.
 pub fn page() -> Page {
     let said = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
     let seen = || terminal_size::terminal_size().map(|(width, _)| usize::from(width.0));
     let columns = said.filter(|columns| *columns > 0).or_else(seen);
     Page { columns: columns.unwrap_or(Page::default().columns), has_colours: true }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_colours_survive_in_text() {
+        let text = "\u{1b}[1;31mred\u{1b}[0m \u{1b}[2J\u{7}\n  ::error::x";
+        assert_eq!(escaped(text), "\u{1b}[1;31mred\u{1b}[0m \\u{1b}[2J\\u{7}\n  \\::error::x");
+    }
+
+    #[test]
+    fn json_keeps_its_values() {
+        let value = serde_json::json!({ "name": "é ##[error] \u{9b}\u{7f}\u{202e}\n::x" });
+        let json = escaped(&value.to_string());
+        assert!(!json.contains("##[") && !json.contains(char::is_control), "{json}");
+        assert_eq!(serde_json::from_str::<serde_json::Value>(&json).unwrap(), value);
+    }
 }

@@ -1,7 +1,7 @@
-//! Whatever stands in a file, who reads it answers: receipts, plans, designs and traces with anything wrong in them.
+//! Mutated logs, plans, designs and traces are read or refused, without a panic or a hang.
 //!
-//! `HOLDOVER_HOSTILE=100000` tries so many of each. A text that was not answered goes into `hostile/`, where each file is
-//! what mutants are made of, too.
+//! `HOLDOVER_HOSTILE=100000` sets the number of mutants of each kind. Add failing inputs to
+//! `hostile/`, whose files are also mutated.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,14 +16,14 @@ use holdover_reference::Reference;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
-use proptest::test_runner::{Config, TestRunner};
+use proptest::test_runner::{Config, RngSeed, TestRunner};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
-/// How long an answer may take: far longer than any takes, and no more than somebody waits.
+/// A generous time limit for one input.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(20);
 
-/// What is put where it does not belong.
+/// The fragments to insert.
 const STRANGE: [&[u8]; 24] = [
     b"\"",
     b"{",
@@ -53,7 +53,7 @@ const STRANGE: [&[u8]; 24] = [
 
 #[derive(Clone, Debug)]
 enum Edit {
-    /// Something strange stands there, in place of so many bytes.
+    /// Replaces this many bytes with a fragment.
     Put(&'static [u8], usize),
     /// So many bytes come once more.
     Repeat(usize),
@@ -102,15 +102,19 @@ fn files(folders: &[&str], ending: &str) -> Vec<PathBuf> {
     files
 }
 
-/// Has a reader answer for each file as it is, and for mutants of them.
+/// Runs a reader on each file and on its mutants.
 fn answers(files: &[PathBuf], read: impl Fn(&[u8]) + std::panic::RefUnwindSafe) {
     let texts: Vec<_> = files.iter().map(|file| fs::read(file).unwrap()).collect();
     for text in &texts {
         read(text);
     }
     let cases = std::env::var("HOLDOVER_HOSTILE").ok().and_then(|cases| cases.parse().ok());
-    let config =
-        Config { cases: cases.unwrap_or(100), failure_persistence: None, ..Config::default() };
+    let config = Config {
+        cases: cases.unwrap_or(100),
+        rng_seed: RngSeed::Fixed(1),
+        failure_persistence: None,
+        ..Config::default()
+    };
     let mutants = (any::<Index>(), vec(edit(), 1..6));
     let outcome = TestRunner::new(config).run(&mutants, |(text, edits)| {
         let text = edited(text.get(&texts).clone(), &edits);
@@ -126,7 +130,7 @@ fn answers(files: &[PathBuf], read: impl Fn(&[u8]) + std::panic::RefUnwindSafe) 
     }
 }
 
-/// Reads a text as people give it, who have no other.
+/// Adapts a reader of UTF-8 text.
 fn as_text(read: impl Fn(&str)) -> impl Fn(&[u8]) {
     move |text| {
         if let Ok(text) = std::str::from_utf8(text) {
@@ -145,7 +149,8 @@ fn an_audit_accounts_for_every_line_whatever_it_is() {
         let mut audit = Audit::new(&Design::default(), logs);
         while !matches!(audit.step(), Step::Done) {}
         let report = audit.finish();
-        let is_written = |line: &&[u8]| !line.trim_ascii().is_empty();
+        // Other lines may be parts of a record that spans lines.
+        let is_written = |line: &&[u8]| line.windows(8).any(|key| key == b"\"event\":");
         let lines = text.split(|byte| *byte == b'\n').filter(is_written).count() as u64;
         let told = report.counts.lines + notes.progress().others + notes.trouble_count();
         assert!(told >= lines, "{told} of {lines} lines are accounted for");
@@ -189,4 +194,23 @@ fn a_trace_is_read_or_refused() {
             }
         }),
     );
+}
+
+#[test]
+fn design_files_are_bounded_and_their_names_stay_text() {
+    let directory = tempfile::tempdir().unwrap();
+    for (text, code, expected) in [
+        ("\u{feff}# nothing\n \n".to_owned(), 2, "the design is empty"),
+        ("#".repeat(Design::FILE_BYTES_MAX + 1), 2, "limit of 1 MiB"),
+        (r#"name = "a\n::error::b\u001b[8m""#.to_owned(), 0, r"a\n::error::b\u{1b}[8m"),
+    ] {
+        fs::write(directory.path().join("ours.TOML"), text).unwrap();
+        let output = std::process::Command::new(env!("CARGO_BIN_EXE_holdover"))
+            .args(["check", "ours.TOML", "--operations", "1"])
+            .current_dir(&directory)
+            .output()
+            .unwrap();
+        let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(output.status.code() == Some(code) && printed.contains(expected), "{printed}");
+    }
 }

@@ -1,21 +1,21 @@
-//! What the line of an operation says that its sketch does not know.
+//! Compact storage for the lines of ordinary operations.
 //!
-//! A hundred thousand operations are open at a time, and nearly all of them live as they should. So their lines are kept
-//! without what all of them say, and made whole when somebody has to judge them.
+//! Many operations are open at once. Their lines omit the values that the sketch already holds, and
+//! are rebuilt when the invariants need them.
 
-use holdover_model::event::{Event, OperationStatus, Outcome};
+use holdover_model::event::{Event, EventKind, OperationStatus, Outcome};
 
 use super::sketch::Sketch;
 use crate::line::Line;
 
-/// What is kept of an event of an operation with which nothing is wrong.
+/// An event without the values in its operation's sketch.
 #[derive(Debug)]
 pub(super) enum Brief {
     Requested,
     Answered(Outcome),
     Claimed,
     Moved(OperationStatus, OperationStatus),
-    /// What says more than that.
+    /// An event with values of its own.
     Whole(Box<Event>),
 }
 
@@ -30,7 +30,7 @@ impl Brief {
         }
     }
 
-    /// The event, which was noted in the sketch before anything that contradicts it.
+    /// Rebuilds the event. The sketch keeps the first of any conflicting values.
     fn event(&self, sketch: &Sketch) -> Event {
         let noted = "a sketch knows what was noted";
         let intent_hash = || sketch.intent_hash.expect(noted);
@@ -57,6 +57,16 @@ impl Brief {
 }
 
 impl Line<Brief> {
+    pub(super) fn kind(&self) -> EventKind {
+        match &self.event {
+            Brief::Requested => EventKind::IntentRequested,
+            Brief::Answered(_) => EventKind::IntentAnswered,
+            Brief::Claimed => EventKind::OperationClaimed,
+            Brief::Moved(..) => EventKind::StatusChanged,
+            Brief::Whole(event) => event.kind(),
+        }
+    }
+
     /// The line as it was read.
     pub(super) fn whole(&self, sketch: &Sketch) -> Line {
         self.with(self.event.event(sketch))

@@ -1,18 +1,21 @@
-//! What operations are called, and where the effects stand of those that were let go.
+//! The index of operation names, and the memory of evicted operations.
 //!
-//! A name is kept as 64 bits of its hash. Two of a million names meet once in ten million logs, and then two operations
-//! are judged as one case, in which their ids still tell them apart. Whoever writes a log does not know the hash: it is
-//! another one in each process. Nothing depends on the order in which names are kept.
+//! A name is stored as a 64-bit hash, with a seed that differs in each process. A collision only
+//! merges two operations into one case, where their ids still tell them apart.
 
 use std::collections::VecDeque;
 use std::hash::BuildHasher as _;
 
 use hashbrown::hash_table::Entry;
 use hashbrown::{DefaultHashBuilder, HashTable};
+use holdover_model::event::EventKind;
+use holdover_model::event::line::{Field, Fields};
 use holdover_model::identity::{ApprovalId, OperationId};
 use holdover_model::intent::IntentHash;
 
-use crate::source::Place;
+use crate::lenient;
+use crate::line::Line;
+use crate::rules::OPERATION_WINDOW;
 
 /// Something that names an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -22,36 +25,40 @@ pub(super) enum Name<'a> {
     Approval(&'a ApprovalId),
 }
 
-/// What is known of a name.
+/// The operation that has a name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Known {
-    /// It is that of the operation at this place.
+    /// The index of a stored operation.
     Here(u32),
-    /// It was that of an operation that had its effect and was let go: which one of those.
+    /// The serial number of an evicted operation.
     Gone(u32),
 }
 
-/// Which operation has which name.
+/// The index from names to operations.
 #[derive(Debug, Default)]
 pub(super) struct Names {
     hash: DefaultHashBuilder,
-    /// By the hash, which is not hashed again.
+    /// Keyed by the hash of the name.
     known: HashTable<(u64, Known)>,
     gone: VecDeque<Gone>,
-    /// How many of these were forgotten.
+    /// The number of evicted operations that left the window.
     forgotten: u32,
 }
 
-/// An operation that was let go.
+/// The identity of an evicted operation, from its effect or else from its first line.
 #[derive(Debug)]
-struct Gone {
-    names: [u64; 2],
-    effect: Place,
+pub(super) struct Identity {
+    pub(super) kind: EventKind,
+    pub(super) operation_id: OperationId,
+    pub(super) intent_hash: IntentHash,
 }
 
-/// Of how many operations that were let go it is remembered that they had their effect. With four times as many their names
-/// do not fit into the caches of a processor, and every line takes a third longer.
-const GONE_MAX: usize = 100_000;
+#[derive(Debug)]
+struct Gone {
+    /// The keys of the operation id and the intent.
+    names: [u64; 2],
+    line: Line<Identity>,
+}
 
 impl Names {
     pub(super) fn key(&self, name: Name<'_>) -> u64 {
@@ -71,29 +78,47 @@ impl Names {
         }
     }
 
-    /// Forgets a name, if this is still what is known of it.
+    /// Removes a name, unless it now belongs to another operation.
     pub(super) fn forget(&mut self, key: u64, known: Known) {
         if let Ok(entry) = self.known.find_entry(key, |one| *one == (key, known)) {
             entry.remove();
         }
     }
 
-    /// Where the effect stands of an operation that was let go.
-    pub(super) fn effect(&self, gone: u32) -> Option<Place> {
-        let place = gone.wrapping_sub(self.forgotten) as usize;
-        self.gone.get(place).map(|gone| gone.effect)
+    /// Returns whether any evicted operation has been forgotten.
+    pub(super) fn has_forgotten(&self) -> bool {
+        self.forgotten > 0
     }
 
-    /// Remembers of an operation where its effect stands, and nothing else.
-    pub(super) fn let_go(&mut self, id: &OperationId, intent: IntentHash, effect: Place) {
-        let names = [Name::Operation(id), Name::Intent(intent)].map(|name| self.key(name));
-        #[expect(clippy::cast_possible_truncation, reason = "it is less than GONE_MAX")]
+    /// Rebuilds the line by which an evicted operation is remembered, with its identity only.
+    pub(super) fn recall(&self, gone: u32) -> Option<Line> {
+        let line = &self.gone.get(gone.wrapping_sub(self.forgotten) as usize)?.line;
+        let mut fields = Fields::default();
+        fields.set(Field::Event, line.event.kind.as_str());
+        fields.set(Field::OperationId, line.event.operation_id.as_str());
+        if line.has(Field::IntentHash) {
+            let original = line.logged.original(Field::IntentHash);
+            fields.set(
+                Field::IntentHash,
+                original.map_or_else(|| line.event.intent_hash.to_string(), str::to_owned),
+            );
+        }
+        let parsed = lenient::parse(&fields).map_or_else(|refusal| refusal.partial, Some)?;
+        Some(Line { logged: parsed.logged, ..line.with(parsed.event) })
+    }
+
+    /// Remembers an evicted operation.
+    pub(super) fn remember(&mut self, line: Line<Identity>) {
+        let Identity { operation_id, intent_hash, .. } = &line.event;
+        let names =
+            [Name::Operation(operation_id), Name::Intent(*intent_hash)].map(|name| self.key(name));
+        #[expect(clippy::cast_possible_truncation, reason = "the window is small")]
         let place = self.forgotten.wrapping_add(self.gone.len() as u32);
         for name in names {
             self.set(name, Known::Gone(place));
         }
-        self.gone.push_back(Gone { names, effect });
-        if self.gone.len() > GONE_MAX
+        self.gone.push_back(Gone { names, line });
+        if self.gone.len() > OPERATION_WINDOW
             && let Some(oldest) = self.gone.pop_front()
         {
             for name in oldest.names {

@@ -1,6 +1,7 @@
-//! The life of an operation in a few words: enough to see that nothing is wrong with it.
+//! A cheap summary of an operation, which shows that an ordinary one breaks no rule. Keep it in
+//! step with new event kinds and invariants.
 
-use holdover_model::event::{Event, OperationStatus, Outcome};
+use holdover_model::event::{Event, EventKind, OperationStatus, Outcome};
 use holdover_model::identity::{ApprovalId, OperationId};
 use holdover_model::intent::IntentHash;
 use holdover_model::invariant::Subject;
@@ -9,18 +10,19 @@ use holdover_model::resource::{ResourceId, ResourceVersion};
 use super::past::Name;
 use crate::case::Rest;
 use crate::line::Line;
+use crate::needs::Inventory;
 
-/// What is known of an operation.
+/// The summary of an operation.
 #[derive(Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "each is something that has happened or has not")]
+#[expect(clippy::struct_excessive_bools, reason = "each flag records one event")]
 pub(crate) struct Sketch {
     pub(super) operation_id: Option<OperationId>,
     pub(super) intent_hash: Option<IntentHash>,
     approval_id: Option<ApprovalId>,
     pub(super) resource: Option<ResourceId>,
-    /// Whether anything happened that does not belong to a plain life, which may be wrong or not.
+    /// Whether the operation left the ordinary path, so that the invariants must check it.
     pub(crate) is_odd: bool,
-    /// Whether nobody knows if its last try had an effect.
+    /// Whether the outcome of the last attempt is unknown.
     pub(crate) is_unknown: bool,
     is_requested: bool,
     is_answered: bool,
@@ -31,12 +33,12 @@ pub(crate) struct Sketch {
     is_settled: bool,
     is_dispatched: bool,
     is_completed: bool,
-    /// The state that its effect made, or that its receipt names.
+    /// The version that its effect produced or its receipt names.
     version: Option<ResourceVersion>,
     has_effect: bool,
 }
 
-/// Whether this is another than the one that is known.
+/// Stores the first value seen, and returns whether a later one differs.
 fn differs<T: PartialEq + Clone>(known: &mut Option<T>, seen: Option<&T>) -> bool {
     match (known.as_ref(), seen) {
         (Some(known), Some(seen)) => known != seen,
@@ -110,7 +112,7 @@ impl Sketch {
         }
     }
 
-    /// Whether no invariant can be broken, in whichever order it happened.
+    /// Returns whether the invariants can be skipped.
     pub(crate) fn is_plain(&self, rest: Rest) -> bool {
         let is_complete = (!self.is_dispatched || self.is_claimed && self.is_sent)
             && (!self.is_approval_used || self.is_approved)
@@ -118,16 +120,33 @@ impl Sketch {
         !self.is_odd && (rest == Rest::Open || is_complete)
     }
 
-    /// Whether something has to come. Where nobody logs answers, none is awaited.
-    pub(crate) fn is_open(&self, has_answers: bool) -> bool {
-        let is_done = self.is_settled || self.is_completed || self.has_effect && !self.is_claimed;
-        self.is_requested && !self.is_answered && has_answers
+    /// Returns whether another event is expected, of the kinds that the system logs.
+    pub(crate) fn is_open(&self, inventory: &Inventory) -> bool {
+        let awaits_status = self.is_claimed && inventory.has((EventKind::StatusChanged, None));
+        let is_done = self.is_settled || self.is_completed || self.has_effect && !awaits_status;
+        self.is_unanswered() && inventory.has((EventKind::IntentAnswered, None))
             || (self.is_claimed || self.is_dispatched) && !is_done
     }
 
-    /// Whether everything has come that can be said of an operation with which nothing is wrong.
+    pub(super) fn is_unanswered(&self) -> bool {
+        self.is_requested && !self.is_answered
+    }
+
+    /// Returns the kind of an event already seen that should have come after `event`.
+    pub(super) fn premature(&self, event: &Event) -> Option<EventKind> {
+        match event {
+            Event::OperationClaimed { .. } if self.is_dispatched => Some(EventKind::Dispatched),
+            Event::ApprovalGranted { .. } if self.is_approval_used => Some(EventKind::ApprovalUsed),
+            Event::EffectCommitted { .. } if self.is_completed => {
+                Some(EventKind::OperationCompleted)
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether an ordinary operation has all its events.
     pub(super) fn is_complete(&self) -> bool {
-        self.is_plain(Rest::Over)
+        self.is_plain(Rest::Later)
             && !self.is_unknown
             && self.is_requested
             && self.is_answered
@@ -136,7 +155,7 @@ impl Sketch {
             && self.is_completed
     }
 
-    /// What is still to come, and of what.
+    /// Describes an unfinished operation.
     pub(crate) fn explanation(&self) -> (String, Subject) {
         let subject = Subject {
             resource: self.resource.clone(),
@@ -149,9 +168,9 @@ impl Sketch {
                 format!("{id} was dispatched and has not settled")
             }
             (Some(id), _) if !self.is_settled => format!("{id} was claimed and has not settled"),
-            (Some(id), _) => format!("{id} is settled, and its agent was not answered"),
-            (None, Some(hash)) => format!("the request for the intent {hash:?} was not answered"),
-            (None, None) => "something has begun and has not ended".to_owned(),
+            (Some(id), _) => format!("{id} settled, but its client got no response"),
+            (None, Some(hash)) => format!("the request for intent {hash:?} got no response"),
+            (None, None) => "an operation has not finished".to_owned(),
         };
         (explanation, subject)
     }

@@ -1,4 +1,4 @@
-//! Files that are there twice: packed and not yet deleted, or copied by somebody. Their lines happened once.
+//! Detection of duplicate files, such as a rotated file next to its compressed copy.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -7,15 +7,15 @@ use std::path::{Path, PathBuf};
 
 use super::unpack::unpack;
 
-/// How much of the first line of each file is looked at, before those that begin alike are compared as a whole.
+/// Files are only compared in full if this much of their first line is equal.
 const HEAD_BYTES: u64 = 4 << 10;
 
-/// Takes out what is a copy of another file, or of the beginning of one, and says of each what it is a copy of.
+/// Removes each file that is a copy or a prefix of another, and returns it with its original.
 pub(super) fn without_copies(logs: &mut Vec<Vec<PathBuf>>) -> Vec<(PathBuf, PathBuf)> {
     let mut alike: BTreeMap<Vec<u8>, Vec<PathBuf>> = BTreeMap::new();
-    // What is read from a pipe is gone.
+    // A pipe can only be read once.
     for file in logs.iter().flatten().filter(|file| file.is_file()) {
-        // What cannot be read is told of when it should be.
+        // Errors are reported when the file is read.
         if let Some(head) = head(file).ok().filter(|head| !head.is_empty()) {
             alike.entry(head).or_default().push(file.clone());
         }
@@ -49,13 +49,13 @@ fn head(file: &Path) -> io::Result<Vec<u8>> {
     Ok(head)
 }
 
-/// Which of two texts has the other one in it.
+/// The file that contains the other.
 enum Longer {
     First,
     Second,
 }
 
-/// Which of two texts begins with the whole of the other; the first if they are the same, none if they differ.
+/// Returns the file that starts with the whole other file; the first if they are equal.
 fn longer(first: &Path, second: &Path) -> io::Result<Option<Longer>> {
     let (mut first, mut second) = (unpack(File::open(first)?)?, unpack(File::open(second)?)?);
     loop {

@@ -1,25 +1,41 @@
-//! Which files there are, and which of them are one log that was rotated.
+//! File discovery, and grouping of rotated files into logs.
 //!
-//! Only lines without a number need that: those of one log are in the order of its files.
+//! The grouping orders lines that have no `number`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use super::OpenError;
+use thiserror::Error;
 
-/// When a file was written, beside others of the same log. The oldest is the lowest.
+/// The reason why logs could not be opened.
+#[derive(Debug, Error)]
+pub enum OpenError {
+    /// Files that are missing or inaccessible, each with its error.
+    #[error("{}", list_missing(.0))]
+    Missing(Vec<(PathBuf, io::Error)>),
+    /// No path was given, or only empty directories.
+    #[error("no log files found")]
+    Nothing,
+}
+
+fn list_missing(files: &[(PathBuf, io::Error)]) -> String {
+    let each = files.iter().map(|(file, error)| format!("{}: {error}", file.display()));
+    each.collect::<Vec<_>>().join("; ")
+}
+
+/// The age of a file within its log. The oldest sorts first.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Age {
-    /// Its name has a date, or a number that is filled up with zeros.
+    /// The name has a date or a zero-padded number.
     Dated(String),
-    /// So many others were begun since: the lower the number, the older.
+    /// The negated rotation count.
     Numbered(i64),
-    /// It is written to.
+    /// The active file.
     Current,
 }
 
-/// The files of each log, the oldest first. What was named is a file or a folder; what was named twice is there once.
+/// Returns the files of each log, oldest first. A file that is named twice appears once.
 pub(super) fn logs(named: &[&Path]) -> Result<Vec<Vec<PathBuf>>, OpenError> {
     let mut files = Vec::new();
     let mut missing = Vec::new();
@@ -34,7 +50,7 @@ pub(super) fn logs(named: &[&Path]) -> Result<Vec<Vec<PathBuf>>, OpenError> {
     Ok(grouped(&files))
 }
 
-/// Adds a file, or all in a folder and the folders in it; if one cannot be read, which one and why.
+/// Adds a file, or all files under a directory.
 fn find(path: &Path, files: &mut Vec<PathBuf>) -> Result<(), (PathBuf, io::Error)> {
     let of_path = |error| (path.to_owned(), error);
     let metadata = fs::metadata(path).map_err(of_path)?;
@@ -42,14 +58,15 @@ fn find(path: &Path, files: &mut Vec<PathBuf>) -> Result<(), (PathBuf, io::Error
         return entries(path).map_err(of_path)?.iter().try_for_each(|entry| find(entry, files));
     }
     if metadata.is_file() {
-        // Of a pipe this would take away who writes to it.
+        // Opening and closing a pipe would disconnect its writer.
         fs::File::open(path).map_err(of_path)?;
     }
     files.push(path.to_owned());
     Ok(())
 }
 
-/// What in a folder can be a log, by name: nothing that is hidden, and no pipe or socket, which may never end.
+/// Lists a directory by name, without hidden files, and without pipes and sockets, which may never
+/// end.
 fn entries(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut entries = Vec::new();
     for entry in fs::read_dir(folder)? {
@@ -57,7 +74,7 @@ fn entries(folder: &Path) -> io::Result<Vec<PathBuf>> {
         let path = entry.path();
         let is_hidden = entry.file_name().to_string_lossy().starts_with('.');
         let is_log = fs::metadata(&path).map_or(true, |target| {
-            // A linked folder may be one in which the link stands.
+            // A link to a directory may form a cycle.
             target.is_file() || target.is_dir() && entry.file_type().is_ok_and(|kind| kind.is_dir())
         });
         if is_log && !is_hidden {
@@ -109,7 +126,7 @@ fn rotated(name: &str) -> (String, Age) {
     (plain.to_owned(), Age::Current)
 }
 
-/// Where in a name a date stands, with the sign before it and what follows of the time.
+/// Finds the date and time in a name, including the separator before them.
 fn date(name: &str) -> Option<(usize, usize)> {
     let is_sign = |letter: char| matches!(letter, '-' | '.' | '_');
     let begins = name.match_indices(is_sign).map(|(begin, _)| begin);
@@ -117,7 +134,7 @@ fn date(name: &str) -> Option<(usize, usize)> {
         let rest = &name[begin + 1..];
         let is_time =
             |letter: char| letter.is_ascii_digit() || matches!(letter, '-' | '_' | ':' | 'T' | 'Z');
-        // Of `2026-12-18T10-00-00.000.jsonl` the fraction belongs to the time, too.
+        // In `2026-12-18T10-00-00.000.jsonl`, the fraction is part of the time.
         let mut length = rest.find(|letter| !is_time(letter)).unwrap_or(rest.len());
         let fraction = rest[length..].strip_prefix('.').unwrap_or_default();
         let digits =
@@ -126,7 +143,7 @@ fn date(name: &str) -> Option<(usize, usize)> {
             length += 1 + digits;
         }
         let digits = rest[..length].chars().filter(char::is_ascii_digit).count();
-        // Receipts are put aside after their last number, which has all digits that a number can have.
+        // A rotated receipt file is named after its last number, padded to 20 digits.
         let is_date = digits >= 8 && rest.starts_with("20") || digits == 20;
         is_date.then_some((begin, begin + 1 + length))
     })

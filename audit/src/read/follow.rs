@@ -1,4 +1,4 @@
-//! A file that is written to while it is read: it grows, is emptied, or is put aside for a new one.
+//! Following a file through growth, truncation and rotation.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -14,27 +14,28 @@ use super::files;
 pub(super) struct Followed {
     path: PathBuf,
     handle: Handle,
-    /// How much of it was read.
+    /// The number of bytes read.
     read: Arc<AtomicU64>,
-    /// Whether there is a new file already. Then nobody writes to this one any more, but may have until just now.
+    /// Whether the writer has moved on to a new file.
     is_left: bool,
 }
 
-/// What is to be done at the end of the file.
+/// The next action at the end of the file.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) enum Turn {
     /// There may be more later.
     Wait,
-    /// Look once more: it may have grown just before it was left.
+    /// Read once more: the file may have grown just before it was rotated.
     Again,
-    /// It is the same file, which begins anew.
+    /// The file was truncated.
     Emptied,
-    /// It goes on in these files. `None` if nobody knows where this one is, and so whether there were others between.
+    /// The log continues in these files. `None` if the old file is gone, so that files may have
+    /// been missed.
     Left(Option<Vec<PathBuf>>),
 }
 
 impl Followed {
-    /// Opens a file, and gives its text, too.
+    /// Opens a file and also returns a reader for it.
     pub(super) fn open(path: &Path) -> io::Result<(Self, impl Read + Send + use<>)> {
         let file = File::open(path)?;
         let handle = Handle::from_file(file.try_clone()?)?;
@@ -43,12 +44,12 @@ impl Followed {
         Ok((Self { path: path.to_owned(), handle, read, is_left: false }, text))
     }
 
-    /// Where it stands, or stood.
+    /// Returns the path under which the file was opened.
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
 
-    /// What has become of it, now that there is nothing more to read.
+    /// Checks for truncation and rotation once all data has been read.
     pub(super) fn turn(&mut self) -> Turn {
         if self.is_left {
             return Turn::Left(self.later_files());
@@ -56,7 +57,7 @@ impl Followed {
         let Ok(now) = Handle::from_path(&self.path) else { return Turn::Wait };
         let length = now.as_file().metadata().map_or(0, |metadata| metadata.len());
         if now != self.handle {
-            // Whoever writes to the new one has left this one.
+            // Data in the new file shows that the writer has finished the old one.
             self.is_left = length > 0;
             return if self.is_left { Turn::Again } else { Turn::Wait };
         }

@@ -1,27 +1,26 @@
-//! Text into lines, whatever comes: what a line may take of memory is bounded, and one that goes on is waited for.
+//! Line splitting with bounded memory, for input that may still grow.
 
 use std::io::{self, BufRead, ErrorKind};
 
 use memchr::memchr;
 
-/// How long a line may be. Collectors write thousands of records on one.
-pub(super) const BYTES_MAX: usize = 16 << 20;
+use crate::decode::LINE_BYTES_MAX;
 
-/// What is kept for the next line, although this one needed more.
+/// The buffer shrinks to this size after a long line.
 const BYTES_KEPT: usize = 64 << 10;
 
 /// The next piece of a text.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) enum Piece<'a> {
-    /// A line, without its end.
+    /// A line, without its newline.
     Line(&'a [u8]),
-    /// What stands after the end of the last line.
+    /// A last line that has no newline.
     Rest(&'a [u8]),
-    /// A line that is longer than [`BYTES_MAX`]: how long.
+    /// The length of a line that exceeds [`LINE_BYTES_MAX`].
     TooLong(u64),
-    /// Nothing for now.
+    /// Reading would block.
     Later,
-    /// Nothing any more, for now at least.
+    /// The current end of the input.
     End,
 }
 
@@ -29,26 +28,26 @@ pub(super) enum Piece<'a> {
 pub(super) struct Lines {
     text: Box<dyn BufRead + Send>,
     line: Vec<u8>,
-    /// How much of the line has come, also of what was not kept.
+    /// The length of the line so far, including discarded bytes.
     length: u64,
-    is_told: bool,
+    is_returned: bool,
 }
 
 impl Lines {
     pub(super) fn new(text: Box<dyn BufRead + Send>) -> Self {
-        Self { text, line: Vec::new(), length: 0, is_told: false }
+        Self { text, line: Vec::new(), length: 0, is_returned: false }
     }
 
-    /// The next piece. If `goes_on`, what stands after the last line may be the beginning of one.
+    /// Returns the next piece. If `may_grow`, an unterminated line waits for its newline.
     ///
     /// # Errors
     ///
-    /// When the text cannot be read on.
-    pub(super) fn next(&mut self, goes_on: bool) -> io::Result<Piece<'_>> {
-        if self.is_told {
+    /// Fails on an I/O error.
+    pub(super) fn next(&mut self, may_grow: bool) -> io::Result<Piece<'_>> {
+        if self.is_returned {
             self.line.clear();
             self.line.shrink_to(BYTES_KEPT);
-            (self.length, self.is_told) = (0, false);
+            (self.length, self.is_returned) = (0, false);
         }
         loop {
             let there = match self.text.fill_buf() {
@@ -58,33 +57,37 @@ impl Lines {
                 Err(error) => return Err(error),
             };
             if there.is_empty() {
-                if goes_on || self.length == 0 {
+                if may_grow || self.length == 0 {
                     return Ok(Piece::End);
                 }
-                return Ok(self.tell(Piece::Rest));
+                return Ok(self.complete(Piece::Rest));
             }
             let end = memchr(b'\n', there);
             let taken = end.map_or(there.len(), |end| end + 1);
             let kept = &there[..end.unwrap_or(taken)];
             self.length += kept.len() as u64;
-            if self.length <= BYTES_MAX as u64 {
+            if self.length <= LINE_BYTES_MAX as u64 {
                 self.line.extend_from_slice(kept);
             }
             self.text.consume(taken);
             if end.is_some() {
-                return Ok(self.tell(Piece::Line));
+                return Ok(self.complete(Piece::Line));
             }
         }
     }
 
-    /// The line that was told last.
+    /// Returns the last line again.
     pub(super) fn line(&self) -> &[u8] {
         &self.line
     }
 
-    fn tell<'a>(&'a mut self, piece: fn(&'a [u8]) -> Piece<'a>) -> Piece<'a> {
-        self.is_told = true;
-        if self.length > BYTES_MAX as u64 { Piece::TooLong(self.length) } else { piece(&self.line) }
+    fn complete<'a>(&'a mut self, piece: fn(&'a [u8]) -> Piece<'a>) -> Piece<'a> {
+        self.is_returned = true;
+        if self.length > LINE_BYTES_MAX as u64 {
+            Piece::TooLong(self.length)
+        } else {
+            piece(&self.line)
+        }
     }
 }
 
@@ -100,10 +103,10 @@ mod tests {
 
     #[test]
     fn a_line_that_is_too_long_is_passed_and_the_next_one_read() {
-        let long = repeat(b'x').take(BYTES_MAX as u64 + 1);
+        let long = repeat(b'x').take(LINE_BYTES_MAX as u64 + 1);
         let mut lines = lines(long.chain(&b"\nnext\n\nrest"[..]));
-        assert_eq!(lines.next(false).unwrap(), Piece::TooLong(BYTES_MAX as u64 + 1));
-        assert!(lines.line.capacity() <= BYTES_MAX * 2);
+        assert_eq!(lines.next(false).unwrap(), Piece::TooLong(LINE_BYTES_MAX as u64 + 1));
+        assert!(lines.line.capacity() <= LINE_BYTES_MAX * 2);
         for piece in [Piece::Line(b"next"), Piece::Line(b""), Piece::Rest(b"rest"), Piece::End] {
             assert_eq!(lines.next(false).unwrap(), piece);
         }

@@ -1,31 +1,41 @@
-//! What readers have to say beside the lines: in which file each stands, what could not be read, how far they are.
+//! The readers' shared state: file names, unreadable input and progress.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use thiserror::Error;
+use crate::decode::{Problem, Record, Survey};
+use crate::source::Place;
 
-use crate::Place;
-
-/// What the readers of all logs have noted so far. Each has a copy, and all copies are the same.
+/// A shared handle to the state of the readers of all logs.
 #[derive(Clone, Debug, Default)]
 pub struct Notes(Arc<Mutex<Kept>>);
 
 #[derive(Debug, Default)]
 struct Kept {
-    /// Of each log its files, each with the number of lines that were before it.
-    files: Vec<Vec<(u64, String)>>,
+    /// The files of each log.
+    files: Vec<Vec<File>>,
+    unrelated: Survey,
+    unreadable: Survey,
     troubles: Vec<Trouble>,
     trouble_count: u64,
     progress: Progress,
 }
 
-/// How far the readers are.
+#[derive(Debug)]
+struct File {
+    name: String,
+    /// The number of lines in the log's earlier files.
+    lines_before: u64,
+    has_event: bool,
+    is_reversed: bool,
+}
+
+/// The readers' progress.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Progress {
-    /// How many bytes of the files were read, as they are on the disk.
+    /// The number of bytes read from disk.
     pub bytes: u64,
-    /// How many records were somebody else's log.
+    /// The number of records and lines that are not receipts.
     pub others: u64,
 }
 
@@ -34,7 +44,7 @@ pub struct Progress {
 pub struct FileLine {
     /// The file, as it was named.
     pub file: String,
-    /// The line, from 1; `None` if it is about the file.
+    /// The line, counted from 1, or `None` for the whole file.
     pub line: Option<u64>,
 }
 
@@ -47,12 +57,12 @@ impl fmt::Display for FileLine {
     }
 }
 
-/// Something that could not be read.
+/// Input that could not be read.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Trouble {
-    /// Where.
+    /// The location.
     pub at: FileLine,
-    /// What is wrong there.
+    /// The reason.
     pub problem: Problem,
 }
 
@@ -62,82 +72,75 @@ impl fmt::Display for Trouble {
     }
 }
 
-/// Why something could not be read. No value is repeated: it may be a secret.
-#[derive(Clone, PartialEq, Eq, Debug, Error)]
-pub enum Problem {
-    /// A line is broken.
-    #[error("it is no JSON: {0}")]
-    NoJson(String),
-    /// The last line has no end.
-    #[error("the file ends in the middle of this line")]
-    Cut,
-    /// A line is in no encoding that is known.
-    #[error("it is no UTF-8 from byte {0} on")]
-    NoText(usize),
-    /// A line has more than anybody logs.
-    #[error("it has {0} bytes: expected at most {max}", max = super::BYTES_MAX)]
-    TooLong(u64),
-    /// There is a hole in the file.
-    #[error("it begins with {0} zero bytes: what stood there is lost")]
-    Zeros(usize),
-    /// Evidence was logged as text.
-    #[error("it names an event of holdover, but is text: expected an object of JSON")]
-    Text,
-    /// The file ends too early, or there is something else in it.
-    #[error("it cannot be read on: {0}")]
-    Unreadable(String),
-    /// A file was replaced while it was followed, and the old one is gone.
-    #[error("it was replaced: what was last written to the old file may be missing")]
-    Replaced,
-    /// A file was emptied while it was followed.
-    #[error("it was emptied: what was last written before may be missing")]
-    Emptied,
-}
-
 impl Notes {
-    /// How many troubles are kept. All are counted.
+    /// The number of troubles that are stored. All are counted.
     pub const TROUBLES_MAX: usize = 100;
 
     fn kept(&self) -> MutexGuard<'_, Kept> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// In which file a line stands, and which one it is there.
+    /// Returns the file and line of a place.
     pub fn file_line(&self, place: Place) -> FileLine {
         let kept = self.kept();
         let files = kept.files.get(place.source).map_or(&[][..], Vec::as_slice);
-        let file = files.iter().rev().find(|(before, _)| *before < place.line);
-        let Some((before, file)) = file else {
+        let file = files.iter().rev().find(|file| file.lines_before < place.line);
+        let Some(file) = file else {
             return FileLine { file: place.to_string(), line: None };
         };
-        FileLine { file: file.clone(), line: Some(place.line - before) }
+        FileLine { file: file.name.clone(), line: Some(place.line - file.lines_before) }
     }
 
-    /// What could not be read, after the first `known` of them.
+    /// Returns the stored troubles, skipping the first `known`.
     pub fn troubles(&self, known: usize) -> Vec<Trouble> {
         self.kept().troubles.get(known..).unwrap_or_default().to_vec()
     }
 
-    /// How much could not be read.
+    /// Returns the total number of troubles.
     pub fn trouble_count(&self) -> u64 {
         self.kept().trouble_count
     }
 
-    /// How far the readers are.
+    /// Returns the readers' progress.
     pub fn progress(&self) -> Progress {
         self.kept().progress
     }
 
-    /// One more log; says which one it is.
+    /// Returns the files that have yielded no readable event.
+    pub fn files_without_events(&self) -> Vec<String> {
+        self.files(|file| !file.has_event)
+    }
+
+    /// Returns the files that list the newest event first and were read in reverse.
+    pub fn reversed_files(&self) -> Vec<String> {
+        self.files(|file| file.is_reversed)
+    }
+
+    fn files(&self, is_wanted: fn(&&File) -> bool) -> Vec<String> {
+        self.kept().files.iter().flatten().filter(is_wanted).map(|file| file.name.clone()).collect()
+    }
+
+    /// Returns the names in unreadable receipts or, if there are none, in unrelated records.
+    pub fn survey(&self) -> Survey {
+        let kept = self.kept();
+        if kept.unreadable.fields().is_empty() { &kept.unrelated } else { &kept.unreadable }.clone()
+    }
+
+    /// Registers a log and returns its index.
     pub(super) fn begin_log(&self) -> usize {
         let mut kept = self.kept();
         kept.files.push(Vec::new());
         kept.files.len() - 1
     }
 
-    /// The next file of a log, of which so many lines were read already.
+    /// Registers the next file of a log.
     pub(super) fn begin_file(&self, log: usize, lines_before: u64, file: String) {
-        self.kept().files[log].push((lines_before, file));
+        self.kept().files[log].push(File {
+            name: file,
+            lines_before,
+            has_event: false,
+            is_reversed: false,
+        });
     }
 
     pub(super) fn trouble(&self, at: FileLine, problem: Problem) {
@@ -152,9 +155,23 @@ impl Notes {
         self.kept().progress.bytes += bytes;
     }
 
-    pub(super) fn others(&self, count: u64) {
-        if count > 0 {
-            self.kept().progress.others += count;
+    pub(super) fn mark_event(&self, log: usize) {
+        self.kept().files[log].last_mut().expect("a file is open").has_event = true;
+    }
+
+    pub(super) fn mark_reversed(&self, log: usize) {
+        self.kept().files[log].last_mut().expect("a file is open").is_reversed = true;
+    }
+
+    pub(super) fn unreadable(&self, record: &Record<'_>) {
+        self.kept().unreadable.add(record);
+    }
+
+    pub(super) fn unrelated(&self, record: Option<&Record<'_>>) {
+        let mut kept = self.kept();
+        kept.progress.others += 1;
+        if let Some(record) = record {
+            kept.unrelated.add(record);
         }
     }
 }

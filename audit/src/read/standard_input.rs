@@ -1,4 +1,4 @@
-//! Standard input, which may have nothing to say for long: whoever reads it does not wait for it.
+//! Non-blocking standard input.
 
 use std::io::{self, BufRead, Cursor, ErrorKind, Read};
 use std::sync::mpsc::{self, Receiver, TryRecvError};
@@ -6,17 +6,18 @@ use std::thread;
 
 use super::unpack::unpack;
 
-/// How many pieces are read ahead.
+/// The number of chunks that are read ahead.
 const PIECES_MAX: usize = 16;
 
-/// The text that comes in, unpacked; [`ErrorKind::WouldBlock`] if there is nothing for now.
+/// Decompressed standard input. Reads fail with [`ErrorKind::WouldBlock`] while no data is
+/// available.
 pub(super) struct StandardInput {
     pieces: Receiver<io::Result<Vec<u8>>>,
     piece: Cursor<Vec<u8>>,
 }
 
 impl StandardInput {
-    /// Begins to read it, on a thread that ends with it, or with the process.
+    /// Starts a thread that reads until the input ends.
     pub(super) fn open() -> Self {
         let (sender, pieces) = mpsc::sync_channel(PIECES_MAX);
         thread::spawn(move || {
@@ -27,7 +28,7 @@ impl StandardInput {
             loop {
                 let piece = text.fill_buf().map(<[u8]>::to_vec);
                 let length = piece.as_ref().map_or(0, Vec::len);
-                // Nobody may be there any more to hear of it.
+                // The receiver may have been dropped.
                 if sender.send(piece).is_err() || length == 0 {
                     return;
                 }

@@ -1,48 +1,49 @@
-//! Files as they are kept: packed with gzip or zstd, in one piece or in several after each other.
+//! Decompression of gzip and zstd, including concatenated streams.
 
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
 
 use flate2::bufread::MultiGzDecoder;
 use zstd::stream::read::Decoder;
 
-/// How much is read at once.
+use super::utf16::Utf16;
+
+/// The size of one read.
 const BUFFER_BYTES: usize = 64 << 10;
 
-/// What begins like this cannot be read, and how it would be.
-const OTHERS: [(&[u8], &str); 6] = [
-    (b"BZh", "it is packed with bzip2: expected gzip, zstd or text; unpack it with `bzip2 -d`"),
-    (b"\xfd7zXZ\0", "it is packed with xz: expected gzip, zstd or text; unpack it with `xz -d`"),
-    (
-        b"\x04\x22\x4d\x18",
-        "it is packed with lz4: expected gzip, zstd or text; unpack it with `lz4 -d`",
-    ),
-    (b"PK\x03\x04", "it is a zip archive: expected gzip, zstd or text; unpack it with `unzip`"),
-    (b"\xff\xfe", "it is UTF-16 text: expected UTF-8"),
-    (b"\xfe\xff", "it is UTF-16 text: expected UTF-8"),
+/// The magic bytes of unsupported formats, and the command that decompresses each.
+const UNSUPPORTED: [(&[u8], &str); 4] = [
+    (b"BZh", "bzip2 -d"),
+    (b"\xfd7zXZ\0", "xz -d"),
+    (b"\x04\x22\x4d\x18", "lz4 -d"),
+    (b"PK\x03\x04", "unzip"),
 ];
 
-/// The text of a file: whether and how it is packed is seen from its first bytes, and not from its name.
+/// Returns a file's text as UTF-8. The first bytes determine compression and encoding.
 ///
 /// # Errors
 ///
-/// When it is packed in another way, or cannot be read.
+/// Fails on an unsupported archive or an I/O error.
 pub(super) fn unpack(mut file: impl Read + Send + 'static) -> io::Result<Box<dyn BufRead + Send>> {
     let mut head = Vec::new();
     file.by_ref().take(6).read_to_end(&mut head)?;
-    if let Some((_, problem)) = OTHERS.iter().find(|(magic, _)| head.starts_with(magic)) {
-        return Err(io::Error::new(ErrorKind::InvalidData, *problem));
+    if let Some((_, command)) = UNSUPPORTED.iter().find(|(magic, _)| head.starts_with(magic)) {
+        let problem =
+            format!("unsupported archive: expected gzip, zstd or text; run `{command}` first");
+        return Err(io::Error::new(ErrorKind::InvalidData, problem));
     }
-    let is = |magic: &[u8]| head.starts_with(magic);
-    let (is_gzip, is_zstd) = (is(b"\x1f\x8b"), is(b"\x28\xb5\x2f\xfd"));
-    // A mark that says UTF-8 is no part of the text.
-    let skipped = if is(b"\xef\xbb\xbf") { 3 } else { 0 };
-    let whole = Cursor::new(head.split_off(skipped)).chain(file);
-    let whole = BufReader::with_capacity(BUFFER_BYTES, whole);
-    Ok(match (is_gzip, is_zstd) {
-        (true, _) => Box::new(BufReader::with_capacity(BUFFER_BYTES, MultiGzDecoder::new(whole))),
-        (_, true) => Box::new(BufReader::with_capacity(BUFFER_BYTES, Decoder::with_buffer(whole)?)),
-        _ => Box::new(whole),
+    let text = head.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&head).to_vec();
+    let whole = buffered(Cursor::new(text).chain(file));
+    Ok(match head[..] {
+        [0x1f, 0x8b, ..] => buffered(MultiGzDecoder::new(whole)),
+        [0x28, 0xb5, 0x2f, 0xfd, ..] => buffered(Decoder::with_buffer(whole)?),
+        [0xff, 0xfe, ..] => buffered(Utf16::new(whole, u16::from_le_bytes)),
+        [0xfe, 0xff, ..] => buffered(Utf16::new(whole, u16::from_be_bytes)),
+        _ => whole,
     })
+}
+
+fn buffered(input: impl Read + Send + 'static) -> Box<dyn BufRead + Send> {
+    Box::new(BufReader::with_capacity(BUFFER_BYTES, input))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! `holdover audit`: what it finds in logs, and what it says of those that it cannot read.
+//! Tests of `holdover audit`.
 
 use std::fs::{self, OpenOptions};
 use std::io::{BufRead, BufReader, Read, Write};
@@ -19,7 +19,7 @@ const TAKEOVERS: [&str; 2] = [
     r#"{"event":"lease-granted","resource":"routes","worker":"B","epoch":3,"granted_at_ns":9,"expires_at_ns":15}"#,
 ];
 
-/// Writes what the hosts of a run have said into `logs/`.
+/// Writes the receipts of a run to `logs/`.
 fn log(folder: &Path, run: &str) {
     holdover(folder, &["replay", run, "--receipts", "logs"]);
     assert!(folder.join("logs/authority.jsonl").exists());
@@ -79,7 +79,7 @@ fn the_page_shows_what_is_said() {
     fs::copy(plan, folder.path().join("seeds").join(plan.file_name().unwrap())).unwrap();
     let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/audit.md");
     let page = fs::read_to_string(page).unwrap();
-    let tried = page.split("## To try it").nth(1).unwrap().split("\n## ").next().unwrap();
+    let tried = page.split("## Example").nth(1).unwrap().split("\n## ").next().unwrap();
     let mut last = String::new();
     for command in tried.lines().filter_map(|line| line.strip_prefix("holdover ")) {
         let arguments: Vec<_> = command.split(' ').collect();
@@ -113,9 +113,9 @@ fn what_is_left_out_is_named_and_then_nothing_passes() {
     let told = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{told}");
     for part in [
-        "log:2: it is no JSON",
-        "log:4: no event is called `effect-commited`",
-        "of somebody else: 1",
+        "log:2: invalid JSON",
+        "log:4: unknown event `effect-commited`",
+        "1 unrelated line",
         "INCOMPLETE",
     ] {
         assert!(told.contains(part), "no {part:?} in {told}");
@@ -147,7 +147,94 @@ fn standard_input_is_a_log_too() {
     let packed = TAKEOVERS.join("\n");
     child.stdin.take().unwrap().write_all(packed.as_bytes()).unwrap();
     let output = child.wait_with_output().unwrap();
-    assert!(text(&output.stdout).contains("2 events of 1 host;"), "{}", text(&output.stdout));
+    assert!(text(&output.stdout).contains("2 events from 1 host;"), "{}", text(&output.stdout));
+}
+
+/// Writes a log with the team's own names and these fencing tokens.
+fn own_log(folder: &Path, worker: &str, tokens: [u64; 2]) {
+    let line = |token| {
+        let record = serde_json::json!({
+            "event": "write_ok", "job_id": token, "resource": "routes", "worker": worker,
+            "intent_hash": format!("h{token}"), "fencing_token": token,
+        });
+        format!("{record}\n")
+    };
+    fs::write(folder.join("log"), tokens.map(line).concat()).unwrap();
+    let mapping = "fields.operation_id = 'job_id'\nevents.effect-committed = 'write_ok'";
+    fs::write(folder.join("map.toml"), mapping).unwrap();
+}
+
+const MAPPED: [&str; 6] =
+    ["audit", "log", "--map-file", "map.toml", "--map", "epoch=fencing_token"];
+
+#[test]
+fn unknown_names_get_a_suggested_mapping() {
+    let folder = folder();
+    own_log(folder.path(), "A", [41, 42]);
+    let output = holdover(folder.path(), &["audit", "log"]);
+    let report = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(2), "{report}");
+    for part in [
+        "files without events\n  log\n",
+        "--map epoch=fencing_token",
+        "--map effect-committed=write_ok",
+    ] {
+        assert!(report.contains(part), "no {part:?} in {report}");
+    }
+    assert_eq!(holdover(folder.path(), &MAPPED).status.code(), Some(0));
+    is_refused(folder.path(), &["audit", "log", "--map", "epoch"], &["NAME=YOURS"]);
+}
+
+#[test]
+fn the_table_json_and_junit_agree() {
+    let folder = folder();
+    own_log(folder.path(), "A", [42, 41]);
+    let table = text(&holdover(folder.path(), &MAPPED).stdout);
+    let table = table.split_whitespace().collect::<Vec<_>>().join(" ");
+    let report =
+        json(&holdover(folder.path(), &[&MAPPED[..], &["--json", "--junit", "a.xml"]].concat()));
+    let junit = fs::read_to_string(folder.path().join("a.xml")).unwrap();
+    let mut statuses = std::collections::BTreeSet::new();
+    for rule in report["rules"].as_array().unwrap() {
+        let [name, status, reason] =
+            ["invariant", "status", "reason"].map(|key| rule[key].as_str().unwrap());
+        assert!(
+            table.contains(&format!("{name} {} {reason}", status.replace('-', " "))),
+            "{rule}: {table}"
+        );
+        let case = junit
+            .split("<testcase")
+            .find(|case| case.contains(&format!("name=\"{name}\"")))
+            .unwrap();
+        assert_eq!(
+            (case.contains("<failure"), case.contains("<skipped")),
+            (status == "broken", status == "not-checked"),
+            "{case}"
+        );
+        statuses.insert(status);
+    }
+    assert_eq!(statuses.len(), 3);
+    let receipt = &report["findings"][0]["rests_on"][1]["event"]["effect-committed"]["receipt"];
+    assert_eq!((&receipt["intent_hash"], &receipt["version_after"]), (&"h41".into(), &Value::Null));
+}
+
+#[test]
+fn logged_names_stay_text() {
+    let folder = folder();
+    own_log(folder.path(), &format!("\u{1b}[31m\n##[error]{}", " ::error::x".repeat(30)), [42, 41]);
+    let report = text(&holdover(folder.path(), &MAPPED).stdout);
+    assert!(report.contains(r"\u{1b}[31m\n") && !report.contains("##["), "{report}");
+    assert!(!report.lines().any(|line| line.trim_start().starts_with("::")), "{report}");
+}
+
+#[test]
+fn a_log_that_no_rule_could_fail_does_not_pass() {
+    let folder = folder();
+    fs::write(folder.path().join("log"), "event=takeover-complete resource=r worker=B epoch=2")
+        .unwrap();
+    let output = holdover(folder.path(), &["audit", "log"]);
+    assert_eq!(output.status.code(), Some(1));
+    assert!(text(&output.stdout).ends_with("INCOMPLETE no rule could be checked\n"));
 }
 
 #[cfg(unix)]

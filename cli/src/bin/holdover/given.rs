@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::path::Path;
 
+use holdover::events::text::{one_line, shell_word};
 use holdover_cli::near;
 use holdover_model::design::{Design, NAMED};
 
@@ -19,7 +20,7 @@ impl Written {
     /// errors.
     fn read(argument: &str, name: &str) -> Result<Self, Problem> {
         let path = Path::new(name);
-        if path.extension().is_none_or(|extension| extension != "toml") {
+        if path.extension().is_none_or(|extension| !extension.eq_ignore_ascii_case("toml")) {
             let design = Design::named(name).map_err(|error| {
                 match near::word(name, NAMED.iter().map(|(known, _)| *known)) {
                     near if near.is_empty() => format!("{argument}: {error}; or FILE.toml"),
@@ -30,14 +31,18 @@ impl Written {
             let (_, text) = named.expect("a named design has a text");
             return Ok(Self { design, text: Cow::Borrowed(text) });
         }
-        let text = std::fs::read_to_string(name).map_err(|error| {
-            let near = near::file(path);
-            format!("{name}: {error}{near}")
-        })?;
+        let text = crate::text_file::read(path)?;
+        // Every setting defaults to its safe value, so an accidentally empty file would pass.
+        let mut lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
+        if lines.all(|line| line.is_empty() || line.starts_with('#')) {
+            return Err(format!("{name}: the design is empty; expected at least one setting (see `holdover design --help`)").into());
+        }
         let mut design = Design::from_toml(name, &text)?;
         if design.name.is_empty() {
             design.name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         }
+        // Every report prints the name.
+        design.name = one_line(&design.name);
         Ok(Self { design, text: Cow::Owned(text) })
     }
 }
@@ -50,7 +55,7 @@ pub(crate) fn design(argument: &str, name: &str) -> Result<Design, Problem> {
 /// The design argument and the `--demand` flag.
 #[derive(clap::Args)]
 pub(crate) struct DesignFlags {
-    /// A built-in design name or a .toml file.
+    /// A built-in design name or a .toml file of at most 1 MiB.
     #[arg(value_name = "NAME|FILE")]
     design: String,
     /// Override a guarantee that the design claims, for example fenced-from=grant. Repeatable.
@@ -81,6 +86,6 @@ impl DesignFlags {
     /// Formats these flags as command-line arguments.
     pub(crate) fn as_arguments(&self) -> String {
         let demands = self.demand.iter().map(|demand| format!(" --demand {demand}"));
-        std::iter::once(self.design.clone()).chain(demands).collect()
+        std::iter::once(shell_word(&self.design)).chain(demands).collect()
     }
 }

@@ -10,6 +10,7 @@ mod graph;
 mod reference;
 mod repair;
 mod search;
+mod text_file;
 mod zoo;
 
 use std::process::ExitCode;

@@ -1,22 +1,25 @@
-//! An audit for programs.
+//! The JSON report of an audit.
 
-use holdover_audit::read::Notes;
-use holdover_audit::{Finding, Verdict, Witness};
+use holdover_audit::{Finding, Gap, RuleResult, Verdict};
 use holdover_model::event::line::Field;
 use serde_json::{Value, json};
 
+use super::cited::Cited;
 use super::outcome::Outcome;
 use super::words;
 
-/// What `--json` prints.
+/// Returns the object that `--json` prints.
 pub(super) fn report(outcome: &Outcome) -> Value {
     let Outcome { design, report, notes, copies, .. } = outcome;
     let counts = &report.counts;
     let at = |place| notes.file_line(place).to_string();
-    let refused = report.refused.iter().map(|(place, error)| (at(*place), error.to_string()));
-    let troubles = notes.troubles(0).into_iter();
-    let troubles = troubles.map(|trouble| (trouble.at.to_string(), trouble.problem.to_string()));
-    let left_out = refused.chain(troubles).map(|(at, why)| json!({ "at": at, "why": why }));
+    let cited = outcome.cited();
+    let left_out =
+        outcome.unread().into_iter().map(|(at, why)| json!({ "at": at.to_string(), "why": why }));
+    let unrecognised = outcome.survey().map(|survey| {
+        let mapping = survey.suggestions().into_iter().map(|(key, value)| format!("{key}={value}"));
+        json!({ "fields": survey.fields(), "events": survey.events(), "suggested_mapping": mapping.collect::<Vec<_>>() })
+    });
     let unjudged = report.unjudged.iter().map(|unjudged| {
         json!({
             "invariant": unjudged.invariant,
@@ -30,14 +33,14 @@ pub(super) fn report(outcome: &Outcome) -> Value {
         json!({
             "explanation": unfinished.explanation,
             "subject": unfinished.subject,
-            "last": witness(&unfinished.last, notes),
+            "last": cited.json(&unfinished.last),
         })
     });
     let unknown = report.unknown.iter().map(|unknown| {
         json!({
             "operation_id": unknown.operation_id,
-            "attempt_id": unknown.attempt_id,
-            "since": witness(&unknown.since, notes),
+            "attempt_id": outcome.citations.fields(&unknown.since).get(Field::AttemptId),
+            "since": cited.json(&unknown.since),
             "lines_since": unknown.lines_since,
             "age_ns": unknown.age_ns,
         })
@@ -55,15 +58,21 @@ pub(super) fn report(outcome: &Outcome) -> Value {
         });
         json!({ "wrong": wrong, "unjudged": model.unjudged() })
     });
-    let copies = copies.iter().map(|(copy, of)| json!({ "file": copy, "of": of }));
+    let copies = copies
+        .iter()
+        .map(|(copy, of)| json!({ "file": copy.to_string_lossy(), "of": of.to_string_lossy() }));
     json!({
         "version": env!("CARGO_PKG_VERSION"),
         "design": design.name,
         "waits_as_designed": outcome.waits_as_designed,
         "verdict": outcome.standing().as_str(),
+        "rules": outcome.rules.iter().map(rule).collect::<Vec<_>>(),
+        "files_without_events": notes.files_without_events(),
+        "reversed_files": notes.reversed_files(),
+        "unrecognised": unrecognised,
         "broken": report.broken,
         "undetermined": report.undetermined,
-        "findings": report.findings.iter().map(|one| finding(one, notes)).collect::<Vec<_>>(),
+        "findings": report.findings.iter().map(|one| finding(one, cited)).collect::<Vec<_>>(),
         "unjudged": unjudged.collect::<Vec<_>>(),
         "model": model,
         "left_out_count": outcome.left_out(),
@@ -82,7 +91,8 @@ pub(super) fn report(outcome: &Outcome) -> Value {
 }
 
 /// One finding, as it is in the report.
-pub(super) fn finding(finding: &Finding, notes: &Notes) -> Value {
+pub(super) fn finding(finding: &Finding, cited: Cited<'_>) -> Value {
+    let notes = cited.notes;
     let unordered = match &finding.verdict {
         Verdict::Undetermined { unordered: Some((one, other)) } => {
             json!([notes.file_line(*one).to_string(), notes.file_line(*other).to_string()])
@@ -95,16 +105,22 @@ pub(super) fn finding(finding: &Finding, notes: &Notes) -> Value {
         "explanation": finding.explanation,
         "subject": finding.subject,
         "unordered": unordered,
-        "rests_on": finding.rests_on.iter().map(|one| witness(one, notes)).collect::<Vec<_>>(),
+        "rests_on": finding.rests_on.iter().map(|one| cited.json(one)).collect::<Vec<_>>(),
     })
 }
 
-fn witness(witness: &Witness, notes: &Notes) -> Value {
+fn rule(rule: &RuleResult) -> Value {
+    let needs = rule.gaps.iter().filter_map(|gap| match gap {
+        Gap::Event(event) => Some(json!({ "event": event, "field": null })),
+        Gap::Field(event, field) => Some(json!({ "event": event, "field": field.as_str() })),
+        _ => None,
+    });
     json!({
-        "at": notes.file_line(witness.place).to_string(),
-        "host": words::host(witness, notes),
-        "at_ns": witness.at_ns,
-        "says": witness.event.to_string(),
-        "event": witness.event,
+        "invariant": rule.invariant,
+        "status": words::status(rule).replace(' ', "-"),
+        "reason": words::reason(rule),
+        "violations": rule.violations,
+        "could_fail": rule.could_fail,
+        "needs": needs.collect::<Vec<_>>(),
     })
 }

@@ -1,5 +1,7 @@
-//! `holdover audit`: what production recorded, judged by what a sweep is judged by.
+//! `holdover audit`: checks production logs against the built-in invariants.
 
+mod cases;
+mod cited;
 mod data;
 mod model;
 mod outcome;
@@ -14,8 +16,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
+use cited::Cited;
+use holdover::events::text::one_line;
+use holdover_audit::decode::Mapping;
 use holdover_audit::read::{Log, Logs, Notes, OpenError, Progress};
-use holdover_audit::{Audit, Finding, Report, Step, Verdict as Certainty};
+use holdover_audit::{
+    Audit, Citations, Conclusion, Finding, RuleResult, Step, Verdict as Certainty,
+};
 use holdover_cli::cases::CaseFiles;
 use holdover_cli::near;
 use holdover_cli::picture::Pictures;
@@ -25,52 +32,62 @@ use outcome::{Outcome, Standing};
 use crate::progress::Watch;
 use crate::{Problem, Verdict, interrupt};
 
-/// The design whose claims are taken if nobody says another.
+/// The default for `--design`.
 const SAFE: &str = "push-before-ready";
 
-/// How long a file that is followed may have grown before anybody looks.
+/// The longest interval between two polls of a followed file.
 const PAUSE_MAX: Duration = Duration::from_millis(100);
 
-/// Judges what production recorded, by the same rules as a sweep.
+/// Check production logs against the same rules as a sweep.
 ///
-/// Reads JSON Lines, as they are or packed with gzip or zstd: those that holdover writes, those of tracing and other
-/// loggers, and log records of OpenTelemetry. Which event came first is known from the evidence itself, and never from
-/// clocks; what rests on an order that nobody knows is undetermined.
+/// Reads JSON, logfmt and CSV, plain or compressed with gzip or zstd. Container, journald, cloud
+/// and OTLP envelopes are removed automatically. A line may have up to 16 MiB. Each rule is
+/// reported as holds, broken or not checked.
 ///
-/// Exit code 0: nothing is broken, and all of it could be judged. 1: something is broken or undetermined, or a line
-/// could not be read. 2: the input was wrong, or has no evidence.
+/// Exit codes: 0 if no checked rule is broken and every receipt was read; 1 if a rule is broken or
+/// the audit is incomplete; 2 if the input is invalid or has no events.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
-  holdover audit receipts/                             all logs in a folder
-  holdover audit --design ours.toml a.jsonl b.jsonl.gz by what your design claims
-  kubectl logs -l app=worker | holdover audit -        what comes in
-  holdover audit --follow /var/log/app/receipts.jsonl  as it grows")]
+  holdover audit receipts/                             check all logs in a directory
+  holdover audit --design ours.toml a.jsonl b.csv.gz   check your design's guarantees
+  holdover audit --map epoch=fencing_token app.log     use your own field names
+  kubectl logs deploy/store | holdover audit -         read standard input
+  holdover audit --follow /var/log/app/receipts.jsonl  follow a growing file")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of its own")]
 pub(crate) struct Arguments {
-    /// Files, folders with files, or - for standard input.
+    /// Log files, directories, or - for standard input.
     #[arg(value_name = "FILE|DIR|-", required = true)]
     files: Vec<PathBuf>,
-    /// The design whose claims have to hold: a name, or a file that ends in .toml.
+    /// The design whose guarantees are checked: a built-in name or a .toml file.
     #[arg(long, value_name = "NAME|FILE")]
     design: Option<String>,
-    /// Take it for known that in your system people wait for each other as the design says. Without `order` in the lines
-    /// more is certain then, as long as that is true.
+    /// Map a built-in field or event to your name for it. Can be repeated.
+    ///
+    /// Examples: `epoch=lease.token`, `effect-committed=write_ok`. `ignore=NAME` skips an event that
+    /// is not a receipt, and `default-event=EVENT` applies to records that name no event.
+    #[arg(long, value_name = "NAME=YOURS")]
+    map: Vec<String>,
+    /// Read mappings from a TOML file with `[fields]` and `[events]` tables (at most 1 MiB).
+    #[arg(long, value_name = "FILE")]
+    map_file: Option<PathBuf>,
+    /// Assume that the system waits as the design says, for example for the fence before a
+    /// takeover. This decides more findings in logs without `order`.
     #[arg(long, requires = "design")]
     as_designed: bool,
-    /// Also ask whether the system can be what the design describes: each event has to be a step that its role can take
-    /// under it. The first one that is not is named, with what the design allows there.
+    /// Also check that the design allows every event, and report the first one that it does not.
     #[arg(long, requires = "design")]
     against_model: bool,
-    /// Take it for known that nothing was going on any more when the logs end, as after a service was drained: then what
-    /// is unfinished is broken.
+    /// Assume that the system was idle when the logs end, so that unfinished operations are
+    /// violations.
     #[arg(long, conflicts_with = "follow")]
     at_rest: bool,
-    /// Read on as the files grow, also when they are rotated, and say at once what is found. Ctrl-C ends it with a
-    /// report.
+    /// Follow the files through growth and rotation, and print findings immediately. Ctrl-C prints
+    /// the report.
     #[arg(long, short)]
     follow: bool,
-    /// Print one JSON object instead of text; with --follow one for each finding, too, and each on a line.
+    /// Print JSON instead of text. With --follow, print one line per finding and one for the
+    /// report.
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -82,7 +99,7 @@ pub(crate) struct Arguments {
 pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     let design = crate::design("--design", arguments.design.as_deref().unwrap_or(SAFE))?;
     arguments.cases.check()?;
-    let opened = Logs::open(&arguments.files, arguments.follow);
+    let opened = Logs::open_mapped(&arguments.files, arguments.follow, mapping(arguments)?);
     let Logs { logs, notes, bytes, copies } = opened.map_err(missing)?;
     let is_default = arguments.design.is_none();
     holdover_cli::note(&format!(
@@ -90,7 +107,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         env!("CARGO_PKG_VERSION"),
         design.name,
         logs.len(),
-        if arguments.follow { " following: Ctrl-C ends it with a report" } else { "" },
+        if arguments.follow { " (following; press Ctrl-C for the report)" } else { "" },
     ));
     let stop = interrupt::flag()?;
     let model = arguments.against_model.then(|| Rc::new(RefCell::new(Model::new(&design))));
@@ -103,19 +120,24 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     if arguments.at_rest {
         audit = audit.ending_at_rest();
     }
-    let (report, was_stopped) = if arguments.follow {
+    let (Conclusion { report, mut rules, citations, .. }, was_stopped) = if arguments.follow {
         (follow(audit, &notes, arguments.json, &stop), false)
     } else {
         judge(audit, &notes, bytes, &stop)
     };
+    if was_stopped || notes.trouble_count() > 0 {
+        rules.iter_mut().for_each(RuleResult::mark_unread_input);
+    }
     let waits_as_designed = arguments.as_designed;
-    // The audit is over, and its logs with it.
+    // The logs held the other references, and were dropped with the audit.
     let model = model.and_then(Rc::into_inner).map(RefCell::into_inner);
     let outcome = Outcome {
         design,
         is_default,
         waits_as_designed,
         report,
+        rules,
+        citations,
         model,
         notes,
         copies,
@@ -137,17 +159,31 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     let first = outcome.report.findings.first();
     let trace = |first| picture::of(first, &outcome);
     arguments.pictures.write_found(first, trace, "nothing was found")?;
-    arguments.cases.write(|| outcome.cases())?;
+    arguments.cases.write(|| cases::of(&outcome))?;
     match outcome.standing() {
         Standing::Holds => Ok(Verdict::Holds),
-        Standing::NoEvidence if !arguments.follow => Err(words::no_evidence(&outcome).into()),
+        Standing::NoEvidence if !arguments.follow => Err(words::NO_EVIDENCE.into()),
         Standing::NoEvidence | Standing::Broken | Standing::OtherSystem | Standing::Incomplete => {
             Ok(Verdict::Found)
         }
     }
 }
 
-/// Names what is missing, each with what may have been meant.
+fn mapping(arguments: &Arguments) -> Result<Mapping, Problem> {
+    let mut mapping = match &arguments.map_file {
+        Some(file) => Mapping::from_toml(&file.to_string_lossy(), &crate::text_file::read(file)?)?,
+        None => Mapping::default(),
+    };
+    for entry in &arguments.map {
+        let (key, value) = entry.split_once('=').ok_or_else(|| {
+            format!("--map {entry}: expected NAME=YOURS, such as epoch=fencing_token; use --map-file for a file")
+        })?;
+        mapping.insert(key, value).map_err(|error| format!("--map {entry}: {error}"))?;
+    }
+    Ok(mapping)
+}
+
+/// Lists the missing files, with suggestions for misspelt names.
 fn missing(error: OpenError) -> Problem {
     let OpenError::Missing(files) = error else { return error.into() };
     let each = files.iter().map(|(file, error)| {
@@ -157,13 +193,13 @@ fn missing(error: OpenError) -> Problem {
     each.collect::<Vec<_>>().join("; ").into()
 }
 
-/// Reads to the end, and says whether it was stopped before that.
+/// Reads to the end. Also returns whether the audit was interrupted.
 fn judge(
     mut audit: Audit<Held<Log>>,
     notes: &Notes,
     bytes: u64,
     stop: &AtomicBool,
-) -> (Report, bool) {
+) -> (Conclusion, bool) {
     const MIB: u64 = 1 << 20;
     let watch = Watch::counting();
     let (mut found, mut pause) = (0, Pause::default());
@@ -180,63 +216,69 @@ fn judge(
         watch.count("MiB", notes.progress().bytes / MIB, bytes.div_ceil(MIB), remark);
     };
     watch.finish();
-    (audit.finish(), was_stopped)
+    (audit.conclude(), was_stopped)
 }
 
 fn progress_remark(found: usize) -> String {
     if found == 0 { "nothing found so far".into() } else { format!("{found} found so far") }
 }
 
-/// Reads on until somebody stops it, and says at once what there is to say.
-fn follow(mut audit: Audit<Held<Log>>, notes: &Notes, as_json: bool, stop: &AtomicBool) -> Report {
+/// Reads until interrupted, printing findings as they occur.
+fn follow(
+    mut audit: Audit<Held<Log>>,
+    notes: &Notes,
+    as_json: bool,
+    stop: &AtomicBool,
+) -> Conclusion {
     let (mut troubles, mut pause) = (0, Pause::default());
     let mut said: BTreeMap<_, u64> = BTreeMap::new();
     let of = |finding: &Finding| (finding.invariant, finding.verdict == Certainty::Broken);
-    let say = |finding: &Finding| {
+    let say = |finding: &Finding, citations: &Citations| {
+        let cited = Cited { notes, citations };
         if as_json {
-            crate::say(&data::finding(finding, notes).to_string());
+            crate::say(&data::finding(finding, cited).to_string());
         } else {
-            crate::say(holdover_cli::page().lines(&words::finding(finding, notes)).trim_end());
+            crate::say(holdover_cli::page().lines(&words::finding(finding, cited)).trim_end());
         }
     };
     while !stop.load(Ordering::Relaxed) {
         let news = audit.step();
         for trouble in notes.troubles(troubles) {
             troubles += 1;
-            holdover_cli::note(&trouble.to_string());
+            holdover_cli::note(&one_line(&trouble.to_string()));
         }
         match news {
             Step::Found(finding) => {
                 *said.entry(of(&finding)).or_default() += 1;
-                say(&finding);
+                say(&finding, audit.citations());
             }
             Step::Refused(place, error) => {
-                holdover_cli::note(&format!("{}: {error}", notes.file_line(place)));
+                holdover_cli::note(&one_line(&format!("{}: {error}", notes.file_line(place))));
             }
             Step::Going => {}
             Step::Waiting => pause.rest(notes),
             Step::Done => break,
         }
     }
-    let report = audit.finish();
-    // Some of it is certain only now that no more will come.
-    for finding in &report.findings {
+    let conclusion = audit.conclude();
+    // Some findings are only decided at the end.
+    for finding in &conclusion.report.findings {
         match said.get_mut(&of(finding)) {
             Some(count @ 1..) => *count -= 1,
-            _ => say(finding),
+            _ => say(finding, &conclusion.citations),
         }
     }
-    report
+    conclusion
 }
 
-/// Waits for files to grow: each time a little longer, as long as nobody reads anything.
+/// Exponential backoff while no file grows.
 #[derive(Default)]
 struct Pause {
     length: Duration,
     known: Read,
 }
 
-/// How much was read: what is passed over counts, too.
+/// The readers' progress, including unreadable lines.
 type Read = (Progress, u64);
 
 impl Pause {

@@ -1,25 +1,28 @@
-//! What came of an audit: the report, what could not be read, and what both mean together.
+//! The overall verdict of an audit.
 
 use std::path::PathBuf;
 
-use holdover::report::case::{Came, Case};
-use holdover_audit::read::Notes;
-use holdover_audit::{Report, Verdict};
+use holdover_audit::decode::Survey;
+use holdover_audit::read::{FileLine, Notes};
+use holdover_audit::{Citations, Report, RuleResult};
 use holdover_model::design::Design;
-use holdover_model::invariant::InvariantId;
+use holdover_model::event::EventKind;
+use holdover_model::event::line::LineError;
 
+use super::cited::Cited;
 use super::model::Model;
-use super::words;
 
-/// All that there is to say.
+/// The input of every report format.
 pub(super) struct Outcome {
     pub(super) design: Design,
-    /// Whether nobody has said whose claims have to hold.
+    /// Whether `--design` was omitted.
     pub(super) is_default: bool,
-    /// Whether it was taken for known that the system waits as its design does.
+    /// Whether `--as-designed` was given.
     pub(super) waits_as_designed: bool,
     pub(super) report: Report,
-    /// What the logs have shown of the design, if that was asked.
+    pub(super) rules: Vec<RuleResult>,
+    pub(super) citations: Citations,
+    /// The result of `--against-model`.
     pub(super) model: Option<Model>,
     pub(super) notes: Notes,
     /// Files that were not read, with those of which they are copies.
@@ -27,23 +30,23 @@ pub(super) struct Outcome {
     pub(super) was_stopped: bool,
 }
 
-/// What it comes to.
+/// The overall verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Standing {
-    /// Nothing is broken, and nothing was left out.
+    /// At least one rule was checked, none is broken, and every receipt was read.
     Holds,
     /// An invariant is broken.
     Broken,
     /// No invariant is broken, but the system is not what the design describes.
     OtherSystem,
-    /// Nothing is known to be broken, but something is undetermined or was left out.
+    /// No violation is proven, but the logs do not earn a pass.
     Incomplete,
-    /// There was nothing to judge.
+    /// The logs have no events.
     NoEvidence,
 }
 
 impl Standing {
-    /// The same in a word.
+    /// Returns the value of `verdict` in JSON.
     pub(super) fn as_str(self) -> &'static str {
         match self {
             Self::Holds => "holds",
@@ -62,67 +65,56 @@ impl Outcome {
             Standing::Broken
         } else if self.model.as_ref().is_some_and(|model| model.wrong.is_some()) {
             Standing::OtherSystem
-        } else if !self.report.undetermined.is_empty() || !is_whole {
-            Standing::Incomplete
-        } else if self.report.counts.events.is_empty() {
+        } else if self.report.counts.events.is_empty() && !self.was_stopped {
             Standing::NoEvidence
+        } else if !self.report.undetermined.is_empty() || !is_whole || !self.has_checked_any_rule()
+        {
+            Standing::Incomplete
         } else {
             Standing::Holds
         }
     }
 
-    /// How much could not be read.
+    /// Returns the number of lines that could not be read.
     pub(super) fn left_out(&self) -> u64 {
         self.report.counts.refused + self.notes.trouble_count()
     }
 
-    /// A case for each invariant, and one for whether all could be read.
-    pub(super) fn cases(&self) -> Vec<Case> {
-        let group = format!("{}.audit", self.design.name);
-        let of_invariant =
-            |id: &InvariantId| Case::new(&group, id.as_str(), id.holds_when(), self.came(*id));
-        let read = match (self.left_out(), self.was_stopped) {
-            (0, false) => Came::Passed,
-            (0, true) => Came::failed("it was stopped"),
-            (count, _) => Came::Failed {
-                why: format!("{count} could not be read"),
-                text: words::left_out(self),
-                file: None,
-            },
-        };
-        let meaning = "Every line of the logs could be read.";
-        let whole = Case::new(&group, "whole", meaning, read);
-        let described = self.model.as_ref().map(|model| {
-            let came = match &model.wrong {
-                Some((place, wrong)) => Came::Failed {
-                    why: wrong.to_string(),
-                    text: format!("{}: {wrong}\n", self.notes.file_line(*place)),
-                    file: None,
-                },
-                None => Came::Passed,
+    /// Returns the location and reason of the first lines that could not be read.
+    pub(super) fn unread(&self) -> Vec<(FileLine, String)> {
+        let refused = self.report.refused.iter().map(|(place, error)| {
+            let advice = "looks like a receipt; name its event with --map";
+            let why = match error {
+                LineError::NoEvent => format!("{advice} event=FIELD or --map default-event=EVENT"),
+                LineError::UnknownEvent { name } => {
+                    format!("unknown event `{name:.80}` {advice} EVENT=NAME, or skip it with --map ignore=NAME")
+                }
+                error => error.to_string(),
             };
-            Case::new(&group, "model", "The system can be what the design describes.", came)
+            (self.notes.file_line(*place), why)
         });
-        InvariantId::ALL.iter().map(of_invariant).chain([whole]).chain(described).collect()
+        let troubles = self
+            .notes
+            .troubles(0)
+            .into_iter()
+            .map(|trouble| (trouble.at, trouble.problem.to_string()));
+        let mut unread: Vec<_> = refused.chain(troubles).collect();
+        unread.sort();
+        unread
     }
 
-    fn came(&self, invariant: InvariantId) -> Came {
-        let Report { findings, unjudged, .. } = &self.report;
-        let of_it = || findings.iter().filter(|finding| finding.invariant == invariant);
-        let broken = of_it().find(|finding| finding.verdict == Verdict::Broken);
-        if let Some(first) = broken.or_else(|| of_it().next()) {
-            let told = of_it().map(|finding| words::finding(finding, &self.notes));
-            let why = match first.verdict {
-                Verdict::Broken => first.explanation.clone(),
-                Verdict::Undetermined { .. } => {
-                    format!("undetermined: perhaps {}", first.explanation)
-                }
-            };
-            return Came::Failed { why, text: told.collect(), file: None };
-        }
-        match unjudged.iter().find(|unjudged| unjudged.invariant == invariant) {
-            Some(unjudged) => Came::Skipped { why: words::unjudged(unjudged, &self.notes) },
-            None => Came::Passed,
-        }
+    pub(super) fn has_checked_any_rule(&self) -> bool {
+        self.rules.iter().any(|rule| rule.could_fail)
+    }
+
+    /// Returns the names in unrecognised records, if a mapping might help.
+    pub(super) fn survey(&self) -> Option<Survey> {
+        let counts = &self.report.counts;
+        let has_effects = counts.events.contains_key(&EventKind::EffectCommitted);
+        (counts.refused > 0 || !has_effects).then(|| self.notes.survey())
+    }
+
+    pub(super) fn cited(&self) -> Cited<'_> {
+        Cited { notes: &self.notes, citations: &self.citations }
     }
 }

@@ -1,21 +1,22 @@
-//! A finding for the eyes: the lines on which it rests, as a timeline.
+//! The timeline of the lines that a finding rests on.
 
 use holdover::trace::Trace;
 use holdover_audit::Finding;
 
 use super::outcome::Outcome;
-use super::words;
 
 /// The trace of a finding.
 pub(super) fn of(finding: &Finding, outcome: &Outcome) -> Trace {
     let notes = &outcome.notes;
-    let host = |witness| words::host(witness, notes);
+    let host = |witness| outcome.cited().host(witness);
     let events = finding.rests_on.iter().map(|witness| (host(witness), witness.event.clone()));
     let events: Vec<_> = events.collect();
     let design = &outcome.design.name;
     let mut trace = Trace::recorded(design, &events, finding.invariant, &finding.explanation);
     for (witness, event) in finding.rests_on.iter().zip(&mut trace.events) {
-        event.text = format!("{} ({})", event.text, notes.file_line(witness.place));
+        event.fields = serde_json::json!(outcome.citations.fields(witness));
+        event.text =
+            format!("{} ({})", outcome.cited().text(witness), notes.file_line(witness.place));
     }
     trace
 }

@@ -1,191 +1,242 @@
-//! An audit for people: each finding with the lines that it rests on, then what there is to know beside that.
+//! The text report of an audit. Every line with logged text goes through [`block`], which escapes it.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::time::Duration;
 
-use holdover_audit::read::Notes;
-use holdover_audit::{Finding, Unjudged, Verdict, Witness};
+use holdover::events::text::{one_line, shell_word};
+use holdover_audit::{Finding, RuleResult, RuleStatus, Verdict};
 use holdover_cli::progress::roughly;
+use holdover_model::invariant::InvariantId;
 
+use super::cited::Cited;
 use super::outcome::{Outcome, Standing};
 
-/// How many of a kind are shown. JSON has more.
+/// The number of entries shown per section. The JSON report has more.
 const SHOWN_MAX: usize = 10;
 
-/// Who has said something; a host that no line names is called as its file.
-pub(super) fn host(witness: &Witness, notes: &Notes) -> String {
-    witness.host.clone().unwrap_or_else(|| notes.file_line(witness.place).file)
-}
+pub(super) const NOTHING_CHECKED: &str = "no rule could be checked";
 
-/// A finding and all that it rests on.
-pub(super) fn finding(finding: &Finding, notes: &Notes) -> String {
-    let Finding { invariant, verdict, explanation, rests_on, .. } = finding;
-    let (head, perhaps) =
-        if *verdict == Verdict::Broken { ("BROKEN", "") } else { ("UNDETERMINED", "perhaps ") };
-    let mut text = format!("{head} {invariant}: {perhaps}{explanation}\n");
-    let _ = writeln!(text, "  It demands: {}", invariant.holds_when());
-    if let Verdict::Undetermined { unordered } = verdict {
-        let which = unordered.map_or_else(
-            || "It rests on an order that nobody knows.".to_owned(),
-            |(one, other)| {
-                let (one, other) = (notes.file_line(one), notes.file_line(other));
-                format!("Nobody can say which was first, {one} or {other}.")
-            },
-        );
-        let _ = writeln!(text, "  {which} With `order` in the lines it would be known.");
-    }
-    let lines = rests_on.iter().map(|one| (notes.file_line(one.place).to_string(), one));
-    let lines: Vec<_> = lines.collect();
-    let width = lines.iter().map(|(at, _)| at.chars().count()).max().unwrap_or(0);
-    for (at, witness) in &lines {
-        let host = witness.host.as_ref().map_or_else(String::new, |host| format!("{host}: "));
-        let _ = writeln!(text, "  {at:width$}  {host}{}", witness.event);
-    }
-    text + "\n"
-}
-
-/// The findings, those that are certain first.
-pub(super) fn findings(outcome: &Outcome) -> String {
-    let all = &outcome.report.findings;
-    let (broken, undetermined): (Vec<_>, Vec<_>) =
-        all.iter().partition(|finding| finding.verdict == Verdict::Broken);
-    let mut text = String::new();
-    for of_kind in [broken, undetermined] {
-        for one in of_kind.iter().take(SHOWN_MAX) {
-            text.push_str(&finding(one, &outcome.notes));
-        }
-        if let Some(more) = of_kind.len().checked_sub(SHOWN_MAX).filter(|more| *more > 0) {
-            let _ = writeln!(text, "{more} more like these are in the output of --json\n");
-        }
-    }
-    text
-}
-
-/// A heading and what stands below it, if there is anything; `count` is how many there are.
-fn section(heading: &str, count: u64, lines: impl Iterator<Item = String>) -> String {
-    let lines: Vec<_> = lines.take(SHOWN_MAX).collect();
+/// Formats a heading with indented lines, or nothing if there are no lines.
+fn block(heading: &str, lines: impl IntoIterator<Item = String>) -> String {
+    let lines: Vec<_> = lines.into_iter().map(|line| one_line(&line)).collect();
     if lines.is_empty() {
         return String::new();
     }
-    let mut text = format!("{heading}\n");
-    for line in &lines {
-        let _ = writeln!(text, "  {line}");
-    }
-    if let Some(more) = count.checked_sub(lines.len() as u64).filter(|more| *more > 0) {
-        let _ = writeln!(text, "  and {more} more");
-    }
-    text + "\n"
+    format!("{}\n  {}\n\n", one_line(heading), lines.join("\n  "))
 }
 
-/// What could not be judged, and which field it would take.
-pub(super) fn unjudged(unjudged: &Unjudged, notes: &Notes) -> String {
-    let Unjudged { event, field, lines, first, .. } = unjudged;
-    let first = first.map_or_else(String::new, |at| format!(", first {}", notes.file_line(at)));
-    match field {
-        Some(field) => format!("{lines} of {event} lack `{}`{first}", field.as_str()),
-        None if *lines == 0 => format!("there is no {event}"),
-        None => format!("{lines} of {event} are missing{first}"),
+/// Formats a block with the first few of `count` lines.
+fn section(heading: &str, count: u64, lines: impl Iterator<Item = String>) -> String {
+    let more = count.saturating_sub(SHOWN_MAX as u64);
+    block(heading, lines.take(SHOWN_MAX).chain((more > 0).then(|| format!("and {more} more"))))
+}
+
+fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// Formats a finding with the lines that it rests on.
+pub(super) fn finding(finding: &Finding, cited: Cited<'_>) -> String {
+    let Finding { invariant, verdict, explanation, rests_on, .. } = finding;
+    let at = |place| cited.notes.file_line(place).to_string();
+    let doubt = match verdict {
+        Verdict::Broken => None,
+        Verdict::Undetermined { unordered: Some((one, other)) } => Some(format!(
+            "The order of {} and {} is unknown. Log `order` to decide it.",
+            at(*one),
+            at(*other)
+        )),
+        Verdict::Undetermined { unordered: None } => Some(
+            "A missing or redelivered line could also explain this. Log `order` and the events \
+             that the rule needs to decide it."
+                .into(),
+        ),
+    };
+    let heading = match doubt {
+        None => format!("BROKEN {invariant}: {explanation}"),
+        Some(_) => format!("UNDETERMINED {invariant}: possibly {explanation}"),
+    };
+    let width = rests_on.iter().map(|witness| at(witness.place).chars().count()).max().unwrap_or(0);
+    let lines = rests_on.iter().map(|witness| {
+        let host = witness.host.as_ref().map_or_else(String::new, |host| format!("{host}: "));
+        format!("{:width$}  {host}{}", at(witness.place), cited.text(witness))
+    });
+    block(
+        &heading,
+        [format!("Rule: {}", invariant.holds_when())].into_iter().chain(doubt).chain(lines),
+    )
+}
+
+/// Formats the first few findings of each verdict, and at least one for every rule.
+pub(super) fn findings(outcome: &Outcome) -> String {
+    let all = &outcome.report.findings;
+    let mut shown = Vec::new();
+    for is_broken in [true, false] {
+        let mut rules = Vec::new();
+        for one in all.iter().filter(|one| (one.verdict == Verdict::Broken) == is_broken) {
+            if rules.len() < SHOWN_MAX || !rules.contains(&one.invariant) {
+                rules.push(one.invariant);
+                shown.push(finding(one, outcome.cited()));
+            }
+        }
+    }
+    if shown.len() < all.len() {
+        shown.push(format!("--json lists {} more\n\n", all.len() - shown.len()));
+    }
+    shown.concat()
+}
+
+pub(super) fn status(rule: &RuleResult) -> &'static str {
+    match rule.status() {
+        RuleStatus::Holds => "holds",
+        RuleStatus::Broken => "broken",
+        _ => "not checked",
     }
 }
 
-/// What could not be read, line by line.
+/// Explains a rule's status. The text is empty if the rule holds.
+pub(super) fn reason(rule: &RuleResult) -> String {
+    if rule.violations > 0 {
+        return counted(rule.violations, "violation");
+    }
+    let gaps: Vec<_> = rule.gaps.iter().map(ToString::to_string).collect();
+    let needs: Vec<_> = gaps.iter().filter_map(|gap| gap.strip_prefix("needs ")).collect();
+    let partly = (rule.could_fail && !gaps.is_empty()).then(|| "partial check only".to_owned());
+    let others = gaps.iter().filter(|gap| !gap.starts_with("needs ")).cloned();
+    let needs = (!needs.is_empty()).then(|| format!("needs {}", needs.join(", ")));
+    partly.into_iter().chain(others).chain(needs).collect::<Vec<_>>().join("; ")
+}
+
+/// Formats the rule table, wrapping the last column to the page.
+fn rules(outcome: &Outcome) -> String {
+    let width = InvariantId::ALL.iter().map(|rule| rule.as_str().len()).max().unwrap_or(0);
+    let rows = outcome.rules.iter().flat_map(|rule| {
+        let head = format!("{:width$}  {:11}  ", rule.invariant, status(rule));
+        let mut page = holdover_cli::page();
+        page.columns = page.columns.saturating_sub(head.len() + 2).max(45);
+        let heads = [head.clone()].into_iter().chain(std::iter::repeat(" ".repeat(head.len())));
+        let reason = page.paragraph("", &reason(rule));
+        heads
+            .zip(reason.lines())
+            .map(|(head, line)| (head + line).trim_end().to_owned())
+            .collect::<Vec<_>>()
+    });
+    block("rules", rows)
+}
+
+/// Lists the input that could not be read.
 pub(super) fn left_out(outcome: &Outcome) -> String {
-    let Outcome { report, notes, .. } = outcome;
-    let refused = report.refused.iter();
-    let refused = refused.map(|(place, error)| format!("{}: {error}", notes.file_line(*place)));
-    let troubles = notes.troubles(0).into_iter().map(|trouble| trouble.to_string());
-    section("left out", outcome.left_out(), refused.chain(troubles))
+    let lines = outcome.unread().into_iter().map(|(at, why)| format!("{at}: {why}"));
+    section("not read", outcome.left_out(), lines)
 }
 
-/// All but the findings.
+/// Lists the names in records that were not understood, and suggests a mapping.
+fn mapping(outcome: &Outcome) -> String {
+    const NAMES_MAX: usize = 40;
+    let Some(survey) = outcome.survey() else { return String::new() };
+    let list = |label: &str, names: Vec<&str>| {
+        (!names.is_empty())
+            .then(|| format!("{label}: {}", names[..names.len().min(NAMES_MAX)].join(", ")))
+    };
+    let seen = [list("fields", survey.fields()), list("events", survey.events())];
+    let flags = survey
+        .suggestions()
+        .into_iter()
+        .map(|(key, value)| format!("--map {key}={}", shell_word(value)));
+    block("names seen in unrecognised records", seen.into_iter().flatten())
+        + &block("suggested mapping (check it before use)", flags)
+}
+
+/// Formats everything after the findings.
 pub(super) fn rest(outcome: &Outcome) -> String {
     let Outcome { report, notes, copies, .. } = outcome;
-    let mut text = left_out(outcome);
+    let mut text = left_out(outcome)
+        + &block("files without events", notes.files_without_events())
+        + &mapping(outcome);
     if let Some(model) = &outcome.model {
-        let wrong = model.wrong.iter();
-        let wrong = wrong.map(|(place, wrong)| format!("{}: {wrong}", notes.file_line(*place)));
-        text += &section(&format!("not what {} describes", outcome.design.name), 1, wrong);
-        let unjudged = model.unjudged();
-        text += &section("not held against the design", 0, unjudged.into_iter());
+        let wrong = model
+            .wrong
+            .iter()
+            .map(|(place, wrong)| format!("{}: {wrong}", notes.file_line(*place)));
+        text += &block(&format!("inconsistent with {}", outcome.design.name), wrong);
+        text += &block("not compared with the design", model.unjudged());
     }
-    let lines = report.unjudged.iter();
-    let lines = lines.map(|one| format!("{}: {}", one.invariant, unjudged(one, notes)));
-    text += &section("not judged", report.unjudged.len() as u64, lines);
     let lines = report.unfinished.iter().map(|unfinished| {
         format!("{}: {}", notes.file_line(unfinished.last.place), unfinished.explanation)
     });
     text += &section("unfinished at the end", report.unfinished_count, lines);
     let lines = report.unknown.iter().map(|unknown| {
         let age = unknown.age_ns.map(|age| format!(" and {}", roughly(Duration::from_nanos(age))));
+        let (at, lines) =
+            (notes.file_line(unknown.since.place), counted(unknown.lines_since, "line"));
         format!(
-            "{}: {} {}, {} lines{} ago",
-            notes.file_line(unknown.since.place),
-            unknown.operation_id,
-            unknown.attempt_id,
-            unknown.lines_since,
-            age.unwrap_or_default(),
+            "{at}: {}, {lines}{} ago",
+            outcome.cited().text(&unknown.since),
+            age.unwrap_or_default()
         )
     });
     text += &section("outcome unknown", report.unknown_count, lines);
-    let lines = copies.iter();
-    let lines = lines.map(|(copy, of)| format!("{} is a copy of {}", copy.display(), of.display()));
+    let lines =
+        copies.iter().map(|(copy, of)| format!("{} is a copy of {}", copy.display(), of.display()));
     text += &section("read once", copies.len() as u64, lines);
-    text + &conclusion(outcome)
+    text += &block("read in reverse, because the newest event comes first", notes.reversed_files());
+    if !report.counts.events.is_empty() {
+        text += &rules(outcome);
+    }
+    format!("{text}{}\n{}\n", one_line(&summary(outcome)), one_line(&verdict(outcome)))
 }
 
-/// What it comes to, and on what that rests.
-fn conclusion(outcome: &Outcome) -> String {
-    let Outcome { design, is_default, waits_as_designed, report, notes, was_stopped, .. } = outcome;
-    let counts = &report.counts;
-    let events: u64 = counts.events.values().sum();
-    let hosts = if counts.hosts == 1 { "host" } else { "hosts" };
-    let mut text = format!("{events} events of {} {hosts}", counts.hosts);
-    let others = notes.progress().others;
-    for (what, count) in [("repeated", counts.repeated), ("of somebody else", others)] {
-        if count > 0 {
-            let _ = write!(text, "; {what}: {count}");
-        }
-    }
-    let beside = match (*is_default, *waits_as_designed) {
-        (true, _) => ", the safe default: --design says what yours claims",
-        (_, true) => ", as long as the system waits as that says",
+fn summary(outcome: &Outcome) -> String {
+    let counts = &outcome.report.counts;
+    let events = format!(
+        "{} from {}",
+        counted(counts.events.values().sum(), "event"),
+        counted(counts.hosts, "host")
+    );
+    let skipped = [
+        (counts.repeated, "redelivered line"),
+        (outcome.notes.progress().others, "unrelated line"),
+    ];
+    let skipped = skipped
+        .into_iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, noun)| counted(count, noun));
+    let remark = match (outcome.is_default, outcome.waits_as_designed) {
+        (true, _) => " (the safe default; see --design)",
+        (_, true) => ", assuming that the system waits as designed",
         _ => "",
     };
-    let _ = writeln!(text, "; judged by what {} claims{beside}", design.name);
+    let design = format!("checked against {}{remark}", outcome.design.name);
+    [events].into_iter().chain(skipped).chain([design]).collect::<Vec<_>>().join("; ")
+}
+
+fn verdict(outcome: &Outcome) -> String {
+    let report = &outcome.report;
     let tally = |all: &BTreeMap<_, u64>| {
         let each = all.iter().map(|(invariant, count)| format!("{invariant} ({count})"));
         each.collect::<Vec<_>>().join(", ")
     };
-    let mut open = Vec::new();
-    if !report.undetermined.is_empty() {
-        open.push(format!("undetermined: {}", tally(&report.undetermined)));
-    }
-    if outcome.left_out() > 0 {
-        open.push(format!("left out: {}", outcome.left_out()));
-    }
-    if *was_stopped {
-        open.push("stopped before the end".into());
-    }
-    let open = open.join("; ");
-    let _ = match outcome.standing() {
-        Standing::Broken if open.is_empty() => writeln!(text, "BROKEN {}", tally(&report.broken)),
-        Standing::Broken => writeln!(text, "BROKEN {}; {open}", tally(&report.broken)),
+    let head = match outcome.standing() {
+        Standing::Broken => format!("BROKEN {}", tally(&report.broken)),
         Standing::OtherSystem => {
-            writeln!(text, "OTHER SYSTEM this is not what {} describes", design.name)
+            format!("OTHER SYSTEM the logs are inconsistent with {}", outcome.design.name)
         }
-        Standing::Incomplete => writeln!(text, "INCOMPLETE nothing is known to be broken; {open}"),
-        Standing::Holds => writeln!(text, "HOLDS"),
-        Standing::NoEvidence => writeln!(text, "NO EVIDENCE"),
+        Standing::Incomplete if outcome.has_checked_any_rule() => {
+            "INCOMPLETE no violation is proven".into()
+        }
+        Standing::Incomplete => format!("INCOMPLETE {NOTHING_CHECKED}"),
+        Standing::Holds => "HOLDS".into(),
+        Standing::NoEvidence => "NO EVIDENCE".into(),
     };
-    text
+    let doubts = [
+        (!report.undetermined.is_empty())
+            .then(|| format!("undetermined: {}", tally(&report.undetermined))),
+        (outcome.left_out() > 0).then(|| format!("not read: {}", outcome.left_out())),
+        outcome.was_stopped.then(|| "interrupted".into()),
+    ];
+    [head].into_iter().chain(doubts.into_iter().flatten()).collect::<Vec<_>>().join("; ")
 }
 
-/// Why there was nothing to judge, and what there should have been.
-pub(super) fn no_evidence(outcome: &Outcome) -> String {
-    let others = outcome.notes.progress().others;
-    format!(
-        "there is no event in the logs, but {others} records of somebody else: expected lines such as \
-         {{\"event\":\"takeover-complete\",\"resource\":\"routes\",\"worker\":\"B\",\"epoch\":42}}"
-    )
-}
+pub(super) const NO_EVIDENCE: &str = "no events found in the logs: expected lines such as \
+    {\"event\":\"effect-committed\",\"operation_id\":\"op-7\",\"resource\":\"routes\",\"worker\":\"B\",\"epoch\":42}; \
+    use --map for other field and event names";

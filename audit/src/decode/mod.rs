@@ -1,0 +1,53 @@
+//! Line-by-line decoding of logs: format detection, envelopes and field mapping.
+//!
+//! A [`Decoder`] takes the lines of one stream, from a file or from a running program, and yields
+//! the records that the application logged. It detects the format of each line, because logs get
+//! mixed. Input that looks like a receipt is either decoded or reported, never skipped.
+//!
+//! ```
+//! use holdover_audit::decode::{Decoded, Decoder, Mapping};
+//!
+//! let mut mapping = Mapping::default();
+//! mapping.insert("epoch", "lock.token")?;
+//! let mut decoder = Decoder::new(mapping);
+//!
+//! let mut seen = Vec::new();
+//! for line in [
+//!     r#"worker-1 | {"event":"charged","orderId":7,"lock":{"token":41}}"#,
+//!     r#"{"log":"event=charged order_id=8 epoch=42\n","stream":"stdout"}"#,
+//! ] {
+//!     decoder.push_line(line.as_bytes(), |decoded| {
+//!         if let Decoded::Record(record) = decoded
+//!             && record.event() == Some("charged")
+//!         {
+//!             seen.push(["order_id", "epoch"].map(|name| record.get(name)?.number()));
+//!         }
+//!     });
+//! }
+//! assert_eq!(seen, [[Some(7), Some(41)], [Some(8), Some(42)]]);
+//! # Ok::<(), holdover_audit::decode::MappingError>(())
+//! ```
+
+mod decoder;
+mod document;
+mod envelope;
+mod fragments;
+mod mapping;
+pub(crate) mod names;
+mod node;
+mod problem;
+mod record;
+mod resemblance;
+mod survey;
+mod table;
+mod text;
+mod time;
+
+pub use decoder::Decoder;
+pub use envelope::Decoded;
+pub use mapping::{Mapping, MappingError};
+pub(crate) use node::exact_integer;
+pub use problem::{LINE_BYTES_MAX, Problem};
+pub use record::Record;
+pub use survey::Survey;
+pub(crate) use time::date_ns;
