@@ -1,44 +1,59 @@
-//! A sweep in a test: what it prints, how it fails, and how its failure is seen again.
+//! Sweeps as test assertions: their output, saved plans and replay commands.
 
+mod cargo;
+
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
+use holdover_events::text::{file_stem, one_line, printable, shell_word};
+use sha2::{Digest, Sha256};
+
 use crate::plan::{PlanError, SavedPlan};
 use crate::report::case::{self, Case};
 use crate::report::{Page, annotation, explanation, html, junit, terminal};
 use crate::shrink::Effort;
 use crate::sweep::{EndsAt, Shown, Sweep, from_environment, replay_with};
-use crate::trace::Trace;
 
-/// How much a failing test spends on making its failure small.
+/// The shrinking budget of a failing test.
 const SHRINKS_WITH: Effort = Effort { runs_max: 2_000, within: Duration::from_secs(10) };
 
-/// The saved plan that is to be run, and nothing else.
+/// Names a saved plan to run instead of the sweep.
 const REPLAY: &str = "HOLDOVER_REPLAY";
+/// Selects the sweep that replays the plan, in a test that has several.
+const REPLAY_SWEEP: &str = "HOLDOVER_REPLAY_SWEEP";
 
-/// The folder into which a page is written with the timeline of what failed.
+/// Names a directory for HTML timelines.
 const HTML: &str = "HOLDOVER_HTML";
-/// The folder into which each test writes what came of its rules and situations.
+/// Names a directory for JUnit XML.
 const JUNIT: &str = "HOLDOVER_JUNIT";
 
+thread_local! {
+/// The number of sweeps that the current test has started.
+static SWEEPS: Cell<u32> = const { Cell::new(0) };
+}
+
 impl Sweep {
-    /// Runs its corpus and all its runs, and panics with a report if one fails.
+    /// Replays the corpus, runs the sweep, and panics with a report if any run fails.
     ///
-    /// What fails is made small and saved: in the [corpus](Self::corpus), if there is one, so that it is
-    /// tried first from then on, and otherwise in a folder for temporary files. The report ends with the
-    /// command that runs it again.
+    /// The failing plan is shrunk and saved in the [corpus](Self::corpus), where it becomes a
+    /// regression test. Without a corpus it is saved in `holdover/` under Cargo's target directory.
+    /// The report includes the command that replays it. Under GitHub Actions, failures are also
+    /// printed as annotations.
     ///
-    /// `HOLDOVER_REPLAY=FILE` runs one saved plan and nothing else. `HOLDOVER_SEEDS` (`N` or `A..B`) runs
-    /// others than the test says, `HOLDOVER_SEED` a single one. Fewer than asked for here do not have to
-    /// reach what is required. `HOLDOVER_HTML=DIR` has the timeline of what fails, or is
-    /// replayed, written there as a page for the browser.
+    /// These environment variables apply:
     ///
-    /// `HOLDOVER_JUNIT=DIR` writes what came of each rule, situation and saved plan into a file there, in
-    /// the format that build servers take for the results of tests: one for each test and system. In a
-    /// workflow of GitHub, failures are annotations as well.
+    /// * `HOLDOVER_REPLAY=FILE` runs one saved plan instead of the sweep. In a test with several
+    ///   sweeps, `HOLDOVER_REPLAY_SWEEP=N` selects one, counting from 1.
+    /// * `HOLDOVER_SEEDS` (`N` or `A..B`) and `HOLDOVER_SEED` override the runs. If they shorten
+    ///   the sweep, it need not reach its required situations.
+    /// * `HOLDOVER_HTML=DIR` writes the timeline of the failing or replayed run.
+    /// * `HOLDOVER_JUNIT=DIR` writes a JUnit XML file per test and system, with a case for each
+    ///   rule, situation and saved plan.
+    /// * `HOLDOVER_VERBOSE=1` prints the search parameters.
     ///
     /// ```
     /// let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
@@ -47,52 +62,57 @@ impl Sweep {
     ///
     /// # Panics
     ///
-    /// When a run fails or diverges, when a required situation is not reached, when one of the variables
-    /// cannot be read, or a plan of the corpus cannot.
+    /// Panics if a run fails or is nondeterministic, a required situation is not reached, or an
+    /// environment variable or saved plan is invalid.
     pub fn assert_holds(self) {
+        SWEEPS.set(SWEEPS.get() + 1);
         if let Some(file) = std::env::var_os(REPLAY) {
             return self.assert_replays(Path::new(&file));
         }
-        let sweep = self.heeding_variables();
-        println!("{}", terminal::headline(&sweep));
-        let replayed = sweep.replay_corpus().unwrap_or_else(|error| panic!("{error}"));
+        let sweep = self.with_overrides();
+        sweep.print_headline();
+        let replayed = sweep.replay_corpus().unwrap_or_else(|error| fail(error));
         if let Some(failed) = replayed.iter().find(|replayed| replayed.has_failed()) {
             let file = Some(&*failed.file);
             let shown = terminal::replay(&sweep.system, &failed.shown, file, Page::default());
-            let page = sweep.draw(&failed.shown);
+            let page = sweep.write_timeline(&failed.shown);
             sweep.record(|| case::of_corpus(&replayed, |one| !one.has_failed()));
-            panic!("FAILED on what failed before\n{shown}{page}{}", again(&failed.file));
+            panic!("FAILED on a saved plan\n{shown}{page}{}", replay_command(&failed.file));
         }
         let outcome = sweep.run();
         let mut example = None;
-        // A run that is another one each time cannot be made small.
+        // A nondeterministic run cannot be shrunk.
         if outcome.divergences.is_empty() {
             example = outcome.examples(Some(SHRINKS_WITH), &mut |_| ()).into_iter().next();
         }
         let kept = example.map(|example| {
-            let (file, again) = sweep.keep(&example.shown.saved);
+            let (file, again) = sweep.save_plan(&example.shown.saved);
             ((example, file), again)
         });
         let examples = kept.as_ref().map(|(example, _)| std::slice::from_ref(example));
         sweep.record(|| case::of_sweep(&outcome, &replayed, examples.unwrap_or_default()));
         if let Some(divergence) = outcome.divergences.first() {
-            panic!("{divergence}\n{}", terminal::summary(&outcome));
+            panic!("{}\n{}", terminal::diverges(divergence), terminal::summary(&outcome));
         }
         if let Some(((example, _), again)) = &kept {
             let told = terminal::example(example, &outcome, again, Page::default());
-            panic!("{told}\n{}{}", sweep.draw(&example.shown), terminal::summary(&outcome));
+            panic!(
+                "{told}\n{}{}",
+                sweep.write_timeline(&example.shown),
+                terminal::summary(&outcome)
+            );
         }
         let summary = terminal::summary(&outcome);
         assert!(outcome.holds(), "{summary}");
         println!("{summary}");
     }
 
-    /// The opposite, for what is known to be wrong: panics unless a run breaks this rule.
+    /// Panics unless some run breaks `rule`.
     ///
-    /// A test that says so can tell when a mistake is gone, and that the sweep beside it, which
-    /// [holds](Self::assert_holds), would have noticed. Where the [corpus](Self::corpus) has plans of this finding, each
-    /// has to show it again, and that is enough. Otherwise it is looked for: the first run that breaks the rule ends the
-    /// sweep, and is made small, printed and saved there. The same variables are heeded.
+    /// Use this on a version with a known bug, to show that the sweep can detect it. If the
+    /// [corpus](Self::corpus) has plans for this rule, each must still break it, and no search is
+    /// needed. Otherwise the sweep stops at the first run that breaks the rule, and shrinks, prints
+    /// and saves it. The variables that select runs for [`assert_holds`](Self::assert_holds) apply.
     ///
     /// ```
     /// let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
@@ -101,40 +121,49 @@ impl Sweep {
     ///
     /// # Panics
     ///
-    /// When no run breaks the rule, when a saved plan does not any more, or cannot be read.
+    /// Panics if no run breaks the rule, or a saved plan is invalid or no longer breaks it.
     pub fn assert_finds(self, rule: &str) {
+        SWEEPS.set(SWEEPS.get() + 1);
         if let Some(file) = std::env::var_os(REPLAY) {
             return self.assert_replays(Path::new(&file));
         }
-        let mut sweep = self.heeding_variables();
-        let mut saved = sweep.replay_corpus().unwrap_or_else(|error| panic!("{error}"));
+        let mut sweep = self.with_overrides();
+        let mut saved = sweep.replay_corpus().unwrap_or_else(|error| fail(error));
         saved.retain(|replayed| replayed.shown.saved.expected.finding == rule);
         for replayed in &saved {
-            let (file, again) = (replayed.file.display(), again(&replayed.file));
+            let (file, rule) = (one_line(&replayed.file.to_string_lossy()), one_line(rule));
+            let again = replay_command(&replayed.file);
             assert!(
                 replayed.standing().is_refound(),
-                "{file} does not break {rule} any more\n{again}"
+                "plan {file} no longer breaks {rule}\n{again}"
             );
-            println!("{file} breaks {rule}\n{again}");
+            println!("plan {file} breaks {rule}\n{again}");
         }
         if !saved.is_empty() {
             return;
         }
         sweep.ends_at = EndsAt::Finding(rule.to_owned());
-        println!("{}", terminal::headline(&sweep));
+        sweep.print_headline();
         let mut outcome = sweep.run();
         let summary = terminal::summary(&outcome);
         outcome.failures.retain(|failure| failure.finding.class() == rule);
-        assert!(!outcome.failures.is_empty(), "no run breaks {rule}\n{summary}");
+        assert!(!outcome.failures.is_empty(), "no run breaks {}\n{summary}", one_line(rule));
         if let Some(example) = outcome.examples(Some(SHRINKS_WITH), &mut |_| ()).first() {
-            let (_, again) = sweep.keep(&example.shown.saved);
+            let (_, again) = sweep.save_plan(&example.shown.saved);
             println!("{}", terminal::example(example, &outcome, &again, Page::default()));
         }
         println!("{summary}");
     }
 
-    /// With the runs that the environment asks for, if it does.
-    fn heeding_variables(self) -> Self {
+    fn print_headline(&self) {
+        println!("{}", terminal::headline(self));
+        if std::env::var_os("HOLDOVER_VERBOSE").is_some_and(|value| value != "0") {
+            println!("{}", terminal::parameters(self));
+        }
+    }
+
+    /// Applies `HOLDOVER_SEED` and `HOLDOVER_SEEDS`.
+    fn with_overrides(self) -> Self {
         let runs = self.seeds.end - self.seeds.start;
         match from_environment() {
             Ok(Some(asked)) if asked.runs() < runs => {
@@ -146,30 +175,38 @@ impl Sweep {
         }
     }
 
-    /// Runs a saved plan, and panics with what it shows if that is a failure.
+    /// Replays a saved plan, and panics with a report if it fails.
     fn assert_replays(&self, file: &Path) {
-        let shown = SavedPlan::load(file).and_then(|saved| {
+        let saved = SavedPlan::load(file);
+        let is_skipped = match std::env::var(REPLAY_SWEEP).map(|number| number.parse::<u32>()) {
+            Ok(Ok(selected @ 1..)) => selected != SWEEPS.get(),
+            Ok(_) => fail(format!("{REPLAY_SWEEP}: expected a number, counting from 1")),
+            // The first sweep has already replayed the plan, or rejected it.
+            Err(_) => {
+                SWEEPS.get() > 1
+                    && saved.as_ref().is_ok_and(|saved| saved.system != self.system.name())
+            }
+        };
+        if is_skipped {
+            return println!("skipped sweep {}: {REPLAY} is for another sweep", SWEEPS.get());
+        }
+        let shown = saved.and_then(|saved| {
             self.system.is_of(&file.display().to_string(), &saved)?;
             replay_with(&self.system, saved, self.hosts, self.hang_after)
         });
-        let shown = shown.unwrap_or_else(|error| panic!("{REPLAY}: {error}"));
+        let shown = shown.unwrap_or_else(|error| fail(format!("{REPLAY}: {error}")));
         let told = terminal::replay(&self.system, &shown, Some(file), Page::default());
-        let told = told + &self.draw(&shown);
+        let told = told + &self.write_timeline(&shown);
         assert!(shown.run.finding.is_none() && shown.divergence.is_none(), "{told}");
         println!("{told}");
     }
 
-    /// Writes the timeline of a run as a page, if that is wanted; says where.
-    fn draw(&self, shown: &Shown) -> String {
+    /// Writes the HTML timeline if requested, and returns a line with its path.
+    fn write_timeline(&self, shown: &Shown) -> String {
         let Some(folder) = std::env::var_os(HTML) else { return String::new() };
-        let (hosts, plan) = (self.hosts, shown.saved.plan.clone());
-        let trace =
-            Trace::prepared(&self.system, &shown.saved.plan, self.hang_after, move |world| {
-                hosts(world, &plan);
-            });
-        let trace = match trace {
-            Ok(trace) => Trace { explanation: explanation::of(&self.system, shown), ..trace },
-            Err(error) => return format!("no timeline: {error}\n"),
+        let trace = match explanation::trace(self, shown) {
+            Ok(trace) => trace,
+            Err(error) => return printable(&format!("no timeline: {error}\n")),
         };
         match html::save(Path::new(&folder), &trace) {
             Ok(file) => format!("timeline: {}\n", file.display()),
@@ -179,34 +216,34 @@ impl Sweep {
         }
     }
 
-    /// Writes down what came of each case, where somebody wants that.
+    /// Writes JUnit XML and GitHub annotations if requested.
     fn record(&self, cases: impl FnOnce() -> Vec<Case>) {
         let folder = std::env::var_os(JUNIT).map(PathBuf::from);
         if folder.is_none() && !annotation::are_wanted() {
-            return; // To tell of a failure takes runs of its own.
+            return; // Explaining a failure costs extra runs.
         }
         let cases = cases();
         if annotation::are_wanted() {
             print!("{}", annotation::lines(&cases));
         }
         let Some(folder) = folder else { return };
-        let thread = thread::current();
-        let test = thread.name().unwrap_or_default().replace("::", ".");
-        let name = format!("{test}-{}.xml", self.system.name()).replace(['/', '\\', ':'], "-");
+        let name =
+            junit_file_name(thread::current().name().unwrap_or_default(), &self.system.name());
         let written = fs::create_dir_all(&folder)
             .and_then(|()| fs::write(folder.join(&name), junit::xml(&cases)));
         written.unwrap_or_else(|error| panic!("{JUNIT}: {}: {error}", folder.display()));
     }
 
-    /// Saves what failed; says where, and how it is run again.
-    fn keep(&self, saved: &SavedPlan) -> (PathBuf, String) {
-        let folder = self.corpus.clone().unwrap_or_else(|| std::env::temp_dir().join("holdover"));
+    /// Saves a plan. Returns its path and the instructions for replaying it.
+    fn save_plan(&self, saved: &SavedPlan) -> (PathBuf, String) {
+        let folder =
+            self.corpus.clone().unwrap_or_else(|| cargo::target_directory().join("holdover"));
         match saved.save(&folder) {
             Ok(file) => {
-                let again = format!("saved as {}\n{}", file.display(), again(&file));
+                let again = format!("saved as {}\n{}", file.display(), replay_command(&file));
                 (file, again)
             }
-            // What cannot be kept is at least shown.
+            // Print the plan so that it is not lost.
             Err(error @ PlanError::File { .. }) => {
                 let plan = saved.to_toml();
                 let again =
@@ -218,10 +255,43 @@ impl Sweep {
     }
 }
 
-/// The command that runs a saved plan with this test.
-fn again(file: &Path) -> String {
-    // A test has a thread of its own, which has its name.
-    let thread = thread::current();
-    let test = thread.name().filter(|name| *name != "main").unwrap_or_default();
-    format!("replay with: {REPLAY}={} cargo test {test}", file.display()).trim_end().to_owned()
+/// The shell command that replays a saved plan in the current test.
+fn replay_command(file: &Path) -> String {
+    let mut arguments = vec!["cargo".to_owned(), "test".to_owned()];
+    arguments.extend(cargo::test_arguments());
+    if let Some(test) = test_name() {
+        arguments.extend(["--".into(), "--exact".into(), test]);
+        if std::env::args_os().any(|flag| flag == "--ignored" || flag == "--include-ignored") {
+            arguments.push("--include-ignored".into());
+        }
+    }
+    let mut words = vec![format!("{REPLAY}={}", shell_word(&file.to_string_lossy()))];
+    if SWEEPS.get() > 1 {
+        words.push(format!("{REPLAY_SWEEP}={}", SWEEPS.get()));
+    }
+    words.extend(arguments.iter().map(|argument| shell_word(argument)));
+    one_line(&format!("replay with: {}", words.join(" ")))
+}
+
+/// The path of the current test, which libtest uses as the name of its thread.
+fn test_name() -> Option<String> {
+    let is_path = |name: &str| name.chars().all(|c| c.is_alphanumeric() || "_:#".contains(c));
+    thread::current().name().filter(|name| *name != "main" && is_path(name)).map(str::to_owned)
+}
+
+/// A name that had to be shortened or sanitised gets a hash, so that reports do not collide.
+fn junit_file_name(test: &str, system: &str) -> String {
+    const NAME_BYTES_MAX: usize = 240;
+    let name = format!("{}-{system}", test.replace("::", "."));
+    let is_portable = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
+    if is_portable && name.len() <= NAME_BYTES_MAX {
+        return name + ".xml";
+    }
+    let hash = hex::encode(&Sha256::digest(&name)[..4]);
+    format!("{}-{}-{hash}.xml", file_stem(test), file_stem(system))
+}
+
+/// Panics with an error that may quote user-supplied text.
+fn fail(error: impl std::fmt::Display) -> ! {
+    panic!("{}", printable(&error.to_string()))
 }

@@ -32,10 +32,11 @@ use holdover_events::resource::ResourceId;
 
 use super::{past, timeline};
 use crate::fault::{Fault, GoneFault, Trigger};
-use crate::plan::Plan;
+use crate::plan::{Plan, PlanError};
 use crate::run::{Finding, Run, watchdog};
-use crate::sweep::Shown;
+use crate::sweep::{Shown, Sweep};
 use crate::system::{AnySystem, Safeguard};
+use crate::trace::Trace;
 use crate::world::{FiredFault, Record};
 
 /// How many events are told of at most: the first, and the last ones.
@@ -59,6 +60,16 @@ const HANG_AFTER: Duration = Duration::from_secs(5);
 /// ```
 pub fn of(system: &AnySystem, shown: &Shown) -> Vec<String> {
     with_grounds(system, shown).1
+}
+
+/// Reruns a plan with the sweep's hosts to record a trace with an explanation.
+pub(crate) fn trace(sweep: &Sweep, shown: &Shown) -> Result<Trace, PlanError> {
+    let (hosts, plan) = (sweep.hosts, shown.saved.plan.clone());
+    let trace =
+        Trace::prepared(&sweep.system, &shown.saved.plan, sweep.hang_after, move |world| {
+            hosts(world, &plan)
+        })?;
+    Ok(Trace { explanation: of(&sweep.system, shown), ..trace })
 }
 
 /// The same, and before it the [grounds].

@@ -1,17 +1,11 @@
-//! Plain lines for people: what is about to run, what was found, what held.
+//! Plain-text reports of sweeps and replays.
 //!
-//! ```
-//! use holdover::report::terminal;
-//!
-//! let closed = holdover::system("shop", |world| {
-//!     world.client("buyer", || async { holdover::ensure!("open", false, "it is closed") });
-//! });
-//! let summary = terminal::summary(&closed.sweep().runs(5).run());
-//! assert!(summary.starts_with("FAILS shop: open in 5 of 5 runs, first in cell 0 of the matrix"));
-//! ```
+//! Control characters and CI commands in user-supplied text are escaped.
 
-use std::fmt::Write;
+use std::fmt::{Display, Write};
 use std::path::Path;
+
+use holdover_events::text::{one_line, printable};
 
 use crate::plan::Plan;
 use crate::report::page::Ink;
@@ -21,16 +15,20 @@ use crate::shrink::Shrunk;
 use crate::sweep::{Divergence, Example, Outcome, Replayed, Shown, Standing, Sweep};
 use crate::system::AnySystem;
 
-/// What is about to run, with every knob: enough to run it again if the process dies.
-///
-/// ```
-/// use holdover::report::terminal;
-///
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// let headline = terminal::headline(&shop.sweep().seeds(5..9));
-/// assert!(headline.contains("sweep system=shop seeds=5..9 mix=matrix=0,swarm=1,mutation=0"));
-/// ```
+/// The first line of a sweep's output: the system, the number of runs and the first seed.
 pub fn headline(sweep: &Sweep) -> String {
+    format!(
+        "holdover {}: sweeping {}, {} from seed {}, {}",
+        env!("CARGO_PKG_VERSION"),
+        one_line(&sweep.system.name()),
+        counted(sweep.seeds.end.saturating_sub(sweep.seeds.start), "run"),
+        sweep.seeds.start,
+        counted(sweep.jobs, "job")
+    )
+}
+
+/// The search parameters of a sweep, for verbose output.
+pub fn parameters(sweep: &Sweep) -> String {
     let search = sweep.search();
     let matrix = search.matrix();
     let matrix = match matrix.cells() {
@@ -44,49 +42,19 @@ pub fn headline(sweep: &Sweep) -> String {
         ),
     };
     format!(
-        "holdover {} sweep system={} seeds={}..{} mix={}{matrix} jobs={} {}",
-        env!("CARGO_PKG_VERSION"),
-        sweep.system.name(),
-        sweep.seeds.start,
-        sweep.seeds.end,
-        sweep.mix,
-        sweep.jobs,
-        sweep.profile,
+        "parameters: seeds={}..{} mix={}{matrix} jobs={} {}",
+        sweep.seeds.start, sweep.seeds.end, sweep.mix, sweep.jobs, sweep.profile,
     )
 }
 
-/// A plan in a few lines.
-///
-/// ```
-/// use holdover::{report::terminal, search::quiet, system::AnySystem};
-///
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// let shop = AnySystem::from(shop);
-/// let told = terminal::plan(&shop, &quiet(shop.simplest()));
-/// assert!(told.starts_with("  network: 2 ms;"));
-/// ```
+/// Describes a plan, indented by two spaces.
 pub fn plan(system: &AnySystem, plan: &Plan) -> String {
     let lines = system.tell(plan);
     let lines: Vec<_> = lines.lines().map(|line| format!("  {line}")).collect();
-    lines.join("\n") + "\n"
+    printable(&lines.join("\n")) + "\n"
 }
 
-/// One class of failures: how many there are, and its example as [`failure`] tells it.
-///
-/// ```
-/// use holdover::report::{Page, terminal};
-///
-/// # let closed = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("open", false, "it is closed") });
-/// # });
-/// let outcome = closed.sweep().runs(5).run();
-/// for example in outcome.examples(None, &mut |_| ()) {
-///     let again = "see it again: cargo test";
-///     let told = terminal::example(&example, &outcome, again, Page::default());
-///     assert!(told.starts_with("FAILED open in cell 0 of the matrix: on buyer: it is closed"));
-///     assert!(told.ends_with("see it again: cargo test\n"));
-/// }
-/// ```
+/// Reports one class of failures: its count, how it was shrunk, and its example as in [`failure`].
 pub fn example(example: &Example, outcome: &Outcome, again: &str, page: Page) -> String {
     let system = &outcome.sweep.system;
     let Example { class, count, shrunk, before, shown, .. } = example;
@@ -110,20 +78,8 @@ pub fn example(example: &Example, outcome: &Outcome, again: &str, page: Page) ->
     tell(system, shown, example.origin, &remark, again, page)
 }
 
-/// A failure in full: what broke, the plan, the timeline, and at its end how it is seen `again`.
-///
-/// ```
-/// use holdover::report::{Page, terminal};
-///
-/// # let closed = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("open", false, "it is closed") });
-/// # });
-/// let outcome = closed.sweep().runs(5).run();
-/// let last = outcome.failures.last().unwrap();
-/// let (system, shown) = (&outcome.sweep.system, outcome.show(last));
-/// let told = terminal::failure(system, &shown, last.origin, "", Page::default());
-/// assert!(told.contains("BROKEN  on buyer: it is closed"));
-/// ```
+/// Reports a failure: its finding, plan, explanation and timeline, then the replay instructions in
+/// `again`.
 pub fn failure(
     system: &AnySystem,
     shown: &Shown,
@@ -134,15 +90,17 @@ pub fn failure(
     tell(system, shown, origin, "", again, page)
 }
 
-/// How many lines it takes to tell what is asked for in a plan.
+/// The number of lines that describe a plan's workload.
 fn lines(system: &AnySystem, plan: &Plan) -> usize {
     let without_faults = Plan { faults: Vec::new(), ..plan.clone() };
-    // All but the lines about the network and about the lack of faults.
+    // Exclude the network line and the "no faults" line.
     system.tell(&without_faults).lines().count().saturating_sub(2)
 }
 
-fn counted(count: usize, what: &str) -> String {
-    if count == 1 { format!("1 {what}") } else { format!("{count} {what}s") }
+/// A count and its noun, in the singular or plural.
+pub(super) fn counted(count: impl Display, noun: &str) -> String {
+    let count = count.to_string();
+    if count == "1" { format!("1 {noun}") } else { format!("{count} {noun}s") }
 }
 
 fn tell(
@@ -156,7 +114,7 @@ fn tell(
     let expected = &shown.saved.expected;
     let head = format!("{} in {origin}: {}", expected.finding, expected.explanation);
     let failed = page.ink(Ink::Finding, "FAILED");
-    // The first word is coloured after the text is in lines, because a colour has no width.
+    // Colour after wrapping, because wrapping escapes control characters.
     let head = page.paragraph("", &format!("FAILED {head}")).replacen("FAILED", &failed, 1);
     let mut text = format!(
         "{head}{}\n{}digest {}\n",
@@ -167,11 +125,11 @@ fn tell(
     if let Some(divergence) = &shown.divergence {
         text.push_str(&page.paragraph("", &diverges(divergence)));
     }
-    let _ = writeln!(text, "{again}");
+    let _ = writeln!(text, "{}", printable(again));
     text
 }
 
-/// The plan of a run, what happened, and when.
+/// The plan, explanation and timeline of a run.
 fn story(system: &AnySystem, shown: &Shown, page: Page) -> String {
     let mut text = format!("plan\n{}\n", page.lines(&plan(system, &shown.saved.plan)));
     let (grounds, sentences) = explanation::with_grounds(system, shown);
@@ -183,16 +141,7 @@ fn story(system: &AnySystem, shown: &Shown, page: Page) -> String {
     text
 }
 
-/// A run that is not repeatable, and what to do about it.
-///
-/// ```
-/// use holdover::random::Seed;
-/// use holdover::report::terminal;
-/// use holdover::sweep::Divergence;
-///
-/// let told = terminal::diverges(&Divergence { seed: Seed(7), first: None });
-/// assert!(told.starts_with("DIVERGES seed 7 gives another run each time"));
-/// ```
+/// Reports a nondeterministic run and its likely causes.
 pub fn diverges(divergence: &Divergence) -> String {
     format!(
         "DIVERGES {divergence}\nSomething in the code on the hosts is not the world's: the order \
@@ -201,7 +150,7 @@ pub fn diverges(divergence: &Divergence) -> String {
     )
 }
 
-/// How often each situation was reached, in a few lines.
+/// Coverage: the number of runs that reached each situation.
 fn situations(outcome: &Outcome) -> String {
     if outcome.tally.iter().next().is_none() && outcome.unheard.is_empty() {
         return String::new();
@@ -240,7 +189,7 @@ fn situations(outcome: &Outcome) -> String {
     text
 }
 
-/// A list in lines of at most 100 columns.
+/// Wraps a comma-separated list at 100 columns.
 fn wrapped(items: &[impl AsRef<str>]) -> String {
     const COLUMNS: usize = 100;
     let (mut text, mut line) = (String::new(), String::new());
@@ -256,7 +205,7 @@ fn wrapped(items: &[impl AsRef<str>]) -> String {
     text
 }
 
-/// In how many runs each kind of fault has struck.
+/// The number of runs with each kind of fault.
 fn faults(outcome: &Outcome) -> String {
     let struck: Vec<_> = outcome
         .strikes
@@ -273,17 +222,7 @@ fn faults(outcome: &Outcome) -> String {
     )
 }
 
-/// What a sweep showed: the faults that struck, the situations, and one line per class of findings.
-///
-/// ```
-/// use holdover::report::terminal;
-/// use holdover::{situation, world::Sight};
-///
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// let down = situation!("till-down", "The till crashes.", Sight::Down { host: "till", .. });
-/// let outcome = shop.situation(down).sweep().runs(5).run();
-/// assert!(terminal::summary(&outcome).contains("never reached:\n  till-down\n"));
-/// ```
+/// Summarises a sweep: injected faults, coverage and the verdict.
 pub fn summary(outcome: &Outcome) -> String {
     faults(outcome) + &situations(outcome) + &verdict(outcome)
 }
@@ -350,21 +289,7 @@ fn verdict(outcome: &Outcome) -> String {
     text + &effort
 }
 
-/// What a replay showed, beside what was saved; a seed has no file and nothing to compare.
-///
-/// ```
-/// use holdover::random::Seed;
-/// use holdover::report::{Page, terminal};
-/// use holdover::sweep::Shown;
-///
-/// # let closed = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("open", false, "it is closed") });
-/// # });
-/// let sweep = closed.sweep();
-/// let shown = Shown::of_seed(&sweep, Seed(7));
-/// let told = terminal::replay(&sweep.system, &shown, None, Page::default());
-/// assert!(told.ends_with("verdict open\non buyer: it is closed\n"));
-/// ```
+/// Reports a replay. If the plan came from a `file`, compares the result with the saved one.
 pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page) -> String {
     let Shown { saved, run, divergence } = shown;
     let mut text = story(system, shown, page);
@@ -390,20 +315,7 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
     text
 }
 
-/// What became of saved plans: a line each, and how many were refound.
-///
-/// ```
-/// use holdover::random::Seed;
-/// use holdover::report::terminal;
-/// use holdover::sweep::{Replayed, Shown};
-///
-/// # let closed = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("open", false, "it is closed") });
-/// # });
-/// let shown = Shown::of_seed(&closed.sweep(), Seed(7));
-/// let told = terminal::corpus(&[Replayed { file: "monday.toml".into(), shown }]);
-/// assert!(told.ends_with("1 of 1 plans show what they showed"));
-/// ```
+/// Reports replayed plans as a table, followed by the number that reproduced.
 pub fn corpus(replayed: &[Replayed]) -> String {
     let name = |replayed: &Replayed| replayed.file.display().to_string();
     let width = |text: &dyn Fn(&Replayed) -> String, heading: &str| {

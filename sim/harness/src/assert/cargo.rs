@@ -1,0 +1,152 @@
+//! How Cargo built the running test: its target directory, and the arguments that select it.
+
+use std::path::{Path, PathBuf};
+use std::{env, fs};
+
+use serde::Deserialize;
+
+/// The target directory of the running test.
+pub(super) fn target_directory() -> PathBuf {
+    let executable = env::current_exe().unwrap_or_default();
+    if let Some(build) = Build::of(&executable) {
+        return build.target_directory.to_owned();
+    }
+    // Doctests and copied executables run from elsewhere.
+    let package = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default());
+    let workspace = package.ancestors().find(|directory| directory.join("Cargo.lock").is_file());
+    let target = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
+    workspace.unwrap_or(&package).join(target)
+}
+
+/// The arguments of `cargo test` that build the running executable, as far as they are known.
+pub(super) fn test_arguments() -> Vec<String> {
+    let Ok(package) = env::var("CARGO_PKG_NAME") else { return Vec::new() };
+    let executable = env::current_exe().unwrap_or_default();
+    let arguments = Build::of(&executable).map(|build| build.arguments(&package));
+    [vec!["-p".into(), package], arguments.unwrap_or_default()].concat()
+}
+
+/// The parts of an executable's path, `TARGET/[TRIPLE/]PROFILE/deps/NAME-HASH`.
+///
+/// Unlike the environment, this path reflects `--target-dir`, `--target` and Cargo's configuration.
+struct Build<'a> {
+    target_directory: &'a Path,
+    triple: Option<&'a str>,
+    profile_directory: &'a Path,
+    hash: &'a str,
+}
+
+/// The features that Cargo records for a build. Each field holds a JSON list.
+#[derive(Deserialize)]
+struct Fingerprint {
+    features: String,
+    declared_features: String,
+}
+
+impl<'a> Build<'a> {
+    fn of(executable: &'a Path) -> Option<Self> {
+        let directory = executable.parent()?;
+        if !matches!(name(directory)?, "deps" | "examples") {
+            return None;
+        }
+        let profile_directory = directory.parent()?;
+        let above = profile_directory.parent()?;
+        let is_root = |directory: &Path| directory.join(".rustc_info.json").is_file();
+        let (target_directory, triple) = match above.parent() {
+            Some(root) if is_root(root) && !is_root(above) => (root, name(above)),
+            _ => (above, None),
+        };
+        let hash = executable.file_stem()?.to_str()?.rsplit('-').next()?;
+        Some(Self { target_directory, triple, profile_directory, hash })
+    }
+
+    fn arguments(&self, package: &str) -> Vec<String> {
+        let mut arguments = self.target_and_features(package).unwrap_or_default();
+        match name(self.profile_directory) {
+            None | Some("debug") => {}
+            Some("release") => arguments.push("--release".into()),
+            Some(profile) => arguments.extend(["--profile".into(), profile.into()]),
+        }
+        if let Some(triple) = self.triple {
+            arguments.extend(["--target".into(), triple.into()]);
+        }
+        arguments
+    }
+
+    /// Reads Cargo's fingerprint, the only record of these at run time. Its format is not stable;
+    /// without it, the command selects the test by package and name alone.
+    fn target_and_features(&self, package: &str) -> Option<Vec<String>> {
+        let directory =
+            self.profile_directory.join(format!(".fingerprint/{package}-{}", self.hash));
+        let mut files = fs::read_dir(directory).ok()?.flatten().map(|entry| entry.path());
+        let file = files.find(|file| file.extension() == Some("json".as_ref()))?;
+        let unit = file.file_stem()?.to_str()?.strip_prefix("test-")?;
+        let mut arguments = match unit.trim_start_matches("integration-").split_once('-')? {
+            ("lib", _) => vec!["--lib".into()],
+            (kind @ ("test" | "bin" | "example" | "bench"), target) => {
+                vec![format!("--{kind}"), target.into()]
+            }
+            _ => return None,
+        };
+        let fingerprint: Fingerprint = serde_json::from_slice(&fs::read(&file).ok()?).ok()?;
+        let mut enabled: Vec<&str> = serde_json::from_str(&fingerprint.features).ok()?;
+        let declared: Vec<&str> = serde_json::from_str(&fingerprint.declared_features).ok()?;
+        if declared.contains(&"default") && !enabled.contains(&"default") {
+            arguments.push("--no-default-features".into());
+        }
+        enabled.retain(|feature| *feature != "default");
+        if !enabled.is_empty() {
+            arguments.extend(["--features".into(), enabled.join(",")]);
+        }
+        Some(arguments)
+    }
+}
+
+fn name(path: &Path) -> Option<&str> {
+    path.file_name()?.to_str()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Fails when a new Cargo changes its layout.
+    #[test]
+    fn this_executable_is_recognised() {
+        assert_eq!(test_arguments()[..3], ["-p", "holdover-harness", "--lib"]);
+        assert!(env::current_exe().unwrap().starts_with(target_directory()));
+    }
+
+    #[test]
+    fn a_cross_build_keeps_its_target_features_and_profile() {
+        let root = tempfile::tempdir().unwrap();
+        let profile = root.path().join("x86_64-unknown-linux-musl/release");
+        let unit = profile.join(".fingerprint/my-shop-0f");
+        fs::create_dir_all(&unit).unwrap();
+        fs::write(root.path().join(".rustc_info.json"), "").unwrap();
+        let features = r#"{"features":"[\"sim\"]","declared_features":"[\"default\", \"sim\"]"}"#;
+        fs::write(unit.join("test-integration-test-two-tills.json"), features).unwrap();
+
+        let executable = profile.join("deps/two_tills-0f");
+        let build = Build::of(&executable).unwrap();
+        assert_eq!(build.target_directory, root.path());
+        assert_eq!(
+            build.arguments("my-shop").join(" "),
+            "--test two-tills --no-default-features --features sim --release \
+             --target x86_64-unknown-linux-musl"
+        );
+    }
+
+    #[test]
+    fn a_target_directory_inside_another_is_not_a_triple() {
+        let outer = tempfile::tempdir().unwrap();
+        let inner = outer.path().join("coverage");
+        fs::create_dir(&inner).unwrap();
+        for root in [outer.path(), &inner] {
+            fs::write(root.join(".rustc_info.json"), "").unwrap();
+        }
+        let executable = inner.join("debug/deps/shop-0f");
+        let build = Build::of(&executable).unwrap();
+        assert_eq!((build.target_directory, build.triple), (&*inner, None));
+    }
+}
