@@ -1,4 +1,4 @@
-//! What runs leave behind for a review: refused writes, collisions, outcomes that stay unknown.
+//! Evidence for an acceptance review: rejected writes, collisions and unresolved operations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,94 +9,45 @@ use serde::Serialize;
 
 use crate::run::Run;
 
-/// How many collisions and unknown outcomes are kept in full; all are counted.
+/// The most collisions and unresolved operations listed. All of them are counted.
 const KEPT: usize = 20;
 
-/// What runs leave behind.
-///
-/// ```
-/// # use holdover::{accept::Evidence, random::Seed};
-/// # use holdover_events::{event::Event, identity::AttemptId};
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {
-/// #     let (operation_id, attempt_id) = ("payment-1".into(), AttemptId(1));
-/// #     holdover::emit(Event::OutcomeUnknown { operation_id, attempt_id });
-/// # }));
-/// // The buyer does not know whether `payment-1` was taken.
-/// let run = shop.sweep().run_seed(Seed(7));
-/// let evidence = Evidence::of(&run, "seed 7");
-/// assert_eq!((evidence.unresolved, evidence.collisions), (1, 0));
-/// ```
+/// The evidence collected from one or more runs.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Evidence {
-    /// How many writes were refused, for each reason.
+    /// The number of rejected writes, by reason.
     pub rejected: BTreeMap<&'static str, u64>,
-    /// How many operation ids named two intents.
+    /// The number of times that an operation id named two intents.
     pub collisions: u64,
-    /// The first of them.
+    /// The first collisions.
     pub collision_receipts: Vec<Collision>,
-    /// How many outcomes were unknown and are so at the end.
+    /// The number of operations whose outcome was still unknown at the end.
     pub unresolved: u64,
-    /// The first of them.
+    /// The first unresolved operations.
     pub unresolved_operations: Vec<Unresolved>,
 }
 
-/// A collision, and in which run.
-///
-/// ```
-/// # use holdover::accept::Evidence;
-/// # use holdover::random::Seed;
-/// # use holdover_events::event::Event;
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {
-/// #     let receipt = serde_json::from_value(serde_json::json!({
-/// #         "conflicting_operation_id": "payment-1",
-/// #         "first_intent_hash": format!("sha256:{}", "1".repeat(64)),
-/// #         "second_intent_hash": format!("sha256:{}", "2".repeat(64)),
-/// #         "first_target": "invoice-1",
-/// #         "second_target": "invoice-2",
-/// #         "dispatch_blocked": true,
-/// #         "decision": "human_review_required",
-/// #     }));
-/// #     holdover::emit(Event::IdentityCollision { receipt: receipt.unwrap() });
-/// # }));
-/// // Two invoices were paid as `payment-1`.
-/// let evidence = Evidence::of(&shop.sweep().run_seed(Seed(7)), "seed 7");
-/// let collision = &evidence.collision_receipts[0];
-/// assert_eq!(collision.run, "seed 7");
-/// assert_eq!(collision.receipt.conflicting_operation_id.as_str(), "payment-1");
-/// ```
+/// An operation id that named two intents.
 #[derive(Clone, Debug, Serialize)]
 pub struct Collision {
-    /// Which run.
+    /// The name of the run.
     pub run: String,
     /// The receipt.
     pub receipt: CollisionReceipt,
 }
 
-/// An operation whose outcome nobody has found out.
-///
-/// ```
-/// # use holdover::{accept::Evidence, random::Seed};
-/// # use holdover_events::{event::Event, identity::AttemptId};
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {
-/// #     let (operation_id, attempt_id) = ("payment-1".into(), AttemptId(1));
-/// #     holdover::emit(Event::OutcomeUnknown { operation_id, attempt_id });
-/// # }));
-/// // The buyer does not know whether `payment-1` was taken.
-/// let evidence = Evidence::of(&shop.sweep().run_seed(Seed(7)), "seed 7");
-/// let payment = &evidence.unresolved_operations[0];
-/// assert_eq!((payment.operation_id.as_str(), payment.status), ("payment-1", None));
-/// ```
+/// An operation whose outcome was never determined.
 #[derive(Clone, Debug, Serialize)]
 pub struct Unresolved {
-    /// Which run.
+    /// The name of the run.
     pub run: String,
     /// The operation.
     pub operation_id: OperationId,
-    /// The status that it has in the end, if its ledger has told one.
+    /// The last status that the ledger reported, if any.
     pub status: Option<OperationStatus>,
 }
 
-/// Whether this status says what became of an operation.
+/// Whether this status determines the operation's outcome.
 fn is_resolved(status: OperationStatus) -> bool {
     use OperationStatus::{
         Blocked, Committed, Dispatched, FailedBeforeEffect, NeverSent, Prepared, Unknown,
@@ -108,19 +59,7 @@ fn is_resolved(status: OperationStatus) -> bool {
 }
 
 impl Evidence {
-    /// What one run leaves behind.
-    ///
-    /// ```
-    /// # use holdover::{accept::Evidence, random::Seed};
-    /// # use holdover_events::{event::Event, identity::AttemptId};
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {
-    /// #     let (operation_id, attempt_id) = ("payment-1".into(), AttemptId(1));
-    /// #     holdover::emit(Event::OutcomeUnknown { operation_id, attempt_id });
-    /// # }));
-    /// // The buyer does not know whether `payment-1` was taken.
-    /// let evidence = Evidence::of(&shop.sweep().run_seed(Seed(7)), "seed 7");
-    /// assert_eq!(evidence.unresolved_operations[0].run, "seed 7");
-    /// ```
+    /// Collects the evidence of one run.
     pub fn of(run: &Run, name: &str) -> Self {
         let mut evidence = Self::default();
         let mut unknown = BTreeSet::new();
@@ -161,22 +100,7 @@ impl Evidence {
         evidence
     }
 
-    /// Adds what another run leaves behind.
-    ///
-    /// ```
-    /// # use holdover::{accept::Evidence, random::Seed};
-    /// # use holdover_events::{event::Event, identity::AttemptId};
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {
-    /// #     let (operation_id, attempt_id) = ("payment-1".into(), AttemptId(1));
-    /// #     holdover::emit(Event::OutcomeUnknown { operation_id, attempt_id });
-    /// # }));
-    /// // The buyer does not know whether `payment-1` was taken.
-    /// let (sweep, mut all) = (shop.sweep(), Evidence::default());
-    /// for seed in 0..3 {
-    ///     all.add(Evidence::of(&sweep.run_seed(Seed(seed)), &format!("seed {seed}")));
-    /// }
-    /// assert_eq!(all.unresolved, 3);
-    /// ```
+    /// Merges the evidence of another run.
     pub fn add(&mut self, other: Self) {
         for (reason, count) in other.rejected {
             *self.rejected.entry(reason).or_default() += count;
@@ -191,5 +115,52 @@ impl Evidence {
     fn cut(&mut self) {
         self.collision_receipts.truncate(KEPT);
         self.unresolved_operations.truncate(KEPT);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_collision_keeps_its_receipt() {
+        use crate::accept::Evidence;
+        use crate::random::Seed;
+        use holdover_events::event::Event;
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async {
+                let receipt = serde_json::from_value(serde_json::json!({
+                    "conflicting_operation_id": "payment-1",
+                    "first_intent_hash": format!("sha256:{}", "1".repeat(64)),
+                    "second_intent_hash": format!("sha256:{}", "2".repeat(64)),
+                    "first_target": "invoice-1",
+                    "second_target": "invoice-2",
+                    "dispatch_blocked": true,
+                    "decision": "human_review_required",
+                }));
+                holdover_engine::emit(Event::IdentityCollision { receipt: receipt.unwrap() });
+            })
+        });
+        // Two invoices were paid as `payment-1`.
+        let evidence = Evidence::of(&shop.sweep().run_seed(Seed(7)), "seed 7");
+        let collision = &evidence.collision_receipts[0];
+        assert_eq!(collision.run, "seed 7");
+        assert_eq!(collision.receipt.conflicting_operation_id.as_str(), "payment-1");
+    }
+
+    #[test]
+    fn unresolved_operations_add_up() {
+        use crate::{accept::Evidence, random::Seed};
+        use holdover_events::{event::Event, identity::AttemptId};
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async {
+                let (operation_id, attempt_id) = ("payment-1".into(), AttemptId(1));
+                holdover_engine::emit(Event::OutcomeUnknown { operation_id, attempt_id });
+            })
+        });
+        // The buyer does not know whether `payment-1` was taken.
+        let (sweep, mut all) = (shop.sweep(), Evidence::default());
+        for seed in 0..3 {
+            all.add(Evidence::of(&sweep.run_seed(Seed(seed)), &format!("seed {seed}")));
+        }
+        assert_eq!(all.unresolved, 3);
     }
 }

@@ -1,48 +1,18 @@
-//! The acceptance table: for a terminal, for programs, for a review packet.
-//!
-//! ```
-//! # use holdover::{accept::Acceptance, report::accept, row::Row, situation, world::Sight};
-//! # let shop = holdover::system("shop", |world| {
-//! #     world.client("buyer", || async { holdover::point("at-the-till").await });
-//! # });
-//! # let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
-//! # let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
-//! # let rows = vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
-//! # let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
-//! // A buyer comes to the till, and never pays.
-//! let table = acceptance.run()?;
-//! let told = accept::terminal(&table, &accept::Saved::new());
-//! assert!(told.ends_with("NOT ACCEPTED shop: 0 pass, 1 fail, 0 not exercised; 3 runs, 0 with findings"));
-//! # Ok::<(), holdover::plan::PlanError>(())
-//! ```
+//! Acceptance tables as terminal text, JSON and Markdown.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::PathBuf;
 
+use holdover_events::text::{one_line, printable};
 use serde::Serialize;
 
 use crate::accept::{Evidence, Judged, Status, Table};
 
-/// Where examples were saved, by the name of their row.
-///
-/// ```
-/// # use holdover::{accept::Acceptance, report::accept, row::Row, situation, world::Sight};
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::point("at-the-till").await });
-/// # });
-/// # let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
-/// # let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
-/// # let rows = vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
-/// # let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
-/// let table = acceptance.run()?;
-/// let saved = accept::Saved::from([("payment".into(), "payment.toml".into())]);
-/// assert!(accept::terminal(&table, &saved).contains("3 runs, see payment.toml"));
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// The paths of saved example plans, by row name.
 pub type Saved = BTreeMap<String, PathBuf>;
 
-/// The parts of the table, in the order in which they come.
+/// The table's sections, in order of first appearance.
 fn sections(table: &Table) -> Vec<&str> {
     let mut sections: Vec<&str> = Vec::new();
     for judged in &table.rows {
@@ -58,7 +28,7 @@ fn of_section<'a>(table: &'a Table, section: &'a str) -> impl Iterator<Item = &'
     table.rows.iter().filter(move |judged| judged.row.section == section)
 }
 
-/// How to see a row's example again.
+/// The saved plan or the seed that replays a row's example.
 fn example(judged: &Judged, saved: &Saved) -> String {
     match (saved.get(&judged.row.name), &judged.example) {
         (Some(path), _) => path.display().to_string(),
@@ -67,7 +37,7 @@ fn example(judged: &Judged, saved: &Saved) -> String {
     }
 }
 
-/// Each class of findings, in how many runs, and what was found in the first of them.
+/// Each class of finding, with its number of runs and its first occurrence.
 fn classes(table: &Table) -> Vec<(&str, usize, String)> {
     let mut classes: Vec<(&str, usize, String)> = Vec::new();
     for (origin, finding) in &table.findings {
@@ -82,21 +52,7 @@ fn classes(table: &Table) -> Vec<(&str, usize, String)> {
     classes
 }
 
-/// The table in plain lines.
-///
-/// ```
-/// # use holdover::{accept::Acceptance, report::accept, row::Row, situation, world::Sight};
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::point("at-the-till").await });
-/// # });
-/// # let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
-/// # let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
-/// # let rows = vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
-/// # let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
-/// let told = accept::terminal(&acceptance.run()?, &accept::Saved::new());
-/// assert!(told.contains("the evidence never came"), "nobody pays");
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// Formats the table as plain text.
 pub fn terminal(table: &Table, saved: &Saved) -> String {
     let mut text = String::new();
     for section in sections(table) {
@@ -120,171 +76,96 @@ pub fn terminal(table: &Table, saved: &Saved) -> String {
         let _ = writeln!(text, "FOUND {class} in {runs} runs, first in {first}");
     }
     if saved.is_empty() {
-        let _ = writeln!(
-            text,
-            "replay a seed with the command `replay`; a planned run is a file with --save DIR"
-        );
+        let _ =
+            writeln!(text, "use `replay` to rerun a seed, and --save DIR to save the planned runs");
     }
     if table.left_out > 0 {
-        let _ =
-            writeln!(text, "INCOMPLETE: it was stopped, and {} runs were left out", table.left_out);
+        let _ = writeln!(text, "INCOMPLETE: interrupted; {} runs were skipped", table.left_out);
     }
     let count = |status| table.rows.iter().filter(|row| row.status == status).count();
     let verdict = if table.is_accepted() { "ACCEPTED" } else { "NOT ACCEPTED" };
     let _ = write!(
         text,
         "{verdict} {}: {} pass, {} fail, {} not exercised; {} runs, {} with findings",
-        table.acceptance.sweep.system.name(),
+        one_line(&table.acceptance.sweep.system.name()),
         count(Status::Pass),
         count(Status::Fail),
         count(Status::NotExercised),
         table.runs,
         table.findings.len(),
     );
-    text
+    printable(&text)
 }
 
-/// What `holdover accept --json` prints.
-///
-/// ```
-/// # use holdover::{accept::Acceptance, report::accept, row::Row, situation, world::Sight};
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::point("at-the-till").await });
-/// # });
-/// # let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
-/// # let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
-/// # let rows = vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
-/// # let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
-/// let table = acceptance.run()?;
-/// let report = accept::json(&table, &accept::Saved::new());
-/// assert_eq!((report.runs, report.accepted), (3, false));
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// The output of `holdover accept --json`.
 #[derive(Clone, Debug, Serialize)]
 pub struct AcceptReport<'a> {
-    /// The version that ran.
+    /// The holdover version.
     pub version: &'static str,
-    /// The system.
+    /// The system's name.
     pub system: String,
-    /// How many seeds were swept beside the planned runs.
+    /// The number of random seeds run in addition to the planned runs.
     pub seeds: u64,
-    /// How many runs there were.
+    /// The total number of runs.
     pub runs: u64,
-    /// Whether every row passes and nothing else was found.
+    /// Whether every row passed and no run failed.
     pub accepted: bool,
     /// Every row, in order.
     pub rows: Vec<RowReport<'a>>,
-    /// Every run in which something was found.
+    /// Every failing run.
     pub findings: Vec<FindingReport<'a>>,
-    /// In how many runs each situation was reached.
+    /// The number of runs that reached each situation.
     pub situations: &'a BTreeMap<String, u64>,
-    /// What the runs leave behind for a review.
+    /// Rejected writes, collisions and unresolved operations.
     pub evidence: &'a Evidence,
     /// SHA-256 over the runs' digests.
     pub digest: String,
 }
 
 /// One row.
-///
-/// ```
-/// # use holdover::{accept::Acceptance, report::accept, row::Row, situation, world::Sight};
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::point("at-the-till").await });
-/// # });
-/// # let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
-/// # let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
-/// # let rows = vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
-/// # let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
-/// let table = acceptance.run()?;
-/// let row = &accept::json(&table, &accept::Saved::new()).rows[0];
-/// assert_eq!((row.name, row.wrong), ("payment", Some("the evidence never came")));
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
 #[derive(Clone, Debug, Serialize)]
 pub struct RowReport<'a> {
-    /// The part of the table.
+    /// The section of the table.
     pub section: &'a str,
     /// The name.
     pub name: &'a str,
-    /// What happens.
+    /// The test step.
     pub step: &'a str,
-    /// What has to be shown.
+    /// The required evidence.
     pub evidence: &'a str,
-    /// What became of it.
+    /// The result.
     pub status: Status,
-    /// How many runs came to it.
+    /// The number of runs that exercised the row.
     pub runs: u64,
-    /// A run to replay; `None` if no run came to it.
+    /// A run to replay, if any run exercised the row.
     pub example: Option<ExampleReport>,
-    /// What was wrong.
+    /// The reason for a failure.
     pub wrong: Option<&'a str>,
 }
 
 /// A run to replay.
-///
-/// ```
-/// # use holdover::{accept::Acceptance, report::accept, row::Row, situation, world::Sight};
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::point("at-the-till").await });
-/// # });
-/// # let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
-/// # let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
-/// # let rows = vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
-/// # let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
-/// let table = acceptance.run()?;
-/// let example = accept::json(&table, &accept::Saved::new()).rows[0].example.clone().unwrap();
-/// assert_eq!((&*example.run, example.saved), ("seed 0", None));
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
 #[derive(Clone, Debug, Serialize)]
 pub struct ExampleReport {
-    /// Which run it was.
+    /// The origin of the run, such as its seed.
     pub run: String,
     /// Its digest.
     pub digest: String,
-    /// Where its plan was saved.
+    /// The path of its saved plan.
     pub saved: Option<PathBuf>,
 }
 
-/// A run in which something was found.
-///
-/// ```
-/// use holdover::{accept::Acceptance, report::accept};
-///
-/// # let closed = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("open", false, "it is closed") });
-/// # });
-/// let table = Acceptance::new(closed.sweep()).seeds(3).run()?;
-/// let findings = accept::json(&table, &accept::Saved::new()).findings;
-/// assert_eq!((&*findings[2].run, findings[2].finding), ("seed 2", "open"));
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// A failing run.
 #[derive(Clone, Debug, Serialize)]
 pub struct FindingReport<'a> {
-    /// Which run it was.
+    /// The origin of the run, such as its seed.
     pub run: String,
-    /// The rule that broke, or what else was found.
+    /// The broken rule or other class of finding.
     pub finding: &'a str,
-    /// What happened, in one sentence.
+    /// A one-sentence description.
     pub explanation: String,
 }
 
-/// The table as an object.
-///
-/// ```
-/// # use holdover::{accept::Acceptance, report::accept, row::Row, situation, world::Sight};
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::point("at-the-till").await });
-/// # });
-/// # let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
-/// # let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
-/// # let rows = vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
-/// # let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
-/// let table = acceptance.run()?;
-/// let report = serde_json::to_value(accept::json(&table, &accept::Saved::new())).unwrap();
-/// assert_eq!(report["rows"][0]["status"], "fail");
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// Converts the table to a serialisable report.
 pub fn json<'a>(table: &'a Table, saved: &Saved) -> AcceptReport<'a> {
     let row = |judged: &'a Judged| RowReport {
         section: &judged.row.section,
@@ -322,30 +203,15 @@ pub fn json<'a>(table: &'a Table, saved: &Saved) -> AcceptReport<'a> {
     }
 }
 
-/// The packet for a review, in Markdown.
-///
-/// ```
-/// # use holdover::{accept::Acceptance, report::accept, row::Row, situation, world::Sight};
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::point("at-the-till").await });
-/// # });
-/// # let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
-/// # let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
-/// # let rows = vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
-/// # let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
-/// let packet = accept::markdown(&acceptance.run()?, &accept::Saved::new());
-/// assert!(packet.starts_with("# Acceptance of `shop`: not accepted\n"));
-/// assert!(packet.contains("| A buyer comes to the till | It is paid | **fail** | 3 |"));
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// Formats the table and its evidence as a Markdown document for review.
 pub fn markdown(table: &Table, saved: &Saved) -> String {
     let acceptance = &table.acceptance;
     let verdict = if table.is_accepted() { "accepted" } else { "not accepted" };
     let mut text = format!(
         "# Acceptance of `{}`: {verdict}\n\n\
-         A row passes if at least one run came to it and every run that did has the evidence. A row \
-         that no run came to is not exercised; evidence that did not come is a failure.\n\n\
-         * holdover {}\n* {} runs: {} that are planned for the rows, and the seeds 0 to {}\n\
+         A row passes if at least one run exercised it and every such run produced the required \
+         evidence. Missing evidence is a failure.\n\n\
+         * holdover {}\n* {} runs: {} planned for the rows, and seeds 0 to {}\n\
          * digest over all runs: `{}`\n* profile: {}\n",
         acceptance.sweep.system.name(),
         env!("CARGO_PKG_VERSION"),
@@ -386,7 +252,7 @@ pub fn markdown(table: &Table, saved: &Saved) -> String {
         let runs = if *runs == 0 { "**never reached**".into() } else { runs.to_string() };
         let _ = writeln!(text, "| {name} | {runs} |");
     }
-    let _ = write!(text, "\n## Promised\n\n{}.\n", acceptance.sweep.guide.environment());
+    let _ = write!(text, "\n## Assumptions\n\n{}.\n", acceptance.sweep.guide.environment());
     if let Some(about) = acceptance.sweep.system.about() {
         let _ = write!(text, "\n{about}");
     }
@@ -399,7 +265,7 @@ fn findings(text: &mut String, table: &Table) {
     if findings.is_empty() {
         let _ = writeln!(
             text,
-            "None in {runs} runs. That is no proof: it says something about these runs only."
+            "None in {runs} runs. This is evidence about these runs only, not a proof."
         );
     }
     for (class, runs, first) in classes(table) {
@@ -415,7 +281,7 @@ fn evidence(text: &mut String, evidence: &Evidence) {
     for (reason, count) in &evidence.rejected {
         let _ = writeln!(text, "* {reason}: {count}");
     }
-    let _ = writeln!(text, "\n## Collision receipts\n\n{} in all.", evidence.collisions);
+    let _ = writeln!(text, "\n## Collision receipts\n\n{} in total.", evidence.collisions);
     for collision in &evidence.collision_receipts {
         let receipt = &collision.receipt;
         let _ = writeln!(
@@ -434,11 +300,68 @@ fn evidence(text: &mut String, evidence: &Evidence) {
     }
     let _ = writeln!(
         text,
-        "\n## Unknown outcomes that stay unknown\n\n{} in all. None of them counts as a pass.",
+        "\n## Unresolved outcomes\n\n{} in total. None of them counts as a pass.",
         evidence.unresolved
     );
     for one in &evidence.unresolved_operations {
         let status = one.status.map_or("not in any ledger", |status| status.as_str());
         let _ = writeln!(text, "* {} in {}: {status}", one.operation_id, one.run);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_verdict_counts_the_rows() -> Result<(), crate::plan::PlanError> {
+        use crate::{accept::Acceptance, report::accept, row::Row, situation, world::Sight};
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async { holdover_engine::point("at-the-till").await });
+        });
+        let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
+        let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
+        let rows =
+            vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
+        let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
+        // A buyer comes to the till, and never pays.
+        let table = acceptance.run()?;
+        let told = accept::terminal(&table, &accept::Saved::new());
+        assert!(told.ends_with(
+            "NOT ACCEPTED shop: 0 pass, 1 fail, 0 not exercised; 3 runs, 0 with findings"
+        ));
+        Ok(())
+    }
+
+    #[test]
+    fn json_has_the_status_of_each_row() -> Result<(), crate::plan::PlanError> {
+        use crate::{accept::Acceptance, report::accept, row::Row, situation, world::Sight};
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async { holdover_engine::point("at-the-till").await });
+        });
+        let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
+        let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
+        let rows =
+            vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
+        let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
+        let table = acceptance.run()?;
+        let report = serde_json::to_value(accept::json(&table, &accept::Saved::new())).unwrap();
+        assert_eq!(report["rows"][0]["status"], "fail");
+        Ok(())
+    }
+
+    #[test]
+    fn markdown_has_the_verdict_and_the_rows() -> Result<(), crate::plan::PlanError> {
+        use crate::{accept::Acceptance, report::accept, row::Row, situation, world::Sight};
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async { holdover_engine::point("at-the-till").await });
+        });
+        let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
+        let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
+        let rows =
+            vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
+        let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
+        let packet = accept::markdown(&acceptance.run()?, &accept::Saved::new());
+        assert!(packet.starts_with("# Acceptance of `shop`: not accepted\n"));
+        assert!(packet.contains("| A buyer comes to the till | It is paid | **fail** | 3 |"));
+        Ok(())
     }
 }

@@ -1,28 +1,5 @@
-//! Why a run failed, in a few sentences that are made from its evidence: what was wanted, what struck
-//! and when, which events the broken rule rests on, what it demands, and what would have helped.
-//!
-//! ```
-//! use holdover::report::explanation;
-//! use holdover::rule::{Rule, holds};
-//! use holdover::{random::Seed, sweep::Shown};
-//!
-//! #[derive(Debug, serde::Serialize)]
-//! struct Paid { cents: u64 }
-//!
-//! let shop = holdover::system("shop", |world| {
-//!     world.client("anna", || async { holdover::emit(Paid { cents: 300 }) });
-//! });
-//! let cheap = || {
-//!     Rule::new("cheap", "Nothing costs more than 2.00.", ())
-//!         .on(|(), paid: &Paid| holds(paid.cents <= 200, || format!("{} were paid", paid.cents)))
-//! };
-//! let sweep = shop.rule(cheap).sweep();
-//! let shown = Shown::of_seed(&sweep, Seed(7));
-//! let told = explanation::of(&sweep.system, &shown);
-//! assert_eq!(told[0], "At 0 ms anna reported Paid { cents: 300 }.");
-//! assert_eq!(told[1], "Nothing has to go wrong for that: it fails as it stands.");
-//! assert_eq!(told[2], "That breaks `cheap`: 300 were paid. It demands: Nothing costs more than 2.00.");
-//! ```
+//! Prose explanations of failures: the requests, faults and events that led to the violation, the
+//! broken rule, and a safeguard that prevents it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -30,7 +7,7 @@ use std::time::Duration;
 use holdover_events::event::Event;
 use holdover_events::resource::ResourceId;
 
-use super::{past, timeline};
+use super::past;
 use crate::fault::{Fault, GoneFault, Trigger};
 use crate::plan::{Plan, PlanError};
 use crate::run::{Finding, Run, watchdog};
@@ -39,25 +16,17 @@ use crate::system::{AnySystem, Safeguard};
 use crate::trace::Trace;
 use crate::world::{FiredFault, Record};
 
-/// How many events are told of at most: the first, and the last ones.
+/// The most events described: the first and the last ones.
 const EVENTS_MAX: usize = 5;
 
-/// How many faults are told of at most.
+/// The most faults described.
 const FAULTS_MAX: usize = 3;
 
-/// How long a run with one more safeguard may hang before it is given up.
+/// The watchdog timeout for a run with an added safeguard.
 const HANG_AFTER: Duration = Duration::from_secs(5);
 
-/// Why a run failed, a sentence each. Of a run in which all held there is nothing to say.
-///
-/// ```
-/// use holdover::report::explanation;
-/// # use holdover::{random::Seed, sweep::Shown};
-///
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// let sweep = shop.sweep();
-/// assert!(explanation::of(&sweep.system, &Shown::of_seed(&sweep, Seed(7))).is_empty());
-/// ```
+/// Explains a failure, one sentence per element, without repeating [`Finding::explanation`]. Empty
+/// if the run passed.
 pub fn of(system: &AnySystem, shown: &Shown) -> Vec<String> {
     with_grounds(system, shown).1
 }
@@ -72,40 +41,25 @@ pub(crate) fn trace(sweep: &Sweep, shown: &Shown) -> Result<Trace, PlanError> {
     Ok(Trace { explanation: of(&sweep.system, shown), ..trace })
 }
 
-/// The same, and before it the [grounds].
+/// Returns the [grounds] and the explanation.
 pub(super) fn with_grounds(system: &AnySystem, shown: &Shown) -> (Vec<usize>, Vec<String>) {
     let grounds = grounds(system, shown);
     let told = Story::new(system, shown, &grounds).map_or_else(Vec::new, |story| story.told());
     (grounds, told)
 }
 
-/// The places of the events that what was found rests on, among the records of its run.
-///
-/// ```
-/// use holdover::report::explanation;
-/// # use holdover::rule::{Rule, Rules};
-/// # use holdover::{random::Seed, sweep::Shown};
-///
-/// let shop = holdover::system("shop", |world| {
-///     world.client("anna", || async { ["hello", "stop thief", "bye"].map(holdover::emit); });
-/// });
-/// let honest = || Rule::new("honest", "Nobody steals.", ()).on(|(), said: &&str| {
-///     if said.contains("thief") { Err("something was stolen".into()) } else { Ok(()) }
-/// });
-/// let sweep = shop.rule(honest).sweep();
-/// assert_eq!(explanation::grounds(&sweep.system, &Shown::of_seed(&sweep, Seed(7))), [1]);
-/// ```
+/// The indices, in the run's records, of the events that are evidence for the finding.
 pub fn grounds(system: &AnySystem, shown: &Shown) -> Vec<usize> {
     shown.run.grounds(system, &shown.saved.plan.work)
 }
 
-/// What is known of a failure.
+/// The facts of a failure.
 struct Story<'a> {
     system: &'a AnySystem,
     plan: &'a Plan,
     run: &'a Run,
     finding: &'a Finding,
-    /// The events that it rests on, or else the last that its host has said.
+    /// The evidence, or else the last event of the failing host.
     events: Vec<&'a Record>,
 }
 
@@ -127,7 +81,7 @@ impl<'a> Story<'a> {
         Some(Self { system, plan, run, finding, events })
     }
 
-    /// The one resource that everything is about, where that is so.
+    /// The resource involved, if there is exactly one.
     fn about(&self) -> Option<&str> {
         let subject = self.finding.subject()?;
         let of_events = || {
@@ -148,7 +102,7 @@ impl<'a> Story<'a> {
         told
     }
 
-    /// Who wanted what, where events of the vocabulary say so.
+    /// The clients and the resources that they requested, according to built-in events.
     fn wanted(&self) -> Option<String> {
         let (subject, about) = (self.finding.subject()?, self.about());
         let (mut who, mut what) = (BTreeSet::new(), BTreeSet::new());
@@ -160,10 +114,10 @@ impl<'a> Story<'a> {
                 what.insert(resource.as_str());
             }
         }
-        (!who.is_empty()).then(|| format!("{} wanted to change {}.", list(who), list(what)))
+        (!who.is_empty()).then(|| format!("{} requested a change to {}.", list(who), list(what)))
     }
 
-    /// What happened, in its order: faults, and the events that count.
+    /// The faults and the evidence, in order.
     fn course(&self) -> Vec<String> {
         let left_out = self.events.len().saturating_sub(EVENTS_MAX);
         let is_told = |place: usize| place == 0 || place > left_out;
@@ -173,7 +127,7 @@ impl<'a> Story<'a> {
         let fired = &self.run.faults_fired;
         let faults = fired.iter().take(FAULTS_MAX);
         let faults = faults.map(|fired| (fired.at_ns, fired.after_events, Err(fired)));
-        // Sorting is stable: a fault stays before the event that was next.
+        // The sort is stable, so a fault stays before the event that followed it.
         let mut course: Vec<_> = faults.chain(events).collect();
         course.sort_by_key(|(at_ns, sequence, _)| (*at_ns, *sequence));
 
@@ -196,19 +150,19 @@ impl<'a> Story<'a> {
             told.push(sentence(&format!("{when} {what}")));
         }
         if fired.is_empty() {
-            told.push("Nothing has to go wrong for that: it fails as it stands.".into());
+            told.push("The run fails without any fault.".into());
         } else if let more @ 1.. = fired.len().saturating_sub(FAULTS_MAX) {
-            told.push(format!("{more} more faults struck."));
+            told.push(format!("The timeline shows the remaining faults ({more})."));
         }
         told
     }
 
-    /// At which moment of the system a fault struck. `before` is the event that was just told of.
+    /// Describes a fault's trigger. `before` is the event that was described last.
     fn when(&self, fired: &FiredFault, before: Option<u64>) -> String {
         let planned = fired.plan_index.and_then(|index| self.plan.faults.get(index));
         let struck = fired.fault.hosts();
         match planned.map(|planned| &planned.trigger) {
-            // A task that is stuck at a point has come to it.
+            // A stall's description already names its point.
             Some(Trigger::Point { .. })
                 if matches!(
                     fired.fault,
@@ -218,24 +172,24 @@ impl<'a> Story<'a> {
                 String::new()
             }
             Some(Trigger::Point { host, name, .. }) => {
-                // Nearly always it is the one that was struck.
+                // The trigger is usually on the faulty host.
                 let who = if struck == [host] { "it" } else { host };
-                format!("; {who} had come to `{name}`")
+                format!("; {who} had reached `{name}`")
             }
             Some(Trigger::BeforePacket { from, to, .. }) => {
-                // Of what is lost between two it need not be said that it was sent.
+                // A fault between two hosts already implies the packet.
                 let is_said = [from, to].iter().all(|host| struck.contains(&host.as_str()));
-                let when = format!("; {from} was about to send something to {to}");
+                let when = format!("; {from} was about to send data to {to}");
                 if is_said { String::new() } else { when }
             }
             Some(Trigger::Event { .. } | Trigger::At { .. } | Trigger::After { .. }) | None => {
                 let Some(last) = fired.after_events.checked_sub(1) else {
-                    return ", before anything was reported".into();
+                    return ", before the first event".into();
                 };
                 let record = usize::try_from(last).ok().and_then(|last| self.run.records.get(last));
                 match record {
                     Some(Record { host, event, .. }) if before != Some(last) => {
-                        format!(", after `{}` of {host}", event.kind())
+                        format!(", after `{}` on {host}", event.kind())
                     }
                     _ => String::new(),
                 }
@@ -243,24 +197,21 @@ impl<'a> Story<'a> {
         }
     }
 
-    /// What does not hold, and what the rule says.
+    /// The broken rule and its statement.
     fn demanded(&self) -> String {
         let class = self.finding.class();
         let demands = Finding::demanded(self.system, &self.plan.work);
         let demand = demands.into_iter().find(|demand| demand.name == class);
-        let what = self.finding.explanation();
-        let what =
-            self.about().map_or_else(|| what.clone(), |about| timeline::shortened(&what, about));
-        let what = what.trim_end_matches('.');
+
         match demand {
             Some(demand) => {
-                format!("That breaks `{class}`: {what}. It demands: {}", demand.meaning)
+                format!("This breaks `{class}`: {}", demand.meaning)
             }
-            None => format!("That breaks `{class}`: {what}."),
+            None => format!("This breaks `{class}`."),
         }
     }
 
-    /// The first further safeguard with which the same plan holds.
+    /// The first safeguard with which the same plan passes.
     fn would_help(&self) -> Option<String> {
         if matches!(self.finding, Finding::Hang { .. }) {
             return None;
@@ -276,8 +227,7 @@ impl<'a> Story<'a> {
     }
 }
 
-/// The event by which somebody came to hold what he later writes to. A rule may not ask for it, but
-/// whoever reads of the write does.
+/// The lease grant behind a write. The rule may not need it, but a reader does.
 fn grant_before(records: &[Record], place: usize) -> Option<usize> {
     let Event::EffectCommitted { receipt, .. } = records[place].event.known()? else { return None };
     let is_it = |record: &Record| match record.event.known() {
@@ -289,7 +239,7 @@ fn grant_before(records: &[Record], place: usize) -> Option<usize> {
     records[..place].iter().position(is_it)
 }
 
-/// Several things as one part of a sentence.
+/// Joins names with commas and a final "and".
 fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     let names: Vec<_> = names.into_iter().collect();
     match names.split_last() {
@@ -299,13 +249,43 @@ fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     }
 }
 
-/// A clause with a full stop, unless it has one.
+/// Adds a full stop if there is none.
 fn sentence(clause: &str) -> String {
     if clause.ends_with('.') { clause.to_owned() } else { format!("{clause}.") }
 }
 
-/// A time as short as it can be said.
+/// Formats a time with at most one decimal.
 fn milliseconds(at_ns: u64) -> String {
     let (whole, tenths) = (at_ns / 1_000_000, at_ns / 100_000 % 10);
     if tenths == 0 { format!("{whole} ms") } else { format!("{whole}.{tenths} ms") }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn an_explanation_names_the_evidence_and_the_rule() {
+        use crate::report::explanation;
+        use crate::rule::{Rule, holds};
+        use crate::{random::Seed, sweep::Shown};
+
+        #[derive(Debug, serde::Serialize)]
+        struct Paid {
+            cents: u64,
+        }
+
+        let shop = crate::system("shop", |world| {
+            world.client("anna", || async { holdover_engine::emit(Paid { cents: 300 }) });
+        });
+        let cheap = || {
+            Rule::new("cheap", "Nothing costs more than 2.00.", ()).on(|(), paid: &Paid| {
+                holds(paid.cents <= 200, || format!("{} were paid", paid.cents))
+            })
+        };
+        let sweep = shop.rule(cheap).sweep();
+        let shown = Shown::of_seed(&sweep, Seed(7));
+        let told = explanation::of(&sweep.system, &shown);
+        assert_eq!(told[0], "At 0 ms anna emitted Paid { cents: 300 }.");
+        assert_eq!(told[1], "The run fails without any fault.");
+        assert_eq!(told[2], "This breaks `cheap`: Nothing costs more than 2.00.");
+    }
 }

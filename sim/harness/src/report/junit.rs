@@ -1,32 +1,14 @@
-//! Cases in the format that build servers take for the results of tests.
+//! JUnit XML output for CI systems.
 //!
-//! There are many dialects of it. What is written here is in all of them: counts for each suite, a class
-//! name for each case, a failure with its message. No times and no dates, so that equal results are equal
-//! files.
-//!
-//! ```
-//! use holdover::report::{case::{Came, Case}, junit};
-//!
-//! let case = Case::new("shop.rules", "cheap", "Nothing costs more than 2.00.", Came::Passed);
-//! let xml = junit::xml(&[case]);
-//! assert!(xml.contains(r#"<testcase classname="shop.rules" name="cheap"/>"#));
-//! ```
+//! The output uses only what the common dialects share: counts per suite, a class name per case,
+//! and failure messages. It has no times or dates, so equal results produce equal files.
 
 use std::fmt::Write;
 
 use super::case::{Came, Case};
 use super::markup::escaped;
 
-/// The cases as XML, one suite for each group.
-///
-/// ```
-/// use holdover::report::{case::{Came, Case}, junit};
-///
-/// let why = "a < b & \u{1b}[31m".to_owned();
-/// let came = Came::Failed { why, text: String::new(), file: None };
-/// let xml = junit::xml(&[Case::new("shop.rules", "ordered", "", came)]);
-/// assert!(xml.contains(r#"<failure type="ordered" message="a &lt; b &amp; [31m">"#));
-/// ```
+/// Formats cases as XML, with one suite per group.
 pub fn xml(cases: &[Case]) -> String {
     let count = |cases: &[&Case], came: &str| {
         cases.iter().filter(|case| case.came.as_str() == came).count()
@@ -82,4 +64,20 @@ fn write_case(text: &mut String, case: &Case) {
             )
         }
     };
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn messages_are_escaped() {
+        use crate::report::{
+            case::{Came, Case},
+            junit,
+        };
+
+        let why = "a < b & \u{1b}[31m".to_owned();
+        let came = Came::Failed { why, text: String::new(), file: None };
+        let xml = junit::xml(&[Case::new("shop.rules", "ordered", "", came)]);
+        assert!(xml.contains(r#"<failure type="ordered" message="a &lt; b &amp; [31m">"#));
+    }
 }

@@ -1,12 +1,6 @@
-//! Text within XML and HTML.
+//! Escaping for XML and HTML.
 
-/// A text without what has a meaning there, and without what may not stand in XML at all.
-///
-/// ```
-/// use holdover::report::markup::escaped;
-///
-/// assert_eq!(escaped("a < b & \u{1b}[31m"), "a &lt; b &amp; [31m");
-/// ```
+/// Escapes markup and drops the characters that XML forbids.
 pub fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for letter in text.chars() {
@@ -22,4 +16,14 @@ pub fn escaped(text: &str) -> String {
         }
     }
     escaped
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn markup_is_escaped_and_control_characters_are_dropped() {
+        use crate::report::markup::escaped;
+
+        assert_eq!(escaped("a < b & \u{1b}[31m"), "a &lt; b &amp; [31m");
+    }
 }

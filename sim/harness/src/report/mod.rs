@@ -1,4 +1,4 @@
-//! What people and programs are told: on a terminal, as JSON, as a timeline, as a page.
+//! Reports of sweeps and runs: terminal text, HTML, JSON, JUnit XML and Perfetto traces.
 //!
 //! ```
 //! use holdover::report::{json, terminal};
@@ -16,11 +16,13 @@ pub mod explanation;
 pub mod html;
 pub mod json;
 pub mod junit;
+#[doc(hidden)]
 pub mod markup;
 mod page;
 mod past;
 pub mod perfetto;
 pub mod receipts;
+#[doc(hidden)]
 pub mod table;
 pub mod terminal;
 pub mod timeline;

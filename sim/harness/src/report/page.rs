@@ -1,30 +1,17 @@
-//! What a report is written on: how wide it is, and whether it shows colours.
-//!
-//! ```
-//! use holdover::report::Page;
-//!
-//! let narrow = Page { columns: 24, ..Page::default() };
-//! assert_eq!(narrow.paragraph("  ", "Whoever is late is late."), "  Whoever is late is\n  late.\n");
-//! ```
+//! Line wrapping and colours for text reports.
 
 use std::fmt::Display;
 
 use anstyle::{AnsiColor, Style};
+use holdover_events::text::printable;
 use textwrap::{Options, WordSplitter, WrapAlgorithm};
 
-/// Where text is read: on a terminal, in a log, in a file.
-///
-/// ```
-/// use holdover::report::Page;
-///
-/// let log = Page::default();
-/// assert_eq!((log.columns, log.has_colours), (100, false));
-/// ```
+/// The width and colour support of a terminal, log or file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Page {
-    /// How many columns a line may have.
+    /// The maximum line width.
     pub columns: usize,
-    /// Whether text may be coloured.
+    /// Whether to emit ANSI colours.
     pub has_colours: bool,
 }
 
@@ -34,41 +21,26 @@ impl Default for Page {
     }
 }
 
-/// What colours are for.
+/// The meaning of a colour.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Ink {
-    /// What was found.
+    /// The finding.
     Finding,
-    /// What goes wrong from outside.
+    /// An injected fault.
     Fault,
-    /// What a finding rests on.
+    /// An event that is evidence for the finding.
     Ground,
-    /// What guides the eye, and is not read.
+    /// Timestamps and legends.
     Frame,
 }
 
 impl Page {
-    /// A text in lines that fit, each of which begins with `indent`.
-    ///
-    /// ```
-    /// use holdover::report::Page;
-    ///
-    /// let told = Page::default().paragraph("> ", "It is closed.");
-    /// assert_eq!(told, "> It is closed.\n");
-    /// ```
+    /// Wraps `text` and starts each line with `indent`. Control characters are escaped.
     pub fn paragraph(&self, indent: &str, text: &str) -> String {
         self.hanging(indent, indent, text)
     }
 
-    /// Lines that are there already, those that are too long in several. What goes on stands a little to
-    /// the right of where its line begins.
-    ///
-    /// ```
-    /// use holdover::report::Page;
-    ///
-    /// let narrow = Page { columns: 20, ..Page::default() };
-    /// assert_eq!(narrow.lines("plan\n  the shop is closed today"), "plan\n  the shop is closed\n      today\n");
-    /// ```
+    /// Wraps each line of `text`, indenting its continuation lines. Control characters are escaped.
     pub fn lines(&self, text: &str) -> String {
         let fitted = text.lines().map(|line| {
             let told = line.trim_start();
@@ -84,10 +56,11 @@ impl Page {
             .subsequent_indent(indent)
             .word_splitter(WordSplitter::NoHyphenation)
             .wrap_algorithm(WrapAlgorithm::FirstFit);
-        textwrap::fill(text, options) + "\n"
+        // Escaping changes widths, and wrapping can move a `::` to the start of a line.
+        printable(&textwrap::fill(&printable(text), options)) + "\n"
     }
 
-    /// A text in the colour that it has by its meaning.
+    /// Colours `text` if colours are enabled.
     pub(super) fn ink(&self, ink: Ink, text: impl Display) -> String {
         if !self.has_colours {
             return text.to_string();
@@ -99,5 +72,19 @@ impl Page {
             Ink::Frame => Style::new().dimmed(),
         };
         format!("{style}{text}{style:#}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn continuation_lines_are_indented() {
+        use crate::report::Page;
+
+        let narrow = Page { columns: 20, ..Page::default() };
+        assert_eq!(
+            narrow.lines("plan\n  the shop is closed today"),
+            "plan\n  the shop is closed\n      today\n"
+        );
     }
 }

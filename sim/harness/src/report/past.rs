@@ -1,5 +1,4 @@
-//! Events as what has happened: for those who read a run as a story. Of what an event says it has only what
-//! a story needs; a timeline has the rest.
+//! Short past-tense descriptions of events, for explanations. The timeline has the full events.
 
 use holdover_events::event::{Event, LeaseEnd};
 use holdover_events::resource::ResourceId;
@@ -7,10 +6,10 @@ use holdover_events::resource::ResourceId;
 use super::timeline;
 use crate::world::Record;
 
-/// How long an event may be that is told in full.
+/// Longer events are truncated.
 const COLUMNS_MAX: usize = 160;
 
-/// An event as a clause in the past. Of a resource that everything is `about` nothing more is said.
+/// Describes an event as a clause, omitting the resource that the whole explanation is `about`.
 pub(super) fn said(record: &Record, about: Option<&str>) -> String {
     let host = &record.host;
     if let Some(event) = record.event.known() {
@@ -18,10 +17,10 @@ pub(super) fn said(record: &Record, about: Option<&str>) -> String {
     }
     let event = record.event.to_string();
     if event.chars().count() <= COLUMNS_MAX {
-        return format!("{host} reported {event}");
+        return format!("{host} emitted {event}");
     }
     let cut: String = event.chars().take(COLUMNS_MAX).collect();
-    format!("{host} reported {cut}...")
+    format!("{host} emitted {cut}...")
 }
 
 fn of(host: &str, event: &Event, about: Option<&str>) -> String {
@@ -32,7 +31,7 @@ fn of(host: &str, event: &Event, about: Option<&str>) -> String {
     match event {
         Event::LeaseGranted { lease, .. } => {
             let (on, epoch) = (with("on", &lease.resource), lease.epoch);
-            format!("{} got the lease{on}, at {epoch}", lease.worker)
+            format!("{} acquired the lease{on} at {epoch}", lease.worker)
         }
         Event::LeaseRenewed { lease } => {
             format!("the lease{} of {} was renewed", with("on", &lease.resource), lease.holder())
@@ -43,33 +42,35 @@ fn of(host: &str, event: &Event, about: Option<&str>) -> String {
         }
         Event::TakeoverComplete { resource, holder } => {
             let (on, epoch) = (with("for", resource), holder.epoch);
-            format!("{} was told that it is ready{on}, at {epoch}", holder.worker)
+            format!("{} became ready{on} at {epoch}", holder.worker)
         }
         Event::EffectCommitted { receipt, .. } => {
             let (to, id) = (with("to", &receipt.resource), &receipt.operation_id);
-            format!("the write{to} of {} landed ({id})", receipt.holder)
+            format!("the write{to} by {} committed ({id})", receipt.holder)
         }
         Event::EffectRejected { envelope, resource, holder, reason, .. } => {
             let (to, id) = (with("to", resource), &envelope.operation_id);
-            format!("the write{to} of {holder} was rejected ({id}): {}", reason.as_str())
+            format!("the write{to} by {holder} was rejected ({id}): {}", reason.as_str())
         }
         Event::OperationClaimed { operation_id, intent_hash, .. } => {
-            format!("{host} took {operation_id} for the name of the intent {intent_hash:?}")
+            format!("{host} claimed {operation_id} for intent {intent_hash:?}")
         }
         Event::Dispatched { envelope, holder, .. } => format!(
-            "{} sent {} for the intent {:?}",
+            "{} sent {} for intent {:?}",
             holder.worker, envelope.operation_id, envelope.intent_hash
         ),
         Event::StatusChanged { operation_id, to, .. } => {
-            format!("{host} noted of {operation_id}: {}", to.as_str())
+            format!("{host} marked {operation_id} as {}", to.as_str())
         }
-        Event::IntentAnswered { outcome, .. } => format!("{host} was told: {}", outcome.as_str()),
+        Event::IntentAnswered { outcome, .. } => {
+            format!("{host} received the response: {}", outcome.as_str())
+        }
         Event::Reconciled { operation_id, committed, .. } => {
-            let has = if *committed { "has had its" } else { "has no" };
-            format!("{host} said that {operation_id} {has} effect")
+            let has = if *committed { "has" } else { "has not" };
+            format!("{host} reported that {operation_id} {has} committed")
         }
         Event::ApprovalUsed { approval_id, operation_id, .. } => {
-            format!("{operation_id} left with the consent {approval_id}")
+            format!("{operation_id} used the approval {approval_id}")
         }
         Event::OperationCompleted { operation_id, worker, receipt, .. } => match receipt {
             Some(receipt) if receipt.operation_id != *operation_id => format!(
@@ -83,7 +84,7 @@ fn of(host: &str, event: &Event, about: Option<&str>) -> String {
             let told = event.to_string();
             let told =
                 about.map_or_else(|| told.clone(), |about| timeline::shortened(&told, about));
-            format!("{host} reported: {told}")
+            format!("{host} emitted: {told}")
         }
     }
 }

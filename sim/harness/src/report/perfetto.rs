@@ -1,51 +1,19 @@
-//! A run for viewers that many have already: the trace format of Chrome, which Perfetto reads, too.
+//! Export to the Chrome trace event format, which Perfetto reads.
 //!
-//! Each host is a track with its events; messages are arrows from one to the other; faults have tracks of
-//! their own, because they overlap.
-//!
-//! ```
-//! use holdover::{report::perfetto, trace::Trace};
-//!
-//! let shop = holdover::system("shop", |world| {
-//!     world.client("buyer", || async { holdover::emit("paid") });
-//! });
-//! let trace = Trace::of(&shop.into(), &holdover::search::quiet(().into()))?;
-//! let data: serde_json::Value = serde_json::from_str(&perfetto::of(&trace)).unwrap();
-//! assert_eq!(data["traceEvents"][1]["args"]["name"], "buyer");
-//! # Ok::<(), holdover::plan::PlanError>(())
-//! ```
+//! Each host is a track, and messages are arrows between tracks. Faults can overlap, so each has
+//! its own track.
 
 use serde_json::{Value, json};
 
 use crate::trace::{Clock, Place, Trace};
 
-/// All hosts are threads of one process: a track each, in their order.
+/// Hosts are exported as the threads of one process.
 const PROCESS: u64 = 1;
 
-/// How long a message is shown to be sent and to be received: arrows begin and end at something that has a
-/// length.
+/// The displayed duration of a send or receive. Arrows attach only to slices with a duration.
 const LENGTH_US: f64 = 1.0;
 
-/// A trace in the trace format of Chrome. A step of a counterexample takes a millisecond.
-///
-/// ```
-/// use holdover::net::UdpSocket;
-/// # use holdover::{report::perfetto, trace::Trace};
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.host("shop", || async {
-/// #         let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
-/// #         while socket.recv_from(&mut [0; 8]).await.is_ok() {}
-/// #     });
-/// world.client("anna", || async {
-///     UdpSocket::bind("0.0.0.0:80").await?.send_to(b"order", "shop:80").await.map(drop)
-/// });
-/// # });
-/// # let trace = Trace::of(&shop.into(), &holdover::search::quiet(().into()))?;
-/// let text = perfetto::of(&trace);
-/// let (begin, end) = (r#""ph":"s""#, r#""ph":"f""#);
-/// assert!(text.matches(begin).count() == 1 && text.matches(end).count() == 1);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// Converts a trace to JSON. Each step of a counterexample is shown as one millisecond.
 pub fn of(trace: &Trace) -> String {
     let thread_of =
         |host: &str| trace.hosts.iter().position(|name| name == host).map_or(0, |at| at + 1);
@@ -113,5 +81,28 @@ fn in_us(clock: Clock, at: u64) -> f64 {
     match clock {
         Clock::Nanoseconds => at as f64 / 1e3,
         Clock::Steps => at as f64 * 1e3,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_message_is_one_arrow() -> Result<(), crate::plan::PlanError> {
+        use crate::{report::perfetto, trace::Trace};
+        use holdover_engine::net::UdpSocket;
+        let shop = crate::system("shop", |world| {
+            world.host("shop", || async {
+                let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
+                while socket.recv_from(&mut [0; 8]).await.is_ok() {}
+            });
+            world.client("anna", || async {
+                UdpSocket::bind("0.0.0.0:80").await?.send_to(b"order", "shop:80").await.map(drop)
+            });
+        });
+        let trace = Trace::of(&shop.into(), &crate::search::quiet(().into()))?;
+        let text = perfetto::of(&trace);
+        let (begin, end) = (r#""ph":"s""#, r#""ph":"f""#);
+        assert!(text.matches(begin).count() == 1 && text.matches(end).count() == 1);
+        Ok(())
     }
 }

@@ -1,21 +1,4 @@
-//! What hosts said in a run, as the lines that they would have logged in production: to be judged like those.
-//!
-//! ```
-//! use holdover::report::receipts;
-//! use holdover_events::event::Event;
-//! use holdover_events::lease::{Epoch, Holder};
-//!
-//! let shop = holdover::system("shop", |world| {
-//!     world.client("supervisor", || async {
-//!         let holder = Holder { worker: "anna".into(), epoch: Epoch(3) };
-//!         holdover::emit(Event::TakeoverComplete { resource: "till".into(), holder });
-//!     });
-//! });
-//! let run = holdover::run::run(&shop.clone().into(), &holdover::search::quiet(().into()))?;
-//! let logs = receipts::of(&run.records);
-//! assert!(logs["supervisor"].starts_with(r#"{"holdover":1,"host":"supervisor","number":1,"#));
-//! # Ok::<(), holdover::plan::PlanError>(())
-//! ```
+//! A run's events as production logs, in the format that `holdover audit` reads.
 
 use std::collections::BTreeMap;
 
@@ -23,8 +6,8 @@ use holdover_events::event::line::{Field, Fields, VERSION};
 
 use crate::world::{Record, START_UNIX_NS};
 
-/// The log of each host: JSON Lines. Events of a system's own have no place in it. What came first is known in a run, and
-/// so each line says it.
+/// Returns each host's log as JSON Lines. Only built-in events are included. Each line carries its
+/// position in the run's global order.
 pub fn of(records: &[Record]) -> BTreeMap<String, String> {
     let mut logs: BTreeMap<String, String> = BTreeMap::new();
     let mut numbers: BTreeMap<&str, u64> = BTreeMap::new();
@@ -46,4 +29,25 @@ pub fn of(records: &[Record]) -> BTreeMap<String, String> {
         log.push('\n');
     }
     logs
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn each_host_has_its_own_numbered_log() -> Result<(), crate::plan::PlanError> {
+        use crate::report::receipts;
+        use holdover_events::event::Event;
+        use holdover_events::lease::{Epoch, Holder};
+
+        let shop = crate::system("shop", |world| {
+            world.client("supervisor", || async {
+                let holder = Holder { worker: "anna".into(), epoch: Epoch(3) };
+                holdover_engine::emit(Event::TakeoverComplete { resource: "till".into(), holder });
+            });
+        });
+        let run = crate::run::run(&shop.clone().into(), &crate::search::quiet(().into()))?;
+        let logs = receipts::of(&run.records);
+        assert!(logs["supervisor"].starts_with(r#"{"holdover":1,"host":"supervisor","number":1,"#));
+        Ok(())
+    }
 }

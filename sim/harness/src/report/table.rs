@@ -1,23 +1,8 @@
-//! Tables that people can read in a terminal and Markdown renders.
-//!
-//! ```
-//! use holdover::report::table::table;
-//!
-//! let cells = |row: &[&str]| row.iter().map(|cell| cell.to_string()).collect::<Vec<_>>();
-//! let text = table(&[cells(&["fault", "runs"]), cells(&["clock-step", "7"])]);
-//! assert_eq!(text.lines().last(), Some("| clock-step | 7    |"));
-//! ```
+//! Markdown tables, aligned for reading in a terminal.
 
 use std::fmt::Write as _;
 
-/// Rows of cells, the first of which is the header.
-///
-/// ```
-/// use holdover::report::table::table;
-///
-/// let rows = [vec!["fault".to_owned()], vec!["crash".to_owned()]];
-/// assert_eq!(table(&rows), "| fault |\n| ----- |\n| crash |\n");
-/// ```
+/// Formats `rows` as a table. The first row is the header.
 pub fn table(rows: &[Vec<String>]) -> String {
     let columns = rows.first().map_or(0, Vec::len);
     let width = |column: usize| rows.iter().map(|row| row[column].len()).max().unwrap_or(0);
@@ -36,4 +21,15 @@ pub fn table(rows: &[Vec<String>]) -> String {
         }
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn columns_are_aligned() {
+        use crate::report::table::table;
+
+        let rows = [vec!["fault".to_owned()], vec!["crash".to_owned()]];
+        assert_eq!(table(&rows), "| fault |\n| ----- |\n| crash |\n");
+    }
 }

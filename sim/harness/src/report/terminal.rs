@@ -64,18 +64,18 @@ pub fn example(example: &Example, outcome: &Outcome, again: &str, page: Page) ->
     let same = outcome.failures.iter().filter(|failure| failure.finding.class() == class.finding);
     let work = match lines(system, before) {
         0 => String::new(),
-        more => format!(", {} of work to {}", counted(more, "line"), lines(system, plan)),
+        more => format!(", {} to {}", counted(more, "workload line"), lines(system, plan)),
     };
     let remark = format!(
-        "class: {class}; {count} of {} such failures\n\
+        "class: {class}; {count} of {}\n\
          shrunk: {} to {}{work}, in {runs} runs, {:.1} s{}\n",
-        same.count(),
+        counted(same.count(), "failure"),
         counted(before.faults.len(), "fault"),
         plan.faults.len(),
         wall.as_secs_f64(),
-        if *is_finished { "" } else { "; more time may shrink it more" },
+        if *is_finished { "" } else { "; stopped at the shrinking budget" },
     );
-    tell(system, shown, example.origin, &remark, again, page)
+    failure_report(system, shown, example.origin, &remark, again, page)
 }
 
 /// Reports a failure: its finding, plan, explanation and timeline, then the replay instructions in
@@ -87,7 +87,7 @@ pub fn failure(
     again: &str,
     page: Page,
 ) -> String {
-    tell(system, shown, origin, "", again, page)
+    failure_report(system, shown, origin, "", again, page)
 }
 
 /// The number of lines that describe a plan's workload.
@@ -103,7 +103,7 @@ pub(super) fn counted(count: impl Display, noun: &str) -> String {
     if count == "1" { format!("1 {noun}") } else { format!("{count} {noun}s") }
 }
 
-fn tell(
+fn failure_report(
     system: &AnySystem,
     shown: &Shown,
     origin: Origin,
@@ -137,17 +137,17 @@ fn story(system: &AnySystem, shown: &Shown, page: Page) -> String {
         let sentences = page.paragraph("  ", &sentences.join(" "));
         let _ = writeln!(text, "what happened\n{sentences}");
     }
-    let _ = writeln!(text, "timeline\n{}", timeline::of(&shown.run, &grounds, page));
+    let _ = writeln!(text, "timeline\n{}", timeline::in_report(&shown.run, &grounds, page));
     text
 }
 
 /// Reports a nondeterministic run and its likely causes.
 pub fn diverges(divergence: &Divergence) -> String {
-    format!(
-        "DIVERGES {divergence}\nSomething in the code on the hosts is not the world's: the order \
-         of a hash map, a real clock, real randomness, a thread. Until it is gone, no replay can \
-         be trusted"
-    )
+    printable(&format!(
+        "DIVERGES {divergence}\nThe code under test depends on something outside the simulation, \
+         such as a static, hash map order, a real clock, real randomness or a thread. Replays are \
+         unreliable until this is fixed."
+    ))
 }
 
 /// Coverage: the number of runs that reached each situation.
@@ -162,7 +162,7 @@ fn situations(outcome: &Outcome) -> String {
     if !counts.is_empty() {
         let _ = write!(
             text,
-            "situations: {} of {} reached; the runs that reached each:\n{}",
+            "situations: {} of {} reached; runs per situation:\n{}",
             counts.len() - unreached.len(),
             counts.len(),
             wrapped(&counts),
@@ -174,7 +174,7 @@ fn situations(outcome: &Outcome) -> String {
     if !outcome.unheard.is_empty() {
         let _ = write!(
             text,
-            "rules that never saw an event that they are about, and so hold for lack of evidence:\n{}",
+            "not checked, because the rule never received the event:\n{}",
             wrapped(&outcome.unheard)
         );
     }
@@ -184,7 +184,7 @@ fn situations(outcome: &Outcome) -> String {
         let _ = write!(text, "REQUIRED and never reached:\n{}", wrapped(&missing));
     }
     if !unknown.is_empty() {
-        let _ = write!(text, "REQUIRED, but no situation is called so:\n{}", wrapped(&unknown));
+        let _ = write!(text, "REQUIRED but not defined:\n{}", wrapped(&unknown));
     }
     text
 }
@@ -193,7 +193,7 @@ fn situations(outcome: &Outcome) -> String {
 fn wrapped(items: &[impl AsRef<str>]) -> String {
     const COLUMNS: usize = 100;
     let (mut text, mut line) = (String::new(), String::new());
-    for (index, item) in items.iter().map(AsRef::as_ref).enumerate() {
+    for (index, item) in items.iter().map(|item| one_line(item.as_ref())).enumerate() {
         let separator = if index + 1 < items.len() { "," } else { "" };
         if !line.is_empty() && line.len() + item.len() + 4 > COLUMNS {
             let _ = writeln!(text, " {line}");
@@ -216,56 +216,66 @@ fn faults(outcome: &Outcome) -> String {
         return String::new();
     }
     format!(
-        "faults struck in {} runs; the runs that had each:\n{}",
-        outcome.struck,
+        "faults injected in {}; runs per fault:\n{}",
+        counted(outcome.struck, "run"),
         wrapped(&struck)
     )
 }
 
 /// Summarises a sweep: injected faults, coverage and the verdict.
 pub fn summary(outcome: &Outcome) -> String {
-    faults(outcome) + &situations(outcome) + &verdict(outcome)
+    printable(&(faults(outcome) + &situations(outcome) + &verdict(outcome)))
+}
+
+/// The reason why a sweep without failures still does not pass, if any.
+pub(super) fn shortfall(outcome: &Outcome) -> Option<&'static str> {
+    if outcome.holds() || !outcome.found_nothing() {
+        return None;
+    }
+    Some(if outcome.was_stopped() {
+        "the sweep was interrupted before its last run"
+    } else if outcome.is_idle() {
+        "no fault was injected in any run. The workload ends too early or does not use the \
+         simulated network, clock or disk"
+    } else if outcome.is_silent() {
+        "no rule received an event in any run. The workload ends too early or emits no matching \
+         events"
+    } else {
+        "a required situation was never reached"
+    })
 }
 
 fn verdict(outcome: &Outcome) -> String {
     let Outcome { sweep, runs, events, wall, failures, .. } = outcome;
-    let rate = outcome.runs_per_second();
+    let (name, rate) = (one_line(&sweep.system.name()), outcome.runs_per_second());
     let effort = format!(
-        "{runs} runs, {events} events in {:.1} s, {rate:.0} runs per second",
+        "{}, {} in {:.1} s, {rate:.0} runs per second",
+        counted(runs, "run"),
+        counted(events, "event"),
         wall.as_secs_f64()
     );
-    if outcome.found_nothing() {
-        let verdict = match outcome {
-            _ if outcome.holds() => "HOLDS",
-            _ if outcome.was_stopped() => "STOPPED",
-            _ if outcome.is_idle() => {
-                "FAILS, for no fault has struck in any run: the work is over at once, or its code does \
-                 not use what is simulated,"
-            }
-            _ if outcome.is_silent() => {
-                "FAILS, for no rule has seen anything in any run: the work is over before something \
-                 happens, or nobody says so,"
-            }
-            _ => "FAILS, for lack of situations,",
-        };
-        let drawn = match outcome.failure_rate_below() {
+    if let Some(reason) = shortfall(outcome) {
+        let verdict = if outcome.was_stopped() { "STOPPED" } else { "FAILS" };
+        return format!("{verdict} {name}: {reason}\n{effort}; no failure");
+    }
+    if outcome.holds() {
+        let bound = match outcome.failure_rate_below() {
             Some(rate_below) => format!(
-                "no failure. {} of the runs were seeds: their failure rate under this profile is \
-                 below {:.3} % (3/N, 95 % confidence)",
-                outcome.seeds_drawn,
-                100.0 * rate_below,
+                "Over {}, the failure rate under this fault profile is below {:.3}% (3/N, 95% \
+                 confidence)",
+                counted(outcome.seeds_drawn, "random seed"),
+                100.0 * rate_below
             ),
-            None => "no failure. None of the runs was a seed, so nothing is said of a rate".into(),
+            None => "No run used a random seed, so the failure rate is not estimated".into(),
         };
-        let promised = sweep.guide.environment();
-        return format!("{verdict} {}, where {promised}\n{effort}; {drawn}", sweep.system.name());
+        let assumptions = one_line(&sweep.guide.environment().to_string());
+        return format!("HOLDS {name}, assuming {assumptions}\n{effort}; no failure. {bound}");
     }
     let mut text = String::new();
     if let Some(first) = outcome.divergences.first() {
         let _ = writeln!(
             text,
-            "FAILS {}: {} of {runs} seeds give another run each time, first seed {}",
-            sweep.system.name(),
+            "FAILS {name}: {} of {runs} runs are nondeterministic, first seed {}",
             outcome.divergences.len(),
             first.seed
         );
@@ -273,16 +283,16 @@ fn verdict(outcome: &Outcome) -> String {
     let seeds = sweep.seeds.end - sweep.seeds.start;
     let was_enough = failures.iter().any(|failure| sweep.ends_at.is_at(&failure.finding));
     if *runs < seeds && !was_enough {
-        let why = if outcome.was_stopped() { "it was stopped" } else { "a run hung" };
-        let _ = writeln!(text, "INCOMPLETE: {why}, so there were only {runs} runs of {seeds}");
+        let why = if outcome.was_stopped() { "interrupted" } else { "a run hung" };
+        let _ = writeln!(text, "INCOMPLETE: {why} after {runs} of {seeds} runs");
     }
     for first in outcome.first_of_each_class() {
         let class = first.finding.class();
         let same = failures.iter().filter(|failure| failure.finding.class() == class).count();
         let _ = writeln!(
             text,
-            "FAILS {}: {class} in {same} of {runs} runs, first in {}",
-            sweep.system.name(),
+            "FAILS {name}: {} in {same} of {runs} runs, first in {}",
+            one_line(class),
             first.origin
         );
     }
@@ -294,7 +304,7 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
     let Shown { saved, run, divergence } = shown;
     let mut text = story(system, shown, page);
     let verdict = run.finding.as_ref().map_or("everything held", |finding| finding.class());
-    let _ = writeln!(text, "digest {}\nverdict {verdict}", hex::encode(run.digest));
+    let _ = writeln!(text, "digest {}\nverdict {}", hex::encode(run.digest), one_line(verdict));
     if let Some(finding) = &run.finding {
         text.push_str(&page.paragraph("", &finding.explanation()));
     }
@@ -305,11 +315,11 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
         return text;
     }
     let expected = &saved.expected;
-    let digest = if shown.has_same_digest() { "same digest" } else { "another digest" };
-    let verdict = if shown.has_same_verdict() { "same verdict" } else { "another verdict" };
-    let _ = write!(text, "{digest}, {verdict} as saved by version {}", expected.version);
+    let digest = if shown.has_same_digest() { "same digest" } else { "different digest" };
+    let verdict = if shown.has_same_verdict() { "same verdict" } else { "different verdict" };
+    let _ = write!(text, "{digest}, {verdict}; saved by version {}", one_line(&expected.version));
     if !shown.has_same_digest() {
-        let _ = write!(text, " (digest {}, finding {})", expected.digest, expected.finding);
+        text += &one_line(&format!(" (digest {}, finding {})", expected.digest, expected.finding));
     }
     text.push('\n');
     text
@@ -317,12 +327,12 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
 
 /// Reports replayed plans as a table, followed by the number that reproduced.
 pub fn corpus(replayed: &[Replayed]) -> String {
-    let name = |replayed: &Replayed| replayed.file.display().to_string();
+    let name = |replayed: &Replayed| one_line(&replayed.file.to_string_lossy());
     let width = |text: &dyn Fn(&Replayed) -> String, heading: &str| {
         replayed.iter().map(|one| text(one).len()).fold(heading.len(), usize::max)
     };
-    let expected = |replayed: &Replayed| replayed.shown.saved.expected.finding.clone();
-    let found = |replayed: &Replayed| replayed.shown.found().to_owned();
+    let expected = |replayed: &Replayed| one_line(&replayed.shown.saved.expected.finding);
+    let found = |replayed: &Replayed| one_line(replayed.shown.found());
     let widths = [width(&name, "plan"), width(&expected, "expected"), width(&found, "found")];
     let [plan, expect, find] = widths;
     let mut text = format!(
@@ -336,13 +346,13 @@ pub fn corpus(replayed: &[Replayed]) -> String {
             name(one),
             expected(one),
             found(one),
-            one.shown.saved.expected.version,
+            one_line(&one.shown.saved.expected.version),
             one.standing().as_str(),
         );
     }
     let count = |standing| replayed.iter().filter(|one| one.standing() == standing).count();
     let refound = replayed.iter().filter(|one| one.standing().is_refound()).count();
-    let _ = write!(text, "{refound} of {} plans show what they showed", replayed.len());
+    let _ = write!(text, "{refound} of {} plans reproduce their verdict", replayed.len());
     if let now @ 1.. = count(Standing::HoldsNow) {
         let _ = write!(text, "; {now} hold now");
     }
@@ -351,12 +361,12 @@ pub fn corpus(replayed: &[Replayed]) -> String {
         stale => {
             let _ = write!(
                 text,
-                "; {stale} of them in another run: the code has moved since they were saved, and \
-                 `replay --all --update` writes what they show now"
+                "; {stale} with a stale digest, because the code has changed: refresh with \
+                 `replay --all --update`"
             );
         }
     }
-    text
+    printable(&text)
 }
 
 #[cfg(test)]
@@ -366,12 +376,12 @@ mod tests {
     use crate::world::Sight;
 
     #[test]
-    fn a_misspelled_situation_is_told_from_one_that_was_not_reached() {
+    fn an_undefined_situation_is_reported_apart_from_an_unreached_one() {
         let shop = crate::system("shop", |world| world.client("buyer", || async {}));
         let down = situation!("till-down", "The till crashes.", Sight::Down { host: "till", .. });
         let sweep = shop.situation(down).sweep().runs(1).require(["till-down", "til-down"]);
         let told = summary(&sweep.run());
         assert!(told.contains("never reached:\n  till-down\n"), "{told}");
-        assert!(told.contains("no situation is called so:\n  til-down\n"), "{told}");
+        assert!(told.contains("not defined:\n  til-down\n"), "{told}");
     }
 }

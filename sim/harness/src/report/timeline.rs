@@ -1,71 +1,51 @@
-//! A run as a list of moments: the events that matter, and the faults between them.
+//! Text timelines: the relevant events of a run and the faults between them.
 //!
-//! Each host has a lane, a column of its own, in which it is seen at a glance who was at work while
-//! somebody else was frozen, down or cut off.
-//!
-//! ```
-//! use holdover::report::{Page, timeline};
-//! use holdover::run::run;
-//! use holdover::search::quiet;
-//!
-//! # #[derive(Debug, serde::Serialize)] struct Sold { loaves: u32 }
-//! let shop = holdover::system("shop", |world| {
-//!     world.client("buyer", || async { holdover::emit(Sold { loaves: 2 }) });
-//! });
-//! let run = run(&shop.into(), &quiet(().into()))?;
-//! let told = timeline::of(&run, &[], Page::default());
-//! assert_eq!(told, "       0.000 ms  o  buyer  Sold { loaves: 2 }\n");
-//! # Ok::<(), holdover::plan::PlanError>(())
-//! ```
+//! Each host has a column that shows whether it was active, frozen or down.
 
 use std::fmt::Write;
 
 use holdover_events::resource::ResourceId;
+use holdover_events::text::one_line;
 
 use super::page::{Ink, Page};
 use crate::fault::{DiskFault, FOR_EVER_US, Fault, GoneFault};
 use crate::run::{Finding, Run};
 use crate::world::nanoseconds;
 
-/// How many moments are shown at most: the last ones, because the end is what matters.
+/// The most entries shown. The last ones are kept, because they lead to the failure.
 const MOMENTS_MAX: usize = 60;
 
-/// How many lanes there are room for.
+/// The most host columns that fit.
 const LANES_MAX: usize = 12;
 
-/// How wide a name may be before it is cut.
+/// Longer host names are truncated.
 const NAME_MAX: usize = 14;
 
-/// The moments of a run that matter to what was found; all of them if nothing was. `grounds` are the
-/// places of the events that [the finding rests on](crate::rule::Rules::grounds), which are marked.
-///
-/// ```
-/// use holdover::report::{Page, timeline};
-/// # use holdover::{run::run, search::quiet};
-///
-/// let closed = holdover::system("shop", |world| {
-///     world.client("buyer", || async { holdover::ensure!("open", false, "it is closed") });
-/// });
-/// let run = run(&closed.into(), &quiet(().into()))?;
-/// let timeline = timeline::of(&run, &[], Page::default());
-/// assert!(timeline.ends_with("BROKEN  on buyer: it is closed\n"));
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// Formats the events relevant to the finding, or all events if the run passed. `grounds` are the
+/// indices of the events to mark as [evidence](crate::rule::Rules::grounds).
 pub fn of(run: &Run, grounds: &[usize], page: Page) -> String {
-    let moments = moments(run, grounds);
+    render(run, &moments(run, grounds, Finding::explanation), page)
+}
+
+/// Like [`of`], for a report that states the finding elsewhere: the last line names only the rule.
+pub(super) fn in_report(run: &Run, grounds: &[usize], page: Page) -> String {
+    render(run, &moments(run, grounds, |finding| one_line(finding.class())), page)
+}
+
+fn render(run: &Run, moments: &[Moment<'_>], page: Page) -> String {
     let hidden = moments.len().saturating_sub(MOMENTS_MAX);
     let shown = &moments[hidden..];
     let lanes = Lanes::of(run, shown);
-    let names = shown.iter().map(|moment| moment.name.chars().count().min(NAME_MAX));
+    let names = shown.iter().map(|moment| one_line(moment.name).chars().count().min(NAME_MAX));
     let layout = Layout { page, lanes: &lanes, name: names.max().unwrap_or(0) };
 
     let mut text = lanes.legend(shown, page);
     if hidden > 0 {
-        let _ = writeln!(text, "  ... {hidden} earlier moments");
+        let _ = writeln!(text, "  ... {hidden} earlier entries");
     }
     let mut previous = None;
     for moment in shown {
-        // Who goes on is not named again.
+        // Omit the name on consecutive entries of one host.
         let is_same = previous == Some(moment.name) && moment.ink != Some(Ink::Fault);
         let name = if is_same { "" } else { moment.name };
         text.push_str(&layout.row(moment, name));
@@ -77,23 +57,23 @@ pub fn of(run: &Run, grounds: &[usize], page: Page) -> String {
 /// One line of a timeline.
 struct Moment<'a> {
     at_ns: u64,
-    /// How many events there were before it: what orders moments of the same instant.
+    /// The number of earlier events, which orders entries with the same time.
     after_events: u64,
     name: &'a str,
-    /// In whose lanes it is.
+    /// The hosts whose columns are marked.
     hosts: Vec<&'a str>,
     mark: char,
     what: String,
     ink: Option<Ink>,
 }
 
-fn moments<'a>(run: &'a Run, grounds: &[usize]) -> Vec<Moment<'a>> {
+fn moments<'a>(run: &'a Run, grounds: &[usize], label: fn(&Finding) -> String) -> Vec<Moment<'a>> {
     let subject = run.finding.as_ref().and_then(Finding::subject);
-    // In a timeline that is about one thing, its name need not be told in full on each line.
+    // A timeline about one resource abbreviates its name.
     let about = subject.and_then(|subject| subject.resource.as_ref()).map(ResourceId::as_str);
     let events = run.records.iter().enumerate().filter_map(|(place, record)| {
         let is_ground = grounds.contains(&place);
-        // What it is about can be told of events of the vocabulary only.
+        // Only built-in events have a known subject.
         let known = record.event.known();
         let matters = subject.zip(known).is_none_or(|(subject, event)| subject.concerns(event));
         (matters || is_ground).then(|| Moment {
@@ -118,7 +98,7 @@ fn moments<'a>(run: &'a Run, grounds: &[usize]) -> Vec<Moment<'a>> {
         what: fired.fault.to_string(),
         ink: Some(Ink::Fault),
     });
-    // Sorting is stable: a fault stays before the event that was next.
+    // The sort is stable, so a fault stays before the event that followed it.
     let mut moments: Vec<_> = faults.chain(events).collect();
     moments.sort_by_key(|moment| (moment.at_ns, moment.after_events));
     moments.extend(run.finding.as_ref().map(|finding| Moment {
@@ -127,13 +107,13 @@ fn moments<'a>(run: &'a Run, grounds: &[usize]) -> Vec<Moment<'a>> {
         name: "BROKEN",
         hosts: finding.host().into_iter().collect(),
         mark: '!',
-        what: finding.explanation(),
+        what: label(finding),
         ink: Some(Ink::Finding),
     }));
     moments
 }
 
-/// A text in which the name of a resource, which is a path, stands as its last part.
+/// Abbreviates a resource's path in `text` to its last segment.
 pub(super) fn shortened(text: &str, resource: &str) -> String {
     match resource.rsplit_once('/') {
         Some((_, last)) => text.replace(resource, &format!(".../{last}")),
@@ -141,10 +121,10 @@ pub(super) fn shortened(text: &str, resource: &str) -> String {
     }
 }
 
-/// A column for each host that has a part in what is shown.
+/// A column for each host that appears in the timeline.
 struct Lanes<'a> {
     hosts: Vec<&'a str>,
-    /// Who was struck from when until when, and how that looks.
+    /// The host, start, end and symbol of each outage.
     spans: Vec<(&'a str, u64, u64, char)>,
 }
 
@@ -164,30 +144,25 @@ impl<'a> Lanes<'a> {
         Self { hosts, spans: spans.collect() }
     }
 
-    /// Whose lanes they are, and what the marks mean that are to be seen.
+    /// Names the columns and the symbols in use.
     fn legend(&self, shown: &[Moment<'_>], page: Page) -> String {
         if self.hosts.len() < 2 {
             return String::new();
         }
         let drawn: String = shown.iter().map(|moment| self.at(moment)).collect();
-        let marks = [
-            ('*', "what the finding rests on"),
-            ('x', "a fault strikes"),
-            ('=', "stands still"),
-            (' ', "is down"),
-        ];
+        let marks = [('*', "evidence"), ('x', "fault"), ('=', "frozen"), (' ', "down")];
         let seen = marks.iter().filter(|(mark, _)| drawn.contains(*mark));
         let seen = seen.map(|(mark, meaning)| match mark {
             ' ' => format!("; blank: {meaning}"),
             mark => format!("; {mark} {meaning}"),
         });
         let marks: String = seen.collect();
-        let legend = format!("columns: {}{marks}", self.hosts.join(", "));
+        let legend = format!("columns: {}{marks}", one_line(&self.hosts.join(", ")));
         let lines = page.paragraph("  ", &legend);
         lines.lines().map(|line| page.ink(Ink::Frame, line) + "\n").collect()
     }
 
-    /// What is to be seen at a moment.
+    /// The symbols of one line.
     fn at(&self, moment: &Moment<'_>) -> String {
         let mark = |host: &&str| {
             if moment.hosts.contains(host) {
@@ -202,7 +177,7 @@ impl<'a> Lanes<'a> {
     }
 }
 
-/// Who does nothing because of a fault, for how long, and how that is drawn.
+/// The host that a fault stops, the duration and the symbol.
 fn span(fault: &Fault) -> Option<(&str, u64, char)> {
     match fault {
         Fault::Freeze { host, for_us } => Some((host, *for_us, '=')),
@@ -217,7 +192,7 @@ fn span(fault: &Fault) -> Option<(&str, u64, char)> {
     }
 }
 
-/// Where the parts of a line stand.
+/// The column widths of a timeline.
 struct Layout<'a> {
     page: Page,
     lanes: &'a Lanes<'a>,
@@ -230,7 +205,7 @@ impl Layout<'_> {
         let time = format!("  {:>10.3} ms  ", milliseconds(moment.at_ns));
         let drawn = lanes.at(moment);
         let gap = if drawn.is_empty() { "" } else { "  " };
-        let name: String = name.chars().take(NAME_MAX).collect();
+        let name: String = one_line(name).chars().take(NAME_MAX).collect();
         let before = time.len() + lanes.hosts.len() + gap.len() + width + 2;
         let columns = page.columns.saturating_sub(before).max(20);
         let what = Page { columns, ..*page }.paragraph("", &moment.what);
@@ -268,7 +243,7 @@ mod tests {
     #[derive(Debug, serde::Serialize)]
     struct Sold(u64);
 
-    /// Three sales of a buyer who is struck at the second, beside somebody who looks on.
+    /// The timeline of three sales, with a fault at the second, and one bystander.
     fn told(fault: Fault, page: Page) -> String {
         let system = AnySystem::from(crate::system("shop", |world| {
             world.client("buyer", || async {
@@ -318,5 +293,40 @@ mod tests {
         assert_eq!(next.find(|c: char| c != ' '), Some(text), "{plain}");
         let coloured = told(freeze(), Page { columns: 60, has_colours: true });
         assert!(coloured.contains("\u{1b}[33m"), "a fault has its colour: {coloured}");
+    }
+
+    #[test]
+    fn an_event_is_one_line() -> Result<(), crate::plan::PlanError> {
+        use crate::report::{Page, timeline};
+        use crate::run::run;
+        use crate::search::quiet;
+
+        #[derive(Debug, serde::Serialize)]
+        struct Sold {
+            loaves: u32,
+        }
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async { holdover_engine::emit(Sold { loaves: 2 }) });
+        });
+        let run = run(&shop.into(), &quiet(().into()))?;
+        let told = timeline::of(&run, &[], Page::default());
+        assert_eq!(told, "       0.000 ms  o  buyer  Sold { loaves: 2 }\n");
+        Ok(())
+    }
+
+    #[test]
+    fn a_standalone_timeline_states_the_finding() -> Result<(), crate::plan::PlanError> {
+        use crate::report::{Page, timeline};
+        use crate::{run::run, search::quiet};
+
+        let closed = crate::system("shop", |world| {
+            world.client("buyer", || async {
+                holdover_engine::ensure!("open", false, "it is closed")
+            });
+        });
+        let run = run(&closed.into(), &quiet(().into()))?;
+        let timeline = timeline::of(&run, &[], Page::default());
+        assert!(timeline.ends_with("BROKEN  on buyer: it is closed\n"));
+        Ok(())
     }
 }

@@ -1,7 +1,7 @@
-//! Which events a broken rule rests on: those without which it would not say what it says.
+//! Minimal evidence for a violation.
 //!
-//! A rule is a fold over events, so it can be asked again with some of them left out. That says of
-//! any rule what a person wants to know first, and needs no help from whoever has written it.
+//! A rule is a fold over events, so it can be rerun on subsets of them. This finds the events
+//! behind a violation of any rule, without help from its author.
 
 use std::cell::Cell;
 use std::panic::{self, AssertUnwindSafe};
@@ -10,34 +10,15 @@ use std::sync::Once;
 use super::{Broken, Rules};
 use crate::world::Record;
 
-/// How many events rules are asked about at most. What is left then is enough for the rule to be
-/// broken, but not all of it may be needed.
+/// The most events fed to rules while minimising. At the limit, the result still breaks the rule
+/// but may not be minimal.
 const ASKED_MAX: usize = 4_000_000;
 
 impl Rules {
-    /// The events that a broken rule rests on, by their places among the records of the run: as few as
-    /// suffice for it to say the same. There are none if it rests on something else, such as on what
-    /// somebody saw who looked at the system.
+    /// Returns the indices of a minimal set of `records` that produces the same violation. Empty if
+    /// the violation does not follow from events, as with [`afterwards`](super::Rule::afterwards).
     ///
-    /// `rules` makes the rules of the run anew.
-    ///
-    /// ```
-    /// use std::collections::BTreeSet;
-    /// use holdover::rule::{Rule, Rules, holds};
-    /// use holdover::{random::Seed, run::Finding};
-    ///
-    /// # #[derive(Debug, serde::Serialize)] struct Sold { seat: u32 }
-    /// let rules = || -> Rules {
-    ///     let once = Rule::new("once", "No seat is sold twice.", BTreeSet::new());
-    ///     once.on(|sold, it: &Sold| holds(sold.insert(it.seat), || format!("seat {}", it.seat))).into()
-    /// };
-    /// let theatre = holdover::system("theatre", |world| {
-    ///     world.client("office", || async { for seat in [3, 5, 8, 5] { holdover::emit(Sold { seat }) } });
-    /// });
-    /// let run = theatre.rule(rules).sweep().run_seed(Seed(0));
-    /// let Some(Finding::Broken(broken)) = &run.finding else { panic!("it holds") };
-    /// assert_eq!(Rules::grounds(&rules, &run.records, broken), [1, 3]);
-    /// ```
+    /// `rules` must create the run's rules with fresh state.
     pub fn grounds(rules: &dyn Fn() -> Self, records: &[Record], broken: &Broken) -> Vec<usize> {
         let mut asked = 0;
         let suffices = |places: &[usize]| {
@@ -50,21 +31,21 @@ impl Rules {
         fewest(records.len(), suffices).unwrap_or_default()
     }
 
-    /// Those that can break under this name.
+    /// Keeps only the named rule.
     fn only(mut self, rule: &str) -> Self {
         self.0.retain_mut(|judge| judge.can_break(rule));
         self
     }
 
-    /// What they say of these events, if it is not that all holds.
+    /// Checks the selected events and returns the violation, if any.
     fn say(mut self, records: &[Record], places: &[usize]) -> Option<Broken> {
         let mut events = places.iter().map(|place| &records[*place]);
         events.try_for_each(|record| self.sees(record)).and_then(|()| self.end()).err()
     }
 }
 
-/// The fewest of so many events that are enough; `None` if all of them are not. Where there is a choice the
-/// later ones stay, because they are nearer to what went wrong.
+/// A minimal subset of `0..count` that is enough, or `None` if the whole range is not. Prefers
+/// later events, which are closer to the failure.
 pub(crate) fn fewest(
     count: usize,
     mut is_enough: impl FnMut(&[usize]) -> bool,
@@ -98,8 +79,7 @@ thread_local! {
     static IS_ASKED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// What a rule says; nothing if it panics, because it counts on an event that was left out. Nobody has to
-/// hear of that.
+/// Runs a check and suppresses its panic: a rule may depend on an event that was left out.
 fn quietly(ask: impl FnOnce() -> Option<Broken>) -> Option<Broken> {
     static INSTALLED: Once = Once::new();
     INSTALLED.call_once(|| {
@@ -162,7 +142,7 @@ mod tests {
         });
         let run = bank.rule(rules).sweep().run_seed(Seed(0));
         let Some(Finding::Broken(broken)) = &run.finding else { panic!("{:?}", run.finding) };
-        // Its opening, and what it has paid. That others are opened and pay has nothing to do with it.
+        // Only the opening and the payments of account 7 are relevant.
         assert_eq!(Rules::grounds(&rules, &run.records, broken), [7, 21, 23, 25]);
     }
 
@@ -180,5 +160,32 @@ mod tests {
     fn of_two_that_say_the_same_the_later_one_stays() {
         let is_enough = |places: &[usize]| places.iter().any(|place| [10, 90].contains(place));
         assert_eq!(fewest(100, is_enough).unwrap(), [90]);
+    }
+
+    #[test]
+    fn both_sales_of_a_seat_are_evidence() {
+        use crate::rule::{Rule, Rules, holds};
+        use crate::{random::Seed, run::Finding};
+        use std::collections::BTreeSet;
+
+        #[derive(Debug, serde::Serialize)]
+        struct Sold {
+            seat: u32,
+        }
+        let rules = || -> Rules {
+            let once = Rule::new("once", "No seat is sold twice.", BTreeSet::new());
+            once.on(|sold, it: &Sold| holds(sold.insert(it.seat), || format!("seat {}", it.seat)))
+                .into()
+        };
+        let theatre = crate::system("theatre", |world| {
+            world.client("office", || async {
+                for seat in [3, 5, 8, 5] {
+                    holdover_engine::emit(Sold { seat })
+                }
+            });
+        });
+        let run = theatre.rule(rules).sweep().run_seed(Seed(0));
+        let Some(Finding::Broken(broken)) = &run.finding else { panic!("it holds") };
+        assert_eq!(Rules::grounds(&rules, &run.records, broken), [1, 3]);
     }
 }

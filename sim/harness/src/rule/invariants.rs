@@ -1,4 +1,4 @@
-//! The built-in invariants, asked of any system that emits the events of the vocabulary.
+//! The built-in invariants as rules, for any system that emits built-in events.
 
 use holdover_events::design::guarantee::Guarantee;
 use holdover_events::event::{Event, EventKind};
@@ -8,10 +8,10 @@ use super::{Broken, Demand, Judge};
 use crate::evidence::{EVIDENCE_IS_WHOLE, Unsaid};
 use crate::world::Record;
 
-/// The built-in [invariants](holdover_events::invariant) as rules: all of them, or some.
+/// The built-in [invariants](holdover_events::invariant) as rules.
 ///
-/// An invariant speaks of certain events; one whose events never come holds for lack of them, and
-/// that is said with the result of a sweep.
+/// An invariant that never receives its events cannot fail. The sweep's report lists it as not
+/// checked.
 ///
 /// ```
 /// use holdover::rule::{Invariants, Rules};
@@ -28,84 +28,28 @@ use crate::world::Record;
 #[derive(Clone, Debug)]
 pub struct Invariants {
     monitor: Monitor,
-    /// Those that are asked; all if `None`.
+    /// The selected invariants; `None` selects all.
     asked: Option<Vec<InvariantId>>,
-    /// How many requests are to be answered, if that is known.
+    /// The expected number of requests, if known.
     requests: Option<usize>,
     seen: Vec<EventKind>,
 }
 
 impl Invariants {
-    /// All of them, for a system that claims so much. Only claims are checked.
-    ///
-    /// ```
-    /// use holdover::rule::Invariants;
-    /// use holdover_events::design::guarantee::Guarantee;
-    /// use holdover_events::invariant::InvariantId::OneOperationPerIntent;
-    ///
-    /// # use holdover_events::event::Event;
-    /// # let intent_hash = serde_json::from_str(&format!("\"sha256:{}\"", "0".repeat(64))).unwrap();
-    /// # let claimed = move |id: &str| Event::OperationClaimed {
-    /// #     operation_id: id.into(),
-    /// #     intent_hash,
-    /// #     resource: "till".into(),
-    /// # };
-    /// # let shop = holdover::system("shop", move |world| {
-    /// #     world.client("buyer", move || async move {
-    /// #         holdover::emit(claimed("op-1"));
-    /// #         holdover::emit(claimed("op-2"));
-    /// #     });
-    /// # });
-    /// // One payment gets two operation ids. That is wrong if the shop claims that it gets one.
-    /// let holds = |stable_identity| {
-    ///     let claims = Guarantee { stable_identity, ..Guarantee::default() };
-    ///     let rule = move || Invariants::claiming(claims).only(&[OneOperationPerIntent]);
-    ///     shop.clone().rule(rule).sweep().runs(1).run().holds()
-    /// };
-    /// assert_eq!((holds(true), holds(false)), (false, true));
-    /// ```
+    /// Checks the invariants that follow from the system's guarantees.
     pub fn claiming(guarantee: Guarantee) -> Self {
         let monitor = Monitor::new(guarantee);
         Self { monitor, asked: None, requests: None, seen: Vec::new() }
     }
 
-    /// Only these.
-    ///
-    /// ```
-    /// # use holdover::rule::Invariants;
-    /// # use holdover_events::event::Event;
-    /// use holdover_events::invariant::InvariantId;
-    ///
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.client("buyer", || async {
-    /// #         let intent_hash = serde_json::from_str(&format!("\"sha256:{}\"", "0".repeat(64))).unwrap();
-    /// #         holdover::emit(Event::IntentRequested { intent_hash, resource: "till".into() });
-    /// #     });
-    /// # });
-    /// # let shop = shop.settles_within(std::time::Duration::from_secs(1));
-    /// // The shop emits few of the events yet: it never says that a buyer has an answer.
-    /// let all = || Invariants::claiming(Default::default());
-    /// let one = move || all().only(&[InvariantId::AtMostOneEffect]);
-    /// assert!(shop.clone().rule(all).sweep().runs(1).first_failure().is_some());
-    /// assert!(shop.rule(one).sweep().runs(1).first_failure().is_none());
-    /// ```
+    /// Checks only these invariants.
     #[must_use]
     pub fn only(self, asked: &[InvariantId]) -> Self {
         Self { asked: Some(asked.to_vec()), ..self }
     }
 
-    /// The same, and it is known how many intents will be requested: everything has settled when so
-    /// many are answered, and not before.
-    ///
-    /// ```
-    /// # use holdover::rule::Invariants;
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// # let shop = shop.settles_within(std::time::Duration::from_secs(1));
-    /// // Two buyers are to be answered, and nobody ever asks.
-    /// let two = || Invariants::claiming(Default::default()).with_requests(2);
-    /// let failure = shop.rule(two).sweep().runs(1).first_failure().unwrap();
-    /// assert_eq!(failure.finding.explanation(), "only 0 of 2 tasks were answered");
-    /// ```
+    /// Sets the number of intents that clients will request. The run continues until all of them
+    /// are answered.
     #[must_use]
     pub fn with_requests(self, requests: usize) -> Self {
         Self { requests: Some(requests), ..self }
@@ -115,14 +59,14 @@ impl Invariants {
         self.asked.as_ref().is_none_or(|asked| asked.contains(&invariant))
     }
 
-    /// Which of the invariants that are asked cannot be judged without what an event does not say.
+    /// Describes a missing field that a selected invariant needs.
     fn misses(&self, kind: EventKind, unsaid: &Unsaid) -> Option<String> {
         let asked = InvariantId::ALL.iter().filter(|invariant| self.is_asked(**invariant));
         let mut rests_on = asked.flat_map(|one| one.rests_on().iter().map(move |on| (one, on)));
         let (invariant, (_, field)) =
             rests_on.find(|(_, (of, field))| *of == kind && unsaid.fields.contains(field))?;
         let (field, source) = (field.as_str(), &unsaid.source);
-        Some(format!("{kind} lacks `{field}`, on which {invariant} rests ({source})"))
+        Some(format!("{kind} lacks `{field}`, which {invariant} requires ({source})"))
     }
 
     fn judge(&mut self, event: &Event) -> Result<(), Broken> {
@@ -136,7 +80,7 @@ impl Invariants {
         }
     }
 
-    /// What is wrong once there was time enough for everything.
+    /// The liveness violation at the end of a run, if any.
     fn unsettled(&self) -> Option<Violation> {
         if let Err(violation) = self.monitor.finish() {
             return Some(*violation);
@@ -214,5 +158,71 @@ impl From<Violation> for Broken {
     fn from(Violation { invariant, explanation, subject }: Violation) -> Self {
         let subject = Box::new(subject);
         Self { rule: invariant.as_str().into(), host: None, explanation, subject }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_claimed_guarantees_are_checked() {
+        use crate::rule::Invariants;
+        use holdover_events::design::guarantee::Guarantee;
+        use holdover_events::invariant::InvariantId::OneOperationPerIntent;
+
+        use holdover_events::event::Event;
+        let intent_hash = serde_json::from_str(&format!("\"sha256:{}\"", "0".repeat(64))).unwrap();
+        let claimed = move |id: &str| Event::OperationClaimed {
+            operation_id: id.into(),
+            intent_hash,
+            resource: "till".into(),
+        };
+        let shop = crate::system("shop", move |world| {
+            world.client("buyer", move || async move {
+                holdover_engine::emit(claimed("op-1"));
+                holdover_engine::emit(claimed("op-2"));
+            });
+        });
+        // One payment gets two operation ids. That is wrong if the shop claims that it gets one.
+        let holds = |stable_identity| {
+            let claims = Guarantee { stable_identity, ..Guarantee::default() };
+            let rule = move || Invariants::claiming(claims).only(&[OneOperationPerIntent]);
+            shop.clone().rule(rule).sweep().runs(1).run().holds()
+        };
+        assert_eq!((holds(true), holds(false)), (false, true));
+    }
+
+    #[test]
+    fn unselected_invariants_are_ignored() {
+        use crate::rule::Invariants;
+        use holdover_events::event::Event;
+        use holdover_events::invariant::InvariantId;
+
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async {
+                let intent_hash =
+                    serde_json::from_str(&format!("\"sha256:{}\"", "0".repeat(64))).unwrap();
+                holdover_engine::emit(Event::IntentRequested {
+                    intent_hash,
+                    resource: "till".into(),
+                });
+            });
+        });
+        let shop = shop.settles_within(std::time::Duration::from_secs(1));
+        // The shop emits few of the events yet: it never says that a buyer has an answer.
+        let all = || Invariants::claiming(Default::default());
+        let one = move || all().only(&[InvariantId::AtMostOneEffect]);
+        assert!(shop.clone().rule(all).sweep().runs(1).first_failure().is_some());
+        assert!(shop.rule(one).sweep().runs(1).first_failure().is_none());
+    }
+
+    #[test]
+    fn unanswered_requests_fail() {
+        use crate::rule::Invariants;
+        let shop = crate::system("shop", |world| world.client("buyer", || async {}));
+        let shop = shop.settles_within(std::time::Duration::from_secs(1));
+        // Two buyers are to be answered, and nobody ever asks.
+        let two = || Invariants::claiming(Default::default()).with_requests(2);
+        let failure = shop.rule(two).sweep().runs(1).first_failure().unwrap();
+        assert_eq!(failure.finding.explanation(), "only 0 of 2 tasks were answered");
     }
 }

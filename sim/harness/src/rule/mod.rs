@@ -1,8 +1,11 @@
-//! What has to hold, as folds over the events of a run.
+//! Safety and liveness properties, checked against the events of a run.
 //!
-//! A [`Rule`] has a name, a sentence, and a state of its own. It takes events of the types that it
-//! wants to hear of, can be asked once more at the end of a run, and can send somebody to look: when
-//! everything has healed, on a host of its own, through the system's own interface.
+//! A [`Rule`] has a name, a one-sentence statement and its own state. It can check events as they
+//! are emitted, check its state at the end of the run, and query the system after all faults have
+//! healed. For an assertion at one place in the code, use [`ensure!`](holdover_engine::ensure).
+//!
+//! Every run is also checked for panics, livelocks, hangs, unbounded steps or memory, and clients
+//! that fail or never finish.
 //!
 //! ```
 //! use std::collections::BTreeSet;
@@ -18,10 +21,6 @@
 //!     });
 //! assert_eq!(rule.name(), "charged-once");
 //! ```
-//!
-//! What holds at one place of the code is said there: [`ensure!`](holdover_engine::ensure). What is there
-//! always, and needs no rule: nothing panics, nothing is stuck or hangs, nothing takes steps or memory
-//! without end, and everything settles.
 
 mod ground;
 mod invariants;
@@ -37,167 +36,93 @@ pub use invariants::Invariants;
 
 use crate::world::Record;
 
-/// What a rule says of something that has to be true: nothing, or what it means that it is not.
-///
-/// ```
-/// use holdover::rule::holds;
-///
-/// let (paid, price) = (3, 5);
-/// let said = holds(paid >= price, || format!("{paid} were paid for {price}"));
-/// assert_eq!(said, Err("3 were paid for 5".to_owned()));
-/// ```
+/// Turns a condition into the result of a rule.
 ///
 /// # Errors
 ///
-/// When it is not true.
+/// Returns the message from `otherwise` if the condition is false.
 pub fn holds(is_true: bool, otherwise: impl FnOnce() -> String) -> Result<(), String> {
     if is_true { Ok(()) } else { Err(otherwise()) }
 }
 
-/// A rule that is broken.
-///
-/// ```
-/// use holdover::rule::Broken;
-/// use holdover::run::Finding;
-///
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("cheap", false, "it costs 3") });
-/// # });
-/// let failure = shop.sweep().first_failure().unwrap();
-/// let Finding::Broken(Broken { rule, host, .. }) = failure.finding else { panic!("no rule") };
-/// assert_eq!((rule.as_str(), host.as_deref()), ("cheap", Some("buyer")));
-/// ```
+/// A rule violation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Broken {
     /// The name of the rule.
     pub rule: String,
-    /// The host that says so, where one does.
+    /// The host that reported the violation, if any.
     pub host: Option<String>,
-    /// What happened, in one sentence.
+    /// A one-sentence description.
     pub explanation: String,
-    /// What it is about, where events of the vocabulary say so.
+    /// The resource and operations involved, if built-in events identify them.
     pub subject: Box<Subject>,
 }
 
-/// What somebody finds who looks at the system at the end.
+/// A check that queries the system at the end of a run.
 pub(crate) type Inspection = Pin<Box<dyn Future<Output = Result<(), String>>>>;
 
-/// What one run is held against.
-///
-/// ```
-/// use holdover::rule::{Rule, Rules, holds};
-///
-/// # #[derive(Debug, serde::Serialize)] struct Paid { cents: u64 }
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::emit(Paid { cents: 300 }) });
-/// # });
-/// /// What has to hold in any shop.
-/// fn of_a_shop() -> Rules {
-///     let paid = Rule::new("paid", "Nothing is free.", ());
-///     let cheap = Rule::new("cheap", "Nothing costs more than 2.00.", ());
-///     Rules::none()
-///         .with(paid.on(|(), paid: &Paid| holds(paid.cents > 0, || "it was free".into())))
-///         .with(cheap.on(|(), paid: &Paid| holds(paid.cents <= 200, || "it was dear".into())))
-/// }
-/// let failure = shop.rule(of_a_shop).sweep().first_failure().unwrap();
-/// assert_eq!(failure.finding.class(), "cheap");
-/// ```
+/// The rules that one run is checked against.
 #[derive(Default)]
 pub struct Rules(Vec<Box<dyn Judge>>);
 
-/// Follows one run.
+/// Checks one run.
 pub(crate) trait Judge {
-    /// Takes the next event.
+    /// Checks the next event.
     fn sees(&mut self, record: &Record) -> Result<(), Broken>;
 
-    /// Is asked at the end.
+    /// Checks the final state.
     fn ends(&mut self) -> Result<(), Broken> {
         Ok(())
     }
 
-    /// Whether somebody is to look at the end.
+    /// Whether there is an inspection to run at the end.
     fn wants_inspection(&self) -> bool {
         false
     }
 
-    /// The name of the rule that an inspection is for, and the inspection.
+    /// Takes the inspection, with the name of its rule.
     fn inspection(&mut self) -> Option<(String, Inspection)> {
         None
     }
 
-    /// Whether nothing more is to come, as far as it knows; `None` if it knows nothing of that.
+    /// Whether the liveness goal is met; `None` if there is no such goal.
     fn is_settled(&self) -> Option<bool> {
         None
     }
 
-    /// What it wants to hear of, and whether it has.
+    /// Each subscribed event, and whether it was received.
     fn heard(&self) -> Vec<(String, bool)>;
 
-    /// What it demands.
+    /// The names and statements of the rules.
     fn demands(&self) -> Vec<Demand>;
 
-    /// Whether it can break under this name. If so, it breaks under no other from now on.
+    /// Restricts checking to the named rule, and returns whether this judge checks it.
     fn can_break(&mut self, rule: &str) -> bool;
 }
 
-/// One thing that has to hold, as it is told to people.
-///
-/// ```
-/// use holdover::rule::{Demand, Rule, Rules};
-///
-/// let rules = Rules::from(Rule::new("cheap", "Nothing costs more than 2.00.", ()));
-/// let [Demand { name, meaning }] = &rules.demands()[..] else { panic!("there is one") };
-/// assert_eq!((&**name, &**meaning), ("cheap", "Nothing costs more than 2.00."));
-/// ```
+/// The name and statement of a rule.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Demand {
     /// The name of the rule, in kebab case.
     pub name: String,
-    /// What has to be true, in one sentence.
+    /// The property, in one sentence.
     pub meaning: String,
 }
 
 impl Rules {
-    /// No rules but those that are always there.
-    ///
-    /// ```
-    /// use holdover::rule::Rules;
-    ///
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.client("buyer", || async { assert!(3 > 5, "it costs 3") });
-    /// # });
-    /// let failure = shop.rule(Rules::none).sweep().first_failure().unwrap();
-    /// assert_eq!(failure.finding.class(), "panic", "that nobody panics is always there");
-    /// ```
+    /// An empty set. The built-in checks still apply.
     pub fn none() -> Self {
         Self::default()
     }
 
-    /// One more.
-    ///
-    /// ```
-    /// use holdover::rule::{Rule, Rules};
-    ///
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let closed = || Rule::new("closed", "The shop closes.", ()).at_end(|()| Err("it is open".into()));
-    /// let failure = shop.rule(move || Rules::none().with(closed())).sweep().first_failure().unwrap();
-    /// assert_eq!(failure.finding.class(), "closed");
-    /// ```
+    /// Adds a rule or a set of rules.
     #[must_use]
     pub fn with(mut self, rule: impl Into<Self>) -> Self {
         self.0.extend(rule.into().0);
         self
     }
 
-    /// What they demand, in their order.
-    ///
-    /// ```
-    /// use holdover::rule::{Rule, Rules};
-    ///
-    /// let rule = |name: &str| Rule::new(name, "It is so.", ());
-    /// let rules = Rules::none().with(rule("cheap")).with(rule("good"));
-    /// assert_eq!(rules.demands().len(), 2);
-    /// ```
+    /// The names and statements of the rules, in order.
     pub fn demands(&self) -> Vec<Demand> {
         self.0.iter().flat_map(|judge| judge.demands()).collect()
     }
@@ -218,12 +143,12 @@ impl Rules {
         self.0.iter_mut().filter_map(|judge| judge.inspection()).collect()
     }
 
-    /// Whether all who know something of that say that nothing more is to come.
+    /// Whether every liveness goal is met.
     pub(crate) fn are_settled(&self) -> bool {
         self.0.iter().all(|judge| judge.is_settled() != Some(false))
     }
 
-    /// Whether anybody knows when nothing more is to come.
+    /// Whether any rule has a liveness goal.
     pub(crate) fn know_the_end(&self) -> bool {
         self.0.iter().any(|judge| judge.is_settled().is_some())
     }
@@ -238,7 +163,7 @@ type End<S> = Box<dyn Fn(&mut S) -> Result<(), String>>;
 type Goal<S> = Box<dyn Fn(&S) -> Result<(), String>>;
 type Look<S> = Box<dyn FnOnce(&mut S) -> Inspection>;
 
-/// One thing that has to hold. See the [module](self).
+/// A property that every run must satisfy, with state of type `S`.
 ///
 /// ```
 /// use holdover::rule::{Rule, holds};
@@ -260,7 +185,7 @@ pub struct Rule<S> {
     name: String,
     meaning: String,
     state: S,
-    /// What it takes events of which type with, and whether there was one.
+    /// Each event type's name, its handler, and whether an event was received.
     steps: Vec<(&'static str, Step<S>, bool)>,
     end: Option<End<S>>,
     goal: Option<Goal<S>>,
@@ -268,22 +193,13 @@ pub struct Rule<S> {
 }
 
 impl<S: 'static> Rule<S> {
-    /// A rule with a name in kebab case, the sentence that has to be true, and the state from which
-    /// each run begins.
-    ///
-    /// ```
-    /// use holdover::rule::Rule;
-    ///
-    /// // Each run begins with no money in the till.
-    /// let rule = Rule::new("till-is-right", "The till has what was paid.", 0_u64);
-    /// assert_eq!(rule.name(), "till-is-right");
-    /// ```
+    /// Creates a rule from a kebab-case name, a one-sentence statement and an initial state.
     pub fn new(name: &str, meaning: &str, state: S) -> Self {
         let (name, meaning) = (name.to_owned(), meaning.to_owned());
         Self { name, meaning, state, steps: Vec::new(), end: None, goal: None, look: None }
     }
 
-    /// Takes each event of a type. An error is what happened, and breaks the rule.
+    /// Calls `step` for each event of type `E`. An error breaks the rule and becomes its message.
     ///
     /// ```
     /// # use holdover::rule::{Rule, holds};
@@ -321,21 +237,7 @@ impl<S: 'static> Rule<S> {
         self
     }
 
-    /// Takes each event of any type, with who emitted it and when.
-    ///
-    /// ```
-    /// # use holdover::rule::{Rule, holds};
-    /// # #[derive(Debug, serde::Serialize)] struct Paid { cents: u64 }
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.client("buyer", || async { holdover::emit(Paid { cents: 300 }) });
-    /// # });
-    /// let quiet = || {
-    ///     Rule::new("quiet", "Only the till says anything.", ())
-    ///         .on_any(|(), record| holds(&*record.host == "till", || format!("so does {}", record.host)))
-    /// };
-    /// let failure = shop.rule(quiet).sweep().first_failure().unwrap();
-    /// assert_eq!(failure.finding.explanation(), "so does buyer");
-    /// ```
+    /// Calls `step` for every event, with its host and time.
     #[must_use]
     pub fn on_any(
         mut self,
@@ -346,33 +248,15 @@ impl<S: 'static> Rule<S> {
         self
     }
 
-    /// Is asked once, when everything has healed and settled.
-    ///
-    /// ```
-    /// # use holdover::rule::{Rule, holds};
-    /// # #[derive(Debug, serde::Serialize)] struct Paid { cents: u64 }
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.client("buyer", || async { holdover::emit(Paid { cents: 300 }) });
-    /// # });
-    /// let all_pay = || {
-    ///     Rule::new("all-pay", "Both buyers pay.", 0)
-    ///         .on(|buyers, _: &Paid| {
-    ///             *buyers += 1;
-    ///             Ok(())
-    ///         })
-    ///         .at_end(|buyers| holds(*buyers == 2, || format!("{buyers} of 2 paid")))
-    /// };
-    /// let failure = shop.rule(all_pay).sweep().first_failure().unwrap();
-    /// assert_eq!(failure.finding.explanation(), "1 of 2 paid");
-    /// ```
+    /// Checks the state once, after all faults have healed and the workload has finished.
     #[must_use]
     pub fn at_end(mut self, end: impl Fn(&mut S) -> Result<(), String> + 'static) -> Self {
         self.end = Some(Box::new(end));
         self
     }
 
-    /// Has to be so sooner or later. When everything has healed, a run goes on until it is, at most for as long as
-    /// the system may take to [settle](crate::system::System::settles_within).
+    /// Adds a liveness goal. After all faults have healed, the run continues until `goal` returns
+    /// `Ok`, or fails after [`settles_within`](crate::system::System::settles_within).
     ///
     /// ```
     /// # use std::collections::BTreeSet;
@@ -410,9 +294,10 @@ impl<S: 'static> Rule<S> {
         self
     }
 
-    /// Sends somebody to look, when everything has healed and settled: a host of its own, which no
-    /// fault strikes, asks the system through its own interface, and compares that with what events
-    /// have told.
+    /// Queries the system after all faults have healed and the workload has finished.
+    ///
+    /// The future runs on a separate, fault-free host. Use it to compare the system's responses
+    /// with the state collected from events.
     ///
     /// ```
     /// use holdover::net::TcpStream;
@@ -457,24 +342,12 @@ impl<S: 'static> Rule<S> {
         self
     }
 
-    /// Its name.
-    ///
-    /// ```
-    /// # use holdover::rule::Rule;
-    /// let rule = Rule::new("cheap", "Nothing costs more than 2.00.", ());
-    /// assert_eq!(rule.name(), "cheap");
-    /// ```
+    /// The rule's name.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// What has to be true, in one sentence.
-    ///
-    /// ```
-    /// # use holdover::rule::Rule;
-    /// let rule = Rule::new("cheap", "Nothing costs more than 2.00.", ());
-    /// assert_eq!(rule.meaning(), "Nothing costs more than 2.00.");
-    /// ```
+    /// The rule's one-sentence statement.
     pub fn meaning(&self) -> &str {
         &self.meaning
     }
@@ -541,5 +414,49 @@ impl<S: 'static> From<Rule<S>> for Rules {
 impl From<Invariants> for Rules {
     fn from(invariants: Invariants) -> Self {
         Self(vec![Box::new(invariants)])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn on_any_receives_the_host() {
+        use crate::rule::{Rule, holds};
+        #[derive(Debug, serde::Serialize)]
+        struct Paid {
+            cents: u64,
+        }
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async { holdover_engine::emit(Paid { cents: 300 }) });
+        });
+        let quiet = || {
+            Rule::new("quiet", "Only the till says anything.", ()).on_any(|(), record| {
+                holds(&*record.host == "till", || format!("so does {}", record.host))
+            })
+        };
+        let failure = shop.rule(quiet).sweep().first_failure().unwrap();
+        assert_eq!(failure.finding.explanation(), "so does buyer");
+    }
+
+    #[test]
+    fn at_end_sees_the_final_state() {
+        use crate::rule::{Rule, holds};
+        #[derive(Debug, serde::Serialize)]
+        struct Paid {
+            cents: u64,
+        }
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async { holdover_engine::emit(Paid { cents: 300 }) });
+        });
+        let all_pay = || {
+            Rule::new("all-pay", "Both buyers pay.", 0)
+                .on(|buyers, _: &Paid| {
+                    *buyers += 1;
+                    Ok(())
+                })
+                .at_end(|buyers| holds(*buyers == 2, || format!("{buyers} of 2 paid")))
+        };
+        let failure = shop.rule(all_pay).sweep().first_failure().unwrap();
+        assert_eq!(failure.finding.explanation(), "1 of 2 paid");
     }
 }

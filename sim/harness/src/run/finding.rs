@@ -1,4 +1,4 @@
-//! What was found wrong in a run.
+//! The ways in which a run can fail.
 
 use holdover_events::invariant::Subject;
 use serde_json::Value;
@@ -8,97 +8,71 @@ use crate::rule::{Broken, Demand};
 use crate::system::AnySystem;
 use crate::world::CLIENT_SUCCEEDS;
 
-/// The rule that everything comes to an end, which is always there.
+/// The built-in liveness rule.
 pub(super) const EVERYTHING_SETTLES: &str = "everything-settles";
 
-/// What was found wrong in a run.
-///
-/// ```
-/// use holdover::run::Finding;
-///
-/// let shop = holdover::system("shop", |world| {
-///     world.client("buyer", || async { let _: u32 = None.expect("no money"); });
-/// });
-/// let failure = shop.sweep().first_failure().unwrap();
-/// assert!(matches!(failure.finding, Finding::Panic { host, .. } if host == "buyer"));
-/// ```
+/// The reason why a run failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Finding {
-    /// Something did not hold that has to.
+    /// A rule was broken.
     Broken(Broken),
     /// A task on a host panicked.
     Panic {
-        /// On which host.
+        /// The host of the task.
         host: String,
-        /// What it said.
+        /// The panic message.
         message: String,
     },
-    /// The run took more steps than any run should.
+    /// The run exceeded its step limit.
     OutOfSteps {
         /// The host whose tasks were run most often.
         host: String,
     },
-    /// The run took more memory than any run should.
+    /// The run exceeded its memory limit.
     OutOfMemory {
-        /// The host whose events and packets take most of it.
+        /// The host whose events and packets used the most memory.
         host: String,
     },
-    /// The tasks of a host do not let time pass.
+    /// A host's tasks livelocked without simulated time advancing.
     Stuck {
-        /// On which host.
+        /// The livelocked host.
         host: String,
     },
-    /// Code on a host never came back: it neither ended nor awaited. Nothing else is known
-    /// of such a run, because nothing in it can be stopped.
+    /// Code on a host neither returned nor yielded. The run cannot be stopped, so nothing else is
+    /// known about it.
     Hang {
-        /// On which host.
+        /// The host that hung.
         host: String,
-        /// How long it was waited for in real time.
+        /// The watchdog timeout, in seconds of real time.
         after_s: u64,
     },
 }
 
 impl Finding {
-    /// What has to hold of every system, and needs no rule.
-    ///
-    /// ```
-    /// use holdover::run::Finding;
-    ///
-    /// let names: Vec<_> = Finding::always_demanded().into_iter().map(|demand| demand.name).collect();
-    /// assert!(names.contains(&"panic".to_owned()));
-    /// ```
+    /// The built-in checks that apply to every system.
     pub fn always_demanded() -> Vec<Demand> {
         [
             ("panic", "No task panics."),
-            (CLIENT_SUCCEEDS, "No client ends with an error."),
-            (EVIDENCE_IS_WHOLE, "Every event of the vocabulary says what it is about."),
-            (EVERYTHING_SETTLES, "Once everything has healed, everybody comes to an end."),
-            ("stuck", "Nobody wakes himself or others without end while no time passes."),
-            ("hang", "All code ends or awaits."),
-            ("out-of-steps", "A run is over after a bounded number of steps."),
-            ("out-of-memory", "Events and packets do not fill the memory."),
+            (CLIENT_SUCCEEDS, "No client returns an error."),
+            (EVIDENCE_IS_WHOLE, "Every built-in event has its required fields."),
+            (EVERYTHING_SETTLES, "Every client finishes after all faults have healed."),
+            ("stuck", "Tasks do not loop indefinitely without simulated time advancing."),
+            ("hang", "All code returns or yields."),
+            ("out-of-steps", "A run finishes within the step limit."),
+            ("out-of-memory", "Events and packets stay within the memory limit."),
         ]
         .map(|(name, meaning)| Demand { name: name.into(), meaning: meaning.into() })
         .into()
     }
 
-    /// All that a run with this work is held against. Of what is no work of the system only what always has to
-    /// hold is known.
+    /// All checks for this workload. An invalid workload has only the built-in ones.
     pub(crate) fn demanded(system: &AnySystem, work: &Value) -> Vec<Demand> {
         let mut demands = system.rules(work).unwrap_or_default().demands();
         demands.extend(Self::always_demanded());
         demands
     }
 
-    /// The class of the finding: the name of the rule that is broken, or what else it was.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.client("buyer", || async { let _: u32 = None.expect("no money"); });
-    /// # });
-    /// let failure = shop.sweep().first_failure().unwrap();
-    /// assert_eq!(failure.finding.class(), "panic");
-    /// ```
+    /// The name of the broken rule or built-in check, such as `panic`.
     pub fn class(&self) -> &str {
         match self {
             Self::Broken(broken) => &broken.rule,
@@ -110,15 +84,7 @@ impl Finding {
         }
     }
 
-    /// What happened, in one sentence.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.client("buyer", || async { let _: u32 = None.expect("no money"); });
-    /// # });
-    /// let failure = shop.sweep().first_failure().unwrap();
-    /// assert!(failure.finding.explanation().starts_with("a task on buyer panicked: no money"));
-    /// ```
+    /// A one-sentence description.
     pub fn explanation(&self) -> String {
         match self {
             Self::Broken(Broken { host: Some(host), explanation, .. }) => {
@@ -127,32 +93,21 @@ impl Finding {
             Self::Broken(broken) => broken.explanation.clone(),
             Self::Panic { host, message } => format!("a task on {host} panicked: {message}"),
             Self::OutOfSteps { host } => {
-                format!(
-                    "the run was not over after {} steps; most was done on {host}",
-                    super::STEPS_MAX
-                )
+                format!("the run exceeded {} steps; {host} was the busiest host", super::STEPS_MAX)
             }
             Self::OutOfMemory { host } => {
-                format!("events and packets fill the memory; most of them are from {host}")
+                format!("events and packets exceeded the memory limit; most are from {host}")
             }
-            Self::Stuck { host } => format!(
-                "the tasks on {host} wake themselves or each other without end, and no time passes"
-            ),
+            Self::Stuck { host } => {
+                format!("tasks on {host} keep waking without simulated time advancing")
+            }
             Self::Hang { host, after_s } => {
-                format!("code on {host} has neither ended nor awaited for {after_s} s of real time")
+                format!("code on {host} did not return or yield for {after_s} s of real time")
             }
         }
     }
 
-    /// The host that is to blame, where one is.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.client("buyer", || async { let _: u32 = None.expect("no money"); });
-    /// # });
-    /// let failure = shop.sweep().first_failure().unwrap();
-    /// assert_eq!(failure.finding.host(), Some("buyer"));
-    /// ```
+    /// The responsible host, if known.
     pub fn host(&self) -> Option<&str> {
         match self {
             Self::Broken(broken) => broken.host.as_deref(),
@@ -164,22 +119,7 @@ impl Finding {
         }
     }
 
-    /// What it is about, where events of the vocabulary say so.
-    ///
-    /// ```
-    /// # use holdover::rule::Invariants;
-    /// # use holdover_events::event::Event;
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {
-    /// #     let intent_hash = serde_json::from_value(format!("sha256:{}", "1".repeat(64)).into()).unwrap();
-    /// #     let (approval_id, operation_id) = ("consent-1".into(), "payment-1".into());
-    /// #     holdover::emit(Event::ApprovalUsed { approval_id, operation_id, intent_hash });
-    /// # }));
-    /// // The buyer pays under a consent that nobody has given.
-    /// let shop = shop.rule(|| Invariants::claiming(Default::default()));
-    /// let finding = shop.sweep().first_failure().unwrap().finding;
-    /// assert_eq!(finding.class(), "approval-bound");
-    /// assert_eq!(finding.subject().unwrap().operations[0].as_str(), "payment-1");
-    /// ```
+    /// The resource and operations involved, if built-in events identify them.
     pub fn subject(&self) -> Option<&Subject> {
         match self {
             Self::Broken(broken) => {
@@ -187,5 +127,42 @@ impl Finding {
             }
             _ => None,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_panic_is_reported_with_its_host_and_message() {
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async {
+                let _: u32 = None.expect("no money");
+            });
+        });
+        let failure = shop.sweep().first_failure().unwrap();
+        assert!(failure.finding.explanation().starts_with("a task on buyer panicked: no money"));
+    }
+
+    #[test]
+    fn a_built_in_invariant_names_its_subject() {
+        use crate::rule::Invariants;
+        use holdover_events::event::Event;
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async {
+                let intent_hash =
+                    serde_json::from_value(format!("sha256:{}", "1".repeat(64)).into()).unwrap();
+                let (approval_id, operation_id) = ("consent-1".into(), "payment-1".into());
+                holdover_engine::emit(Event::ApprovalUsed {
+                    approval_id,
+                    operation_id,
+                    intent_hash,
+                });
+            })
+        });
+        // The buyer pays under a consent that nobody has given.
+        let shop = shop.rule(|| Invariants::claiming(Default::default()));
+        let finding = shop.sweep().first_failure().unwrap().finding;
+        assert_eq!(finding.class(), "approval-bound");
+        assert_eq!(finding.subject().unwrap().operations[0].as_str(), "payment-1");
     }
 }

@@ -1,4 +1,4 @@
-//! Which faults a plan has: a random subset of the kinds, each at an interesting moment.
+//! Sampling of a plan's faults and their triggers.
 
 use super::Profile;
 use super::swarm::Draw;
@@ -9,7 +9,7 @@ use crate::fault::catalogue::{
 };
 use crate::fault::{Cut, DiskFault, Fault, FaultKind, GoneFault, PlannedFault, Trigger};
 
-/// How often a fault is drawn anew that was promised not to happen.
+/// The most attempts to sample a fault that the fault model allows.
 const TRIES: usize = 20;
 
 /// See [`Draw::exchange_one`].
@@ -38,7 +38,7 @@ impl Draw<'_> {
             .collect()
     }
 
-    /// A fault of a kind that keeps what was promised, if one of a few tries does.
+    /// Samples a fault of this kind that the fault model allows.
     pub(super) fn fault_that_fits(&mut self, kind: FaultKind) -> Option<PlannedFault> {
         (0..TRIES).find_map(|_| {
             let fault = self.fault_in_style(kind);
@@ -46,8 +46,8 @@ impl Draw<'_> {
         })
     }
 
-    /// In some plans the first fault is one of these kinds: about as many as if they were drawn with the
-    /// others. They came later, and so the others are the same as ever.
+    /// Sometimes replaces the first fault with one of these kinds, at about the rate of the other
+    /// kinds. Sampling them separately keeps the remaining plans of existing seeds unchanged.
     pub(super) fn exchange_one(&mut self, all: &[FaultKind], faults: &mut [PlannedFault]) {
         if self.between(1, EXCHANGED_ONE_IN) > 1 {
             return;
@@ -60,7 +60,7 @@ impl Draw<'_> {
         }
     }
 
-    /// In some plans the last fault is one by which somebody is gone for good.
+    /// Sometimes replaces the last fault with a permanent failure.
     pub(super) fn lose_somebody(&mut self, all: &[FaultKind], faults: &mut [PlannedFault]) {
         if self.between(1, self.profile.loss_one_in.max(1)) > 1 {
             return;
@@ -91,7 +91,7 @@ impl Draw<'_> {
             self.pick_one(&targets.conversations)
         };
         let trigger = match kind {
-            // A lost packet is the one that the trigger has caught.
+            // The fault affects the packet that triggers it.
             FaultKind::LoseRequest | FaultKind::Late => self.before_packet(&from, &to),
             FaultKind::LoseResponse => self.before_packet(&to, &from),
             FaultKind::Stall => self.at_point(),
@@ -167,7 +167,7 @@ impl Draw<'_> {
         PlannedFault { trigger, fault }
     }
 
-    /// What strikes one machine: its process, or its clocks.
+    /// Samples a process or clock fault.
     fn machine(&mut self, kind: FaultKind, trigger: &Trigger, for_us: u64) -> Fault {
         match kind {
             FaultKind::Freeze => Fault::Freeze { host: self.whom(trigger), for_us },
@@ -200,7 +200,7 @@ impl Draw<'_> {
         }
     }
 
-    /// Somebody is gone for good, at a point at which it is busy, if it has any.
+    /// Samples a permanent failure, at one of the host's failpoints if it has any.
     fn loss(&mut self, kind: FaultKind) -> PlannedFault {
         let losable: Vec<_> = self.environment.losable().map(str::to_owned).collect();
         let points = self.targets.points.iter().filter(|(host, _)| losable.contains(host));
@@ -224,8 +224,8 @@ impl Draw<'_> {
 
     fn disk(&mut self, kind: FaultKind, for_us: u64, (from, to): (&str, &str)) -> PlannedFault {
         let host = self.pick_one(&self.targets.disks);
-        // Half of them strike between a write and its sync, where that has a name; without that,
-        // nothing is torn.
+        // Half are injected between a write and its sync, if a failpoint marks it. Only unsynced
+        // writes can tear.
         let trigger = if let Some(name) = &self.targets.sync_point
             && self.is_heads()
         {
@@ -255,19 +255,19 @@ impl Draw<'_> {
         if self.is_heads() { size } else { -size }
     }
 
-    /// How much later something comes: long enough to matter, and over before all heals.
+    /// A delay that is long enough to matter and ends before faults heal.
     fn extra_us(&mut self) -> u64 {
         self.between_log(self.profile.fault_us_min, self.profile.fault_us_max / 2)
     }
 
-    /// A message of a kind, in one direction or the other.
+    /// A kind of message, in either direction.
     fn message(&mut self) -> (String, String, String) {
         let Messages { from, to, there, back } = self.pick_one(&self.targets.messages);
         let is_there = back.is_empty() || (!there.is_empty() && self.is_heads());
         if is_there { (from, to, self.pick_one(&there)) } else { (to, from, self.pick_one(&back)) }
     }
 
-    /// Three parts, of which one may be empty, and perhaps a bridge between them.
+    /// Three groups, one possibly empty, and sometimes a host that bridges them.
     fn groups(&mut self) -> Vec<Vec<String>> {
         let mut groups = vec![Vec::new(); 3];
         for host in &self.targets.hosts {
@@ -307,7 +307,7 @@ impl Draw<'_> {
         }
     }
 
-    /// Whom a process fault strikes: whoever its trigger is about, or anybody.
+    /// The target of a process fault: the trigger's host, or a random one.
     fn whom(&mut self, trigger: &Trigger) -> String {
         match trigger {
             Trigger::Point { host, .. } => host.clone(),
@@ -321,7 +321,7 @@ impl Draw<'_> {
         }
     }
 
-    /// Whose disk is replaced by a backup.
+    /// A host whose disk may be restored from a backup.
     fn restorable(&mut self) -> String {
         let restorable: Vec<_> = self.environment.restorable().map(str::to_owned).collect();
         match &restorable[..] {

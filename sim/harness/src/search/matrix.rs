@@ -1,16 +1,14 @@
-//! Every moment of a few runs with every fault, singly and in pairs.
+//! The fault matrix: every trigger of a few scenarios with every fault, singly and in pairs.
 //!
-//! Most of these bugs need one fault at the right moment, some need two (Yuan et al., *Simple
-//! Testing Can Prevent Most Critical Failures*, OSDI 2014). There are so few moments in a run that
-//! all can be tried, which no draw of times would do: a worker that is frozen in the millisecond
-//! before its write leaves is one cell here. So is every moment that there is only because
-//! something has gone wrong before.
+//! Most of these bugs need one fault at the right moment, and some need two (Yuan et al., *Simple
+//! Testing Can Prevent Most Critical Failures*, OSDI 2014). A run has few enough triggers to try
+//! them all, which random times would not: freezing a worker just before its write is one cell.
+//! Triggers that occur only during recovery are included.
 //!
-//! The cells stand in an order in which what has been seen to break systems comes first: each kind
-//! of moment at its first occurrence with the most telling fault, then with the next, then later
-//! occurrences; and pairs of what comes first come early, too. Most uses have most moments in
-//! common, so one of them goes ahead and the others follow at a slower pace. Whoever runs only a
-//! part of the matrix so runs the better part.
+//! Cells are ordered so that a partial sweep runs the most productive ones: each trigger's first
+//! occurrence with the most effective fault, then with the next fault, then later occurrences.
+//! Pairs of early cells also come early. Scenarios share most triggers, so one leads and the others
+//! advance more slowly.
 
 mod block;
 mod observed;
@@ -19,79 +17,40 @@ use crate::fault::PlannedFault;
 use crate::plan::Plan;
 use block::Block;
 
-/// Every cell of the matrix, and the plan that each is.
-///
-/// ```
-/// # use holdover::fault::{Fault, PlannedFault, Trigger};
-/// use holdover::search::{Candidate, Matrix, Use, quiet};
-///
-/// // The till freezes at the beginning, a moment later, or both.
-/// let freeze = |scene, at_us| {
-///     let fault = Fault::Freeze { host: "till".into(), for_us: 1_000 };
-///     Candidate { scene, rank: scene, fault: PlannedFault { trigger: Trigger::At { at_us }, fault } }
-/// };
-/// let plan = quiet("two loaves".into());
-/// let sale = Use { plan, pace: 1, faults: vec![freeze(0, 0), freeze(1, 500)] };
-/// let matrix = Matrix::new(vec![sale], Vec::new());
-/// assert_eq!([0, 1, 2].map(|faults| matrix.cells_with(faults)), [1, 2, 1]);
-/// ```
+/// An ordered enumeration of plans, called cells.
 #[derive(Default)]
 pub struct Matrix {
-    /// What can go wrong in each use.
+    /// The faults of each scenario.
     blocks: Vec<Block>,
-    /// The cells in which nothing or one thing goes wrong, in their order.
+    /// The cells with at most one added fault, in order.
     singles: Vec<Single>,
 }
 
-/// A way to use the system, and what can go wrong in it.
-///
-/// ```
-/// use holdover::search::{Matrix, Use, quiet};
-///
-/// let sale = |work: &str, pace| Use { plan: quiet(work.into()), pace, faults: Vec::new() };
-/// let matrix = Matrix::new(vec![sale("two loaves", 1), sale("three loaves", 4)], Vec::new());
-/// assert_eq!(matrix.plan(1).unwrap().work, "three loaves");
-/// ```
+/// A scenario and the faults to try in it.
 pub struct Use {
-    /// What is done. Nothing goes wrong in it but what the system is to recover from.
+    /// The base plan. It has faults only if the scenario tests recovery from them.
     pub plan: Plan,
-    /// Only every so many turns is one of its cells next: the more it has in common with another
-    /// use, the fewer.
+    /// The scenario advances once in this many turns. Use a higher value if it overlaps with
+    /// another.
     pub pace: usize,
-    /// What can go wrong in it.
+    /// The faults to try.
     pub faults: Vec<Candidate>,
 }
 
-/// A fault at a moment of a use.
-///
-/// ```
-/// # use holdover::fault::{Fault, PlannedFault, Trigger};
-/// use holdover::search::{Candidate, Matrix, Use, quiet};
-///
-/// # let freeze = |for_us| PlannedFault {
-/// #     trigger: Trigger::At { at_us: 0 },
-/// #     fault: Fault::Freeze { host: "till".into(), for_us },
-/// # };
-/// let short = Candidate { scene: 0, rank: 5, fault: freeze(1_000) };
-/// let long = Candidate { scene: 0, rank: 0, fault: freeze(900_000) };
-/// let sale = Use { plan: quiet("two loaves".into()), pace: 1, faults: vec![short, long] };
-/// let matrix = Matrix::new(vec![sale], Vec::new());
-/// assert_eq!(matrix.plan(1).unwrap().faults, [freeze(900_000)], "the lower rank comes first");
-/// assert_eq!(matrix.cells_with(2), 0, "they strike at the same moment");
-/// ```
+/// A fault at one trigger of a scenario.
 pub struct Candidate {
-    /// Which moment: two faults at one are no pair.
+    /// Identifies the trigger. Faults with the same value are never paired.
     pub scene: usize,
-    /// How soon it is worth a run: the lower, the more telling.
+    /// The priority: lower ranks run first.
     pub rank: usize,
     /// The fault.
     pub fault: PlannedFault,
 }
 
-/// A cell in which nothing or one thing goes wrong.
+/// A cell with at most one added fault.
 enum Single {
     Quiet(Box<Plan>),
-    /// One of the faults of a block, by their places.
+    /// The indices of a block and one of its faults.
     Fault {
         block: usize,
         fault: usize,
@@ -99,16 +58,7 @@ enum Single {
 }
 
 impl Matrix {
-    /// The matrix of these uses, and of plans that are run as they are, each at its turn.
-    ///
-    /// ```
-    /// use holdover::search::{Matrix, Use, quiet};
-    ///
-    /// let sale = Use { plan: quiet("two loaves".into()), pace: 1, faults: Vec::new() };
-    /// let known = quiet("what went wrong last week".into());
-    /// let matrix = Matrix::new(vec![sale], vec![(0, known.clone())]);
-    /// assert_eq!(matrix.plan(0), Some(known), "its turn is the first");
-    /// ```
+    /// Builds the matrix from scenarios, and from fixed plans that each run at a given turn.
     pub fn new(uses: Vec<Use>, as_they_are: Vec<(usize, Plan)>) -> Self {
         let mut blocks = Vec::new();
         let mut ranked = Vec::new();
@@ -123,24 +73,12 @@ impl Matrix {
         }
         let quiet = |(turn, plan)| (turn, Single::Quiet(Box::new(plan)));
         ranked.extend(as_they_are.into_iter().map(quiet));
-        // What has the same turn keeps its order.
+        // The sort is stable within a turn.
         ranked.sort_by_key(|(turn, _)| *turn);
         Self { blocks, singles: ranked.into_iter().map(|(_, single)| single).collect() }
     }
 
-    /// How many cells have so many faults.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.client("buyer", || async {
-    /// #         holdover::point("at-the-till").await;
-    /// #         holdover::point("paid").await;
-    /// #     });
-    /// # });
-    /// let search = shop.sweep().search();
-    /// let matrix = search.matrix();
-    /// assert!(matrix.cells_with(0) < matrix.cells_with(1));
-    /// ```
+    /// The number of cells with exactly this many faults.
     pub fn cells_with(&self, faults: usize) -> u64 {
         let quiet = |single: &&Single| matches!(single, Single::Quiet(_));
         let quiet = if faults == 0 { self.singles.iter().filter(quiet).count() as u64 } else { 0 };
@@ -152,19 +90,7 @@ impl Matrix {
         quiet + self.blocks.iter().map(of_block).sum::<u64>()
     }
 
-    /// How many cells there are.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.client("buyer", || async {
-    /// #         holdover::point("at-the-till").await;
-    /// #         holdover::point("paid").await;
-    /// #     });
-    /// # });
-    /// let search = shop.sweep().search();
-    /// let cells = search.matrix().cells();
-    /// assert!(cells < 1_000, "the usual sweep does not get to the end of {cells}");
-    /// ```
+    /// The total number of cells.
     pub fn cells(&self) -> u64 {
         self.singles.len() as u64 + self.pairs()
     }
@@ -173,25 +99,11 @@ impl Matrix {
         self.blocks.iter().map(Block::pairs).sum()
     }
 
-    /// The plan of a cell; `None` beyond the last.
-    ///
-    /// Every third cell is one of a pair, as long as there are others.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.client("buyer", || async {
-    /// #         holdover::point("at-the-till").await;
-    /// #         holdover::point("paid").await;
-    /// #     });
-    /// # });
-    /// let search = shop.sweep().search();
-    /// let matrix = search.matrix();
-    /// assert_eq!(matrix.plan(1).unwrap().faults.len(), 1);
-    /// assert!(matrix.plan(matrix.cells()).is_none());
-    /// ```
+    /// The plan of a cell, or `None` past the end. Every third cell is a pair until singles or
+    /// pairs run out.
     pub fn plan(&self, cell: u64) -> Option<Plan> {
         let (singles, pairs) = (self.singles.len() as u64, self.pairs());
-        // As long as there are two of the others for each pair, and a pair for each two of them.
+        // The number of complete groups of two singles and one pair.
         let threes = pairs.min(singles / 2);
         match (cell / 3, cell % 3) {
             (three, 2) if three < threes => self.pair(three),
@@ -215,7 +127,7 @@ impl Matrix {
             return None;
         }
         let within = |turns| self.blocks.iter().map(|block| block.pairs_within(turns)).sum::<u64>();
-        // The first turn within which that many have had theirs: it lies in this range.
+        // Search this range for the first turn by which that many pairs have run.
         let (mut low, mut high) = (1, 1);
         while within(high) <= number {
             (low, high) = (high + 1, 2 * high);
@@ -238,7 +150,7 @@ mod tests {
     use crate::random::Seed;
     use crate::world::{LinkProfile, Order};
 
-    /// A use with two faults at each of nine moments.
+    /// A scenario with two faults at each of nine triggers.
     pub(super) fn a_use(pace: usize) -> Use {
         let plan = Plan {
             seed: Seed(0),
@@ -258,7 +170,7 @@ mod tests {
         Use { plan, pace, faults: (0..18).map(candidate).collect() }
     }
 
-    /// Faults at one moment make no pairs.
+    /// Faults at the same trigger are not paired.
     #[test]
     fn there_is_no_gap_where_there_are_few_pairs() {
         let mut alone = a_use(1);
@@ -286,5 +198,42 @@ mod tests {
             assert_eq!(with, matrix.cells_with(faults));
         }
         assert_eq!(matrix.cells_with(0), 3);
+    }
+
+    #[test]
+    fn two_faults_give_two_singles_and_one_pair() {
+        use crate::fault::{Fault, PlannedFault, Trigger};
+        use crate::search::{Candidate, Matrix, Use, quiet};
+
+        // The till freezes at the beginning, a moment later, or both.
+        let freeze = |scene, at_us| {
+            let fault = Fault::Freeze { host: "till".into(), for_us: 1_000 };
+            Candidate {
+                scene,
+                rank: scene,
+                fault: PlannedFault { trigger: Trigger::At { at_us }, fault },
+            }
+        };
+        let plan = quiet("two loaves".into());
+        let sale = Use { plan, pace: 1, faults: vec![freeze(0, 0), freeze(1, 500)] };
+        let matrix = Matrix::new(vec![sale], Vec::new());
+        assert_eq!([0, 1, 2].map(|faults| matrix.cells_with(faults)), [1, 2, 1]);
+    }
+
+    #[test]
+    fn a_lower_rank_runs_first() {
+        use crate::fault::{Fault, PlannedFault, Trigger};
+        use crate::search::{Candidate, Matrix, Use, quiet};
+
+        let freeze = |for_us| PlannedFault {
+            trigger: Trigger::At { at_us: 0 },
+            fault: Fault::Freeze { host: "till".into(), for_us },
+        };
+        let short = Candidate { scene: 0, rank: 5, fault: freeze(1_000) };
+        let long = Candidate { scene: 0, rank: 0, fault: freeze(900_000) };
+        let sale = Use { plan: quiet("two loaves".into()), pace: 1, faults: vec![short, long] };
+        let matrix = Matrix::new(vec![sale], Vec::new());
+        assert_eq!(matrix.plan(1).unwrap().faults, [freeze(900_000)], "the lower rank comes first");
+        assert_eq!(matrix.cells_with(2), 0, "they strike at the same moment");
     }
 }

@@ -1,4 +1,4 @@
-//! How many runs each source of plans gets.
+//! The division of a sweep's runs between the sources of plans.
 
 use std::fmt;
 use std::str::FromStr;
@@ -17,13 +17,13 @@ use std::str::FromStr;
 pub struct Mix {
     /// The share of the [matrix](super::Matrix).
     pub matrix: u32,
-    /// The share of seeds.
+    /// The share of random seeds.
     pub swarm: u32,
-    /// The share of mutants.
+    /// The share of mutated plans.
     pub mutation: u32,
 }
 
-/// Which source a run's plan comes from.
+/// The source of a run's plan.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Slot {
     Matrix,
@@ -31,18 +31,11 @@ pub(super) enum Slot {
     Mutation,
 }
 
-/// A mix that is none.
-///
-/// ```
-/// use holdover::search::Mix;
-///
-/// let error = "matrix=1;swarm=2".parse::<Mix>().unwrap_err();
-/// assert!(error.to_string().contains("it takes shares such as matrix=25,swarm=50,mutation=25"));
-/// ```
+/// An error from parsing a [`Mix`].
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error(
-    "{found:?} is not a mix: it takes shares such as matrix=25,swarm=50,mutation=25, each from 0 to \
-     {SHARE_MAX}, of which one is not 0"
+    "{found:?} is not a mix: expected shares such as matrix=25,swarm=50,mutation=25, each from 0 to \
+     {SHARE_MAX}, and not all 0"
 )]
 pub struct MixError {
     found: String,
@@ -55,27 +48,19 @@ const SHARE_MAX: u32 = 100;
 const MILLION: u64 = 1_000_000;
 
 impl Default for Mix {
-    /// Of six runs three are cells of the matrix, two are seeds, one is a mutant.
+    /// Three matrix cells, two random seeds and one mutated plan in every six runs.
     fn default() -> Self {
         Self { matrix: 3, swarm: 2, mutation: 1 }
     }
 }
 
 impl Mix {
-    /// Seeds only.
-    ///
-    /// ```
-    /// use holdover::search::Mix;
-    ///
-    /// // For a failure rate: only seeds are drawn independently of each other.
-    /// assert_eq!("swarm=1".parse(), Ok(Mix::SWARM));
-    /// ```
+    /// Random seeds only. Use this to estimate a failure rate, since these runs are independent.
     pub const SWARM: Self = Self { matrix: 0, swarm: 1, mutation: 0 };
 
-    /// Where a run's plan comes from, and how many runs before it come from there.
+    /// The source of a run's plan, and the number of earlier runs from that source.
     ///
-    /// The sources take turns within a cycle of as many runs as there are shares, as evenly as the
-    /// shares allow, and the matrix begins.
+    /// Sources alternate as evenly as their shares allow, starting with the matrix.
     pub(super) fn slot(&self, run: u64) -> (Slot, u64) {
         let sources = [
             (Slot::Matrix, self.matrix),
@@ -87,7 +72,7 @@ impl Mix {
         let mut had = [0_u64; 3];
         let mut chosen = 0;
         for _ in 0..=place {
-            // Who has had the smallest part of its share; of several, the first.
+            // Choose the source that is furthest behind its share; the first wins ties.
             chosen = (0..3)
                 .filter(|index| sources[*index].1 > 0)
                 .min_by_key(|index| had[*index] * MILLION / u64::from(sources[*index].1))

@@ -1,8 +1,7 @@
-//! Plans changed a little.
+//! Mutation of plans that reached new coverage.
 //!
-//! A plan that reached something new is a good place to look for more. What is changed are the
-//! things that a plan consists of, each in the ways that make sense for it: a fault strikes an
-//! occurrence later, lasts longer, meets another; two things that are asked for begin at once.
+//! Mutations follow the plan's structure: they move a fault to another occurrence, change its
+//! duration, combine it with another fault, or make two requests start together.
 
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
@@ -14,28 +13,15 @@ use crate::plan::data::{Kind, columns, places};
 use crate::random::{Seed, between, choose};
 use crate::world::Order;
 
-/// How many changes one mutant has at most.
+/// The most changes per mutation.
 const CHANGES_MAX: u64 = 3;
 
-/// More faults than this are not better than fewer.
+/// Adding faults beyond this number does not help.
 const FAULTS_MAX: usize = 8;
 
 impl Swarm {
-    /// A plan that differs from `parent` in one to three things; `other` is where new ones come
-    /// from. The latencies are drawn from `seed`.
-    ///
-    /// ```
-    /// # use holdover::{random::Seed, search::{Profile, Swarm, Targets}, system::Environment};
-    /// # let swarm = Swarm {
-    /// #     system: holdover::system("shop", |world| world.client("buyer", || async {})).into(),
-    /// #     targets: Targets { others: vec!["till".into()], ..Targets::default() },
-    /// #     environment: Environment::default(),
-    /// # };
-    /// let [parent, other] = [5, 6].map(|seed| swarm.plan(Seed(seed), &Profile::default()));
-    /// let mutant = swarm.mutate(parent.clone(), &other, parent.seed, &mut Seed(7).stream("mutation"));
-    /// assert_ne!(mutant, parent);
-    /// assert_eq!(mutant.heal_at_us, parent.heal_at_us);
-    /// ```
+    /// Applies one to three changes to `parent`, taking new faults and requests from `other`.
+    /// `seed` determines the latencies.
     pub fn mutate(&self, parent: Plan, other: &Plan, seed: Seed, random: &mut ChaCha8Rng) -> Plan {
         let mut plan = Plan { seed, ..parent };
         for _ in 0..between(random, 1, CHANGES_MAX) {
@@ -48,7 +34,7 @@ impl Swarm {
     fn change(&self, plan: &mut Plan, other: &Plan, random: &mut ChaCha8Rng) {
         let has_faults = !plan.faults.is_empty();
         match between(random, 0, 9) {
-            // One fault more, of the other plan or a twin of its own.
+            // Add a fault from the other plan, or a copy of an existing one.
             0 | 1 if plan.faults.len() < FAULTS_MAX && !other.faults.is_empty() => {
                 plan.faults.push(choose(random, &other.faults).clone());
                 self.environment.spare_the_last(&mut plan.faults);
@@ -62,7 +48,7 @@ impl Swarm {
                 let index = place(random, plan.faults.len());
                 plan.faults.remove(index);
             }
-            // The moment of one fault, or that of another.
+            // Change a fault's trigger.
             4 | 5 if has_faults => {
                 let index = place(random, plan.faults.len());
                 self.shift(&mut plan.faults[index].trigger, plan.heal_at_us, random);
@@ -79,7 +65,7 @@ impl Swarm {
                     plan.faults[index] = changed;
                 }
             }
-            // What is asked for, and when.
+            // Change the workload.
             8 if self.ask_at_once(plan, random) => {}
             9 if self.ask_for_something_else(plan, other, random) => {}
             _ => {
@@ -90,8 +76,8 @@ impl Swarm {
         }
     }
 
-    /// One entry of a list in the work takes over a number of another entry: two things that are to
-    /// happen at some time happen at the same.
+    /// Copies a number between two entries of a workload list. If it is a time, the two now
+    /// coincide.
     fn ask_at_once(&self, plan: &mut Plan, random: &mut ChaCha8Rng) -> bool {
         let mut columns = columns(&plan.work, &self.system.fixed());
         columns.retain(|(list, _)| {
@@ -111,8 +97,8 @@ impl Swarm {
         true
     }
 
-    /// An entry of the other plan's work comes into a list, beside those that are there as long as these
-    /// are fewer, and else in the place of one. Works without lists are exchanged.
+    /// Takes a list entry from the other workload: it is added if this list is shorter, and
+    /// replaces an entry otherwise. A workload without lists is replaced whole.
     fn ask_for_something_else(
         &self,
         plan: &mut Plan,
@@ -139,14 +125,14 @@ impl Swarm {
                 items[index] = new;
             }
         }
-        // Not every entry can stand in every work, and one may be that of the only client.
+        // The new workload may be invalid or have no client.
         if self.system.rehearse(plan).is_err() {
             plan.work = before.clone();
         }
         plan.work != before
     }
 
-    /// An occurrence earlier or later; on another host that can be replaced.
+    /// Moves a trigger by one occurrence, or to another replaceable host.
     fn shift(&self, trigger: &mut Trigger, heal_at_us: u64, random: &mut ChaCha8Rng) {
         match trigger {
             Trigger::At { at_us } | Trigger::After { at_us: Some(at_us) } => {
@@ -178,7 +164,7 @@ fn step(nth: &mut u64, random: &mut ChaCha8Rng) {
     *nth = if is_heads(random) { *nth + between(random, 1, 3) } else { (*nth - 1).max(1) };
 }
 
-/// Twice as long, or half.
+/// Doubles or halves a fault's duration.
 fn last_longer_or_shorter(planned: &mut PlannedFault, random: &mut ChaCha8Rng) {
     let doubles = is_heads(random);
     let scale = |us: &mut u64| *us = if doubles { us.saturating_mul(2) } else { (*us / 2).max(1) };
@@ -209,7 +195,7 @@ mod tests {
     use super::*;
     use crate::search::{Profile, a_swarm};
 
-    /// A mutant is a plan that can be run, and hardly ever its parent again.
+    /// A mutated plan is valid and rarely equals its parent.
     #[test]
     fn mutants_are_valid_plans_that_differ_from_their_parents() {
         let swarm = a_swarm();

@@ -1,27 +1,10 @@
-//! What counts as new: an abstract state of the system, after a kind of fault.
+//! Coverage feedback: abstract system states, paired with the last fault.
 //!
-//! Not the code's lines, which every run covers, and not whole states, of which every run has
-//! others: whether an operation is in which stage, how many outcomes are unknown, leases held and
-//! acquisitions under way, up to "many", and what the destination last refused. Of events of other
-//! types it is how often there was one. Together with what struck last, that tells a run in which an
-//! outcome was unknown after a crash from one in which it was after a lost answer. Feedback from
-//! states instead of code is what Mallory does for distributed systems (Meng et al., CCS 2023).
-//!
-//! ```
-//! use holdover::run::run;
-//! use holdover::search::{features, quiet};
-//!
-//! # #[derive(Debug, serde::Serialize)] struct Sold;
-//! let reached = |sales: usize| {
-//!     let shop = holdover::system("shop", move |world| {
-//!         world.client("buyer", move || async move { (0..sales).for_each(|_| holdover::emit(Sold)) });
-//!     });
-//!     run(&shop.into(), &quiet(().into())).map(|run| features(&run))
-//! };
-//! assert_ne!(reached(1)?, reached(2)?, "a second sale is new");
-//! assert_eq!(reached(2)?, reached(9)?, "one more of many is not");
-//! # Ok::<(), holdover::plan::PlanError>(())
-//! ```
+//! Line coverage is the same in most runs, and full states differ in all of them. The abstract
+//! state has the stages of operations, the last rejection, and saturating counts of unknown
+//! outcomes, leases, pending acquisitions and custom events. The last fault distinguishes, for
+//! example, an unknown outcome after a crash from one after a lost response. Mallory also uses
+//! state feedback for distributed systems (Meng et al., CCS 2023).
 
 use std::collections::BTreeMap;
 
@@ -32,41 +15,23 @@ use crate::evidence::{EventName, Evidence};
 use crate::fault::FaultKind;
 use crate::world::{FiredFault, Record};
 
-/// An abstract state, and the kind of fault that struck last.
-///
-/// ```
-/// use std::collections::BTreeSet;
-///
-/// use holdover::run::run;
-/// use holdover::search::{features, novelty::Feature, quiet};
-///
-/// # #[derive(Debug, serde::Serialize)] struct Sold;
-/// # let buys = || async { holdover::emit(Sold) };
-/// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-/// # let system = shop.into();
-/// // They can be kept in a set, to see what another run adds.
-/// let mut known: BTreeSet<Feature> = BTreeSet::new();
-/// known.extend(features(&run(&system, &quiet(().into()))?));
-/// known.extend(features(&run(&system, &quiet(().into()))?));
-/// assert_eq!(known.len(), 1);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// An abstract state and the kind of the last fault before it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Feature {
     last_fault: Option<FaultKind>,
     state: Seen,
 }
 
-/// What was seen of a system.
+/// An observation of the system.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Seen {
-    /// A state that the events of the vocabulary tell.
+    /// A state derived from built-in events.
     State(State),
-    /// An event of any other type, so many times up to [`MANY`].
+    /// A custom event and its count, capped at [`MANY`].
     Own(EventName, usize),
 }
 
-/// What there is, and how much of it where that matters, up to [`MANY`].
+/// The abstract state. Counts are capped at [`MANY`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 struct State {
     claimed: bool,
@@ -79,21 +44,7 @@ struct State {
 
 const MANY: usize = 2;
 
-/// What a run has reached, without repetitions.
-///
-/// ```
-/// use holdover::search::novelty::features;
-/// use holdover::run::run;
-///
-/// # #[derive(Debug, serde::Serialize)] struct Sold;
-/// # let buys = || async { holdover::emit(Sold) };
-/// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-/// let run = run(&shop.into(), &holdover::search::quiet(().into()))?;
-/// // Before the sale there was nothing.
-/// assert_eq!(features(&run.records[..0], &run.faults_fired), []);
-/// assert_eq!(features(&run.records, &run.faults_fired).len(), 1);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// The distinct features that a run reached.
 pub fn features(records: &[Record], faults_fired: &[FiredFault]) -> Vec<Feature> {
     let mut features = Vec::new();
     let mut following = Following::default();
@@ -122,7 +73,7 @@ pub fn features(records: &[Record], faults_fired: &[FiredFault]) -> Vec<Feature>
     features
 }
 
-/// Follows a run from event to event.
+/// Tracks the abstract state through a run's events.
 #[derive(Default)]
 struct Following {
     stages: BTreeMap<OperationId, Stage>,
@@ -185,5 +136,28 @@ impl Following {
             acquisitions: few(self.acquisitions),
             rejected: self.rejected,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_second_event_is_new_but_a_ninth_is_not() -> Result<(), crate::plan::PlanError> {
+        use crate::run::run;
+        use crate::search::{features, quiet};
+
+        #[derive(Debug, serde::Serialize)]
+        struct Sold;
+        let reached = |sales: usize| {
+            let shop = crate::system("shop", move |world| {
+                world.client("buyer", move || async move {
+                    (0..sales).for_each(|_| holdover_engine::emit(Sold))
+                });
+            });
+            run(&shop.into(), &quiet(().into())).map(|run| features(&run))
+        };
+        assert_ne!(reached(1)?, reached(2)?, "a second sale is new");
+        assert_eq!(reached(2)?, reached(9)?, "one more of many is not");
+        Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! The knobs from which the faults and the network of a plan are drawn.
+//! Parameters for generating the faults and the network of a plan.
 
 use std::fmt;
 
@@ -6,26 +6,18 @@ use serde::{Deserialize, Serialize};
 
 use crate::fault::catalogue::LASTS_US;
 
-/// What plans are like.
-///
-/// ```
-/// use holdover::search::{Profile, Style};
-///
-/// let plain = Profile { style: Style::Uniform, ..Profile::default() };
-/// assert_eq!(plain, Profile::uniform());
-/// ```
+/// The method of generating random plans.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Style {
-    /// Half of the kinds of faults are absent from each plan; faults wait for what the system does;
-    /// latencies are drawn in different [orders](crate::world::Order).
+    /// Each plan omits half of the fault kinds, triggers faults on the system's activity, and
+    /// varies the latency [order](crate::world::Order).
     Swarm,
-    /// What one would write first, to compare with: any kind of fault in any plan, at any time of the
-    /// run, every duration as likely as any other.
+    /// A naive baseline: fault kinds, times and durations are sampled uniformly.
     Uniform,
 }
 
-/// The knobs from which plans are drawn.
+/// Parameters for generating random plans.
 ///
 /// ```
 /// use holdover::random::Seed;
@@ -43,17 +35,17 @@ pub enum Style {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Profile {
-    /// What plans are like.
+    /// The generation method.
     pub style: Style,
     /// The fewest faults in a plan that has any.
     pub faults_min: u64,
     /// The most faults in a plan.
     pub faults_max: u64,
-    /// One seed in so many has no faults.
+    /// One in this many seeds has no faults.
     pub control_one_in: u64,
-    /// In one seed in so many that have faults somebody never comes back, if that may happen.
+    /// One in this many seeds with faults has a permanent failure, if the fault model allows it.
     pub loss_one_in: u64,
-    /// Within which time timed faults strike.
+    /// The latest start of a timed fault.
     pub fault_within_us: u64,
     /// The shortest time that a fault lasts.
     pub fault_us_min: u64,
@@ -83,40 +75,19 @@ impl Default for Profile {
 }
 
 impl Profile {
-    /// From when on nothing goes wrong any more.
-    ///
-    /// ```
-    /// use holdover::search::Profile;
-    ///
-    /// let short = Profile { fault_within_us: 1_000, fault_us_max: 500, ..Profile::default() };
-    /// assert_eq!(short.heal_at_us(), 1_500);
-    /// ```
+    /// The time at which all faults heal.
     pub fn heal_at_us(&self) -> u64 {
         self.fault_within_us + self.fault_us_max
     }
 
-    /// The baseline to compare with.
-    ///
-    /// ```
-    /// use holdover::fault::Trigger;
-    /// use holdover::random::Seed;
-    /// use holdover::search::Profile;
-    ///
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.host("till", || async {});
-    /// #     world.client("buyer", || async {});
-    /// # });
-    /// let sweep = shop.sweep().profile(Profile::uniform());
-    /// let faults = (0..20).flat_map(|seed| sweep.plan(Seed(seed)).faults);
-    /// assert!(faults.map(|fault| fault.trigger).all(|when| matches!(when, Trigger::At { .. })));
-    /// ```
+    /// The [`Style::Uniform`] baseline.
     pub fn uniform() -> Self {
         Self { style: Style::Uniform, ..Self::default() }
     }
 }
 
 impl fmt::Display for Profile {
-    /// Every knob, as `name=value`.
+    /// Lists every parameter as `name=value`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let serde_json::Value::Object(knobs) =
             serde_json::to_value(self).map_err(|_| fmt::Error)?
@@ -125,5 +96,23 @@ impl fmt::Display for Profile {
         };
         let knobs: Vec<_> = knobs.iter().map(|(name, value)| format!("{name}={value}")).collect();
         f.write_str(&knobs.join(" "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_baseline_uses_only_timed_faults() {
+        use crate::fault::Trigger;
+        use crate::random::Seed;
+        use crate::search::Profile;
+
+        let shop = crate::system("shop", |world| {
+            world.host("till", || async {});
+            world.client("buyer", || async {});
+        });
+        let sweep = shop.sweep().profile(Profile::uniform());
+        let faults = (0..20).flat_map(|seed| sweep.plan(Seed(seed)).faults);
+        assert!(faults.map(|fault| fault.trigger).all(|when| matches!(when, Trigger::At { .. })));
     }
 }

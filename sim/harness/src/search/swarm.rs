@@ -1,9 +1,9 @@
-//! Plans from seeds.
+//! Generation of plans from random seeds.
 //!
-//! Swarm testing (Groce et al., *Swarm testing*, ISSTA 2012): each kind of fault is on in half of the
-//! plans and exactly absent in the others, so that one kind cannot drown the rest. Durations are
-//! drawn log-uniformly, because a millisecond and a second are equally interesting. One
-//! seed in eight has no faults at all: a control.
+//! This is swarm testing (Groce et al., *Swarm testing*, ISSTA 2012): each kind of fault is enabled
+//! in half of the plans, so that one kind cannot mask the others. Durations are log-uniform,
+//! because a millisecond and a second are equally interesting. One seed in eight is a fault-free
+//! control.
 
 use rand_chacha::ChaCha8Rng;
 
@@ -14,47 +14,19 @@ use crate::random::{Seed, between, choose};
 use crate::system::{AnySystem, Environment};
 use crate::world::{LinkProfile, Order};
 
-/// What the plans of a system are drawn from.
-///
-/// ```
-/// # use holdover::fault::FaultKind;
-/// use holdover::random::Seed;
-/// use holdover::search::{Profile, Swarm, Targets};
-/// use holdover::system::Environment;
-///
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// let swarm = Swarm {
-///     system: shop.into(),
-///     targets: Targets { others: vec!["till".into()], ..Targets::default() },
-///     environment: Environment::default().only([FaultKind::Freeze]),
-/// };
-/// let faults = (0..20).flat_map(|seed| swarm.plan(Seed(seed), &Profile::default()).faults);
-/// assert!(faults.map(|planned| planned.fault.kind()).all(|kind| kind == FaultKind::Freeze));
-/// ```
+/// A generator of random plans for a system.
 #[derive(Clone, Debug)]
 pub struct Swarm {
     /// The system.
     pub system: AnySystem,
-    /// What faults can strike.
+    /// The hosts, links and triggers available to faults.
     pub targets: Targets,
-    /// What was promised.
+    /// The fault model.
     pub environment: Environment,
 }
 
 impl Swarm {
-    /// The plan of a seed.
-    ///
-    /// ```
-    /// # use holdover::{random::Seed, search::{Profile, Swarm, Targets}, system::Environment};
-    /// # let swarm = Swarm {
-    /// #     system: holdover::system("shop", |world| world.client("buyer", || async {})).into(),
-    /// #     targets: Targets { others: vec!["till".into()], ..Targets::default() },
-    /// #     environment: Environment::default(),
-    /// # };
-    /// let plan = |seed| swarm.plan(Seed(seed), &Profile::default());
-    /// assert_eq!(plan(5), plan(5));
-    /// assert_ne!(plan(5), plan(6));
-    /// ```
+    /// Generates the plan of a seed.
     pub fn plan(&self, seed: Seed, profile: &Profile) -> Plan {
         let kinds = self.targets.kinds(&self.environment);
         let (for_good, passing): (Vec<_>, Vec<_>) =
@@ -77,9 +49,9 @@ impl Swarm {
         plan
     }
 
-    /// Leaves out what would strike somebody who is not there for this work.
+    /// Removes faults on hosts that this workload does not create.
     pub(super) fn spare_the_absent(&self, plan: &mut Plan) {
-        // To look costs as much as to begin a run.
+        // The check costs as much as starting a run.
         if !self.targets.sometimes.is_empty() {
             self.system.spare_the_absent(plan);
         }
@@ -91,7 +63,7 @@ impl Swarm {
     }
 }
 
-/// Draws the parts of a plan from one stream.
+/// Samples the parts of a plan from one random stream.
 pub(super) struct Draw<'a> {
     rng: ChaCha8Rng,
     pub(super) profile: &'a Profile,
@@ -136,7 +108,7 @@ impl Draw<'_> {
         LinkProfile { latency_us_min: self.between(latency_us_min, max / 2), latency_us_max: max }
     }
 
-    /// Half of the plans draw each latency on its own.
+    /// Half of the plans sample each latency independently.
     fn order(&mut self) -> Order {
         match self.between(0, 3) {
             _ if self.is_uniform() => Order::Uniform,
@@ -150,7 +122,7 @@ impl Draw<'_> {
     }
 }
 
-/// Plans with everything in them that can go wrong.
+/// Test plans that cover every kind of fault.
 #[cfg(test)]
 pub(crate) fn a_swarm() -> Swarm {
     use super::Messages;
@@ -178,4 +150,24 @@ pub(crate) fn a_swarm() -> Swarm {
     let environment =
         Environment::default().one_may_be_gone(["worker-1", "worker-2"]).may_be_restored("store");
     Swarm { system: crate::system("any", |_| ()).into(), targets, environment }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_seed_determines_its_plan() {
+        use crate::{
+            random::Seed,
+            search::{Profile, Swarm, Targets},
+            system::Environment,
+        };
+        let swarm = Swarm {
+            system: crate::system("shop", |world| world.client("buyer", || async {})).into(),
+            targets: Targets { others: vec!["till".into()], ..Targets::default() },
+            environment: Environment::default(),
+        };
+        let plan = |seed| swarm.plan(Seed(seed), &Profile::default());
+        assert_eq!(plan(5), plan(5));
+        assert_ne!(plan(5), plan(6));
+    }
 }

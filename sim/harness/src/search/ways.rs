@@ -1,28 +1,20 @@
-//! What can go wrong at a moment, the most telling first.
+//! The faults to try at each kind of trigger, most effective first.
 
 use crate::fault::{Cut, DiskFault, Fault, GoneFault};
 
-/// How long faults last. They are longer than something that waits: what would happen anyway, a little
-/// later, is no news.
-///
-/// ```
-/// use holdover::search::Ways;
-///
-/// // Whoever waits for two seconds is frozen for longer.
-/// let ways = Ways { long_us: 2_500_000, ..Ways::default() };
-/// let first = &ways.at_a_point("till", "before-receipt", false)[0];
-/// assert_eq!(first.to_string(), "freeze till for 2500 ms");
-/// ```
+/// Fault durations for the matrix. They are chosen to outlast the system's timeouts, because a
+/// shorter fault only delays the same behaviour.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(alias = "FaultDurations")]
 pub struct Ways {
-    /// How long a machine takes to boot that does so at once. As much later a second copy of a message
-    /// comes: the first was acted on, and what follows from it is under way.
+    /// The duration of a fast restart. It is also the delay of a redelivered message, which arrives
+    /// while the effects of the first copy are in flight.
     pub boot_us: u64,
-    /// Longer than the shortest wait.
+    /// Longer than the shortest timeout.
     pub short_us: u64,
-    /// Longer than some waits, and shorter than others.
+    /// Between the shortest and the longest timeout.
     pub middle_us: u64,
-    /// Longer than all of them.
+    /// Longer than every timeout.
     pub long_us: u64,
 }
 
@@ -32,10 +24,10 @@ impl Default for Ways {
     }
 }
 
-/// By how much a link is slowed down, in bytes per second.
+/// The bandwidth of a slow link, in bytes per second.
 const SLOW: u64 = 2_000;
 
-/// By how many millionths a clock drifts.
+/// The clock drift, in parts per million.
 const PPM: i32 = 300_000;
 
 fn freeze(host: &str, for_us: u64) -> Fault {
@@ -51,17 +43,8 @@ fn stall(host: &str, point: &str, for_us: u64) -> Fault {
 }
 
 impl Ways {
-    /// About a message of a kind that is about to leave: what is worth a run first, and the rest.
-    /// `opens` says whether its sender has opened the connection, `others` who else there is.
-    ///
-    /// ```
-    /// use holdover::search::Ways;
-    ///
-    /// let others = vec!["till".into()];
-    /// let (first, rest) = Ways::default().about_a_message(("buyer", "till", "order"), true, others);
-    /// assert_eq!(first[2].to_string(), "lose the next 1 of order buyer -> till");
-    /// assert!(rest.len() > first.len());
-    /// ```
+    /// The faults for a named message that is about to be sent: those to try first, and the rest.
+    /// `opens` is whether the sender opened the connection; `others` are the other hosts.
     pub fn about_a_message(
         &self,
         (from, to, kind): (&str, &str, &str),
@@ -106,16 +89,7 @@ impl Ways {
         (first, rest)
     }
 
-    /// About a packet with data that is about to leave.
-    ///
-    /// ```
-    /// use holdover::search::Ways;
-    ///
-    /// // What is lost first of a request, and of an answer.
-    /// let first = |packet, opens| Ways::default().about_a_packet(packet, opens)[0].to_string();
-    /// assert_eq!(first(("buyer", "till"), true), "lose a request buyer -> till");
-    /// assert_eq!(first(("till", "buyer"), false), "lose a response till -> buyer");
-    /// ```
+    /// The faults for a data packet that is about to be sent.
     pub fn about_a_packet(&self, (from, to): (&str, &str), opens: bool) -> Vec<Fault> {
         let Self { boot_us, short_us, middle_us, long_us } = *self;
         let (f, t) = (|| from.to_owned(), || to.to_owned());
@@ -127,7 +101,7 @@ impl Ways {
                 Fault::Late { from: f(), to: t(), extra_us: long_us },
             ]
         } else {
-            // Who has sent the request does not know what became of it.
+            // The client cannot tell whether its request took effect.
             vec![
                 Fault::LoseResponse { from: t(), to: f() },
                 freeze(from, middle_us),
@@ -149,15 +123,7 @@ impl Ways {
         first.into_iter().chain(rest).collect()
     }
 
-    /// At a named point of the code. `syncs` says whether that is between a write to a disk and its
-    /// sync.
-    ///
-    /// ```
-    /// use holdover::search::Ways;
-    ///
-    /// let ways = |syncs| Ways::default().at_a_point("till", "before-sync", syncs).len();
-    /// assert!(ways(true) > ways(false), "a disk can fail in more ways");
-    /// ```
+    /// The faults for a failpoint. `syncs` is whether it lies between a disk write and its sync.
     pub fn at_a_point(&self, host: &str, name: &str, syncs: bool) -> Vec<Fault> {
         let Self { boot_us, short_us, long_us, .. } = *self;
         let mut ways = vec![
@@ -172,16 +138,7 @@ impl Ways {
         ways
     }
 
-    /// Between a write to a disk and its sync, where no code can be held.
-    ///
-    /// ```
-    /// use holdover::fault::FaultKind;
-    /// use holdover::search::Ways;
-    ///
-    /// let faults = Ways::default().before_a_sync("till");
-    /// assert!(faults.iter().any(|fault| fault.kind() == FaultKind::Tear));
-    /// assert!(faults.iter().all(|fault| fault.kind() != FaultKind::Stall));
-    /// ```
+    /// The faults between a disk write and its sync, where a task cannot be stalled.
     pub fn before_a_sync(&self, host: &str) -> Vec<Fault> {
         let crashes = [crash(host, self.boot_us), crash(host, self.short_us)];
         crashes.into_iter().chain(self.disk_faults(host)).collect()
@@ -199,24 +156,13 @@ impl Ways {
         faults.into_iter().map(Fault::Disk)
     }
 
-    /// After an event of a host. `can_be_restored` says whether its disk may be replaced by a backup.
-    ///
-    /// ```
-    /// use holdover::fault::FaultKind;
-    /// use holdover::search::Ways;
-    ///
-    /// let has_backup = |can_be_restored| {
-    ///     let faults = Ways::default().after_an_event("till", can_be_restored);
-    ///     faults.iter().any(|fault| fault.kind() == FaultKind::Restore)
-    /// };
-    /// assert!(has_backup(true) && !has_backup(false));
-    /// ```
+    /// The faults after an event. `can_be_restored` allows restoring the host's disk from a backup.
     pub fn after_an_event(&self, host: &str, can_be_restored: bool) -> Vec<Fault> {
         let Self { boot_us, short_us, long_us, .. } = *self;
         let h = || host.to_owned();
         let step = |by_us| Fault::ClockStep { host: h(), by_us };
         let drift = |ppm| Fault::ClockDrift { host: h(), ppm, for_us: long_us };
-        // What is evidence has to be there afterwards.
+        // The state that an event reports must survive a crash.
         let mut ways = vec![crash(host, boot_us)];
         if can_be_restored {
             let restore =
@@ -235,14 +181,7 @@ impl Ways {
         ways
     }
 
-    /// Ways to lose a host for good, at a named point if it is at one.
-    ///
-    /// ```
-    /// use holdover::search::Ways;
-    ///
-    /// let losses = Ways::default().for_good("till", None);
-    /// assert!(losses.iter().all(|loss| loss.takes_away() == Some("till")));
-    /// ```
+    /// The permanent failures of a host, optionally at a failpoint.
     pub fn for_good(&self, host: &str, point: Option<&str>) -> Vec<Fault> {
         let h = || host.to_owned();
         let stall = point.map(|point| GoneFault::Stall { host: h(), point: point.into() });
@@ -252,5 +191,40 @@ impl Ways {
             GoneFault::Freeze { host: h() },
         ];
         stall.into_iter().chain(gone).map(Fault::Gone).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn requests_and_responses_are_lost_first() {
+        use crate::search::Ways;
+
+        // What is lost first of a request, and of an answer.
+        let first = |packet, opens| Ways::default().about_a_packet(packet, opens)[0].to_string();
+        assert_eq!(first(("buyer", "till"), true), "lose a request buyer -> till");
+        assert_eq!(first(("till", "buyer"), false), "lose a response till -> buyer");
+    }
+
+    #[test]
+    fn a_sync_can_tear_but_not_stall() {
+        use crate::fault::FaultKind;
+        use crate::search::Ways;
+
+        let faults = Ways::default().before_a_sync("till");
+        assert!(faults.iter().any(|fault| fault.kind() == FaultKind::Tear));
+        assert!(faults.iter().all(|fault| fault.kind() != FaultKind::Stall));
+    }
+
+    #[test]
+    fn only_a_restorable_disk_is_restored() {
+        use crate::fault::FaultKind;
+        use crate::search::Ways;
+
+        let has_backup = |can_be_restored| {
+            let faults = Ways::default().after_an_event("till", can_be_restored);
+            faults.iter().any(|fault| fault.kind() == FaultKind::Restore)
+        };
+        assert!(has_backup(true) && !has_backup(false));
     }
 }

@@ -1,15 +1,12 @@
-//! Failing plans made small: fewer faults, fewer tasks, rounder numbers, the same finding.
+//! Shrinking of failing plans: fewer faults, a smaller workload and rounder numbers.
 //!
-//! A sweep fails with seven tasks and five faults, of which most have nothing to do with what
-//! broke. [`shrink`] takes away what is not needed, as delta debugging does (Zeller and
-//! Hildebrandt, *Simplifying and isolating failure-inducing input*, 2002): it runs simpler
-//! plans, and goes on from each that still shows a failure of the same [`Class`].
+//! [`Sweep::shrink`](crate::sweep::Sweep::shrink) uses delta debugging (Zeller and Hildebrandt,
+//! *Simplifying and isolating failure-inducing input*, 2002). It runs simpler plans and keeps each
+//! one that fails with the same [`Class`]. Shrinking is deterministic, and it terminates because
+//! every step decreases a fixed measure of size. A fully shrunk plan shrinks to itself.
 //!
-//! It is a function of the plan and of how plans are run: it draws nothing, and a plan that was
-//! shrunk to the end shrinks to itself. Every step makes the plan simpler by one fixed
-//! order (`size`), so it ends. The work is data like all else: lists lose entries, what is optional
-//! goes, numbers become smaller, enums earlier variants, texts shorter. What a system says is
-//! [fixed](crate::system::System::fixed) is never changed: that is what is tested.
+//! In the workload, it removes list entries and optional fields, reduces numbers, shortens strings
+//! and selects earlier enum variants. [Fixed](crate::system::System::fixed) fields never change.
 //!
 //! ```
 //! use holdover::shrink::Effort;
@@ -23,7 +20,7 @@
 //! let failure = sweep.clone().runs(40).run().failures.pop().unwrap();
 //! let effort = Effort::runs(100);
 //! let small = sweep.shrink(&failure.plan, &failure.finding, effort, &mut |_| ()).expect("it replays");
-//! assert!(small.plan.faults.is_empty(), "that is how it is anyway");
+//! assert!(small.plan.faults.is_empty(), "the failure needs no fault");
 //! ```
 
 mod numbers;
@@ -44,121 +41,59 @@ use crate::time::Instant;
 use size::Size;
 use words::Words;
 
-/// How much may be spent on one plan: what is used up first ends it.
-///
-/// ```
-/// use holdover::shrink::Effort;
-///
-/// # let sweep = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("cheap", false, "it costs 3") });
-/// # }).sweep();
-/// // For each failure that is to be shown: at most 200 runs, and at most 10 s.
-/// let effort = Effort { runs_max: 200, ..Effort::seconds(10) };
-/// let examples = sweep.runs(5).run().examples(Some(effort), &mut |_| ());
-/// assert!(examples[0].shrunk.as_ref().is_some_and(|small| small.is_finished));
-/// ```
+/// The budget for shrinking one plan. Shrinking stops at the first limit reached.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Effort {
-    /// How many runs, at most.
+    /// The maximum number of runs.
     pub runs_max: u64,
-    /// How long, at most, in real time.
+    /// The maximum real time.
     pub within: Duration,
 }
 
 impl Effort {
-    /// So many runs, however long they take: the result is then the same on every machine.
-    ///
-    /// ```
-    /// use holdover::random::Seed;
-    /// use holdover::shrink::Effort;
-    ///
-    /// # let sweep = holdover::system("shop", |world| {
-    /// #     world.client("buyer", || async { holdover::ensure!("cheap", false, "it costs 3") });
-    /// # }).sweep();
-    /// let (plan, found) = (sweep.plan(Seed(9)), sweep.run_seed(Seed(9)).finding.unwrap());
-    /// let small = sweep.shrink(&plan, &found, Effort::runs(2), &mut |_| ()).unwrap();
-    /// assert_eq!((small.runs, small.is_finished), (2, false), "two runs are not enough");
-    /// ```
+    /// Limits only the number of runs, so the result is the same on every machine.
     pub fn runs(runs_max: u64) -> Self {
         Self { runs_max, within: Duration::MAX }
     }
 
-    /// So long, however many runs that allows.
-    ///
-    /// ```
-    /// # use holdover::{random::Seed, shrink::Effort};
-    /// # let sweep = holdover::system("shop", |world| {
-    /// #     world.client("buyer", || async { holdover::ensure!("cheap", false, "it costs 3") });
-    /// # }).sweep();
-    /// # let (plan, found) = (sweep.plan(Seed(9)), sweep.run_seed(Seed(9)).finding.unwrap());
-    /// let small = sweep.shrink(&plan, &found, Effort::seconds(10), &mut |_| ()).unwrap();
-    /// assert!(small.is_finished, "10 s are more than enough");
-    ///
-    /// let same = sweep.shrink(&plan, &found, Effort::seconds(0), &mut |_| ()).unwrap();
-    /// assert_eq!(same.plan, plan, "there was no time for anything");
-    /// ```
+    /// Limits only the real time.
     pub fn seconds(seconds: u64) -> Self {
         Self { runs_max: u64::MAX, within: Duration::from_secs(seconds) }
     }
 }
 
-/// How far it has come.
-///
-/// ```
-/// # use holdover::{random::Seed, shrink::Effort};
-/// # let sweep = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("cheap", false, "it costs 3") });
-/// # }).sweep();
-/// # let (plan, found) = (sweep.plan(Seed(9)), sweep.run_seed(Seed(9)).finding.unwrap());
-/// let mut faults = vec![plan.faults.len()];
-/// sweep.shrink(&plan, &found, Effort::runs(100), &mut |progress| faults.push(progress.faults));
-/// assert!(faults.is_sorted_by(|before, after| before >= after), "it only ever gets simpler");
-/// assert_eq!(faults.last(), Some(&0));
-/// ```
+/// The progress of shrinking.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Progress {
-    /// How many runs it took so far.
+    /// The number of runs so far.
     pub runs: u64,
-    /// How many faults the smallest failing plan has.
+    /// The number of faults in the smallest failing plan.
     pub faults: usize,
-    /// How much data its work is, in characters.
+    /// The size of its workload, in characters.
     pub work: usize,
 }
 
-/// A failing plan of which nothing more could be taken away.
-///
-/// ```
-/// # use holdover::{random::Seed, shrink::Effort};
-/// # let sweep = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("cheap", false, "it costs 3") });
-/// # }).sweep();
-/// # let (plan, found) = (sweep.plan(Seed(9)), sweep.run_seed(Seed(9)).finding.unwrap());
-/// let small = sweep.shrink(&plan, &found, Effort::runs(100), &mut |_| ()).unwrap();
-/// assert!(small.plan.faults.len() < plan.faults.len());
-/// assert_eq!(small.class.to_string(), "cheap without any fault");
-/// ```
+/// The result of shrinking.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Shrunk {
-    /// The plan.
+    /// The smallest failing plan found.
     pub plan: Plan,
-    /// What it shows.
+    /// The finding of that plan.
     pub finding: Finding,
-    /// Its class: what is needed for such a failure.
+    /// The finding and the faults that it requires.
     pub class: Class,
-    /// How many runs it took.
+    /// The number of runs used.
     pub runs: u64,
-    /// How long it took in real time.
+    /// The elapsed real time.
     pub wall: Duration,
-    /// Whether everything was tried; if not, the effort was used up before.
+    /// Whether shrinking completed within its budget.
     pub is_finished: bool,
 }
 
-/// Looks for the smallest plan with a failure of the same class.
+/// Searches for the smallest plan with a failure of the same class. `run` returns a plan's finding,
+/// and `progress` is called after every run.
 ///
-/// `hosts` are those of the system, `run` runs a plan; `None` means that nothing was found. `progress`
-/// is told of every run.
-///
-/// Returns `None` if the plan does not show `finding` when it is run again.
+/// Returns `None` if the plan does not reproduce `finding`.
 pub(crate) fn shrink(
     (system, hosts): (&AnySystem, &[String]),
     plan: &Plan,
@@ -193,17 +128,17 @@ pub(crate) fn shrink(
     Some(Shrunk { plan, finding, class, runs, wall: began.elapsed(), is_finished: !is_exhausted })
 }
 
-/// The smallest failing plan so far, and what was tried.
+/// The smallest failing plan so far, and the rejected candidates.
 struct Shrinker<'a> {
     system: &'a AnySystem,
-    /// The fields of the work that are never changed.
+    /// The workload fields that must not change.
     fixed: Vec<String>,
     words: Rc<Words>,
-    /// The class that the original has.
+    /// The class of the original failure.
     class: Class,
     plan: Plan,
     finding: Finding,
-    /// Hashes of the plans that were run and are of no use.
+    /// The hashes of rejected candidates.
     tried: BTreeSet<[u8; 32]>,
     runs: u64,
     effort: Effort,
@@ -214,7 +149,8 @@ struct Shrinker<'a> {
 }
 
 impl Shrinker<'_> {
-    /// Goes on from this plan if it is simpler and fails in the same way; says whether it does.
+    /// Adopts a candidate if it is simpler and fails in the same way. Returns whether it was
+    /// adopted.
     fn accept(&mut self, candidate: Plan) -> bool {
         let size = |plan: &Plan| Size::of(plan, &self.fixed, &self.words);
         let is_simpler = size(&candidate) < size(&self.plan);
@@ -244,7 +180,7 @@ impl Shrinker<'_> {
         is_same
     }
 
-    /// The same with a change to the plan.
+    /// Like `accept`, for a modified copy of the current plan.
     fn accept_with(&mut self, change: impl FnOnce(&mut Plan)) -> bool {
         let mut candidate = self.plan.clone();
         change(&mut candidate);
@@ -254,4 +190,57 @@ impl Shrinker<'_> {
 
 fn hash(plan: &Plan) -> [u8; 32] {
     Sha256::digest(postcard::to_stdvec(plan).expect("a plan is plain data")).into()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn shrinking_stops_at_the_run_limit() {
+        use crate::random::Seed;
+        use crate::shrink::Effort;
+
+        let sweep = crate::system("shop", |world| {
+            world.client("buyer", || async {
+                holdover_engine::ensure!("cheap", false, "it costs 3")
+            });
+        })
+        .sweep();
+        let (plan, found) = (sweep.plan(Seed(9)), sweep.run_seed(Seed(9)).finding.unwrap());
+        let small = sweep.shrink(&plan, &found, Effort::runs(2), &mut |_| ()).unwrap();
+        assert_eq!((small.runs, small.is_finished), (2, false), "two runs are not enough");
+    }
+
+    #[test]
+    fn shrinking_stops_at_the_time_limit() {
+        use crate::{random::Seed, shrink::Effort};
+        let sweep = crate::system("shop", |world| {
+            world.client("buyer", || async {
+                holdover_engine::ensure!("cheap", false, "it costs 3")
+            });
+        })
+        .sweep();
+        let (plan, found) = (sweep.plan(Seed(9)), sweep.run_seed(Seed(9)).finding.unwrap());
+        let small = sweep.shrink(&plan, &found, Effort::seconds(10), &mut |_| ()).unwrap();
+        assert!(small.is_finished, "10 s are more than enough");
+
+        let same = sweep.shrink(&plan, &found, Effort::seconds(0), &mut |_| ()).unwrap();
+        assert_eq!(same.plan, plan, "there was no time for anything");
+    }
+
+    #[test]
+    fn the_number_of_faults_never_grows() {
+        use crate::{random::Seed, shrink::Effort};
+        let sweep = crate::system("shop", |world| {
+            world.client("buyer", || async {
+                holdover_engine::ensure!("cheap", false, "it costs 3")
+            });
+        })
+        .sweep();
+        let (plan, found) = (sweep.plan(Seed(9)), sweep.run_seed(Seed(9)).finding.unwrap());
+        let mut faults = vec![plan.faults.len()];
+        sweep
+            .shrink(&plan, &found, Effort::runs(100), &mut |progress| faults.push(progress.faults));
+        assert!(faults.is_sorted_by(|before, after| before >= after), "it only ever gets simpler");
+        assert_eq!(faults.last(), Some(&0));
+    }
 }

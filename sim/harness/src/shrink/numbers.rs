@@ -1,4 +1,4 @@
-//! The numbers in a plan, and the rounder and smaller ones that are tried in their place.
+//! Smaller and rounder candidates for the numbers in a plan.
 
 use serde_json::Value;
 
@@ -6,22 +6,21 @@ use crate::fault::{DiskFault, Fault, Trigger};
 use crate::plan::Plan;
 use crate::plan::data::{Kind, places};
 
-/// The shortest duration that is tried: a fault that lasts no time is none, and below a
-/// millisecond a reader learns nothing.
+/// The shortest duration tried. Going below a millisecond does not make a plan easier to read.
 pub(super) const DURATION_US_MIN: u64 = 1_000;
 
-/// What a number means, which says what is simpler.
+/// The meaning of a number, which determines its simpler values.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Meaning {
-    /// A duration in microseconds, or a clock's error in millionths.
+    /// A duration in microseconds, or a clock drift in parts per million.
     Size,
     /// A moment in microseconds since the start.
     Moment,
     /// A count that starts at one.
     Count,
-    /// How many in a hundred: all of them is simplest.
+    /// A percentage, for which 100 is simplest.
     Percent,
-    /// A number of the work, of which nobody knows what it means.
+    /// A workload number with unknown meaning.
     Amount,
 }
 
@@ -33,7 +32,7 @@ pub(super) struct Number {
 }
 
 impl Number {
-    /// How far it is from the simplest value.
+    /// The distance from the simplest value.
     pub(super) fn weight(self) -> u64 {
         match self.meaning {
             Meaning::Size | Meaning::Moment | Meaning::Count | Meaning::Amount => self.value,
@@ -41,8 +40,7 @@ impl Number {
         }
     }
 
-    /// Whether a value in its place is better small than round: an amount that a reader takes in at a
-    /// glance either way.
+    /// Whether `value` is an amount short enough to minimise exactly instead of rounding.
     pub(super) fn is_exact(self, value: u64) -> bool {
         self.meaning == Meaning::Amount && value < 10_000
     }
@@ -52,7 +50,7 @@ impl Number {
         let rounder = |min: u64| {
             let round = round().skip_while(|us| *us < min);
             let mut values: Vec<_> = round.take_while(|us| *us < self.value).collect();
-            // What is rounder and hardly less, where all that is much less is too little.
+            // Also try slightly smaller round values, in case all much smaller ones pass.
             let largest = values.last().copied().unwrap_or(0);
             let cut = [100, 1_000, 10_000, 100_000].map(|unit| self.value - self.value % unit);
             values
@@ -72,7 +70,7 @@ impl Number {
     }
 }
 
-/// 1, 2, 5, 10, 20, 50 and so on: numbers that a reader takes in at a glance.
+/// The sequence 1, 2, 5, 10, 20, 50 and so on.
 fn round() -> impl Iterator<Item = u64> {
     (0..12).flat_map(|exponent| [1, 2, 5].map(|digit| digit * 10_u64.pow(exponent)))
 }
@@ -119,7 +117,7 @@ fn visit(plan: &mut Plan, fixed: &[String], each: Visit<'_>) {
     }
 }
 
-/// A part in so many of a number that is not whole is taken for nothing.
+/// Fractions are shrunk in units of one over this number.
 const PARTS: f64 = 1_000.0;
 
 fn visit_amount(number: &mut Value, each: Visit<'_>) {

@@ -1,4 +1,4 @@
-//! The ways in which a plan is made simpler, those that take away most first.
+//! The shrinking passes, with the largest reductions first.
 
 use serde_json::Value;
 
@@ -9,7 +9,7 @@ use crate::plan::Plan;
 use crate::plan::data::{Kind, columns, places};
 use crate::world::{LinkProfile, Order};
 
-/// Goes through all passes once; says whether any of them helped.
+/// Runs every pass once and returns whether the plan shrank.
 pub(super) fn all(shrinker: &mut Shrinker<'_>) -> bool {
     let passes: [fn(&mut Shrinker<'_>) -> bool; 11] = [
         |shrinker| {
@@ -48,7 +48,7 @@ fn drop_chunks(
             let end = (start + chunk).min(length(&shrinker.plan));
             let dropped = shrinker.accept_with(|plan| drop(plan, start, end));
             helped |= dropped;
-            // What came after now stands here.
+            // After a removal, the next chunk is at the same index.
             if !dropped {
                 start += chunk;
             }
@@ -58,7 +58,7 @@ fn drop_chunks(
     helped
 }
 
-/// The places of a kind in the work as it is now.
+/// JSON pointers to the values of this kind in the current workload.
 fn places_of(shrinker: &Shrinker<'_>, wanted: Kind) -> Vec<String> {
     let places = places(&shrinker.plan.work, &shrinker.fixed);
     places.into_iter().filter(|(_, kind)| *kind == wanted).map(|(place, _)| place).collect()
@@ -68,11 +68,11 @@ fn entries<'a>(plan: &'a mut Plan, list: &str) -> Option<&'a mut Vec<Value>> {
     plan.work.pointer_mut(list).and_then(Value::as_array_mut)
 }
 
-/// Makes every list of the work shorter, the outer ones first.
+/// Shortens the workload's lists, outermost first.
 fn drop_entries(shrinker: &mut Shrinker<'_>) -> bool {
     let mut helped = false;
     let mut next = 0;
-    // What is dropped from a list takes the lists in it along.
+    // Removing an entry also removes its nested lists.
     while let Some(list) = places_of(shrinker, Kind::List).get(next).cloned() {
         let length =
             |plan: &Plan| plan.work.pointer(&list).and_then(Value::as_array).map_or(0, Vec::len);
@@ -87,7 +87,7 @@ fn drop_entries(shrinker: &mut Shrinker<'_>) -> bool {
     helped
 }
 
-/// Leaves out each field of the work that can be left out.
+/// Removes optional workload fields.
 fn drop_fields(shrinker: &mut Shrinker<'_>) -> bool {
     let mut helped = false;
     let mut next = 0;
@@ -106,8 +106,8 @@ fn drop_fields(shrinker: &mut Shrinker<'_>) -> bool {
     helped
 }
 
-/// Drops an entry together with one from the count of a trigger: if a fault strikes at the sixth
-/// claim, five entries may be there only to be counted.
+/// Removes an entry and decrements a trigger's count together. If a fault is injected at the sixth
+/// claim, five entries may exist only to be counted.
 fn drop_entries_that_only_count(shrinker: &mut Shrinker<'_>) -> bool {
     let mut helped = false;
     for fault in 0..shrinker.plan.faults.len() {
@@ -144,8 +144,8 @@ fn simplify_kinds(shrinker: &mut Shrinker<'_>) -> bool {
     helped
 }
 
-/// Lets things begin earlier without coming apart, and at once: what meets in time has to be moved
-/// together. Which numbers are times nobody knows, so every field of every list may be one.
+/// Moves start times earlier together, so that concurrent actions stay concurrent. Any numeric
+/// field of a list entry may be a time.
 fn begin_together(shrinker: &mut Shrinker<'_>) -> bool {
     let mut helped = false;
     let columns = columns(&shrinker.plan.work, &shrinker.fixed);
@@ -184,7 +184,7 @@ fn change_numbers(plan: &mut Plan, list: &str, field: &str, change: &dyn Fn(u64)
     }
 }
 
-/// Makes texts shorter, enums earlier variants, and truths false.
+/// Shortens strings, selects earlier variants and sets booleans to false.
 fn simplify_words(shrinker: &mut Shrinker<'_>) -> bool {
     let mut helped = false;
     for place in places_of(shrinker, Kind::Text) {
@@ -208,8 +208,7 @@ fn simplify_words(shrinker: &mut Shrinker<'_>) -> bool {
     helped
 }
 
-/// Makes every number as small and as round as it may be: the smallest at once if that still
-/// fails, else by bisection.
+/// Minimises each number: tries the simplest value first, then bisects.
 fn simplify_numbers(shrinker: &mut Shrinker<'_>) -> bool {
     let mut helped = false;
     let fixed = shrinker.fixed.clone();
@@ -223,7 +222,7 @@ fn simplify_numbers(shrinker: &mut Shrinker<'_>) -> bool {
             helped = true;
             continue;
         }
-        // The first is too small, and what stands after the last is what there is.
+        // The first value passes; the index past the end stands for the current value.
         let (mut too_small, mut enough) = (0, values.len());
         while enough - too_small > 1 {
             let middle = too_small.midpoint(enough);
@@ -234,7 +233,7 @@ fn simplify_numbers(shrinker: &mut Shrinker<'_>) -> bool {
                 too_small = middle;
             }
         }
-        // Of an amount the last that fails may be somebody's limit.
+        // The smallest failing amount may reveal a limit in the system.
         let (mut low, mut high) =
             (values[too_small], values.get(enough).copied().unwrap_or(number.value));
         while number.is_exact(high) && high - low > 1 {
@@ -262,7 +261,7 @@ fn calm_network(shrinker: &mut Shrinker<'_>) -> bool {
     is_calm || shrinker.accept_with(|plan| plan.order = Order::Uniform)
 }
 
-/// Lets the first host of each role trade places with the others, and do what they do.
+/// Swaps or replaces other hosts with the first host of their role.
 fn involve_fewer(shrinker: &mut Shrinker<'_>) -> bool {
     let mut helped = false;
     let words = std::rc::Rc::clone(&shrinker.words);

@@ -1,4 +1,4 @@
-//! Which of two plans is simpler: one total order, so that shrinking always ends.
+//! A total order on plans, which guarantees that shrinking terminates.
 
 use serde_json::Value;
 
@@ -9,27 +9,27 @@ use crate::plan::Plan;
 use crate::plan::data::{Kind, places};
 use crate::world::LinkProfile;
 
-/// How much there is to read in a plan. What stands first counts most.
+/// The size of a plan. Fields are compared in order.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Size {
     faults: usize,
-    /// How many entries the lists of the work have.
+    /// The number of list entries in the workload.
     entries: usize,
-    /// How far the faults' kinds are from the simplest, and how many fields the work has.
+    /// The complexity of the fault kinds, plus the number of workload fields.
     complexity: u64,
-    /// How many hosts the faults name.
+    /// The number of hosts that the faults name.
     hosts: usize,
-    /// How often a host is named that is not the first of its role.
+    /// The number of references to hosts other than the first of their role.
     others: usize,
-    /// How long the texts of the work are, and how late their variants.
+    /// The lengths of the workload's strings and the indices of its variants.
     words: usize,
-    /// What is to be said about the network.
+    /// The complexity of the network settings.
     network: u64,
-    /// How large the numbers are, all together.
+    /// The sum of the weights of all numbers.
     numbers: u128,
 }
 
-/// The networks that are tried, the simplest first: every packet takes as long as every other.
+/// The constant latencies to try, simplest first.
 pub(super) const CALM_US: [u64; 4] = [1_000, 200, 5_000, 10_000];
 
 impl Size {
@@ -72,7 +72,7 @@ mod tests {
     use crate::random::Seed;
     use crate::search::{Profile, a_swarm};
 
-    /// The table of kinds and what is made of faults are two lists: here they are compared.
+    /// The table of simpler kinds must agree with the simplifications actually produced.
     #[test]
     fn every_form_is_of_a_kind_that_is_said_to_be_simpler() {
         let swarm = a_swarm();

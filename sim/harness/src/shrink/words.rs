@@ -1,4 +1,4 @@
-//! What the texts in a work mean: a host, a variant of an enum, or any text.
+//! Shrinking of a workload's strings: host names, enum variants and free text.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -10,14 +10,14 @@ use crate::plan::data::{Kind, places};
 use crate::plan::{Plan, role_of};
 use crate::system::AnySystem;
 
-/// What is known about texts.
+/// The known host names and enum variants.
 pub(super) struct Words {
     system: AnySystem,
     fixed: Vec<String>,
-    /// The hosts of each role, where there are several: any of them can stand for any other.
+    /// Groups of interchangeable hosts.
     roles: Vec<Vec<String>>,
     hosts: Vec<String>,
-    /// The variants at each place, whatever the numbers of entries in it are.
+    /// The variants at each JSON pointer, ignoring list indices.
     variants: RefCell<BTreeMap<String, &'static [&'static str]>>,
 }
 
@@ -67,7 +67,7 @@ impl Words {
         named
     }
 
-    /// Gives every host in a plan another name.
+    /// Renames the hosts in a plan.
     pub(super) fn rename(&self, plan: &mut Plan, rename: &dyn Fn(&str) -> Option<String>) {
         let change = |host: &mut String| {
             if let Some(other) = rename(host) {
@@ -96,7 +96,7 @@ impl Words {
         }
     }
 
-    /// The simpler texts that could stand at a place, the simplest first.
+    /// Simpler candidates for the string at a JSON pointer, simplest first.
     pub(super) fn simpler(&self, work: &Value, place: &str) -> Vec<String> {
         let Some(text) = work.pointer(place).and_then(Value::as_str) else { return Vec::new() };
         let variants = self.variants(work, place);
@@ -115,7 +115,7 @@ impl Words {
         shorter
     }
 
-    /// How far the texts of a work are from the simplest.
+    /// The distance of a workload's strings from their simplest values.
     pub(super) fn weight(&self, work: &Value, places: &[(String, Kind)]) -> usize {
         let of_one = |(place, _): &(String, Kind)| match work.pointer(place) {
             Some(Value::Bool(truth)) => usize::from(*truth),

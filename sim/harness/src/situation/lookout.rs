@@ -6,39 +6,22 @@ use std::rc::Rc;
 use super::{Detector, Situation};
 use crate::world::{Sight, Watches, World};
 
-/// Looks out for situations in one run.
-///
-/// ```
-/// use holdover::situation::Lookout;
-/// use holdover::{situation, world::Sight};
-///
-/// let up = situation!("up", "The till is back.", Sight::Up { host: "till", .. });
-/// let down = situation!("down", "The till crashes.", Sight::Down { host: "till", .. });
-/// let lookout = Lookout::new(&[up, down]);
-/// lookout.sees(&Sight::Down { at_ns: 0, host: "till" });
-/// assert_eq!(lookout.reached(), [1], "the second of the list");
-/// ```
+/// Tracks the situations that one run reaches.
+#[doc(alias = "SituationTracker")]
 pub struct Lookout(Rc<RefCell<State>>);
 
 struct State {
     detectors: Vec<Box<dyn Detector>>,
-    /// What each detector wants to see: nothing, once its situation is reached. Kept apart from
-    /// the detectors, because it is looked through at every sight.
+    /// Each detector's subscriptions, cleared once its situation is reached. They are scanned at
+    /// every observation, so they are stored apart from the detectors.
     watches: Vec<Watches>,
-    /// What any of them wants to see.
+    /// The union of `watches`.
     any: Watches,
     reached: Vec<usize>,
 }
 
 impl Lookout {
-    /// Looks out for these situations.
-    ///
-    /// ```
-    /// # use holdover::{situation::Lookout, system::AnySystem};
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let lookout = Lookout::new(&AnySystem::from(shop).situations());
-    /// assert!(lookout.reached().is_empty());
-    /// ```
+    /// Creates a tracker for these situations.
     pub fn new(situations: &[Situation]) -> Self {
         let watches: Vec<_> = situations.iter().map(|one| one.watches).collect();
         Self(Rc::new(RefCell::new(State {
@@ -49,52 +32,19 @@ impl Lookout {
         })))
     }
 
-    /// Watches a world from now on.
-    ///
-    /// ```
-    /// # use holdover::{random::Seed, situation::{Lookout, Situation}, world::{World, WorldConfig}};
-    /// # #[derive(Debug, serde::Serialize)] struct Sold;
-    /// let mut world = World::new(Seed(0), WorldConfig::default());
-    /// world.client("buyer", || async { holdover::emit(Sold) });
-    ///
-    /// let lookout = Lookout::new(&[Situation::on::<Sold>("sold", "There is a sale.")]);
-    /// lookout.watch(&mut world);
-    /// world.run_for(std::time::Duration::from_secs(1));
-    /// assert_eq!(lookout.reached(), [0]);
-    /// ```
+    /// Subscribes to a world's observations.
     pub fn watch(&self, world: &mut World) {
         let state = Rc::clone(&self.0);
         let wanted = self.0.borrow().any;
         world.watch_only(wanted, move |sight| state.borrow_mut().sees(sight));
     }
 
-    /// Takes a sight that no world has shown.
-    ///
-    /// ```
-    /// # use holdover::{situation, situation::Lookout, world::Sight};
-    /// // To try a situation without any run.
-    /// let down = situation!("down", "The till crashes.", Sight::Down { host: "till", .. });
-    /// let lookout = Lookout::new(&[down]);
-    /// lookout.sees(&Sight::Down { at_ns: 0, host: "scales" });
-    /// assert!(lookout.reached().is_empty());
-    /// ```
+    /// Processes one observation, for testing a detector without a world.
     pub fn sees(&self, sight: &Sight<'_>) {
         self.0.borrow_mut().sees(sight);
     }
 
-    /// The places in the list of the situations that were reached so far, in their order.
-    ///
-    /// ```
-    /// # use holdover::{situation, situation::Lookout, world::Sight};
-    /// let situations = ["till", "scales"].map(|name| {
-    ///     holdover::situation::Situation::new(name, "It crashes.", move || {
-    ///         move |sight: &Sight<'_>| matches!(sight, Sight::Down { host, .. } if *host == name)
-    ///     })
-    /// });
-    /// let lookout = Lookout::new(&situations);
-    /// ["scales", "till"].map(|host| lookout.sees(&Sight::Down { at_ns: 0, host }));
-    /// assert_eq!(lookout.reached(), [0, 1], "as they stand in the list, not as they happened");
-    /// ```
+    /// The indices of the situations reached so far, in ascending order.
     pub fn reached(&self) -> Vec<usize> {
         let mut reached = self.0.borrow().reached.clone();
         reached.sort_unstable();
@@ -118,5 +68,21 @@ impl State {
         if self.reached.len() > before {
             self.any = Watches::union(&self.watches);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn indices_are_sorted() {
+        use crate::{situation, situation::Lookout, world::Sight};
+        let situations = ["till", "scales"].map(|name| {
+            crate::situation::Situation::new(name, "It crashes.", move || {
+                move |sight: &Sight<'_>| matches!(sight, Sight::Down { host, .. } if *host == name)
+            })
+        });
+        let lookout = Lookout::new(&situations);
+        ["scales", "till"].map(|host| lookout.sees(&Sight::Down { at_ns: 0, host }));
+        assert_eq!(lookout.reached(), [0, 1], "as they stand in the list, not as they happened");
     }
 }

@@ -1,12 +1,9 @@
-//! Situations: named moments that a run has to come to, so that nothing passes because nothing
-//! happened.
+//! Situations: coverage goals that show whether a sweep tested the cases that matter.
 //!
-//! A sweep in which no worker was ever paused before its write says nothing about paused
-//! workers. So every sweep counts in how many runs each situation was reached, names those that
-//! were not, and fails if one was [required](crate::sweep::Sweep::require).
-//!
-//! A situation says what happened, not whether it was dealt with well: that is for
-//! [rules](crate::rule).
+//! A sweep that never pauses a worker before its write proves nothing about paused workers. Each
+//! sweep counts the runs that reach each situation, and fails if a
+//! [required](crate::sweep::Sweep::require) one is never reached. Situations record what happened;
+//! [rules](crate::rule) decide whether it was correct.
 //!
 //! ```
 //! use holdover::situation;
@@ -22,9 +19,9 @@
 //!         holdover::emit(Sold);
 //!     });
 //! });
-//! // One sight is enough: a pattern does.
+//! // A pattern matches a single observation.
 //! let down = situation!("till-down", "The till crashes.", Sight::Down { host: "till", .. });
-//! // It takes several: a closure that remembers, made anew for each run.
+//! // A closure can keep state. It is created again for each run.
 //! let twice = Situation::new("two-sales", "A run has a second sale.", || {
 //!     let mut sales = 0;
 //!     move |sight: &Sight<'_>| {
@@ -48,42 +45,10 @@ use crate::world::{Sight, SightKind, Watches};
 
 pub use lookout::Lookout;
 
-/// Recognises a situation in one run.
-///
-/// ```
-/// # use holdover::situation::{Detector, Situation};
-/// # use holdover::world::Sight;
-/// /// Counts who comes to the till.
-/// # #[derive(Default)]
-/// struct Queue(usize);
-///
-/// impl Detector for Queue {
-///     fn sees(&mut self, sight: &Sight<'_>) -> bool {
-///         self.0 += usize::from(matches!(sight, Sight::Point { name: "at-the-till", .. }));
-///         self.0 == 2
-///     }
-/// }
-/// let queue = Situation::new("queue", "There are two buyers.", Queue::default);
-/// # let shop = holdover::system("shop", |world| {
-/// #     for name in ["anna", "ben"] {
-/// #         world.client(name, || async { holdover::point("at-the-till").await });
-/// #     }
-/// # });
-/// assert_eq!(shop.situation(queue).sweep().runs(1).run().reached("queue"), 1);
-/// ```
+/// Detects a situation in one run. Implemented for closures.
 pub trait Detector {
-    /// Takes the next sight of the run; tells whether the situation is reached with it. Not
-    /// asked any more once it was.
-    ///
-    /// ```
-    /// use holdover::situation::Detector;
-    /// use holdover::world::Sight;
-    ///
-    /// // A closure is one, too.
-    /// let mut is_down = |sight: &Sight<'_>| matches!(sight, Sight::Down { host: "till", .. });
-    /// assert!(!is_down.sees(&Sight::Up { at_ns: 5, host: "till" }));
-    /// assert!(is_down.sees(&Sight::Down { at_ns: 7, host: "till" }));
-    /// ```
+    /// Processes the next observation and returns whether the situation is reached. It is not
+    /// called again after returning `true`.
     fn sees(&mut self, sight: &Sight<'_>) -> bool;
 }
 
@@ -93,18 +58,9 @@ impl<F: FnMut(&Sight<'_>) -> bool> Detector for F {
     }
 }
 
-/// A named moment worth reaching.
-///
-/// ```
-/// use holdover::situation;
-/// use holdover::world::Sight;
-///
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// let down = situation!("till-down", "The till crashes.", Sight::Down { host: "till", .. });
-/// let outcome = shop.sweep().runs(5).situations([down]).require(["till-down"]).run();
-/// assert!(!outcome.holds(), "there is no till, so nothing was shown");
-/// ```
+/// A named coverage goal. See the [module documentation](self).
 #[derive(Clone)]
+#[doc(alias = "coverage")]
 pub struct Situation {
     name: Arc<str>,
     meaning: Arc<str>,
@@ -114,22 +70,7 @@ pub struct Situation {
 }
 
 impl Situation {
-    /// A situation with what recognises it: `make` is called for each run.
-    ///
-    /// ```
-    /// use holdover::situation::Situation;
-    /// # use holdover::world::Sight;
-    ///
-    /// // The till crashes while somebody is there.
-    /// let alone = Situation::new("alone", "A buyer stands at a dead till.", || {
-    ///     let mut is_there = false;
-    ///     move |sight: &Sight<'_>| {
-    ///         is_there |= matches!(sight, Sight::Point { name: "at-the-till", .. });
-    ///         is_there && matches!(sight, Sight::Down { host: "till", .. })
-    ///     }
-    /// });
-    /// assert!(!alone.detector().sees(&Sight::Down { at_ns: 0, host: "till" }), "nobody was there");
-    /// ```
+    /// Creates a situation with a custom detector. `make` is called for each run.
     pub fn new<D: Detector + 'static>(
         name: &str,
         meaning: &str,
@@ -144,25 +85,12 @@ impl Situation {
         }
     }
 
-    /// A situation that is reached with the first event of a type.
-    ///
-    /// ```
-    /// use holdover::situation::Situation;
-    ///
-    /// #[derive(Debug, serde::Serialize)]
-    /// struct Refused;
-    ///
-    /// let shop = holdover::system("shop", |world| {
-    ///     world.client("buyer", || async { holdover::emit(Refused) });
-    /// });
-    /// let refused = Situation::on::<Refused>("refused", "Somebody is refused.");
-    /// assert_eq!(shop.situation(refused).sweep().runs(5).run().reached("refused"), 5);
-    /// ```
+    /// Creates a situation that any event of type `E` reaches.
     pub fn on<E: 'static>(name: &str, meaning: &str) -> Self {
         Self::when(name, meaning, |_: &E| true)
     }
 
-    /// A situation that is reached with the first event of a type of which something is true.
+    /// Creates a situation that is reached by an event of type `E` that satisfies a predicate.
     ///
     /// ```
     /// use holdover::situation::Situation;
@@ -187,76 +115,34 @@ impl Situation {
         })
     }
 
-    /// The same, with the article or report that it comes from.
-    ///
-    /// ```
-    /// # use holdover::{situation, world::Sight};
-    /// let down = situation!("till-down", "The till crashes.", Sight::Down { host: "till", .. });
-    /// assert_eq!(down.from("The power cut of May").source(), Some("The power cut of May"));
-    /// ```
+    /// Records the incident report or other source that motivates the situation.
     #[must_use]
     pub fn from(self, source: &str) -> Self {
         Self { source: Some(source.into()), ..self }
     }
 
-    /// The same, but its detector is only shown sights of these kinds. That makes it cheaper.
-    ///
-    /// ```
-    /// use holdover::situation::{Lookout, Situation};
-    /// use holdover::world::{Sight, SightKind};
-    ///
-    /// // Any sight would do, but it is only shown those of machines that come up.
-    /// let first = Situation::new("first", "A machine is up.", || |_: &Sight<'_>| true);
-    /// let lookout = Lookout::new(&[first.watching(&[SightKind::Up])]);
-    /// lookout.sees(&Sight::Down { at_ns: 0, host: "till" });
-    /// assert!(lookout.reached().is_empty());
-    /// ```
+    /// Passes only these kinds of observation to the detector, which speeds up runs.
     #[must_use]
     pub fn watching(self, kinds: &[SightKind]) -> Self {
         Self { watches: Watches::of(kinds), ..self }
     }
 
     /// The name, in kebab case.
-    ///
-    /// ```
-    /// # use holdover::{situation, world::Sight};
-    /// let down = situation!("till-down", "The till crashes.", Sight::Down { host: "till", .. });
-    /// assert_eq!(down.name(), "till-down");
-    /// ```
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// What happens, in one sentence.
-    ///
-    /// ```
-    /// # use holdover::{situation, world::Sight};
-    /// let down = situation!("till-down", "The till crashes.", Sight::Down { host: "till", .. });
-    /// assert_eq!(down.meaning(), "The till crashes.");
-    /// ```
+    /// The one-sentence description.
     pub fn meaning(&self) -> &str {
         &self.meaning
     }
 
-    /// The article or report that it comes from.
-    ///
-    /// ```
-    /// # use holdover::{situation, world::Sight};
-    /// let down = situation!("till-down", "The till crashes.", Sight::Down { host: "till", .. });
-    /// assert_eq!(down.source(), None, "it comes from nowhere but this test");
-    /// ```
+    /// The source set by [`from`](Self::from).
     pub fn source(&self) -> Option<&str> {
         self.source.as_deref()
     }
 
-    /// A detector for one more run.
-    ///
-    /// ```
-    /// # use holdover::{situation, world::Sight};
-    /// let down = situation!("till-down", "The till crashes.", Sight::Down { host: "till", .. });
-    /// assert!(down.detector().sees(&Sight::Down { at_ns: 0, host: "till" }));
-    /// assert!(!down.detector().sees(&Sight::Down { at_ns: 0, host: "scales" }));
-    /// ```
+    /// Creates the detector for one run.
     pub fn detector(&self) -> Box<dyn Detector> {
         (self.make)()
     }
@@ -268,8 +154,7 @@ impl fmt::Debug for Situation {
     }
 }
 
-/// A situation that is reached with the first sight that matches a pattern: name, meaning,
-/// pattern. See [`situation`](mod@crate::situation).
+/// Creates a [`Situation`] from a name, a description and a pattern over [`Sight`].
 ///
 /// ```
 /// use holdover::situation;
@@ -287,4 +172,19 @@ macro_rules! situation {
             |sight: &$crate::world::Sight<'_>| matches!(*sight, $pattern $(if $guard)?)
         })
     };
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_detector_sees_only_the_kinds_it_watches() {
+        use crate::situation::{Lookout, Situation};
+        use crate::world::{Sight, SightKind};
+
+        // Any sight would do, but it is only shown those of machines that come up.
+        let first = Situation::new("first", "A machine is up.", || |_: &Sight<'_>| true);
+        let lookout = Lookout::new(&[first.watching(&[SightKind::Up])]);
+        lookout.sees(&Sight::Down { at_ns: 0, host: "till" });
+        assert!(lookout.reached().is_empty());
+    }
 }

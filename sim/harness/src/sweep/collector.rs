@@ -1,7 +1,7 @@
-//! Puts the runs of a sweep together as they come.
+//! Aggregation of a sweep's runs.
 //!
-//! Runs end in any order, and what is said of them must not depend on that. Nothing here grows
-//! with the number of runs but what is out of turn.
+//! Runs finish in any order, but the result must not depend on that. A run is buffered only until
+//! all earlier runs have finished.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::run::{Finding, Run};
 use crate::search::novelty::Feature;
 use crate::search::{Origin, Search};
 
-/// What is kept of one run until its turn comes.
+/// The result of a run, buffered until it can be counted.
 pub(super) struct Summary {
     origin: Origin,
     plan: Plan,
@@ -24,12 +24,12 @@ pub(super) struct Summary {
     was_struck: bool,
     struck: Struck,
     finding: Option<Finding>,
-    /// The places of the situations that it reached.
+    /// The indices of the situations reached.
     reached: Vec<usize>,
-    /// What it reached, if somebody learns from that.
+    /// The coverage features, if the search uses them.
     features: Vec<Feature>,
     divergence: Option<Divergence>,
-    /// What rules want to hear of, and whether they have.
+    /// Each event that a rule subscribes to, and whether it was received.
     heard: Vec<(String, bool)>,
 }
 
@@ -72,14 +72,14 @@ impl Summary {
         self.finding.is_some() || self.divergence.is_some()
     }
 
-    /// Whether a sweep that ends there is over with this run.
+    /// Whether this run ends the sweep.
     pub(super) fn is_enough(&self, ends_at: &EndsAt) -> bool {
         let diverges = *ends_at == EndsAt::Failure && self.divergence.is_some();
         diverges || self.finding.as_ref().is_some_and(|finding| ends_at.is_at(finding))
     }
 }
 
-/// See the module.
+/// Counts runs in the order of their indices.
 pub(super) struct Collector {
     next: u64,
     out_of_turn: BTreeMap<u64, Summary>,
@@ -93,7 +93,7 @@ pub(super) struct Collector {
     divergences: Vec<Divergence>,
     tally: Tally,
     heard: BTreeMap<String, bool>,
-    /// Runs to learn from, in their order.
+    /// Feedback for the search, in run order.
     lessons: Vec<(Plan, Vec<Feature>)>,
 }
 
@@ -116,12 +116,12 @@ impl Collector {
         }
     }
 
-    /// How many runs are in.
+    /// The number of runs received.
     pub(super) fn runs(&self) -> u64 {
         self.runs + self.out_of_turn.len() as u64
     }
 
-    /// How many of those whose turn has come have failed.
+    /// The number of failures counted so far.
     pub(super) fn failures(&self) -> usize {
         self.failures.len() + self.divergences.len()
     }
@@ -158,20 +158,20 @@ impl Collector {
                 let digest = summary.digest;
                 self.failures.push(Failure { run, origin, plan, finding, digest });
             }
-            // What fails has been found; what is learned from is what may lead to more.
+            // Only passing runs are mutated: a failing one has already found its bug.
             None if !features.is_empty() => self.lessons.push((plan, features)),
             None => {}
         }
     }
 
-    /// Has a search learn from all runs since the last time.
+    /// Passes the feedback collected since the last call to the search.
     pub(super) fn teach(&mut self, search: &mut Search) {
         for (plan, features) in self.lessons.drain(..) {
             search.learn(&plan, &features);
         }
     }
 
-    /// All of them. Where some are missing because a run hung, those beyond count as well.
+    /// Builds the outcome, including runs that are still buffered behind a hung one.
     pub(super) fn finish(mut self, sweep: &Sweep, matrix_cells: u64, wall: Duration) -> Outcome {
         for (run, summary) in std::mem::take(&mut self.out_of_turn) {
             self.count(run, summary);

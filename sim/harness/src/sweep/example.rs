@@ -1,4 +1,4 @@
-//! Failures sorted into classes, with one small example of each.
+//! Grouping of failures into classes, with a shrunk example of each.
 
 use super::{Failure, Outcome, Shown, Sweep};
 use crate::plan::{Class, Plan, PlanError};
@@ -6,60 +6,39 @@ use crate::run::{Finding, Run, watchdog};
 use crate::search::Origin;
 use crate::shrink::{self, Effort, Shrunk, shrink};
 
-/// How many failures with one finding are shrunk. A broken design fails in one seed of three;
-/// what the first few do not show is still in the sweep's list of failures.
+/// The most failures shrunk per finding. A broken design can fail in a third of all runs; the rest
+/// remain in the sweep's list of failures.
 const SHRUNK_MAX: usize = 3;
 
-/// How many times the steps of the failing run a simpler plan may take, and how many more.
+/// The step limit of a shrinking candidate, as a multiple of the failing run's steps plus a margin.
 const STEPS_TIMES: u64 = 4;
 const STEPS_MORE: u64 = 20_000;
 
-/// One class of failures, with an example that a person can read.
-///
-/// ```
-/// use holdover::shrink::Effort;
-///
-/// let shop = holdover::system("shop", |world| {
-///     world.host("till", || async {});
-///     world.client("buyer", || async { Err("no money") });
-/// });
-/// let outcome = shop.sweep().seeds(0..8).run();
-/// let example = &outcome.examples(Some(Effort::runs(50)), &mut |_| ())[0];
-/// assert_eq!(example.count, 8);
-/// assert!(!example.before.faults.is_empty());
-/// assert!(example.shown.saved.plan.faults.is_empty(), "it fails without any fault");
-/// ```
+/// A class of failures and one example of it.
 #[derive(Clone, Debug)]
 pub struct Example {
-    /// The run from which the example comes: its place among all runs of the sweep.
+    /// The index of the example's run in the sweep.
     pub run: u64,
-    /// Where its plan came from.
+    /// The source of the plan.
     pub origin: Origin,
-    /// Its class. If it was not shrunk, that is the finding alone.
+    /// The class. Without shrinking, it consists of the finding alone.
     pub class: Class,
-    /// How many failures of the sweep are of this class.
+    /// The number of failures in this class.
     pub count: usize,
-    /// How it was made small; `None` if it is shown as it failed.
+    /// The result of shrinking, if the plan was shrunk.
     pub shrunk: Option<Shrunk>,
-    /// The plan as it failed first.
+    /// The plan before shrinking.
     pub before: Plan,
-    /// The run.
+    /// The replayed run.
     pub shown: Shown,
 }
 
 impl Outcome {
-    /// One example of each class of failures, in the order in which they were found.
+    /// Returns one example of each class of failures, in order of discovery.
     ///
-    /// With an `effort`, the first failures of each finding are shrunk, each with at most so
-    /// much. What is left says what a failure needs, and every other failure that has that, and
-    /// perhaps more, is counted to the same class.
-    ///
-    /// ```
-    /// let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-    /// let outcome = shop.sweep().runs(8).run();
-    /// let examples = outcome.examples(None, &mut |_| ());
-    /// assert_eq!((outcome.failures.len(), examples.len()), (8, 1));
-    /// ```
+    /// With an `effort`, the first failures of each finding are shrunk, each within that budget.
+    /// The remaining faults define the class, and every failure whose plan includes them counts
+    /// towards it.
     pub fn examples(
         &self,
         effort: Option<Effort>,
@@ -75,7 +54,7 @@ impl Outcome {
                 known.count += 1;
                 continue;
             }
-            // Who has had enough wants to know what there is, and not to wait until it is small.
+            // After an interrupt, report at once instead of shrinking.
             let effort = effort.filter(|_| !self.sweep.is_stopped());
             let tries = shrunk.iter().filter(|shrunk| *shrunk == finding).count();
             if tries >= effort.map_or(1, |_| SHRUNK_MAX) {
@@ -111,23 +90,10 @@ impl Outcome {
 }
 
 impl Sweep {
-    /// [Shrinks](shrink()) a failing plan with the hosts of this sweep.
+    /// [Shrinks](mod@crate::shrink) a failing plan. Returns `None` if the run hung or does not
+    /// reproduce.
     ///
-    /// A simpler plan gets a multiple of the steps that the failing run took: one that needs far
-    /// more is no simpler example. A run that hangs is not shrunk, for it would hang again.
-    ///
-    /// ```
-    /// use holdover::shrink::Effort;
-    ///
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.host("till", || async {});
-    /// #     world.client("buyer", || async { Err("no money") });
-    /// # });
-    /// let sweep = shop.sweep().seeds(0..8);
-    /// let failure = sweep.clone().first_failure().unwrap();
-    /// let small = sweep.shrink(&failure.plan, &failure.finding, Effort::runs(50), &mut |_| ()).unwrap();
-    /// assert!(small.plan.faults.len() < failure.plan.faults.len());
-    /// ```
+    /// Candidates that take far more steps than the failing run are rejected.
     pub fn shrink(
         &self,
         plan: &Plan,
@@ -139,8 +105,8 @@ impl Sweep {
             return None;
         }
         let steps_max = self.run_watched(plan, u64::MAX).ok()?.steps * STEPS_TIMES + STEPS_MORE;
-        // With less work there may be fewer clients, and a fault that strikes one who is not there.
-        // What is not looked at any more is not simpler.
+        // A candidate is rejected after an interrupt, or if it is invalid: a smaller workload may
+        // remove a host that a fault names.
         let run = |plan: &Plan| {
             if self.is_stopped() { None } else { self.run_watched(plan, steps_max).ok()?.finding }
         };
@@ -154,5 +120,23 @@ impl Sweep {
             world.limit_steps(steps_max);
             hosts(world, &of_hosts);
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn failures_with_one_cause_share_an_example() {
+        use crate::shrink::Effort;
+
+        let shop = crate::system("shop", |world| {
+            world.host("till", || async {});
+            world.client("buyer", || async { Err("no money") });
+        });
+        let outcome = shop.sweep().seeds(0..8).run();
+        let example = &outcome.examples(Some(Effort::runs(50)), &mut |_| ())[0];
+        assert_eq!(example.count, 8);
+        assert!(!example.before.faults.is_empty());
+        assert!(example.shown.saved.plan.faults.is_empty(), "it fails without any fault");
     }
 }

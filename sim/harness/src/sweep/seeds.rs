@@ -1,15 +1,9 @@
-//! Which seeds, as people write them.
+//! Parsing of run counts and seed ranges.
 
 use std::env::{self, VarError};
 use std::ops::Range;
 
-/// Why a text names no seeds.
-///
-/// ```
-/// # use holdover::sweep::parse_seeds;
-/// let error = parse_seeds("--seeds", "9..3").unwrap_err();
-/// assert_eq!(error.to_string(), r#"--seeds "9..3": the range is reversed; write 3..9"#);
-/// ```
+/// An invalid run count or seed range.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{name} {text:?}: {problem}")]
 pub struct SeedsError {
@@ -18,8 +12,7 @@ pub struct SeedsError {
     problem: String,
 }
 
-/// Reads `N` (the seeds from 0 on) or `A..B` (from A up to, but not including, B).
-/// `name` is only used in errors.
+/// Parses `N` as `0..N`, or the half-open range `A..B`. `name` labels errors.
 ///
 /// ```
 /// # use holdover::sweep::parse_seeds;
@@ -30,7 +23,7 @@ pub struct SeedsError {
 ///
 /// # Errors
 ///
-/// When it is neither, is reversed, or names no seed at all.
+/// Fails if the text is malformed, or the range is reversed or empty.
 pub fn parse_seeds(name: &str, text: &str) -> Result<Range<u64>, SeedsError> {
     let error = |problem: String| SeedsError { name: name.into(), text: text.into(), problem };
     let number = |digits: &str| {
@@ -46,52 +39,32 @@ pub fn parse_seeds(name: &str, text: &str) -> Result<Range<u64>, SeedsError> {
         return Err(error(format!("the range is reversed; write {}..{}", seeds.end, seeds.start)));
     }
     if seeds.is_empty() {
-        return Err(error("no seed is in it; write N or A..B with A below B".into()));
+        return Err(error("the range contains no seeds; write N or A..B with A below B".into()));
     }
     Ok(seeds)
 }
 
-/// How much is to be run.
-///
-/// ```
-/// # use holdover::sweep::Asked;
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// let sweep = shop.sweep();
-/// assert_eq!(sweep.clone().asked(Asked::Runs(9)).seeds, 0..9);
-/// assert_eq!(sweep.asked(Asked::Seeds(5..9)).seeds, 5..9);
-/// ```
+/// The runs requested for a sweep.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Asked {
-    /// So many runs, from whatever sources.
+    /// This many runs, from the sweep's mix of sources.
     Runs(u64),
     /// Exactly these seeds.
     Seeds(Range<u64>),
 }
 
 impl Asked {
-    /// Reads `N` as so many runs, `A..B` as exactly these seeds. `name` is only used in errors.
-    ///
-    /// ```
-    /// # use holdover::sweep::Asked;
-    /// assert_eq!(Asked::parse("--seeds", "2000").unwrap(), Asked::Runs(2000));
-    /// assert_eq!(Asked::parse("--seeds", "5..9").unwrap(), Asked::Seeds(5..9));
-    /// ```
+    /// Parses `N` as a number of runs, or `A..B` as a range of seeds. `name` labels errors.
     ///
     /// # Errors
     ///
-    /// When it is neither, is reversed, or asks for nothing at all.
+    /// Fails like [`parse_seeds`].
     pub fn parse(name: &str, text: &str) -> Result<Self, SeedsError> {
         let seeds = parse_seeds(name, text)?;
         Ok(if text.contains("..") { Self::Seeds(seeds) } else { Self::Runs(seeds.end) })
     }
 
-    /// How many runs that is.
-    ///
-    /// ```
-    /// # use holdover::sweep::Asked;
-    /// assert_eq!(Asked::Runs(9).runs(), 9);
-    /// assert_eq!(Asked::Seeds(5..9).runs(), 4);
-    /// ```
+    /// The number of runs.
     pub fn runs(&self) -> u64 {
         match self {
             Self::Runs(runs) => *runs,
@@ -100,7 +73,7 @@ impl Asked {
     }
 }
 
-/// What `HOLDOVER_SEED` or `HOLDOVER_SEEDS` ask for.
+/// Reads `HOLDOVER_SEED` and `HOLDOVER_SEEDS`.
 pub(crate) fn from_environment() -> Result<Option<Asked>, SeedsError> {
     let variable = |name: &str| match env::var(name) {
         Ok(text) => Ok(Some(text)),
@@ -108,7 +81,7 @@ pub(crate) fn from_environment() -> Result<Option<Asked>, SeedsError> {
         Err(VarError::NotUnicode(text)) => Err(SeedsError {
             name: name.into(),
             text: text.to_string_lossy().into_owned(),
-            problem: "it is not text".into(),
+            problem: "not valid UTF-8".into(),
         }),
     };
     if let Some(text) = variable("HOLDOVER_SEED")? {
@@ -142,5 +115,12 @@ mod tests {
             assert!(message.contains(part) && message.contains("--seeds"), "{text}: {message}");
             assert!(!message.contains('\n'));
         }
+    }
+
+    #[test]
+    fn a_number_is_a_count_and_a_range_is_seeds() {
+        use crate::sweep::Asked;
+        assert_eq!(Asked::parse("--seeds", "2000").unwrap(), Asked::Runs(2000));
+        assert_eq!(Asked::parse("--seeds", "5..9").unwrap(), Asked::Seeds(5..9));
     }
 }

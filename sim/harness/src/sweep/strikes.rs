@@ -1,4 +1,4 @@
-//! Which faults have struck in many runs, at which moments, and in how many of those something was found.
+//! Fault coverage: run and failure counts per fault and trigger.
 
 use std::collections::BTreeMap;
 
@@ -6,48 +6,27 @@ use crate::fault::{FaultKind, Trigger};
 use crate::plan::Plan;
 use crate::run::Run;
 
-/// Runs, and how many of them failed.
-///
-/// ```
-/// let shop = holdover::system("shop", |world| {
-///     world.host("till", || async {});
-///     world.client("buyer", || async { Err("no money") });
-/// });
-/// let strikes = shop.sweep().runs(40).run().strikes;
-/// assert!(strikes.of_kinds().all(|(_, tried)| tried.failed == tried.runs), "nobody ever has money");
-/// ```
+/// Run and failure counts for a fault.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Tried {
-    /// In how many runs it has struck.
+    /// The number of runs in which the fault was injected.
     pub runs: u64,
-    /// In how many of these something was found.
+    /// The number of those runs that failed.
     pub failed: u64,
 }
 
-/// What has struck in the runs of a sweep.
-///
-/// ```
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.host("till", || async {});
-/// #     world.client("buyer", || async { holdover::time::sleep(std::time::Duration::from_secs(1)).await });
-/// # });
-/// use holdover::fault::FaultKind;
-///
-/// let outcome = shop.sweep().runs(40).run();
-/// assert!(outcome.strikes.of_kinds().map(|(_, tried)| tried.runs).sum::<u64>() >= outcome.struck);
-/// assert!(outcome.strikes.of_moments().all(|((_, kind), _)| FaultKind::ALL.contains(&kind)));
-/// ```
+/// The faults injected during a sweep.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Strikes {
     kinds: BTreeMap<FaultKind, Tried>,
     moments: BTreeMap<(String, FaultKind), Tried>,
 }
 
-/// What struck in one run: each moment and kind once.
+/// The distinct triggers and fault kinds of one run.
 pub(super) type Struck = Vec<(String, FaultKind)>;
 
 impl Strikes {
-    /// What has struck in a run of this plan.
+    /// The planned faults that were injected in a run.
     pub(super) fn in_run(plan: &Plan, run: &Run) -> Struck {
         let planned = run.faults_fired.iter().filter_map(|fired| {
             let trigger = &plan.faults.get(fired.plan_index?)?.trigger;
@@ -75,23 +54,23 @@ impl Strikes {
         }
     }
 
-    /// Every kind of fault that has struck.
+    /// The counts for each kind of fault that was injected.
     pub fn of_kinds(&self) -> impl Iterator<Item = (FaultKind, Tried)> {
         self.kinds.iter().map(|(kind, tried)| (*kind, *tried))
     }
 
-    /// What came of a kind of fault at a moment.
+    /// The counts for one trigger and kind of fault.
     pub fn at(&self, moment: &str, kind: FaultKind) -> Tried {
         self.moments.get(&(moment.to_owned(), kind)).copied().unwrap_or_default()
     }
 
-    /// The same by the moment at which it struck, whichever time that was.
+    /// The counts for each trigger and kind of fault, summed over the trigger's occurrences.
     pub fn of_moments(&self) -> impl Iterator<Item = ((&str, FaultKind), Tried)> {
         self.moments.iter().map(|((moment, kind), tried)| ((moment.as_str(), *kind), *tried))
     }
 }
 
-/// A moment without saying the how-many-th it is.
+/// Describes a trigger without its occurrence number.
 fn moment(trigger: &Trigger) -> String {
     match trigger {
         Trigger::At { .. } | Trigger::After { .. } => "at some time".into(),
@@ -99,5 +78,21 @@ fn moment(trigger: &Trigger) -> String {
         Trigger::BeforePacket { from, to, .. } => format!("before data {from} -> {to}"),
         Trigger::Event { kind, host: None, .. } => format!("at event {kind}"),
         Trigger::Event { kind, host: Some(host), .. } => format!("at event {kind} of {host}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn every_failing_run_is_counted() {
+        let shop = crate::system("shop", |world| {
+            world.host("till", || async {});
+            world.client("buyer", || async { Err("no money") });
+        });
+        let strikes = shop.sweep().runs(40).run().strikes;
+        assert!(
+            strikes.of_kinds().all(|(_, tried)| tried.failed == tried.runs),
+            "nobody ever has money"
+        );
     }
 }

@@ -1,4 +1,4 @@
-//! A system whose type is not known any more: what searches, shrinks and reports has one form only.
+//! Type-erased systems, so that search, shrinking and reports need no type parameter.
 
 use std::fmt;
 use std::fmt::Write as _;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::{Environment, Safeguard, System, probe};
+use super::{Environment, System, probe};
 use crate::fault::{Microseconds, PlannedFault};
 use crate::plan::{DAY_US, Misfit, Plan, PlanError, SavedPlan, as_data, misfit};
 use crate::random::Seed;
@@ -17,21 +17,27 @@ use crate::rule::Rules;
 use crate::situation::Situation;
 use crate::world::{LinkProfile, World, WorldConfig};
 
-/// Any [`System`], with its work as plain data.
-///
-/// ```
-/// use holdover::system::AnySystem;
-///
-/// # let shop = |name: &str| holdover::system(name, |world| world.client("buyer", || async {}));
-/// // Systems of any types in one list, as a command line needs them.
-/// let systems: [AnySystem; 2] = [shop("bakery").into(), shop("butcher").into()];
-/// let asked = systems.iter().find(|one| one.name() == "butcher");
-/// assert!(asked.is_some());
-/// ```
+/// A type-erased [`System`] whose workload is a JSON value. Create one with `into()`.
 #[derive(Clone)]
 pub struct AnySystem(Arc<dyn Erased>);
 
-/// What is asked of a system, with its work as plain data.
+/// A variant of a system with one added safeguard. See [`System::safeguards`].
+#[derive(Clone, Debug)]
+pub struct Safeguard {
+    /// The name, as it appears in "With NAME the same run holds."
+    pub name: String,
+    /// The variant. It must have the same hosts and accept the same workloads.
+    pub system: AnySystem,
+}
+
+impl Safeguard {
+    /// Creates a named variant.
+    pub fn new(name: impl Into<String>, system: impl Into<AnySystem>) -> Self {
+        Self { name: name.into(), system: system.into() }
+    }
+}
+
+/// The dyn-compatible form of [`System`].
 trait Erased: Send + Sync {
     fn name(&self) -> String;
     fn draw(&self, seed: Seed) -> Result<Value, String>;
@@ -133,191 +139,81 @@ impl<S: System> From<S> for AnySystem {
 }
 
 impl AnySystem {
-    /// What it is called.
-    ///
-    /// ```
-    /// # use holdover::system::AnySystem;
-    /// let shop = AnySystem::from(holdover::system("shop", |world| world.client("buyer", || async {})));
-    /// assert_eq!(shop.name(), "shop");
-    /// ```
+    /// See [`System::name`].
     pub fn name(&self) -> String {
         self.0.name()
     }
 
-    /// The work of a seed.
-    ///
-    /// ```
-    /// # use holdover::{prelude::*, system::AnySystem};
-    /// # struct Shop;
-    /// # impl System for Shop {
-    /// #     type Work = u32;
-    /// #     fn name(&self) -> String { "shop".into() }
-    /// #     fn work(&self) -> impl Strategy<Value = u32> { 1..1_000_000_u32 }
-    /// #     fn build(&self, world: &mut World, _: &u32) { world.client("buyer", || async {}); }
-    /// # }
-    /// // `Shop` is asked for 1 to 1 000 000 loaves.
-    /// let shop = AnySystem::from(Shop);
-    /// assert!(shop.draw(Seed(3)).as_u64().is_some_and(|loaves| loaves > 0));
-    /// assert_ne!(shop.draw(Seed(3)), shop.draw(Seed(4)));
-    /// ```
+    /// Generates the workload of a seed.
     ///
     /// # Panics
     ///
-    /// When nothing can be drawn, or what is drawn is not plain data.
+    /// Panics if the workload cannot be generated or serialised.
     pub fn draw(&self, seed: Seed) -> Value {
         self.0.draw(seed).unwrap_or_else(|problem| panic!("`{}`: {problem}", self.name()))
     }
 
-    /// The simplest work that can be drawn.
-    ///
-    /// ```
-    /// # use holdover::{prelude::*, system::AnySystem};
-    /// # struct Shop;
-    /// # impl System for Shop {
-    /// #     type Work = u32;
-    /// #     fn name(&self) -> String { "shop".into() }
-    /// #     fn work(&self) -> impl Strategy<Value = u32> { 1..1_000_000_u32 }
-    /// #     fn build(&self, world: &mut World, _: &u32) { world.client("buyer", || async {}); }
-    /// # }
-    /// // `Shop` is asked for 1 to 1 000 000 loaves.
-    /// assert_eq!(AnySystem::from(Shop).simplest(), 1);
-    /// ```
+    /// The simplest workload.
     ///
     /// # Panics
     ///
-    /// When nothing can be drawn, or what is drawn is not plain data.
+    /// Panics if the workload cannot be generated or serialised.
     pub fn simplest(&self) -> Value {
         self.0.simplest().unwrap_or_else(|problem| panic!("`{}`: {problem}", self.name()))
     }
 
-    /// What the environment is promised to do and not to do.
-    ///
-    /// ```
-    /// # use holdover::system::{AnySystem, Environment};
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let shop = AnySystem::from(shop.environment(Environment::default().never_crashes("till")));
-    /// assert!(shop.environment().to_string().contains("till never crashes"));
-    /// ```
+    /// See [`System::environment`].
     pub fn environment(&self) -> Environment {
         self.0.environment()
     }
 
-    /// Its situations.
-    ///
-    /// ```
-    /// # use holdover::{situation, system::AnySystem, world::Sight};
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let down = situation!("till-down", "The till crashes.", Sight::Down { host: "till", .. });
-    /// let shop = AnySystem::from(shop.situation(down));
-    /// assert_eq!(shop.situations()[0].name(), "till-down");
-    /// ```
+    /// See [`System::situations`].
     pub fn situations(&self) -> Vec<Situation> {
         self.0.situations()
     }
 
-    /// The rows of its acceptance table.
-    ///
-    /// ```
-    /// # use holdover::system::AnySystem;
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// // A closure has none: rows are for who implements `System`.
-    /// assert!(AnySystem::from(shop).acceptance().is_empty());
-    /// ```
+    /// See [`System::acceptance`].
     pub fn acceptance(&self) -> Vec<Row> {
         self.0.acceptance()
     }
 
-    /// What a review wants to know about it beside its acceptance table.
-    ///
-    /// ```
-    /// # use holdover::{prelude::*, system::AnySystem};
-    /// # struct Shop;
-    /// impl System for Shop {
-    ///     fn about(&self) -> Option<String> {
-    ///         Some("## Opening hours\n\nNone on Sundays.\n".into())
-    ///     }
-    /// #   type Work = ();
-    /// #   fn name(&self) -> String { "shop".into() }
-    /// #   fn work(&self) -> impl Strategy<Value = ()> { Just(()) }
-    /// #   fn build(&self, world: &mut World, _: &()) { world.client("buyer", || async {}); }
-    ///     // ..
-    /// }
-    /// assert!(AnySystem::from(Shop).about().unwrap().starts_with("## Opening hours"));
-    /// ```
+    /// See [`System::about`].
     pub fn about(&self) -> Option<String> {
         self.0.about()
     }
 
-    /// What a run with this work is held against, beside what [always](crate::run::Finding::always_demanded)
-    /// has to hold.
-    ///
-    /// ```
-    /// # use holdover::{rule::Rule, system::AnySystem};
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let shop = AnySystem::from(shop.rule(|| Rule::new("cheap", "Nothing costs more than 2.00.", ())));
-    /// assert_eq!(shop.rules(&shop.simplest())?.demands()[0].name, "cheap");
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// The rules for a workload, without the [built-in
+    /// checks](crate::run::Finding::always_demanded).
     ///
     /// # Errors
     ///
-    /// When it is no work of this system.
+    /// Fails if `work` is not a workload of this system.
     pub fn rules(&self, work: &Value) -> Result<Rules, PlanError> {
         self.0.rules(work).map_err(|problem| self.not_its_work(problem))
     }
 
-    /// The same system with one more safeguard each.
-    ///
-    /// ```
-    /// # use holdover::system::AnySystem;
-    /// # use holdover::world::World;
-    /// # fn open(world: &mut World) { world.client("buyer", || async {}) }
-    /// # fn locked(world: &mut World) { world.client("buyer", || async {}) }
-    /// let shop = AnySystem::from(holdover::system("shop", open).safeguard("a lock on the till", locked));
-    /// assert_eq!(shop.safeguards()[0].name, "a lock on the till");
-    /// ```
+    /// See [`System::safeguards`].
     pub fn safeguards(&self) -> Vec<Safeguard> {
         self.0.safeguards()
     }
 
-    /// Within which simulated time everything has to be settled once it has healed.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::system::AnySystem;
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// assert_eq!(AnySystem::from(shop).settles_within(), Duration::from_secs(60), "if nobody says");
-    /// ```
+    /// See [`System::settles_within`].
     pub fn settles_within(&self) -> Duration {
         self.0.settles_within()
     }
 
-    /// Looks for what keeps a plan from being run. Hosts in faults are looked for when it is run.
-    ///
-    /// ```
-    /// # use holdover::fault::{Fault, PlannedFault, Trigger};
-    /// # use holdover::system::{AnySystem, Environment};
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let shop = AnySystem::from(shop.environment(Environment::default().never_crashes("till")));
-    /// let mut plan = holdover::search::quiet(shop.simplest());
-    /// assert!(shop.admits(&plan).is_ok());
-    ///
-    /// let fault = Fault::Crash { host: "till".into(), restart_after_us: 1_000 };
-    /// plan.faults.push(PlannedFault { trigger: Trigger::At { at_us: 0 }, fault });
-    /// let error = shop.admits(&plan).unwrap_err();
-    /// assert_eq!(error.to_string(), "crash till, restart after 1 ms: till never crashes");
-    /// ```
+    /// Validates a plan. The host names in its faults are checked later, when it runs.
     ///
     /// # Errors
     ///
-    /// When its work is not one of this system, when it breaks a promise, when the latencies are the
-    /// wrong way round, or when a time is longer than a day.
+    /// Fails if the workload is invalid, a fault is outside the fault model, the latency range is
+    /// reversed, or a time exceeds one day.
     pub fn admits(&self, plan: &Plan) -> Result<(), PlanError> {
         self.admits_all_but_work(plan)?;
         self.0.admit(&plan.work).map_err(|problem| self.not_its_work(problem))
     }
 
-    /// Looks at the network and the faults of a plan. Its work is looked at when its hosts are built.
+    /// Validates a plan's network and faults. Building the hosts validates its workload.
     pub(crate) fn admits_all_but_work(&self, plan: &Plan) -> Result<(), PlanError> {
         let LinkProfile { latency_us_min, latency_us_max } = plan.link;
         if latency_us_min > latency_us_max {
@@ -332,21 +228,11 @@ impl AnySystem {
             .map_err(|(fault, promise)| PlanError::Promised { fault, promise })
     }
 
-    /// Whether a saved plan is one of this system.
-    ///
-    /// ```
-    /// # use holdover::system::AnySystem;
-    /// # let shop = |name: &str| holdover::system(name, |world| world.client("buyer", || async {}));
-    /// let [bakery, butcher] = ["bakery", "butcher"].map(|name| AnySystem::from(shop(name)));
-    /// let plan = holdover::search::quiet(bakery.simplest());
-    /// let saved = holdover::sweep::save(&bakery, &plan, None, [0; 32]);
-    /// assert!(bakery.is_of("monday.toml", &saved).is_ok());
-    /// assert!(butcher.is_of("monday.toml", &saved).is_err());
-    /// ```
+    /// Checks that a saved plan belongs to this system. `file` labels errors.
     ///
     /// # Errors
     ///
-    /// When it is one of another. `file` is only used in errors.
+    /// Fails if the plan was saved for another system.
     pub fn is_of(&self, file: &str, saved: &SavedPlan) -> Result<(), PlanError> {
         if saved.system == self.name() {
             return Ok(());
@@ -355,13 +241,12 @@ impl AnySystem {
         Err(PlanError::OtherSystem { file, saved, asked })
     }
 
-    /// Puts its hosts into a world that is to run a plan; gives what the run is held against.
+    /// Adds the hosts for a plan to `world` and returns the rules to check.
     pub(crate) fn build(&self, world: &mut World, plan: &Plan) -> Result<Rules, PlanError> {
         self.0.build(world, &plan.work).map_err(|problem| self.not_its_work(problem))
     }
 
-    /// Takes out what would strike a host that is not there for this work: a system may have as many
-    /// clients as its work says.
+    /// Removes faults on hosts that this workload does not create.
     pub(crate) fn spare_the_absent(&self, plan: &mut Plan) {
         if let Ok(world) = self.rehearse(plan) {
             plan.faults.retain(|planned| {
@@ -371,7 +256,7 @@ impl AnySystem {
         }
     }
 
-    /// Whether somebody is left who can do the work of a host that a fault takes away.
+    /// Checks that a permanently failed host has a replacement.
     pub(crate) fn leaves_another(
         &self,
         planned: &PlannedFault,
@@ -387,11 +272,11 @@ impl AnySystem {
             .map_err(|promise| PlanError::Promised { fault: fault.to_string(), promise })
     }
 
-    /// The world of a plan before anything happens or goes wrong in it.
+    /// Builds a plan's world without running it.
     ///
     /// # Errors
     ///
-    /// When the work is not [admitted](Self::admits), or leaves nobody who asks for anything.
+    /// Fails if the workload is [invalid](Self::admits) or has no client.
     pub(crate) fn rehearse(&self, plan: &Plan) -> Result<World, PlanError> {
         let mut world = World::new(plan.seed, WorldConfig::default());
         let rules = self.build(&mut world, plan)?;
@@ -399,7 +284,7 @@ impl AnySystem {
         Ok(world)
     }
 
-    /// Whether anybody asks anything of it in this world.
+    /// Checks that a client or a liveness rule determines when the run ends.
     pub(crate) fn is_asked(&self, world: &World, rules: &Rules) -> Result<(), PlanError> {
         if world.busy_clients().is_empty() && !rules.know_the_end() {
             return Err(PlanError::NoClient { system: self.name() });
@@ -411,30 +296,22 @@ impl AnySystem {
         PlanError::Work { system: self.name(), problem }
     }
 
-    /// The variants that could stand at a place of a work.
+    /// The variants of the enum at a JSON pointer into the workload.
     pub(crate) fn variants(&self, work: &Value, pointer: &str) -> &'static [&'static str] {
         self.0.variants(work, pointer)
     }
 
-    /// The fields of a work that are never made simpler.
+    /// See [`System::fixed`].
     pub(crate) fn fixed(&self) -> Vec<String> {
         self.0.fixed()
     }
 
-    /// Brings a work up to date that was saved once. What is none of this system stays as it is, and is
-    /// refused when it is run.
+    /// Updates a saved workload. An invalid one is left unchanged and rejected when it runs.
     pub(crate) fn renew(&self, work: &mut Value) {
         self.0.renew(work);
     }
 
-    /// A plan in a few lines, for reports and for the head of its file.
-    ///
-    /// ```
-    /// # use holdover::system::AnySystem;
-    /// # let shop = AnySystem::from(holdover::system("shop", |world| world.client("buyer", || async {})));
-    /// let plan = holdover::search::quiet(shop.simplest());
-    /// assert!(shop.tell(&plan).ends_with("no faults\n"));
-    /// ```
+    /// Describes a plan in a few lines, for reports and the header of its file.
     pub fn tell(&self, plan: &Plan) -> String {
         let Plan { heal_at_us, order, link, work, faults, .. } = plan;
         let (min, max) = (link.latency_us_min, link.latency_us_max);
@@ -458,7 +335,7 @@ impl AnySystem {
             told.push_str("no faults\n");
         }
         if let Some(gone) = faults.iter().find_map(|planned| planned.fault.takes_away()) {
-            let _ = writeln!(told, "{gone} never comes back: all has to settle without it");
+            let _ = writeln!(told, "{gone} fails permanently: the workload must finish without it");
         }
         told
     }
@@ -470,7 +347,7 @@ impl fmt::Debug for AnySystem {
     }
 }
 
-/// A work by its fields: a line each, and one for each entry of a list.
+/// Describes a workload with one line per field or list entry.
 fn by_fields(work: &Value, fixed: &[String]) -> String {
     let line = |name: &str, value: &Value| format!("work:  {name}: {value}\n");
     let nameless = |value: &Value| format!("work:  {value}\n");
@@ -503,7 +380,7 @@ mod tests {
     use crate::world::{World, since_start};
     use holdover_engine::net::{TcpListener, TcpStream};
 
-    /// As many buyers as there are entries in its work.
+    /// A system with one client per workload entry.
     struct Shop;
 
     impl System for Shop {
@@ -541,5 +418,16 @@ mod tests {
         let examples = outcome.examples(Some(Effort::runs(200)), &mut |_| ());
         assert!(!examples.is_empty(), "no partition made anybody wait");
         assert!(examples.iter().all(|example| example.shown.saved.plan.faults.len() == 1));
+    }
+
+    #[test]
+    fn a_plan_of_another_system_is_rejected() {
+        use crate::system::AnySystem;
+        let shop = |name: &str| crate::system(name, |world| world.client("buyer", || async {}));
+        let [bakery, butcher] = ["bakery", "butcher"].map(|name| AnySystem::from(shop(name)));
+        let plan = crate::search::quiet(bakery.simplest());
+        let saved = crate::sweep::save(&bakery, &plan, None, [0; 32]);
+        assert!(bakery.is_of("monday.toml", &saved).is_ok());
+        assert!(butcher.is_of("monday.toml", &saved).is_err());
     }
 }

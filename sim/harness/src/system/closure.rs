@@ -1,4 +1,4 @@
-//! A system that is a closure: hosts, clients, and whatever else is said about them in a line.
+//! Systems defined by a closure.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,8 +10,7 @@ use crate::rule::Rules;
 use crate::situation::Situation;
 use crate::world::World;
 
-/// A system whose hosts and clients `build` adds to the world of each run. See the
-/// [module](super).
+/// Defines a system. `build` is called for each run to add hosts and clients to a new world.
 ///
 /// ```
 /// let shop = holdover::system("shop", |world| {
@@ -36,18 +35,7 @@ pub fn system(name: &str, build: impl Fn(&mut World) + Send + Sync + 'static) ->
 type Build = Arc<dyn Fn(&mut World) + Send + Sync>;
 type MakeRules = Arc<dyn Fn() -> Rules + Send + Sync>;
 
-/// What [`system`] gives.
-///
-/// ```
-/// use holdover::system::{Closure, Environment};
-///
-/// // What several tests have in common is a function.
-/// fn shop() -> Closure {
-///     holdover::system("shop", |world| world.client("buyer", || async {}))
-/// }
-/// let careful = shop().environment(Environment::default().never_crashes("till"));
-/// assert!(careful.sweep().runs(5).run().holds());
-/// ```
+/// A system defined by a closure. Created by [`system`].
 #[derive(Clone)]
 pub struct Closure {
     name: String,
@@ -60,7 +48,7 @@ pub struct Closure {
 }
 
 impl Closure {
-    /// One thing more that has to hold: the closure makes the rule for each run.
+    /// Adds a rule. The closure is called for each run, so every run starts with fresh state.
     ///
     /// ```
     /// # use holdover::rule::{Rule, holds};
@@ -82,39 +70,15 @@ impl Closure {
         self
     }
 
-    /// One more moment that is worth reaching.
-    ///
-    /// ```
-    /// use holdover::{situation, world::Sight};
-    ///
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.client("buyer", || async { holdover::point("at-the-till").await });
-    /// # });
-    /// let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
-    /// let outcome = shop.situation(comes).sweep().runs(5).run();
-    /// assert_eq!(outcome.reached("comes"), 5);
-    /// ```
+    /// Adds a coverage goal.
     #[must_use]
     pub fn situation(mut self, situation: Situation) -> Self {
         self.situations.push(situation);
         self
     }
 
-    /// What the system would be with one more safeguard: other hosts, and all else the same. Whoever
-    /// explains a failure runs its plan on that, too, and says whether it holds there.
-    ///
-    /// ```
-    /// use holdover::{report::explanation, sweep::Shown};
-    /// # use holdover::random::Seed;
-    ///
-    /// # let world_with = |is_locked: bool| move |world: &mut holdover::world::World| {
-    /// #     world.client("thief", move || async move { holdover::ensure!("safe", is_locked, "") });
-    /// # };
-    /// let shop = holdover::system("shop", world_with(false)).safeguard("a lock", world_with(true));
-    /// let sweep = shop.sweep();
-    /// let told = explanation::of(&sweep.system, &Shown::of_seed(&sweep, Seed(0)));
-    /// assert_eq!(told.last().unwrap(), "With a lock the same run holds.");
-    /// ```
+    /// Adds a variant whose hosts have one more safeguard. A failure report replays the plan on the
+    /// variant and names it if it passes.
     #[must_use]
     pub fn safeguard(
         mut self,
@@ -125,36 +89,14 @@ impl Closure {
         self
     }
 
-    /// What the environment is promised to do and not to do.
-    ///
-    /// ```
-    /// use holdover::fault::FaultKind;
-    /// use holdover::random::Seed;
-    /// use holdover::system::Environment;
-    ///
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.host("till", || async {});
-    /// #     world.client("buyer", || async {});
-    /// # });
-    /// let sweep = shop.environment(Environment::default().only([FaultKind::Freeze])).sweep();
-    /// let faults = (0..20).flat_map(|seed| sweep.plan(Seed(seed)).faults);
-    /// assert!(faults.map(|planned| planned.fault.kind()).all(|kind| kind == FaultKind::Freeze));
-    /// ```
+    /// Sets the fault model.
     #[must_use]
     pub fn environment(self, environment: Environment) -> Self {
         Self { environment, ..self }
     }
 
-    /// Within which simulated time each client has to end once everything has healed.
-    ///
-    /// ```
-    /// use std::time::Duration;
-    ///
-    /// let endless = holdover::system("shop", |world| world.client("buyer", std::future::pending::<()>));
-    /// let sweep = endless.settles_within(Duration::from_secs(1)).sweep().runs(1);
-    /// let finding = sweep.first_failure().unwrap().finding;
-    /// assert_eq!(finding.explanation(), "buyer had not ended 1 s after everything had healed");
-    /// ```
+    /// Sets the simulated time that clients have to finish after all faults have healed. The
+    /// default is 60 seconds.
     #[must_use]
     pub fn settles_within(self, settles_within: Duration) -> Self {
         Self { settles_within, ..self }
@@ -198,5 +140,26 @@ impl System for Closure {
 
     fn settles_within(&self) -> Duration {
         self.settles_within
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_safeguard_that_helps_is_named() {
+        use crate::random::Seed;
+        use crate::{report::explanation, sweep::Shown};
+
+        let world_with = |is_locked: bool| {
+            move |world: &mut crate::world::World| {
+                world.client("thief", move || async move {
+                    holdover_engine::ensure!("safe", is_locked, "")
+                });
+            }
+        };
+        let shop = crate::system("shop", world_with(false)).safeguard("a lock", world_with(true));
+        let sweep = shop.sweep();
+        let told = explanation::of(&sweep.system, &Shown::of_seed(&sweep, Seed(0)));
+        assert_eq!(told.last().unwrap(), "With a lock the same run holds.");
     }
 }

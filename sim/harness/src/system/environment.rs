@@ -1,17 +1,18 @@
-//! What the environment of a system is promised to do and not to do.
+//! The fault model: assumptions about the faults that a system will not face.
 //!
-//! A system is tested under the faults that it has to bear. What it was promised not to meet is kept
-//! from it by whoever makes plans: search, mutation and shrinking alike. A result rests on the promises,
-//! so they are printed with it.
+//! Search, mutation and shrinking all respect the assumptions. A pass depends on them, so they are
+//! printed with the verdict.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
 use crate::fault::{DiskFault, Fault, FaultKind, Microseconds, PlannedFault};
 
-/// What a system may rely on. Nothing is relied on but what is said here, and that two things do not
-/// happen unless it is said that they may: nobody is gone for good, and no disk is replaced by an
-/// older backup.
+/// The fault model of a system.
+///
+/// By default every fault is allowed except permanent host failures and restores from an old
+/// backup. Enable those with [`one_may_be_gone`](Self::one_may_be_gone) and
+/// [`may_be_restored`](Self::may_be_restored).
 ///
 /// ```
 /// use holdover::fault::FaultKind;
@@ -28,40 +29,33 @@ use crate::fault::{DiskFault, Fault, FaultKind, Microseconds, PlannedFault};
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Environment {
     promises: Vec<Promise>,
-    /// Of each of these, one at most may never come back.
+    /// Groups of hosts in which at most one may fail permanently.
     losable: Vec<BTreeSet<String>>,
-    /// Whose disk may be replaced by an older backup.
+    /// Hosts whose disk may be restored from an old backup.
     restorable: BTreeSet<String>,
 }
 
-/// One thing that will not happen.
-///
-/// ```
-/// use holdover::system::Promise;
-///
-/// // An environment prints each of its promises so.
-/// assert_eq!(Promise::DriftPpmMax(200).to_string(), "clocks drift by 200 ppm at most");
-/// ```
+/// One assumption of a fault model.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Promise {
-    /// Any other kind of fault than these.
+    /// Only these kinds of fault occur.
     Only(BTreeSet<FaultKind>),
-    /// These kinds of faults, at all.
+    /// These kinds of fault never occur.
     Without(BTreeSet<FaultKind>),
-    /// These kinds of faults to some hosts.
+    /// These kinds of fault never affect these hosts.
     Never {
-        /// Which hosts.
+        /// The protected hosts.
         hosts: BTreeSet<String>,
-        /// Which kinds.
+        /// The excluded kinds of fault.
         kinds: BTreeSet<FaultKind>,
-        /// What that means for them, after their names.
+        /// The description printed after the host names.
         meaning: String,
     },
-    /// That two hosts do not hear each other.
+    /// These two hosts are never partitioned from each other.
     NeverApart(String, String),
-    /// That clocks run faster or slower by more than this.
+    /// The maximum clock drift, in parts per million.
     DriftPpmMax(u32),
-    /// That a clock is set by more than this.
+    /// The maximum clock step, in microseconds.
     StepUsMax(u64),
 }
 
@@ -74,177 +68,72 @@ const CRASHES: [FaultKind; 5] = [
     FaultKind::GoneCrash,
 ];
 
-/// Those that its disk can have.
+/// The kinds of disk fault.
 const DISK: [FaultKind; 5] =
     [FaultKind::Tear, FaultKind::Fail, FaultKind::Slow, FaultKind::Fill, FaultKind::Restore];
 
 impl Environment {
-    /// Only these kinds of faults.
-    ///
-    /// ```
-    /// use holdover::{fault::FaultKind, system::Environment};
-    ///
-    /// let frosty = Environment::default().only([FaultKind::Freeze]);
-    /// assert!(frosty.has(FaultKind::Freeze) && !frosty.has(FaultKind::Crash));
-    /// ```
+    /// Allows only these kinds of fault.
     #[must_use]
     pub fn only(self, kinds: impl IntoIterator<Item = FaultKind>) -> Self {
         self.with(Promise::Only(kinds.into_iter().collect()))
     }
 
-    /// None of these kinds of faults.
-    ///
-    /// ```
-    /// use holdover::{fault::FaultKind, system::Environment};
-    ///
-    /// let orderly = Environment::default().without([FaultKind::ReorderDatagrams]);
-    /// assert!(orderly.has(FaultKind::Freeze) && !orderly.has(FaultKind::ReorderDatagrams));
-    /// ```
+    /// Excludes these kinds of fault.
     #[must_use]
     pub fn without(self, kinds: impl IntoIterator<Item = FaultKind>) -> Self {
         self.with(Promise::Without(kinds.into_iter().collect()))
     }
 
-    /// None of these kinds of faults strikes this host.
-    ///
-    /// ```
-    /// use holdover::{fault::FaultKind, system::Environment};
-    ///
-    /// let environment = Environment::default().never("till", [FaultKind::ClockStep]);
-    /// assert!(environment.to_string().starts_with("till is never struck by clock-step"));
-    /// ```
+    /// Excludes these kinds of fault on one host.
     #[must_use]
     pub fn never(self, host: &str, kinds: impl IntoIterator<Item = FaultKind>) -> Self {
         let kinds: BTreeSet<_> = kinds.into_iter().collect();
         let names: Vec<_> = kinds.iter().map(|kind| kind.name()).collect();
-        let meaning = format!("is never struck by {}", names.join(", "));
+        let meaning = format!("is exempt from {}", names.join(", "));
         self.with(Promise::Never { hosts: [host.into()].into(), kinds, meaning })
     }
 
-    /// This machine stays up.
-    ///
-    /// ```
-    /// # use holdover::fault::{Fault, PlannedFault, Trigger};
-    /// use holdover::system::Environment;
-    ///
-    /// # let crash = |host: &str| PlannedFault {
-    /// #     trigger: Trigger::At { at_us: 0 },
-    /// #     fault: Fault::Crash { host: host.into(), restart_after_us: 1_000 },
-    /// # };
-    /// let environment = Environment::default().never_crashes("till");
-    /// assert!(environment.admits(&[crash("till")]).is_err());
-    /// assert!(environment.admits(&[crash("scales")]).is_ok());
-    /// ```
+    /// Excludes every fault that takes this host down.
     #[must_use]
     pub fn never_crashes(self, host: &str) -> Self {
         let (kinds, meaning) = (CRASHES.into(), "never crashes".into());
         self.with(Promise::Never { hosts: [host.into()].into(), kinds, meaning })
     }
 
-    /// This disk takes and keeps what is written to it, at once.
-    ///
-    /// ```
-    /// # use holdover::fault::{DiskFault, Fault, PlannedFault, Trigger};
-    /// use holdover::system::Environment;
-    ///
-    /// let full = DiskFault::Fill { host: "till".into(), free_bytes: 0, for_us: 1_000 };
-    /// let full = [PlannedFault { trigger: Trigger::At { at_us: 0 }, fault: Fault::Disk(full) }];
-    /// assert!(Environment::default().admits(&full).is_ok());
-    /// assert!(Environment::default().disk_never_fails("till").admits(&full).is_err());
-    /// ```
+    /// Excludes every disk fault on this host, including slowness.
     #[must_use]
     pub fn disk_never_fails(self, host: &str) -> Self {
         let (kinds, meaning) = (DISK.into(), "has a disk that never fails".into());
         self.with(Promise::Never { hosts: [host.into()].into(), kinds, meaning })
     }
 
-    /// These two are never cut off from each other.
-    ///
-    /// ```
-    /// # use holdover::fault::{Fault, PlannedFault, Trigger};
-    /// use holdover::system::Environment;
-    ///
-    /// # let cut = |to: &str| PlannedFault {
-    /// #     trigger: Trigger::At { at_us: 0 },
-    /// #     fault: Fault::Partition { a: vec!["till".into()], b: vec![to.into()], for_us: 1_000 },
-    /// # };
-    /// let environment = Environment::default().never_apart("till", "scales");
-    /// assert!(environment.admits(&[cut("scales")]).is_err());
-    /// assert!(environment.admits(&[cut("buyer")]).is_ok());
-    /// ```
+    /// Excludes partitions between these two hosts.
     #[must_use]
     pub fn never_apart(self, one: &str, other: &str) -> Self {
         self.with(Promise::NeverApart(one.into(), other.into()))
     }
 
-    /// No clock runs faster or slower than true time by more millionths than this.
-    ///
-    /// ```
-    /// # use holdover::fault::{Fault, PlannedFault, Trigger};
-    /// use holdover::system::Environment;
-    ///
-    /// # let drift = |ppm| PlannedFault {
-    /// #     trigger: Trigger::At { at_us: 0 },
-    /// #     fault: Fault::ClockDrift { host: "till".into(), ppm, for_us: 1_000 },
-    /// # };
-    /// let environment = Environment::default().clocks_drift_at_most(200);
-    /// assert!(environment.admits(&[drift(-200)]).is_ok());
-    /// assert!(environment.admits(&[drift(300)]).is_err());
-    /// ```
+    /// Limits clock drift to `ppm` parts per million.
     #[must_use]
     pub fn clocks_drift_at_most(self, ppm: u32) -> Self {
         self.with(Promise::DriftPpmMax(ppm))
     }
 
-    /// Nobody sets a clock by more microseconds than this.
-    ///
-    /// ```
-    /// # use holdover::fault::{Fault, PlannedFault, Trigger};
-    /// use holdover::system::Environment;
-    ///
-    /// # let set = |by_us| PlannedFault {
-    /// #     trigger: Trigger::At { at_us: 0 },
-    /// #     fault: Fault::ClockStep { host: "till".into(), by_us },
-    /// # };
-    /// let environment = Environment::default().clocks_are_set_by_at_most(5_000);
-    /// assert!(environment.admits(&[set(-5_000)]).is_ok());
-    /// assert!(environment.admits(&[set(6_000)]).is_err());
-    /// ```
+    /// Limits clock steps to `us` microseconds.
     #[must_use]
     pub fn clocks_are_set_by_at_most(self, us: u64) -> Self {
         self.with(Promise::StepUsMax(us))
     }
 
-    /// Of these hosts, one may be gone for good: what was asked for has to settle without it.
-    ///
-    /// ```
-    /// # use holdover::fault::{Fault, GoneFault, PlannedFault, Trigger};
-    /// use holdover::system::Environment;
-    ///
-    /// # let gone = |host: &str| PlannedFault {
-    /// #     trigger: Trigger::At { at_us: 0 },
-    /// #     fault: Fault::Gone(GoneFault::Crash { host: host.into() }),
-    /// # };
-    /// let environment = Environment::default().one_may_be_gone(["till-1", "till-2"]);
-    /// assert!(environment.admits(&[gone("till-1")]).is_ok());
-    /// assert!(environment.admits(&[gone("till-1"), gone("till-2")]).is_err());
-    /// ```
+    /// Allows one of these hosts to fail permanently. The workload must finish without it.
     #[must_use]
     pub fn one_may_be_gone<N: Into<String>>(mut self, of: impl IntoIterator<Item = N>) -> Self {
         self.losable.push(of.into_iter().map(Into::into).collect());
         self
     }
 
-    /// The disk of this host may be replaced by a backup that is older than what it had synced.
-    ///
-    /// ```
-    /// use holdover::{fault::FaultKind, system::Environment};
-    ///
-    /// // A backup of last night has none of today's sales: that is only tried if somebody says so.
-    /// let environment = Environment::default();
-    /// assert!(!environment.has(FaultKind::Restore));
-    /// assert!(environment.may_be_restored("till").has(FaultKind::Restore));
-    /// ```
+    /// Allows this host's disk to be restored from an old backup, which loses synced data.
     #[must_use]
     pub fn may_be_restored(mut self, host: &str) -> Self {
         self.restorable.insert(host.into());
@@ -256,7 +145,7 @@ impl Environment {
         self
     }
 
-    /// The same, but nothing makes these hosts begin anew or takes them away: they do the asking.
+    /// Excludes crashes, disk faults and permanent failures on clients.
     pub(crate) fn sparing(self, clients: &[String]) -> Self {
         let kinds = FaultKind::ALL.iter().copied();
         let kinds: BTreeSet<_> = kinds
@@ -264,46 +153,24 @@ impl Environment {
             .collect();
         let meaning = match clients {
             [] => return self,
-            [_] => "never crashes, for it does the asking",
-            _ => "never crash, for they do the asking",
+            [_] => "never crashes (client)",
+            _ => "never crash (clients)",
         };
         let hosts = clients.iter().cloned().collect();
         self.with(Promise::Never { hosts, kinds, meaning: meaning.into() })
     }
 
-    /// The hosts of whom one may be gone for good.
-    ///
-    /// ```
-    /// use holdover::system::Environment;
-    ///
-    /// let environment = Environment::default().one_may_be_gone(["till-1", "till-2"]);
-    /// assert!(environment.losable().eq(["till-1", "till-2"]));
-    /// ```
+    /// The hosts that may fail permanently.
     pub fn losable(&self) -> impl Iterator<Item = &str> {
         self.losable.iter().flatten().map(String::as_str)
     }
 
     /// The hosts whose disk may be replaced by an older backup.
-    ///
-    /// ```
-    /// use holdover::system::Environment;
-    ///
-    /// let environment = Environment::default().may_be_restored("till");
-    /// assert!(environment.restorable().eq(["till"]));
-    /// ```
     pub fn restorable(&self) -> impl Iterator<Item = &str> {
         self.restorable.iter().map(String::as_str)
     }
 
-    /// Whether a kind of fault may strike at all.
-    ///
-    /// ```
-    /// use holdover::{fault::FaultKind, system::Environment};
-    ///
-    /// let environment = Environment::default().never_crashes("till");
-    /// assert!(environment.has(FaultKind::Crash), "others may still crash");
-    /// assert!(!environment.has(FaultKind::GoneCrash), "but everybody comes back");
-    /// ```
+    /// Whether this kind of fault is allowed on any host.
     pub fn has(&self, kind: FaultKind) -> bool {
         let is_excluded = self.promises.iter().any(|promise| match promise {
             Promise::Only(kinds) => !kinds.contains(&kind),
@@ -318,23 +185,11 @@ impl Environment {
         is_possible && !is_excluded
     }
 
-    /// Whether the faults of a plan keep what was promised.
-    ///
-    /// ```
-    /// use holdover::fault::{Fault, PlannedFault, Trigger};
-    /// use holdover::system::Environment;
-    ///
-    /// let fault = Fault::Crash { host: "till".into(), restart_after_us: 1_000 };
-    /// let planned = PlannedFault { trigger: Trigger::At { at_us: 0 }, fault };
-    /// let environment = Environment::default().never_crashes("till");
-    /// let (fault, promise) = environment.admits(&[planned]).unwrap_err();
-    /// assert_eq!(fault, "crash till, restart after 1 ms");
-    /// assert_eq!(promise, "till never crashes");
-    /// ```
+    /// Checks a plan's faults against the fault model.
     ///
     /// # Errors
     ///
-    /// When they do not: the fault, and what was promised.
+    /// Returns descriptions of the first excluded fault and the assumption that it violates.
     pub fn admits(&self, faults: &[PlannedFault]) -> Result<(), (String, String)> {
         for PlannedFault { fault, .. } in faults {
             self.admits_one(fault).map_err(|promise| (fault.to_string(), promise))?;
@@ -344,8 +199,8 @@ impl Environment {
             if group.iter().filter(|host| gone.contains(host.as_str())).count() > 1 {
                 let gone: Vec<_> = gone.into_iter().collect();
                 return Err((
-                    format!("{} would never come back", gone.join(", ")),
-                    format!("only one of {} may be gone for good", listed(group)),
+                    format!("{} would fail permanently", gone.join(", ")),
+                    format!("only one of {} may fail permanently", listed(group)),
                 ));
             }
         }
@@ -358,13 +213,16 @@ impl Environment {
         {
             let losable: Vec<_> =
                 self.losable.iter().map(|group| format!("one of {}", listed(group))).collect();
-            let losable = if losable.is_empty() { "nobody".into() } else { losable.join(" and ") };
-            return Err(format!("only {losable} may be gone for good"));
+            if losable.is_empty() {
+                return Err("no host may fail permanently".into());
+            }
+            let losable = losable.join(" and ");
+            return Err(format!("only {losable} may fail permanently"));
         }
         if let Fault::Disk(DiskFault::Restore { host, .. }) = fault
             && !self.restorable.contains(host)
         {
-            return Err(format!("the disk of {host} never loses what it has synced"));
+            return Err(format!("the disk of {host} never loses synced data"));
         }
         match self.promises.iter().find(|promise| promise.is_broken_by(fault)) {
             Some(promise) => Err(promise.to_string()),
@@ -372,7 +230,7 @@ impl Environment {
         }
     }
 
-    /// A fault as far as the promises allow it; `None` if they do not at all.
+    /// Clamps a fault to the fault model. Returns `None` if it is excluded.
     pub(crate) fn fit(&self, planned: PlannedFault) -> Option<PlannedFault> {
         let PlannedFault { trigger, mut fault } = planned;
         for promise in &self.promises {
@@ -391,7 +249,7 @@ impl Environment {
         self.admits_one(&fault).is_ok().then_some(PlannedFault { trigger, fault })
     }
 
-    /// Whether a fault leaves another host of those of whom one may be gone: fewer may be there than could be.
+    /// Checks that another host of the group survives. A workload may create only some of them.
     pub(crate) fn leaves_another(
         &self,
         fault: &Fault,
@@ -401,13 +259,13 @@ impl Environment {
         let of_several = |group: &&BTreeSet<String>| group.len() > 1 && group.contains(gone);
         match self.losable.iter().find(of_several) {
             Some(group) if !group.iter().any(|host| host != gone && is_there(host)) => {
-                Err(format!("one of {} may be gone, but no other one is there", listed(group)))
+                Err(format!("one of {} may fail permanently, but no other exists", listed(group)))
             }
             _ => Ok(()),
         }
     }
 
-    /// Leaves out what would take away for good another host than the first of its kind that is gone.
+    /// Keeps permanent failures for only the first affected host of each group.
     pub(crate) fn spare_the_last(&self, faults: &mut Vec<PlannedFault>) {
         for group in &self.losable {
             let of_group = |planned: &PlannedFault| {
@@ -449,29 +307,29 @@ impl fmt::Display for Promise {
             kinds.iter().map(|kind| kind.name()).collect::<Vec<_>>().join(", ")
         };
         match self {
-            Self::Only(kinds) => write!(f, "nothing goes wrong but {}", names(kinds)),
-            Self::Without(kinds) => write!(f, "there is no {}", names(kinds)),
+            Self::Only(kinds) => write!(f, "faults are limited to {}", names(kinds)),
+            Self::Without(kinds) => write!(f, "faults exclude {}", names(kinds)),
             Self::Never { hosts, meaning, .. } => write!(f, "{} {meaning}", listed(hosts)),
-            Self::NeverApart(one, other) => write!(f, "{one} and {other} are never cut off"),
-            Self::DriftPpmMax(ppm) => write!(f, "clocks drift by {ppm} ppm at most"),
-            Self::StepUsMax(us) => write!(f, "clocks are set by {} at most", Microseconds(*us)),
+            Self::NeverApart(one, other) => write!(f, "{one} and {other} are never partitioned"),
+            Self::DriftPpmMax(ppm) => write!(f, "clocks drift by at most {ppm} ppm"),
+            Self::StepUsMax(us) => write!(f, "clocks step by at most {}", Microseconds(*us)),
         }
     }
 }
 
 impl fmt::Display for Environment {
-    /// What is promised, in one line.
+    /// Lists the assumptions on one line.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut said: Vec<_> = self.promises.iter().map(ToString::to_string).collect();
         if self.restorable.is_empty() {
-            said.push("no disk loses what it has synced".into());
+            said.push("synced data is durable".into());
         }
         match &self.losable[..] {
-            [] => said.push("everybody comes back".into()),
+            [] => said.push("every failed host recovers".into()),
             groups => said.extend(
                 groups
                     .iter()
-                    .map(|group| format!("of {} one at most is gone for good", listed(group))),
+                    .map(|group| format!("at most one of {} fails permanently", listed(group))),
             ),
         }
         f.write_str(&said.join("; "))
@@ -495,7 +353,7 @@ mod tests {
         Fault::Gone(GoneFault::Crash { host: host.into() })
     }
 
-    /// Each promise with a fault that breaks it and one that nearly does.
+    /// Each assumption, with a fault that violates it and a near miss.
     #[test]
     fn a_promise_is_broken_by_what_it_is_about_and_by_nothing_else() {
         let cut =
@@ -547,5 +405,26 @@ mod tests {
         assert!(promise.contains("only one of a, b"), "{promise}");
         environment.spare_the_last(&mut faults);
         assert_eq!(faults, [planned(gone("b")), planned(crash("a"))]);
+    }
+
+    #[test]
+    fn a_reliable_disk_never_fills() {
+        use crate::fault::{DiskFault, Fault, PlannedFault, Trigger};
+        use crate::system::Environment;
+
+        let full = DiskFault::Fill { host: "till".into(), free_bytes: 0, for_us: 1_000 };
+        let full = [PlannedFault { trigger: Trigger::At { at_us: 0 }, fault: Fault::Disk(full) }];
+        assert!(Environment::default().admits(&full).is_ok());
+        assert!(Environment::default().disk_never_fails("till").admits(&full).is_err());
+    }
+
+    #[test]
+    fn restores_are_opt_in() {
+        use crate::{fault::FaultKind, system::Environment};
+
+        // A backup of last night has none of today's sales: that is only tried if somebody says so.
+        let environment = Environment::default();
+        assert!(!environment.has(FaultKind::Restore));
+        assert!(environment.may_be_restored("till").has(FaultKind::Restore));
     }
 }

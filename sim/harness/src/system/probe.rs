@@ -1,7 +1,7 @@
-//! Which variants an enum in a work has, so that a failing run can be shrunk to an earlier one.
+//! Discovery of a workload's enum variants, for shrinking.
 //!
-//! Plain data does not tell. But whoever reads a variant that does not exist has to say which ones do:
-//! a word is replaced by one that nobody has, and the error is asked.
+//! Serialised data does not list them, but serde's unknown-variant error does. The probe
+//! substitutes an invalid name and reads that error.
 
 use std::fmt;
 
@@ -10,11 +10,10 @@ use serde::de::{DeserializeOwned, Deserializer, IntoDeserializer, Visitor};
 use serde::forward_to_deserialize_any;
 use serde_json::Value;
 
-/// A word that is no variant of anything.
+/// A name that no variant has.
 const NO_VARIANT: &str = "\u{0}";
 
-/// The variants that could stand at a place of a work, in their order; none if it is no enum's.
-/// `pointer` is a JSON pointer to a text.
+/// The variants of the enum at a JSON pointer, in order. Empty if the string there is not an enum.
 pub(super) fn variants<W: DeserializeOwned>(
     work: &Value,
     pointer: &str,
@@ -28,7 +27,7 @@ pub(super) fn variants<W: DeserializeOwned>(
     }
 }
 
-/// Why something was not read: these variants would have been.
+/// A deserialisation error that carries the expected variants.
 #[derive(Debug)]
 struct Refused(&'static [&'static str]);
 

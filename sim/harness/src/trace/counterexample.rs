@@ -1,4 +1,4 @@
-//! A counterexample of the checker becomes a trace: it has steps instead of times.
+//! Conversion of model checker counterexamples to traces.
 
 use holdover_model::check::{Counterexample, Happening, Post};
 use holdover_model::design::Design;
@@ -7,17 +7,18 @@ use holdover_model::invariant::{Monitor, Violation};
 use holdover_model::role::Signal;
 use serde_json::Value;
 
-use super::event::{Event, Intents};
+use super::event::Event;
+use super::identity::Intents;
 use super::run::explanation;
 use super::tenure::tenures;
 use super::{Clock, Effect, Fate, FaultSpan, Found, Message, Place, Trace, VERSION};
 use crate::evidence::Evidence;
 use crate::rule::fewest;
 
-/// Who lets time pass.
+/// The pseudo-host that advances time.
 const CLOCK: &str = "clock";
 
-/// What happens at a step, one after the other.
+/// The phases of a step, in order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Phase {
     Arrives,
@@ -27,18 +28,7 @@ enum Phase {
 }
 
 impl Trace {
-    /// A counterexample that the checker has found for a design. It goes by steps and not by time.
-    ///
-    /// ```
-    /// use holdover::trace::{Clock, Trace};
-    /// use holdover_model::check::{Options, bounds::portfolio, check};
-    /// use holdover_model::design::Design;
-    ///
-    /// let design = Design::named("highest-seen").unwrap();
-    /// let found = check(&design, &portfolio(&design), Options::default()).counterexample.unwrap();
-    /// let trace = Trace::of_counterexample(&design, &found);
-    /// assert_eq!((trace.clock, trace.end.at), (Clock::Steps, found.steps.len() as u64));
-    /// ```
+    /// Converts a model checker counterexample. Time is counted in steps.
     pub fn of_counterexample(design: &Design, counterexample: &Counterexample) -> Self {
         let Counterexample { steps, violation, repeats_from, .. } = counterexample;
         let posts = posts(counterexample);
@@ -87,7 +77,7 @@ impl Trace {
         let found = found(design, violation, &known, end);
         let mut explanation = explanation(Some(&found));
         if let Some(first) = repeats_from {
-            explanation.push(format!("From step {} on it goes round for ever.", first + 1));
+            explanation.push(format!("The steps from {} onwards repeat forever.", first + 1));
         }
         Self {
             version: VERSION,
@@ -104,7 +94,7 @@ impl Trace {
             found: Some(found),
             explanation,
             told: vec![format!(
-                "the shortest counterexample that an exhaustive search has found: {} steps",
+                "shortest counterexample found by exhaustive search: {} steps",
                 steps.len()
             )],
             plan: None,
@@ -112,7 +102,7 @@ impl Trace {
     }
 }
 
-/// Every message that a counterexample tells of, once.
+/// The distinct messages of a counterexample.
 fn posts(counterexample: &Counterexample) -> Vec<&Post> {
     let mut posts: Vec<&Post> = Vec::new();
     let of_steps = counterexample.steps.iter().filter_map(|step| match &step.happening {
@@ -127,14 +117,14 @@ fn posts(counterexample: &Counterexample) -> Vec<&Post> {
     posts
 }
 
-/// An event, when it was told, and its place among all events of the trace.
+/// An event with its position and its index in the trace's events.
 type Told<'a> = (Place, &'a Known, usize);
 
 fn found(design: &Design, violation: &Violation, known: &[Told<'_>], place: Place) -> Found {
     let is_enough = |places: &[usize]| {
         let mut monitor = Monitor::new(design.guarantee);
         let seen = places.iter().try_for_each(|place| monitor.observe(known[*place].1));
-        // Of a run that goes round for ever more is said than the monitor knows.
+        // The explanation of a livelock has more detail than the monitor's.
         seen.and_then(|()| monitor.finish()).is_err_and(|again| {
             again.invariant == violation.invariant
                 && violation.explanation.starts_with(&again.explanation)
@@ -183,7 +173,7 @@ fn messages(counterexample: &Counterexample, posts: &[&Post], order: &Order) -> 
     messages
 }
 
-/// All that happens, in order.
+/// All positions, sorted.
 struct Order(Vec<(usize, Phase)>);
 
 impl Order {
@@ -208,7 +198,7 @@ impl Order {
     }
 }
 
-/// Those who say, send or suffer something, in the order in which they do.
+/// The hosts involved, in order of appearance.
 fn hosts(events: &[Event], messages: &[Message], faults: &[FaultSpan]) -> Vec<String> {
     let of_events = events.iter().map(|event| (event.place, &event.host));
     let of_messages = messages

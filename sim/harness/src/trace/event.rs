@@ -1,49 +1,32 @@
-//! What hosts said: events of any type, with their fields as data.
+//! Events in a trace, with their fields as JSON.
 
-use std::collections::BTreeMap;
-
-use holdover_events::event::Event as Known;
-use holdover_events::intent::IntentHash;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Place, identity};
+use super::Place;
+use super::identity::{self, Intents};
 use crate::evidence::Evidence;
 
-/// One event.
-///
-/// ```
-/// # #[derive(Debug, serde::Serialize)] struct Charged { order_id: &'static str, cents: u64 }
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async {
-/// #         holdover::emit(Charged { order_id: "order-7", cents: 300 });
-/// #     });
-/// # });
-/// # let plan = holdover::search::quiet(().into());
-/// let event = &holdover::trace::Trace::of(&shop.into(), &plan)?.events[0];
-/// assert_eq!((event.kind.as_str(), &event.fields["cents"]), ("charged", &300.into()));
-/// assert_eq!(event.operations, ["order-7"]);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// An emitted event.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Event {
-    /// When.
+    /// The position in the trace.
     pub place: Place,
-    /// Who said it.
+    /// The host that emitted it.
     pub host: String,
-    /// What kind of event: the name that plans have for it.
+    /// The kind of event, as named in plans.
     pub kind: String,
-    /// The event in words; of a type of one's own, as it is shown for debugging.
+    /// The description; the `Debug` output for a custom type.
     pub text: String,
-    /// Its fields; nothing if it cannot be written as data.
+    /// The fields; null if the event cannot be serialised.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     pub fields: Value,
-    /// The operations that it is about, the first above all. Of a type of one's own: what stands in fields
-    /// that are called `id` or `key`, or end so.
+    /// The operations involved, the main one first. For a custom type, the values of fields whose
+    /// names end in `id` or `key`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub operations: Vec<String>,
-    /// Whether it is about the same thing as what was found.
+    /// Whether the event is relevant to the finding.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_concerned: bool,
 }
@@ -61,7 +44,7 @@ impl Event {
     }
 }
 
-/// The fields of an event without the name of the variant that they stand in.
+/// Unwraps an event's fields from its enum variant.
 fn fields(data: Value) -> Value {
     match data {
         Value::Object(fields) if fields.len() == 1 => {
@@ -73,32 +56,24 @@ fn fields(data: Value) -> Value {
     }
 }
 
-/// Which operations stand for an intent: what asks for an effect does not know the operation's id yet.
-#[derive(Default)]
-pub(super) struct Intents(BTreeMap<IntentHash, Vec<String>>);
-
-impl Intents {
-    pub(super) fn of<'a>(events: impl Iterator<Item = &'a Known>) -> Self {
-        let mut intents: BTreeMap<_, Vec<String>> = BTreeMap::new();
-        for event in events {
-            if let (Some(hash), Some(id)) = (event.intent_hash(), event.operation_id()) {
-                let operations = intents.entry(hash).or_default();
-                if !operations.iter().any(|known| known == id.as_str()) {
-                    operations.push(id.as_str().to_owned());
-                }
-            }
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_custom_event_has_fields_and_operations() -> Result<(), crate::plan::PlanError> {
+        #[derive(Debug, serde::Serialize)]
+        struct Charged {
+            order_id: &'static str,
+            cents: u64,
         }
-        Self(intents)
-    }
-
-    fn operations(&self, event: &Known) -> Vec<String> {
-        if let Some(id) = event.operation_id() {
-            return vec![id.as_str().to_owned()];
-        }
-        event.intent_hash().and_then(|hash| self.0.get(&hash)).cloned().unwrap_or_default()
-    }
-
-    pub(super) fn iter(&self) -> impl Iterator<Item = (&IntentHash, &Vec<String>)> {
-        self.0.iter()
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async {
+                holdover_engine::emit(Charged { order_id: "order-7", cents: 300 });
+            });
+        });
+        let plan = crate::search::quiet(().into());
+        let event = &crate::trace::Trace::of(&shop.into(), &plan)?.events[0];
+        assert_eq!((event.kind.as_str(), &event.fields["cents"]), ("charged", &300.into()));
+        assert_eq!(event.operations, ["order-7"]);
+        Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! What went wrong, and for how long: the faults of the plan as spans of time on the hosts that they strike.
+//! Faults as spans of time on the affected hosts.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,63 +6,44 @@ use super::Place;
 use super::journal::Note;
 use crate::fault::{DiskFault, Fault, GoneFault};
 
-/// One fault, from when to when it was on.
-///
-/// ```
-/// use holdover::fault::{Fault, PlannedFault, Trigger};
-/// use holdover::trace::{Effect, Trace};
-///
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || holdover::time::sleep(std::time::Duration::from_millis(10)));
-/// # });
-/// # let mut plan = holdover::search::quiet(().into());
-/// let fault = Fault::Freeze { host: "buyer".into(), for_us: 90_000 };
-/// plan.faults.push(PlannedFault { trigger: Trigger::At { at_us: 5_000 }, fault });
-/// let span = &Trace::of(&shop.into(), &plan)?.faults[0];
-/// assert_eq!((span.effect, span.text.as_str()), (Effect::Frozen, "freeze buyer for 90 ms"));
-/// assert_eq!((span.begins.at, span.ends.unwrap().at), (5_000_000, 95_000_000));
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// A fault and the period in which it was active.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FaultSpan {
-    /// What it does to whom it strikes.
+    /// The effect on the hosts.
     pub effect: Effect,
-    /// Whom it strikes.
+    /// The affected hosts.
     pub hosts: Vec<String>,
-    /// The fault in words.
+    /// The description of the fault.
     pub text: String,
-    /// From when on.
+    /// The start.
     pub begins: Place,
-    /// Until when; `None` if it was on to the end of the run. What strikes one message only is over at once.
+    /// The end; `None` if the fault outlasted the run. A fault on a single message ends
+    /// immediately.
     pub ends: Option<Place>,
 }
 
-/// What a fault does to a host.
-///
-/// ```
-/// assert_eq!(serde_json::to_value(holdover::trace::Effect::CutOff).unwrap(), "cut-off");
-/// ```
+/// The effect of a fault on a host.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Effect {
-    /// Its process stands still.
+    /// The process is paused.
     Frozen,
-    /// One of its tasks stands still.
+    /// One task is paused.
     Stalled,
-    /// Its process has to wait for the processor.
+    /// The process is starved of CPU time.
     Throttled,
-    /// It is without power.
+    /// The host has crashed.
     Down,
-    /// Some or all others cannot hear it, or it cannot hear them.
+    /// The host is partitioned from some or all others, in one or both directions.
     CutOff,
-    /// Its clock is wrong.
+    /// The clock is skewed.
     ClockOff,
-    /// Its disk fails, is full or slow.
+    /// The disk is failing, full or slow.
     DiskFailing,
-    /// What it sends or receives is slow, lost, doubled or out of order.
+    /// Packets are delayed, lost, duplicated or reordered.
     BadLink,
-    /// One message, or one connection, is struck.
+    /// One message or connection is affected.
     Message,
 }
 
@@ -99,7 +80,7 @@ impl Effect {
     }
 }
 
-/// A span, and the fault that it is of; `None` if a machine is down because of an earlier one.
+/// A span and its fault; `None` if the host is down because of an earlier fault.
 pub(super) struct Strike {
     pub(super) fault: Option<Fault>,
     pub(super) span: FaultSpan,
@@ -119,12 +100,12 @@ impl Strike {
         self.span.ends.is_none() && self.span.effect == effect && self.span.hosts == [host]
     }
 
-    /// Whether it was on then.
+    /// Whether the fault was active at this time.
     pub(super) fn covers(&self, at: u64) -> bool {
         self.span.begins.at <= at && self.span.ends.is_none_or(|ends| at < ends.at)
     }
 
-    /// Whether it keeps what one host sends from another.
+    /// Whether the fault blocks traffic in this direction.
     pub(super) fn stops(&self, from: &str, to: &str) -> bool {
         match &self.fault {
             Some(Fault::PartitionOneWay { from: a, to: b, .. }) => {
@@ -136,7 +117,7 @@ impl Strike {
     }
 }
 
-/// Whom a fault strikes: of a partition the smaller part, or who is not heard, because that is who is cut off.
+/// The hosts to mark: the smaller side of a partition, or the blocked sender.
 fn whom(fault: &Fault) -> Vec<&str> {
     match fault {
         Fault::Partition { a, b, .. } => {
@@ -152,10 +133,10 @@ fn whom(fault: &Fault) -> Vec<&str> {
     }
 }
 
-/// The faults of a run, from what was noted of it.
+/// Derives the fault spans from a run's notes.
 pub(super) fn strikes(notes: &[(Place, Note)]) -> Vec<Strike> {
     let mut strikes: Vec<Strike> = Vec::new();
-    // Stalls that wait for a task to come by.
+    // Stalls whose point no task has reached yet.
     let mut waiting: Vec<&Fault> = Vec::new();
     for (place, note) in notes {
         let place = *place;
@@ -167,7 +148,7 @@ pub(super) fn strikes(notes: &[(Place, Note)]) -> Vec<Strike> {
         match note {
             Note::Struck(fault) if Effect::of(fault) == Effect::Stalled => waiting.push(fault),
             Note::Struck(fault) if Effect::of(fault) == Effect::Down => {
-                // It is seen to go down before it is said why.
+                // The host is observed going down before the fault is reported.
                 let host = fault.hosts()[0];
                 let down =
                     strikes.iter_mut().rev().find(|strike| strike.is_open(Effect::Down, host));
@@ -210,4 +191,24 @@ pub(super) fn strikes(notes: &[(Place, Note)]) -> Vec<Strike> {
         }
     }
     strikes
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_freeze_spans_its_duration() -> Result<(), crate::plan::PlanError> {
+        use crate::fault::{Fault, PlannedFault, Trigger};
+        use crate::trace::{Effect, Trace};
+
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || crate::time::sleep(std::time::Duration::from_millis(10)));
+        });
+        let mut plan = crate::search::quiet(().into());
+        let fault = Fault::Freeze { host: "buyer".into(), for_us: 90_000 };
+        plan.faults.push(PlannedFault { trigger: Trigger::At { at_us: 5_000 }, fault });
+        let span = &Trace::of(&shop.into(), &plan)?.faults[0];
+        assert_eq!((span.effect, span.text.as_str()), (Effect::Frozen, "freeze buyer for 90 ms"));
+        assert_eq!((span.begins.at, span.ends.unwrap().at), (5_000_000, 95_000_000));
+        Ok(())
+    }
 }

@@ -1,13 +1,13 @@
-//! The few events that the finding of a run rests on, for its picture.
+//! Selection of the events that a timeline marks as evidence.
 
 use crate::plan::Plan;
 use crate::run::Run;
 use crate::system::AnySystem;
 
-/// How many events are shown of a host that has broken something which no rule judges by events.
+/// The number of the failing host's last events to mark when a finding does not follow from events.
 const LAST: usize = 3;
 
-/// The events that the finding of a run rests on, by their places.
+/// The indices of the events that are evidence for the run's finding.
 pub(super) fn of_run(system: &AnySystem, plan: &Plan, run: &Run) -> Vec<usize> {
     let Some(finding) = &run.finding else { return Vec::new() };
     let grounds = run.grounds(system, &plan.work);

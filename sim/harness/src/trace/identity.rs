@@ -1,15 +1,15 @@
-//! Which operations something is about: what follows one of them through every hop.
+//! Detection of operation ids in events and messages, to follow an operation across hosts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use holdover_events::event::Event as Known;
+use holdover_events::intent::IntentHash;
 use serde_json::Value;
 
-use super::event::Intents;
-
-/// What is shorter is found by chance in messages that have nothing to do with it.
+/// Shorter ids would match unrelated messages by chance.
 const LENGTH_MIN: usize = 4;
 
-/// The identities that the fields of an event name.
+/// The ids in an event's fields.
 pub(super) fn named_in(fields: &Value) -> Vec<String> {
     let Value::Object(fields) = fields else { return Vec::new() };
     let is_identity = |name: &str| {
@@ -31,8 +31,37 @@ pub(super) fn named_in(fields: &Value) -> Vec<String> {
     named
 }
 
-/// Finds identities in the data of messages, whatever their format is: as text, or the hash of an intent
-/// byte by byte.
+/// The operations of each intent. A request has an intent but no operation id yet.
+#[derive(Default)]
+pub(super) struct Intents(BTreeMap<IntentHash, Vec<String>>);
+
+impl Intents {
+    pub(super) fn of<'a>(events: impl Iterator<Item = &'a Known>) -> Self {
+        let mut intents: BTreeMap<_, Vec<String>> = BTreeMap::new();
+        for event in events {
+            if let (Some(hash), Some(id)) = (event.intent_hash(), event.operation_id()) {
+                let operations = intents.entry(hash).or_default();
+                if !operations.iter().any(|known| known == id.as_str()) {
+                    operations.push(id.as_str().to_owned());
+                }
+            }
+        }
+        Self(intents)
+    }
+
+    pub(super) fn operations(&self, event: &Known) -> Vec<String> {
+        if let Some(id) = event.operation_id() {
+            return vec![id.as_str().to_owned()];
+        }
+        event.intent_hash().and_then(|hash| self.0.get(&hash)).cloned().unwrap_or_default()
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&IntentHash, &Vec<String>)> {
+        self.0.iter()
+    }
+}
+
+/// Searches message payloads of any format for textual ids and binary intent hashes.
 pub(super) struct Finder {
     known: BTreeMap<Vec<u8>, Vec<String>>,
     lengths: BTreeSet<usize>,

@@ -1,14 +1,13 @@
-//! What is noted while a run goes on, in the order in which it happens.
+//! The observations recorded during a traced run.
 
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 
-use super::log;
 use crate::fault::Fault;
 use crate::world::{Record, Sight, World};
 
-/// Something that was seen.
+/// One observation.
 #[derive(Clone)]
 #[expect(clippy::large_enum_variant, reason = "most are events")]
 pub(super) enum Note {
@@ -21,7 +20,7 @@ pub(super) enum Note {
     Up {
         host: String,
     },
-    /// A task stops at a point while its process lives on.
+    /// A task stalls at a point while its process keeps running.
     Stalls {
         host: String,
         point: String,
@@ -38,7 +37,7 @@ pub(super) enum Note {
         text: String,
         spans: Vec<String>,
     },
-    /// Code says which kind of message it is about to send.
+    /// The sender names the kind of its next message.
     Sends {
         from: String,
         to: String,
@@ -46,7 +45,7 @@ pub(super) enum Note {
     },
 }
 
-/// Notes, each with its time. It can be read also while the run hangs.
+/// Timestamped notes, readable even while the run hangs.
 #[derive(Clone, Default)]
 pub(super) struct Journal(Arc<Mutex<Vec<(u64, Note)>>>);
 
@@ -58,15 +57,14 @@ impl Journal {
                 journal.note(at_ns, what);
             }
         });
-        log::listen(self.clone());
     }
 
     pub(super) fn note(&self, at_ns: u64, what: Note) {
-        self.0.lock().expect("nobody panics while holding it").push((at_ns, what));
+        self.0.lock().expect("the lock is never poisoned").push((at_ns, what));
     }
 
     pub(super) fn notes(&self) -> Vec<(u64, Note)> {
-        std::mem::take(&mut *self.0.lock().expect("nobody panics while holding it"))
+        std::mem::take(&mut *self.0.lock().expect("the lock is never poisoned"))
     }
 }
 

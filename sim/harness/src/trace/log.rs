@@ -1,4 +1,4 @@
-//! What code on hosts logs with `tracing`, and within which spans.
+//! Capture of the hosts' `tracing` output.
 
 use std::cell::RefCell;
 use std::fmt::{self, Write as _};
@@ -14,53 +14,38 @@ use super::Place;
 use super::journal::{Journal, Note};
 use crate::world;
 
-/// A line of a log.
-///
-/// ```
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async {
-/// let _entered = tracing::info_span!("buys", what = "bread").entered();
-/// tracing::warn!(cents = 300, "that is dear");
-/// #     });
-/// # });
-/// # let trace = holdover::trace::Trace::of(&shop.into(), &holdover::search::quiet(().into()))?;
-/// # let log = &trace.logs[0];
-/// assert_eq!((log.host.as_str(), log.level.as_str()), ("buyer", "WARN"));
-/// assert_eq!(log.text, "that is dear cents=300");
-/// assert_eq!(log.spans, [r#"buys what="bread""#]);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// A log line.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Log {
-    /// When.
+    /// The position in the trace.
     pub place: Place,
-    /// On which host.
+    /// The host that logged it.
     pub host: String,
-    /// `ERROR`, `WARN` or `INFO`; what says less is left out.
+    /// `ERROR`, `WARN` or `INFO`. More verbose levels are not recorded.
     pub level: String,
     /// The message and its fields.
     pub text: String,
-    /// The spans that it stands in, the outermost first.
+    /// The enclosing spans, outermost first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub spans: Vec<String>,
 }
 
-/// Has the journal note what is logged on this thread, until it ends.
+/// Records this thread's logs in the journal until the thread ends.
 pub(super) fn listen(journal: Journal) {
     let listener = Listener { journal, spans: Mutex::default() };
-    // The thread is the run's own.
+    // The thread belongs to this run, so the subscriber is never removed.
     std::mem::forget(subscriber::set_default(listener));
 }
 
 struct Listener {
     journal: Journal,
-    /// What each span says, by its id.
+    /// The text of each span, by id.
     spans: Mutex<Vec<String>>,
 }
 
 thread_local! {
-    /// The spans in which the calling thread is.
+    /// The spans that this thread has entered.
     static ENTERED: RefCell<Vec<u64>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -72,7 +57,7 @@ impl Listener {
 
 impl Subscriber for Listener {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        // What is emitted as evidence is logged, too, and known already.
+        // Emitted events are also logged, but the trace already has them.
         let target = metadata.target();
         let is_evidence = target == "holdover" || target.starts_with("holdover::");
         *metadata.level() <= LevelFilter::INFO && !is_evidence
@@ -129,7 +114,7 @@ fn place(span: &Id) -> usize {
     usize::try_from(span.into_u64() - 1).expect("it was the length of a list")
 }
 
-/// Fields in a line: the message as it is, all others with their names.
+/// Formats the message, followed by the other fields as `name=value`.
 struct Line(String);
 
 impl Visit for Line {
@@ -138,5 +123,24 @@ impl Visit for Line {
             "message" => write!(self.0, "{value:?}"),
             name => write!(self.0, " {name}={value:?}"),
         };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_log_line_has_its_fields_and_spans() -> Result<(), crate::plan::PlanError> {
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async {
+                let _entered = tracing::info_span!("buys", what = "bread").entered();
+                tracing::warn!(cents = 300, "that is dear");
+            });
+        });
+        let trace = crate::trace::Trace::of(&shop.into(), &crate::search::quiet(().into()))?;
+        let log = &trace.logs[0];
+        assert_eq!((log.host.as_str(), log.level.as_str()), ("buyer", "WARN"));
+        assert_eq!(log.text, "that is dear cents=300");
+        assert_eq!(log.spans, [r#"buys what="bread""#]);
+        Ok(())
     }
 }

@@ -1,7 +1,7 @@
-//! What hosts sent each other, and what became of it.
+//! Reconstruction of messages and their delivery from packets.
 //!
-//! A picture is about messages, and a network about packets. So only what carries data is here: no handshakes,
-//! acknowledgements or windows. What was cut into several packets because it is long is one message.
+//! Handshakes, acknowledgements and window updates are omitted. A payload that spans several
+//! packets is one message.
 
 use std::collections::BTreeMap;
 
@@ -16,99 +16,74 @@ use crate::fault::Fault;
 use crate::run::Run;
 use crate::world::{What, nanoseconds};
 
-/// One message.
-///
-/// ```
-/// use holdover::net::UdpSocket;
-/// use holdover::trace::{Fate, Trace};
-///
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.host("shop", || async {
-/// #         let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
-/// #         while socket.recv_from(&mut [0; 8]).await.is_ok() {}
-/// #     });
-/// world.client("anna", || async {
-///     UdpSocket::bind("0.0.0.0:80").await?.send_to(b"order", "shop:80").await.map(drop)
-/// });
-/// # });
-/// # let plan = holdover::search::quiet(().into());
-/// let message = &Trace::of(&shop.into(), &plan)?.messages[0];
-/// assert_eq!((message.from.as_str(), message.to.as_str()), ("anna", "shop"));
-/// assert_eq!((message.label.as_str(), message.fate), ("order", Fate::Arrived));
-/// assert!(message.arrives[0].at > message.sent.at);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// A message between two hosts.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Message {
-    /// Who has sent it.
+    /// The sender.
     pub from: String,
-    /// To whom.
+    /// The recipient.
     pub to: String,
-    /// What it is, in a few words: the kind that its [sender says](holdover_engine::message), else how its data begin.
+    /// The [kind given by the sender](holdover_engine::message), or else the start of the payload.
     pub label: String,
     /// When it was sent.
     pub sent: Place,
     /// When it arrived: never, once, or twice.
     pub arrives: Vec<Place>,
-    /// What became of it; not written if that is [`Fate::Arrived`].
+    /// The delivery status. Omitted from JSON if it is [`Fate::Arrived`].
     #[serde(default, skip_serializing_if = "Fate::is_usual")]
     pub fate: Fate,
-    /// The fault that has made that of it, in words.
+    /// The fault that affected delivery.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
-    /// How many bytes of data it has.
+    /// The payload size.
     pub bytes: usize,
-    /// What of the beginning of its data can be read; nothing if the label says as much.
+    /// The readable start of the payload; empty if the label already shows it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub data: String,
-    /// The operations that its data name.
+    /// The operation ids found in the payload.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub operations: Vec<String>,
 }
 
-/// What became of a message.
-///
-/// ```
-/// assert_eq!(serde_json::to_value(holdover::trace::Fate::UnderWay).unwrap(), "under-way");
-/// ```
+/// The delivery status of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Fate {
-    /// It arrived in the time that the network takes.
+    /// Delivered with normal latency.
     #[default]
     Arrived,
-    /// It arrived later than that.
+    /// Delivered late.
     Late,
-    /// It had to wait until somebody was cut off or frozen no more; or it waits still, and has not arrived.
+    /// Held back by a partition or a frozen host. It may not have been delivered yet.
     Held,
-    /// It arrived twice.
+    /// Delivered twice.
     Doubled,
-    /// It never arrived.
+    /// Never delivered.
     Lost,
-    /// The run was over before it arrived.
+    /// Still in flight when the run ended.
     UnderWay,
 }
 
 impl Fate {
-    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks so")]
+    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
     fn is_usual(&self) -> bool {
         *self == Self::Arrived
     }
 }
 
-/// How many letters of the data are kept.
+/// The most payload characters kept.
 const DATA: usize = 120;
 
-/// How many letters a label has.
+/// The most characters in a label.
 const LABEL: usize = 48;
 
-/// How many bytes are in a packet that is full, so that the next one may go on with the same message.
+/// The payload size of a full packet, after which the next packet may continue the message.
 const FULL: usize = 1_460;
 
-/// What is known of a message before the times of a run are in order.
+/// A message whose positions in the trace are not yet assigned.
 pub(super) struct Draft {
-    /// The place of its note.
+    /// The index of its note.
     pub(super) note: usize,
     pub(super) sent_ns: u64,
     pub(super) arrives_ns: Vec<u64>,
@@ -116,19 +91,19 @@ pub(super) struct Draft {
     to: String,
     label: Option<String>,
     data: Bytes,
-    /// All of it, if that is more than one packet has.
+    /// The total size over all its packets.
     bytes: usize,
     is_datagram: bool,
-    /// The fault for which it was never sent, or once more.
+    /// The fault that dropped or redelivered it.
     cause: Option<Fault>,
 }
 
-/// The messages of a run, from what was noted when they left and from the packets that have arrived.
+/// Matches the payloads sent with the packets delivered.
 pub(super) fn drafts(notes: &[(u64, Note)], run: &Run) -> Vec<Draft> {
     let mut arrivals: BTreeMap<(&str, &str, *const u8, usize), Vec<u64>> = BTreeMap::new();
     for moment in &run.trace {
         if let (What::Packet { to, payload, .. }, Some(from)) = (&moment.what, &moment.host) {
-            // What arrives is the very data that have left, and not just the same.
+            // Match by buffer address, because different messages can have equal contents.
             let which = (&**from, &**to, payload.as_ptr(), payload.len());
             arrivals.entry(which).or_default().push(nanoseconds(moment.at));
         }
@@ -165,8 +140,8 @@ pub(super) fn drafts(notes: &[(u64, Note)], run: &Run) -> Vec<Draft> {
     drafts
 }
 
-/// Gives messages the names that their senders have for them. What was about to be sent and has not left is
-/// one that a fault has lost, if there was one for it.
+/// Labels messages with the kinds given by their senders. A message that was announced but never
+/// left counts as lost if a fault targeted it.
 fn name(drafts: &mut Vec<Draft>, notes: &[(u64, Note)]) {
     let mut unsent = Vec::new();
     let mut faults: Vec<&Fault> = Vec::new();
@@ -182,7 +157,7 @@ fn name(drafts: &mut Vec<Draft>, notes: &[(u64, Note)]) {
                     draft.label = Some(kind.clone());
                     continue;
                 }
-                // What is written at one instant can leave together.
+                // Writes at the same instant can share a packet.
                 let together = drafts.iter_mut().rfind(|draft| {
                     draft.sent_ns == *at_ns
                         && draft.note > note
@@ -217,7 +192,7 @@ fn name(drafts: &mut Vec<Draft>, notes: &[(u64, Note)]) {
             });
             continue;
         }
-        // It has waited for its connection, if it is the next that leaves.
+        // Otherwise it waited for its connection and is the next to leave.
         let next = drafts
             .iter_mut()
             .find(|draft| draft.note > note && (&draft.from, &draft.to) == (from, to));
@@ -225,7 +200,7 @@ fn name(drafts: &mut Vec<Draft>, notes: &[(u64, Note)]) {
             next.label = Some(kind.clone());
         }
     }
-    // What is delivered again is sent again by its sender, who does not name it a second time.
+    // A redelivered message is not announced a second time.
     for fault in faults {
         let Fault::Redeliver { from, to, kind, .. } = fault else { continue };
         let is_named = |draft: &Draft| {
@@ -241,14 +216,14 @@ fn name(drafts: &mut Vec<Draft>, notes: &[(u64, Note)]) {
                 again.label = Some(kind.clone());
                 again.cause = Some(fault.clone());
             }
-            // Both have waited for their connection, and have left together.
+            // Both copies waited for the connection and left together.
             None => drafts[first].cause = Some(fault.clone()),
         }
     }
     drafts.append(&mut lost);
 }
 
-/// What messages are held against to say what became of them.
+/// The context needed to determine a message's delivery status.
 pub(super) struct Circumstances<'a> {
     pub(super) strikes: &'a [Strike],
     pub(super) latency_ns_max: u64,
@@ -257,14 +232,14 @@ pub(super) struct Circumstances<'a> {
 }
 
 impl Circumstances<'_> {
-    /// The message that a draft becomes, with its places.
+    /// Completes a draft with its positions and delivery status.
     pub(super) fn message(&self, draft: Draft, sent: Place, arrives: &[Place]) -> Message {
         let (fate, cause) = self.fate(&draft);
         let has_arrived = !matches!(fate, Fate::Lost | Fate::UnderWay);
         let in_time = arrives.iter().filter(|place| has_arrived && place.at <= self.ends_ns);
         let in_time: Vec<_> = in_time.copied().collect();
         let first = in_time.len().saturating_sub(if fate == Fate::Doubled { 2 } else { 1 });
-        // Pieces of text in something else say less than the name that its sender has for it.
+        // The sender's label is more useful than text fragments of a binary payload.
         let is_named = draft.label.is_some() && !is_text(&draft.data);
         let data = if is_named { String::new() } else { readable(&draft.data) };
         let label = draft.label.unwrap_or_else(|| label(&data));
@@ -329,7 +304,7 @@ impl Circumstances<'_> {
         (if last_ns > self.ends_ns { Fate::UnderWay } else { Fate::Arrived }, None)
     }
 
-    /// The last fault of a sort that had struck the way of a message when it was sent.
+    /// The last matching fault on the message's route when it was sent.
     fn struck_by(&self, draft: &Draft, is_it: impl Fn(&Fault) -> bool) -> Option<String> {
         let is_on_its_way = |strike: &&Strike| {
             let hosts = &strike.span.hosts;
@@ -364,7 +339,7 @@ fn is_text(data: &[u8]) -> bool {
     std::str::from_utf8(data).is_ok_and(|text| !text.contains(is_odd))
 }
 
-/// What of some data can be read: all if it is text, else the longer pieces of text in it.
+/// The payload if it is text, or else its longer text fragments.
 fn readable(data: &[u8]) -> String {
     if is_text(data) {
         return String::from_utf8_lossy(data).trim().to_owned();
@@ -375,7 +350,7 @@ fn readable(data: &[u8]) -> String {
     pieces.join(" \u{b7} ")
 }
 
-/// What a message is called that nobody has named: of HTTP what is asked for, or the answer.
+/// The label of an unnamed message. For HTTP, the request line or the status.
 fn label(data: &str) -> String {
     let first = data.lines().next().unwrap_or_default();
     let answer = first.strip_prefix("HTTP/1.1 ").or_else(|| first.strip_prefix("HTTP/1.0 "));
@@ -403,5 +378,27 @@ mod tests {
             "worker-A \u{b7} seat 7"
         );
         assert_eq!(readable("für Anna\n".as_bytes()), "für Anna");
+    }
+
+    #[test]
+    fn a_datagram_is_one_message() -> Result<(), crate::plan::PlanError> {
+        use crate::trace::{Fate, Trace};
+        use holdover_engine::net::UdpSocket;
+
+        let shop = crate::system("shop", |world| {
+            world.host("shop", || async {
+                let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
+                while socket.recv_from(&mut [0; 8]).await.is_ok() {}
+            });
+            world.client("anna", || async {
+                UdpSocket::bind("0.0.0.0:80").await?.send_to(b"order", "shop:80").await.map(drop)
+            });
+        });
+        let plan = crate::search::quiet(().into());
+        let message = &Trace::of(&shop.into(), &plan)?.messages[0];
+        assert_eq!((message.from.as_str(), message.to.as_str()), ("anna", "shop"));
+        assert_eq!((message.label.as_str(), message.fate), ("order", Fate::Arrived));
+        assert!(message.arrives[0].at > message.sent.at);
+        Ok(())
     }
 }

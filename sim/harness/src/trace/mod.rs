@@ -1,9 +1,8 @@
-//! One run as data: everything that a picture of it needs, whoever draws it.
+//! A serialisable record of one run, for timelines and external tools.
 //!
-//! A trace has the hosts, what they said, what they sent each other and what became of it, which faults
-//! were on from when to when, who held what, and what was found, with the few events that it rests on.
-//! It is written as JSON of a documented format (`docs/trace.md`) and read back. The timeline that
-//! [`report::html`](crate::report::html) writes knows nothing else.
+//! A trace holds the hosts, events, messages, faults and leases of a run, and its finding with the
+//! evidence. `docs/trace.md` documents the JSON format. The [HTML timeline](crate::report::html) is
+//! drawn from a trace alone.
 //!
 //! ```
 //! use holdover::trace::Trace;
@@ -42,94 +41,65 @@ pub use log::Log;
 pub use message::{Fate, Message};
 pub use tenure::{Tenure, TenureKind};
 
-/// The version of the format: the one that is written, and the only one that is read.
-///
-/// ```
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// # let plan = holdover::search::quiet(().into());
-/// # let trace = holdover::trace::Trace::of(&shop.into(), &plan).unwrap();
-/// assert!(trace.to_json().starts_with(r#"{"holdover_trace":1,"#));
-/// ```
+/// The trace format version that this crate reads and writes.
 pub const VERSION: u32 = 1;
 
-/// One run, or one counterexample of the checker. See the [module](self).
-///
-/// ```
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::emit("paid") });
-/// # });
-/// # let plan = holdover::search::quiet(().into());
-/// let trace = holdover::trace::Trace::of(&shop.into(), &plan)?;
-/// assert_eq!((trace.hosts[0].as_str(), trace.events[0].text.as_str()), ("buyer", "\"paid\""));
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// A record of one run or one model checker counterexample.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Trace {
     /// The version of the format: [`VERSION`].
     #[serde(rename = "holdover_trace")]
     pub version: u32,
-    /// The version of holdover that has written it.
+    /// The holdover version that wrote the trace.
     pub written_by: String,
     /// The system, or the design that was checked.
     pub system: String,
-    /// In what times are counted.
+    /// The unit of time.
     pub clock: Clock,
-    /// When it was over.
+    /// The end of the run.
     pub end: Place,
-    /// Who took part, in the order in which the system names them.
+    /// The hosts, in the order in which the system adds them.
     pub hosts: Vec<String>,
-    /// What they said, in order.
+    /// The emitted events, in order.
     pub events: Vec<Event>,
-    /// What they sent each other, in the order in which it was sent.
+    /// The messages, in the order sent.
     pub messages: Vec<Message>,
-    /// What their code has logged, in order.
+    /// The `tracing` output, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub logs: Vec<Log>,
-    /// What went wrong, and for how long.
+    /// The injected faults and their durations.
     pub faults: Vec<FaultSpan>,
-    /// Who held which resource, and whom its destination admitted.
+    /// The leases and fences.
     pub tenures: Vec<Tenure>,
-    /// What was found; nothing if all held.
+    /// The finding, if the run failed.
     pub found: Option<Found>,
-    /// What happened and why it is wrong, in sentences.
+    /// The explanation of the failure, one sentence per element.
     pub explanation: Vec<String>,
-    /// The plan in words, a line each.
+    /// The description of the plan, one line per element.
     pub told: Vec<String>,
-    /// The plan, if it was a run.
+    /// The plan, if the trace is of a simulated run.
     pub plan: Option<Plan>,
 }
 
-/// In what the times of a trace are counted.
-///
-/// ```
-/// assert_eq!(serde_json::to_value(holdover::trace::Clock::Steps).unwrap(), "steps");
-/// ```
+/// The unit of time in a trace.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Clock {
-    /// In nanoseconds of simulated time since the start of a run.
+    /// Nanoseconds of simulated time since the start of the run.
     Nanoseconds,
-    /// In steps of a counterexample, which has no other time.
+    /// Steps of a counterexample.
     Steps,
 }
 
-/// When something was: its time, and its place among all that the trace tells of, because much happens at
-/// one instant. It is written as a list of the two.
-///
-/// ```
-/// use holdover::trace::Place;
-///
-/// let (asked, answered) = (Place { at: 5_000_000, order: 7 }, Place { at: 5_000_000, order: 8 });
-/// assert!(asked < answered);
-/// assert_eq!(serde_json::to_string(&asked).unwrap(), "[5000000,7]");
-/// ```
+/// A position in a trace: a time, and an index that orders entries with the same time. Serialised
+/// as `[at, order]`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
 #[serde(from = "(u64, u64)", into = "(u64, u64)")]
 pub struct Place {
     /// The time.
     pub at: u64,
-    /// How much of what the trace tells of was before.
+    /// The number of earlier entries in the trace.
     pub order: u64,
 }
 
@@ -145,117 +115,130 @@ impl From<Place> for (u64, u64) {
     }
 }
 
-/// What was found wrong.
-///
-/// ```
-/// # use holdover::rule::{Rule, holds};
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {
-/// #     for cents in [300, 100, 300] { holdover::emit(cents) }
-/// # }));
-/// let once = || {
-///     Rule::new("once", "Nobody pays twice.", Vec::new()).on(|seen: &mut Vec<i32>, cents: &i32| {
-///         let is_new = !seen.contains(cents);
-///         seen.push(*cents);
-///         holds(is_new, || format!("{cents} were paid again"))
-///     })
-/// };
-/// # let shop = shop.rule(once);
-/// # let plan = holdover::search::quiet(().into());
-/// // The buyer pays 300, then 100, then 300 again.
-/// let found = holdover::trace::Trace::of(&shop.into(), &plan)?.found.unwrap();
-/// assert_eq!(found.statement.as_deref(), Some("Nobody pays twice."));
-/// assert_eq!(found.rests_on, [0, 2]);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// The finding of a trace.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Found {
-    /// The name of the rule that is broken, or what else it was: a panic, a host that hangs.
+    /// The name of the broken rule or built-in check.
     pub rule: String,
-    /// What the rule says has to hold, if it says so.
+    /// The rule's statement, if it has one.
     pub statement: Option<String>,
-    /// What happened, in one sentence.
+    /// A one-sentence description.
     pub explanation: String,
-    /// The host that is to blame, where one is.
+    /// The responsible host, if known.
     pub host: Option<String>,
-    /// When it was found.
+    /// The position of the failure.
     pub place: Place,
-    /// The events that it rests on, by their places in the list: the fewest of which the rule would still
-    /// say the same. Where no rule judges events, the last ones of the host that is to blame.
+    /// The indices of a minimal set of events that produces the violation. If it does not follow
+    /// from events, the last events of the responsible host.
     pub rests_on: Vec<usize>,
 }
 
-/// Why a text is no trace.
-///
-/// ```
-/// use holdover::trace::Trace;
-///
-/// let error = Trace::from_json("old.json", r#"{"holdover_trace": 0}"#).unwrap_err();
-/// assert_eq!(
-///     error.to_string(),
-///     "old.json: a trace of version 0, and this holdover reads version 1: write it again",
-/// );
-/// ```
+/// An error from reading a trace.
 #[derive(Debug, thiserror::Error)]
 pub enum TraceError {
-    /// It is one of another version.
+    /// The format version is not supported.
     #[error(
-        "{file}: a trace of version {version}, and this holdover reads version {VERSION}: write it again"
+        "{file}: unsupported trace version {version}, expected {VERSION}; regenerate the trace"
     )]
     Version {
-        /// Where the text came from.
+        /// The file name.
         file: String,
-        /// Its version.
+        /// The file's format version.
         version: u64,
     },
-    /// It is something else.
+    /// The text is not a valid trace.
     #[error("{file}: not a trace: {problem}")]
     Malformed {
-        /// Where the text came from.
+        /// The file name.
         file: String,
-        /// What is wrong with it, on one line.
+        /// A one-line description of the error.
         problem: String,
     },
 }
 
 impl Trace {
     /// The trace as JSON, on one line.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// # let plan = holdover::search::quiet(().into());
-    /// # let trace = holdover::trace::Trace::of(&shop.into(), &plan).unwrap();
-    /// let data: serde_json::Value = serde_json::from_str(&trace.to_json())?;
-    /// assert_eq!(data["hosts"], serde_json::json!(["buyer"]));
-    /// # Ok::<(), serde_json::Error>(())
-    /// ```
     pub fn to_json(&self) -> String {
         serde_json::to_string(self).expect("a trace is plain data with names as keys")
     }
 
-    /// Reads a trace from the text of a file of this name.
-    ///
-    /// ```
-    /// # use holdover::trace::Trace;
-    /// let error = Trace::from_json("notes.json", "[]").unwrap_err();
-    /// assert_eq!(error.to_string(), "notes.json: not a trace: there is no field `holdover_trace`");
-    /// ```
+    /// Parses a trace. `file` labels errors.
     ///
     /// # Errors
     ///
-    /// When it is none, or one of another version.
+    /// Fails if the text is malformed or has another format version.
     pub fn from_json(file: &str, text: &str) -> Result<Self, TraceError> {
         let malformed = |problem: String| TraceError::Malformed { file: file.to_owned(), problem };
         let data: Value =
             serde_json::from_str(text).map_err(|error| malformed(error.to_string()))?;
         let version = data.get("holdover_trace").and_then(Value::as_u64);
         match version {
-            None => Err(malformed("there is no field `holdover_trace`".into())),
+            None => Err(malformed("missing field `holdover_trace`".into())),
             Some(version) if version != u64::from(VERSION) => {
                 Err(TraceError::Version { file: file.to_owned(), version })
             }
-            // Read from the text once more, so that the error names its line.
+            // Parse the text again, so that an error has a line number.
             Some(_) => serde_json::from_str(text).map_err(|error| malformed(error.to_string())),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_place_is_written_as_a_pair() {
+        use crate::trace::Place;
+
+        let (asked, answered) =
+            (Place { at: 5_000_000, order: 7 }, Place { at: 5_000_000, order: 8 });
+        assert!(asked < answered);
+        assert_eq!(serde_json::to_string(&asked).unwrap(), "[5000000,7]");
+    }
+
+    #[test]
+    fn a_finding_has_its_statement_and_evidence() -> Result<(), crate::plan::PlanError> {
+        use crate::rule::{Rule, holds};
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async {
+                for cents in [300, 100, 300] {
+                    holdover_engine::emit(cents)
+                }
+            })
+        });
+        let once = || {
+            Rule::new("once", "Nobody pays twice.", Vec::new()).on(
+                |seen: &mut Vec<i32>, cents: &i32| {
+                    let is_new = !seen.contains(cents);
+                    seen.push(*cents);
+                    holds(is_new, || format!("{cents} were paid again"))
+                },
+            )
+        };
+        let shop = shop.rule(once);
+        let plan = crate::search::quiet(().into());
+        // The buyer pays 300, then 100, then 300 again.
+        let found = crate::trace::Trace::of(&shop.into(), &plan)?.found.unwrap();
+        assert_eq!(found.statement.as_deref(), Some("Nobody pays twice."));
+        assert_eq!(found.rests_on, [0, 2]);
+        Ok(())
+    }
+
+    #[test]
+    fn another_version_is_rejected() {
+        use crate::trace::Trace;
+
+        let error = Trace::from_json("old.json", r#"{"holdover_trace": 0}"#).unwrap_err();
+        assert_eq!(
+            error.to_string(),
+            "old.json: unsupported trace version 0, expected 1; regenerate the trace",
+        );
+    }
+
+    #[test]
+    fn other_json_is_rejected() {
+        use crate::trace::Trace;
+        let error = Trace::from_json("notes.json", "[]").unwrap_err();
+        assert_eq!(error.to_string(), "notes.json: not a trace: missing field `holdover_trace`");
     }
 }

@@ -1,31 +1,18 @@
-//! What a system has recorded that nobody simulated: it has an order, and no time that all of its hosts share.
+//! Traces of production logs, which have an order but no shared clock.
 
 use holdover_events::event::Event as Known;
 use holdover_events::invariant::InvariantId;
 
-use super::event::{Event, Intents};
+use super::event::Event;
+use super::identity::Intents;
 use super::run::explanation;
 use super::tenure::tenures;
 use super::{Clock, Found, Place, Trace, VERSION};
 use crate::evidence::Evidence;
 
 impl Trace {
-    /// The events on which a finding rests, each with the host that has recorded it, in their order. They go by steps and
-    /// not by time.
-    ///
-    /// ```
-    /// use holdover::trace::{Clock, Trace};
-    /// use holdover_events::event::Event;
-    /// use holdover_events::invariant::InvariantId;
-    /// use holdover_events::lease::{Epoch, Holder};
-    ///
-    /// let holder = Holder { worker: "anna".into(), epoch: Epoch(3) };
-    /// let ready = Event::TakeoverComplete { resource: "till".into(), holder };
-    /// let events = [("supervisor".to_owned(), ready)];
-    /// let trace = Trace::recorded("shop", &events, InvariantId::NoStaleEffect, "a stale write has landed");
-    /// assert_eq!((trace.clock, trace.hosts), (Clock::Steps, vec!["supervisor".to_owned()]));
-    /// assert_eq!(trace.found.unwrap().rests_on, [0]);
-    /// ```
+    /// Builds a trace from the evidence for a violation: each event with its host, in order. Time
+    /// is counted in steps.
     pub fn recorded(
         system: &str,
         events: &[(String, Known)],
@@ -70,5 +57,28 @@ impl Trace {
             told: Vec::new(),
             plan: None,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn logged_events_become_steps() {
+        use crate::trace::{Clock, Trace};
+        use holdover_events::event::Event;
+        use holdover_events::invariant::InvariantId;
+        use holdover_events::lease::{Epoch, Holder};
+
+        let holder = Holder { worker: "anna".into(), epoch: Epoch(3) };
+        let ready = Event::TakeoverComplete { resource: "till".into(), holder };
+        let events = [("supervisor".to_owned(), ready)];
+        let trace = Trace::recorded(
+            "shop",
+            &events,
+            InvariantId::NoStaleEffect,
+            "a stale write has landed",
+        );
+        assert_eq!((trace.clock, trace.hosts), (Clock::Steps, vec!["supervisor".to_owned()]));
+        assert_eq!(trace.found.unwrap().rests_on, [0]);
     }
 }

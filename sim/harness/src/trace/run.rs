@@ -1,13 +1,14 @@
-//! A run becomes a trace: it is run once more, and all that is seen of it is kept.
+//! Recording of a trace by rerunning a plan.
 
 use std::time::Duration;
 
-use super::event::{Event, Intents};
+use super::event::Event;
 use super::fault_span::strikes;
 use super::grounds;
-use super::identity::Finder;
+use super::identity::{Finder, Intents};
+
 use super::journal::{Journal, Note};
-use super::log::Log;
+use super::log::{self, Log};
 use super::message::{Circumstances, Draft, drafts};
 use super::tenure::tenures;
 use super::{Clock, Found, Place, Trace, VERSION};
@@ -17,25 +18,16 @@ use crate::system::AnySystem;
 use crate::world::{World, nanoseconds};
 
 impl Trace {
-    /// Runs a plan, and keeps all that a picture needs.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use holdover::{time::sleep, trace::Trace};
-    /// let shop = holdover::system("shop", |world| world.client("buyer", || sleep(Duration::from_millis(8))));
-    /// let trace = Trace::of(&shop.into(), &holdover::search::quiet(().into()))?;
-    /// assert_eq!((trace.found, trace.hosts), (None, vec!["buyer".to_owned()]));
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Runs a plan and records its trace.
     ///
     /// # Errors
     ///
-    /// When the system does not admit the plan, or it names a host that is not there.
+    /// Fails if the plan is invalid for the system or names an unknown host.
     pub fn of(system: &AnySystem, plan: &Plan) -> Result<Self, PlanError> {
         Self::prepared(system, plan, watchdog::HANG_AFTER, |_| ())
     }
 
-    /// The same in a world that was changed before, and with another patience for code that never awaits.
+    /// Like [`Self::of`], with a watchdog timeout and a function that prepares the world.
     pub(crate) fn prepared(
         system: &AnySystem,
         plan: &Plan,
@@ -47,6 +39,7 @@ impl Trace {
         let run = watchdog::run(system, plan, hang_after, move |world| {
             world.record_trace();
             kept.keep(world);
+            log::listen(kept);
             prepare(world);
         })?;
         Ok(Self::from_run(system, plan, &run, journal.notes()))
@@ -124,7 +117,7 @@ fn log((place, note): (Place, Note)) -> Option<Log> {
     }
 }
 
-/// Everybody who was there, but for those who were never switched on.
+/// The hosts, without those that never started.
 fn hosts(run: &Run, events: &[Event]) -> Vec<String> {
     let there = run.hosts.iter().filter(|host| !host.is_off);
     let mut hosts: Vec<_> = there.map(|host| host.name.clone()).collect();
@@ -150,16 +143,16 @@ fn found(system: &AnySystem, plan: &Plan, run: &Run, place: Place) -> Option<Fou
     })
 }
 
-/// What was found and why that is wrong.
+/// The finding and the statement of its rule.
 pub(super) fn explanation(found: Option<&Found>) -> Vec<String> {
     let Some(Found { explanation, statement, .. }) = found else { return Vec::new() };
     let end = if explanation.ends_with(['.', '!', '?']) { "" } else { "." };
-    let statement = statement.as_ref().map(|statement| format!("What has to hold: {statement}"));
+    let statement = statement.as_ref().map(|statement| format!("Rule: {statement}"));
     [format!("{explanation}{end}")].into_iter().chain(statement).collect()
 }
 
-/// Marks the events that are about what was found: of the vocabulary it is known what they are about, of all
-/// others which identities they share with those on which the finding rests.
+/// Marks the events relevant to the finding: built-in events by their subject, and others by the
+/// ids that they share with the evidence.
 fn mark_concerned(events: &mut [Event], run: &Run, found: Option<&Found>) {
     let Some(found) = found else { return };
     let subject = run.finding.as_ref().and_then(Finding::subject);
@@ -175,8 +168,8 @@ fn mark_concerned(events: &mut [Event], run: &Run, found: Option<&Found>) {
     }
 }
 
-/// The time, then what it comes after: arrivals come first at an instant, because what hosts do then follows
-/// from them; unless a message takes no time at all.
+/// A sort key. At one instant, arrivals come before the actions that they cause, unless the message
+/// has no latency.
 type Key = (u64, usize, usize);
 
 fn note_key(at_ns: u64, note: usize) -> Key {
@@ -187,7 +180,7 @@ fn arrival_key(draft: &Draft, at_ns: u64) -> Key {
     if at_ns == draft.sent_ns { (at_ns, draft.note + 1, 1) } else { (at_ns, 0, draft.note) }
 }
 
-/// All that a run is told by, in its order.
+/// All positions, sorted.
 struct Order(Vec<Key>);
 
 impl Order {

@@ -1,4 +1,4 @@
-//! Who held which resource from when to when, and whom its destination admitted.
+//! The durations of leases and fences.
 
 use holdover_events::event::Event as Known;
 use holdover_events::lease::{Epoch, Holder};
@@ -7,56 +7,35 @@ use serde::{Deserialize, Serialize};
 
 use super::Place;
 
-/// A lease, or the time for which a destination admitted somebody. Both are known from events of the
-/// built-in vocabulary.
-///
-/// ```
-/// # use holdover_events::event::Event;
-/// # use holdover_events::lease::{Epoch, Holder};
-/// # use holdover::trace::{TenureKind, Trace};
-/// # let shop = holdover::system("shop", |world| world.client("till", || async {
-/// let holder = Holder { worker: "anna".into(), epoch: Epoch(3) };
-/// let admits = Some(holder);
-/// holdover::emit(Event::FenceAdvanced { resource: "till".into(), admits, epoch: Epoch(3) });
-/// # }));
-/// # let plan = holdover::search::quiet(().into());
-/// # let tenure = &Trace::of(&shop.into(), &plan)?.tenures[0];
-/// assert_eq!((tenure.kind, tenure.holder.as_deref()), (TenureKind::Fence, Some("anna")));
-/// assert_eq!((tenure.epoch, tenure.ends), (3, None));
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// The period of a lease or a fence, derived from built-in events.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tenure {
-    /// Which of the two.
+    /// Whether this is a lease or a fence.
     pub kind: TenureKind,
-    /// What was held.
+    /// The resource.
     pub resource: String,
-    /// By whom; `None` if the destination admitted nobody.
+    /// The holder; `None` for a fence that admits no holder.
     pub holder: Option<String>,
-    /// Under which epoch.
+    /// The epoch.
     pub epoch: u64,
-    /// From when on.
+    /// The start.
     pub begins: Place,
-    /// From when on the holder knew of it: it was told that it is ready.
+    /// The completion of the takeover.
     pub ready: Option<Place>,
-    /// Until when; `None` if it was never said to be over.
+    /// The end, if an event reported one.
     pub ends: Option<Place>,
-    /// How it ended, in a word or two.
+    /// The reason why it ended.
     pub end: Option<String>,
 }
 
-/// Whose word it is.
-///
-/// ```
-/// assert_eq!(serde_json::to_value(holdover::trace::TenureKind::Lease).unwrap(), "lease");
-/// ```
+/// The kind of a [`Tenure`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum TenureKind {
-    /// The authority's: it has given a lease.
+    /// A lease granted by the authority.
     Lease,
-    /// The destination's: it admits this holder, and no other.
+    /// A fence at the destination, which admits only this holder.
     Fence,
 }
 
@@ -73,7 +52,7 @@ impl Tenure {
     }
 }
 
-/// Leases and fences, from the events in their order.
+/// Derives leases and fences from ordered events.
 pub(super) fn tenures<'a>(events: impl Iterator<Item = (Place, &'a Known)>) -> Vec<Tenure> {
     let mut tenures: Vec<Tenure> = Vec::new();
     for (place, event) in events {
@@ -121,4 +100,30 @@ pub(super) fn tenures<'a>(events: impl Iterator<Item = (Place, &'a Known)>) -> V
         }
     }
     tenures
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_fence_lasts_until_it_advances() -> Result<(), crate::plan::PlanError> {
+        use crate::trace::{TenureKind, Trace};
+        use holdover_events::event::Event;
+        use holdover_events::lease::{Epoch, Holder};
+        let shop = crate::system("shop", |world| {
+            world.client("till", || async {
+                let holder = Holder { worker: "anna".into(), epoch: Epoch(3) };
+                let admits = Some(holder);
+                holdover_engine::emit(Event::FenceAdvanced {
+                    resource: "till".into(),
+                    admits,
+                    epoch: Epoch(3),
+                });
+            })
+        });
+        let plan = crate::search::quiet(().into());
+        let tenure = &Trace::of(&shop.into(), &plan)?.tenures[0];
+        assert_eq!((tenure.kind, tenure.holder.as_deref()), (TenureKind::Fence, Some("anna")));
+        assert_eq!((tenure.epoch, tenure.ends), (3, None));
+        Ok(())
+    }
 }

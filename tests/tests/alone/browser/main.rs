@@ -1,11 +1,13 @@
-//! The timeline's page in a real browser: headless Chromium opens it, looks, and presses its keys.
+//! The HTML reports in headless Chromium.
 //!
-//! Alone in its process, because it measures how long a page takes to open. `HOLDOVER_CHROMIUM` names the
-//! browser, if none is found by its usual names. Without one these tests say so and pass.
+//! These tests have their own process because one measures load time. `HOLDOVER_CHROMIUM` names the
+//! browser if it is not on the path. Without a browser they fail if `CI` is set, and otherwise
+//! print that they were skipped.
 
 use std::env;
 use std::ffi::OsString;
 use std::fs;
+use std::io::{self, Write};
 use std::process::Command;
 use std::time::Duration;
 
@@ -22,15 +24,15 @@ use serde_json::Value;
 
 const CHECK: &str = include_str!("check.js");
 
-/// What a page is looked at with.
-const WINDOW: &str = "--window-size=1280,800";
+/// The window that every report must fit.
+const WINDOW: &str = "--window-size=1400,800";
 
 #[derive(Debug, serde::Serialize)]
 struct Sold {
     order_id: String,
 }
 
-/// A shop that sells whatever it hears, and a customer who asks again if he hears nothing.
+/// A shop that does not deduplicate orders, and a client that retries.
 fn shop(orders: u32) -> Closure {
     let shop = holdover::system("shop", move |world| {
         world.host("till", || async {
@@ -56,7 +58,7 @@ fn shop(orders: u32) -> Closure {
                 }
                 emit(format!("{order} is paid"));
             }
-            std::io::Result::Ok(())
+            io::Result::Ok(())
         });
         world.client("ben", || sleep(Duration::from_millis(500)));
     });
@@ -71,12 +73,12 @@ fn shop(orders: u32) -> Closure {
     })
 }
 
-/// A day on which nothing goes wrong.
+/// A plan without faults.
 fn calm() -> Plan {
     Plan { heal_at_us: 60_000_000, ..quiet(().into()) }
 }
 
-/// The last answer of the till is lost, while Ben is frozen.
+/// The till's last response is lost while Ben is frozen.
 fn bad(orders: u32) -> Plan {
     let mut plan = calm();
     let lost = Fault::LoseDatagrams {
@@ -103,17 +105,21 @@ fn browser() -> Option<OsString> {
     };
     let found = named.or_else(|| on_path().map(Into::into));
     if found.is_none() {
-        println!("SKIPPED: there is no Chromium, and HOLDOVER_CHROMIUM names none");
+        let problem = "Chromium was not found; install it or set HOLDOVER_CHROMIUM";
+        assert!(env::var_os("CI").is_none(), "{problem}");
+        // Unlike `eprintln!`, this is not captured by the test runner.
+        let test = std::thread::current();
+        writeln!(io::stderr(), "SKIPPED {}: {problem}", test.name().unwrap_or_default()).unwrap();
     }
     found
 }
 
-/// Has the browser open a page. Gives the page as it is then, and for how many seconds the browser has computed.
+/// Opens a page. Returns the resulting DOM and the browser's CPU seconds.
 fn open(browser: &OsString, page: &str) -> (String, f64) {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("page.html");
     fs::write(&file, page).unwrap();
-    // The shell knows how long its children have computed.
+    // The shell reports the CPU time of its children.
     let output = Command::new("sh")
         .args(["-c", r#""$@"; times >&2"#, "sh"])
         .arg(browser)
@@ -121,6 +127,7 @@ fn open(browser: &OsString, page: &str) -> (String, f64) {
             "--headless=new",
             "--no-sandbox",
             "--disable-gpu",
+            "--disable-background-networking",
             "--enable-logging=stderr",
             WINDOW,
         ])
@@ -136,13 +143,21 @@ fn open(browser: &OsString, page: &str) -> (String, f64) {
     (String::from_utf8(output.stdout).unwrap(), computed_s)
 }
 
-/// What is seen of a page in the browser, and for how many seconds that has computed.
+/// Runs `check.js` in a timeline. Returns its result and the browser's CPU seconds.
 fn look(browser: &OsString, page: &str) -> (Value, f64) {
     let checked = page.replace("</body>", &format!("<script>{CHECK}</script></body>"));
     let (page, computed_s) = open(browser, &checked);
     let found = page.split_once(r#"<script type="application/json" id="checked">"#);
     let found = found.unwrap_or_else(|| panic!("the page was not looked at: {page}")).1;
     (serde_json::from_str(found.split("</script>").next().unwrap()).unwrap(), computed_s)
+}
+
+/// Evaluates a JavaScript expression in a page.
+fn evaluate(browser: &OsString, page: &str, expression: &str) -> Value {
+    let script = format!("<script>document.title = JSON.stringify({expression})</script></body>");
+    let (page, _) = open(browser, &page.replace("</body>", &script));
+    let title = page.split_once("<title>").unwrap().1.split_once("</title>").unwrap().0;
+    serde_json::from_str(title).unwrap()
 }
 
 /// A time as `times` writes it: `0m1.25s`.
@@ -215,6 +230,60 @@ fn a_timeline_of_2000_events_opens_in_two_seconds_and_has_less_than_2_mib() {
     );
     // Where others keep the machine busy, what has passed says little, and what was computed more.
     assert!(opened_s.min(computed_s) < 2.0, "{opened_s} s, {computed_s} s computed");
+}
+
+#[test]
+fn repeated_entries_are_counted_and_the_finding_is_stated_once() {
+    let Some(browser) = browser() else { return };
+    let poller = holdover::system("poller", |world| {
+        world.client("anna", || async {
+            for _ in 0..40 {
+                emit("polled");
+                tracing::warn!("queue is empty");
+                sleep(Duration::from_millis(1)).await;
+            }
+            for step in ["closing", "flushed", "closed"] {
+                emit(step);
+            }
+            Err("gave up")
+        });
+    });
+    let page = html::timeline(&Trace::of(&poller.into(), &calm()).unwrap());
+    let text = evaluate(&browser, &page, "document.body.innerText");
+    let text = text.as_str().unwrap();
+    for entry in ["polled", "polled (40 times", "queue is empty (40 times", "gave up"] {
+        assert_eq!(text.matches(entry).count(), 1, "{entry}: {text}");
+    }
+}
+
+#[test]
+fn the_fault_matrix_fits_the_window() {
+    let Some(browser) = browser() else { return };
+    let page = html::sweep(&shop(2).sweep().runs(40).run(), &[]);
+    // Widen it to the worst case: every kind of fault, with four-digit counts.
+    let overflow_px = format!(
+        "(() => {{
+           const table = document.querySelector('.matrix');
+           const cell = table.querySelector('.failed');
+           cell.innerHTML = cell.innerHTML.replace(/[0-9]+/g, '8888');
+           const row = cell.parentElement;
+           const cells = Array.from({{ length: {} }}, () => cell.cloneNode(true));
+           row.replaceChildren(row.firstChild, ...cells);
+           return table.offsetWidth - table.parentElement.clientWidth;
+         }})()",
+        FaultKind::ALL.len()
+    );
+    let overflow_px = evaluate(&browser, &page, &overflow_px).as_i64().unwrap();
+    assert!(overflow_px <= 0, "{overflow_px} px too wide");
+}
+
+#[test]
+fn a_missing_browser_fails_in_ci_and_is_reported_elsewhere() {
+    let mut test = Command::new(env::current_exe().unwrap());
+    test.args(["--exact", "the_fault_matrix_fits_the_window"]).env_clear();
+    let local = test.output().unwrap();
+    assert!(local.status.success() && local.stderr.starts_with(b"SKIPPED"), "{local:?}");
+    assert!(!test.env("CI", "true").output().unwrap().status.success());
 }
 
 #[test]

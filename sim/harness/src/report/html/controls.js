@@ -1,4 +1,4 @@
-// What the page does: its heading, its buttons and its keys.
+// The page's header, toolbar and keyboard shortcuts.
 "use strict";
 
 const data = JSON.parse(document.getElementById("data").textContent);
@@ -16,19 +16,19 @@ function summarise() {
   const summary = byId("summary");
   const { found } = trace;
   summary.className = found ? "broken" : "holds";
-  const verdict = element("strong", {}, found ? `${found.rule} is broken` : "Everything held");
+  const verdict = element("strong", {}, found ? `${found.rule} is broken` : "All rules held");
   summary.append(element("p", { class: "of" }, verdict, ` in ${trace.system}`));
   const heading = element("h1");
-  pictures[0].say(heading, found ? found.explanation : "All that has to hold has held in this run.");
+  pictures[0].say(heading, found ? found.explanation : "This run passed.");
   summary.append(heading);
-  // Its first sentence may be the heading once more.
+  // Skip a sentence that repeats the heading.
   const story = trace.explanation.filter((sentence) => !found || sentence !== `${found.explanation}.`);
   const told = element("p");
   pictures[0].say(told, story.join(" ").replaceAll("`", ""));
   summary.append(told);
   if (trace.told.length) {
-    const plan = element("pre", {}, trace.told.join("\n"));
-    summary.append(element("details", { id: "plan" }, element("summary", {}, "The plan of this run"), plan));
+    const plan = element("pre", {}, countLines(trace.told).join("\n"));
+    summary.append(element("details", { id: "plan" }, element("summary", {}, "Plan"), plan));
   }
 }
 
@@ -62,7 +62,7 @@ function goToViolation() {
   go(pictures[0].shown.find((line) => line.kind === "found")?.row, "center");
 }
 
-// A page opens with what broke at its lower end, and two runs with where they part.
+// Scrolls to the violation, or to the first difference between two runs.
 function begin() {
   for (const { frame, heads, shown, parting } of pictures) {
     const first = parting?.row;
@@ -73,7 +73,7 @@ function begin() {
   }
 }
 
-// From one event on which the finding rests to the next.
+// Moves to the next event that is evidence for the finding.
 function goToGround() {
   const grounds = lines().filter((row) => row.line.ground);
   go(grounds[(grounds.indexOf(current) + 1) % grounds.length], "center");
@@ -113,7 +113,7 @@ function zoomTo(level) {
   frame.scrollTop = where * frame.scrollHeight;
 }
 
-// The fields of a line, beside it.
+// The details of the selected line.
 const card = byId("card");
 let isKept = false;
 
@@ -129,9 +129,9 @@ function tell(row, keeps = false) {
   const time = (place) => `${timeOf(trace, place[0])}${trace.clock === "steps" ? "" : " ms"}`;
   if (line.event) {
     add("event", line.event.kind);
-    add("when", time(line.place));
-    add("who", line.host);
-    add("in words", line.event.text);
+    add("time", time(line.place));
+    add("host", line.host);
+    add("text", line.event.text);
     add("fields", line.event.fields);
   } else if (line.message) {
     const { from, to, label, sent, arrives, fate, cause, bytes, data: text, operations } = line.message;
@@ -139,25 +139,25 @@ function tell(row, keeps = false) {
     add("from, to", `${from} → ${to}`);
     add("sent", time(sent));
     add("arrives", arrives.map(time).join(" and "));
-    add("fate", cause ? `${fate}: ${cause}` : fate);
+    add("delivery", cause ? `${fate}: ${cause}` : fate);
     add("operations", operations.join(", "));
     add("bytes", bytes || "");
     add("data", text);
   } else if (line.log) {
     add("log", line.log.level);
-    add("when", time(line.place));
-    add("who", line.host);
+    add("time", time(line.place));
+    add("host", line.host);
     add("text", line.log.text);
-    add("within", line.log.spans?.join("\n"));
+    add("spans", line.log.spans?.join("\n"));
   } else if (line.fault) {
     add("fault", line.fault.text);
-    add("strikes", line.fault.hosts.join(", "));
+    add("hosts", line.fault.hosts.join(", "));
     add("from", time(line.fault.begins));
     add("until", line.fault.ends ? time(line.fault.ends) : "the end");
   } else {
     add("rule", trace.found.rule);
-    add("has to hold", trace.found.statement);
-    add("what happened", trace.found.explanation);
+    add("statement", trace.found.statement);
+    add("finding", trace.found.explanation);
   }
   card.replaceChildren(element("dl", {}, ...facts));
   card.hidden = false;
@@ -252,7 +252,7 @@ document.addEventListener("keydown", (event) => {
   act();
 });
 
-// The picture is moved by its lanes, as a map is; its text can still be marked.
+// Dragging the lanes pans the timeline; text stays selectable.
 document.addEventListener("pointerdown", (down) => {
   const frame = down.target.closest?.("svg") && down.target.closest(".frame");
   if (!frame || down.button !== 0) return;
@@ -264,7 +264,7 @@ document.addEventListener("pointerdown", (down) => {
 
 summarise();
 const counts = pictures.map((picture) => picture.lines.length);
-byId("all").textContent = `Everything (${Math.max(...counts)})`;
+byId("all").textContent = `All (${Math.max(...counts)})`;
 byId("story").parentElement.hidden = pictures.every((picture) => picture.isWhole);
 const operations = [...new Set(pictures.flatMap((picture) => [...picture.operations.keys()]))];
 byId("operations").hidden = operations.length < 2;
@@ -282,7 +282,7 @@ addEventListener("resize", () => {
   width = innerWidth;
   pictures.forEach((picture) => picture.fit());
 });
-// On paper lines break elsewhere, and nothing scrolls.
+// Printing changes the line breaks and removes scrolling.
 addEventListener("beforeprint", () => {
   document.documentElement.classList.add("paper");
   pictures.forEach((picture) => picture.fit());

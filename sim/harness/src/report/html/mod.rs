@@ -1,7 +1,6 @@
-//! A run as a page: one file with all that it needs, for any browser, without a network.
+//! Self-contained HTML reports that need no network access.
 //!
-//! The page draws a [`Trace`], which is in it as JSON, and knows nothing else. Its script and style are files
-//! beside this one, so that they can be worked on with the page of a saved run.
+//! A timeline page embeds a [`Trace`] as JSON and draws it with an inline script.
 //!
 //! ```
 //! use holdover::report::html;
@@ -21,6 +20,7 @@ mod sweep;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use holdover_events::text::file_stem;
 use serde::Serialize;
 
 use super::markup::escaped;
@@ -32,7 +32,7 @@ const STYLE: &str = concat!(include_str!("colours.css"), include_str!("style.css
 const SCRIPTS: [&str; 3] =
     [include_str!("rows.js"), include_str!("picture.js"), include_str!("controls.js")];
 
-/// What the page is about.
+/// The JSON embedded in a page.
 #[derive(Serialize)]
 struct Data<'a> {
     runs: &'a [Run<'a>],
@@ -43,68 +43,33 @@ struct Run<'a> {
     trace: &'a Trace,
     #[serde(skip_serializing_if = "Option::is_none")]
     heading: Option<&'a str>,
-    /// The place in its order from which on it differs from the other.
+    /// The position of the first difference from the other run.
     #[serde(skip_serializing_if = "Option::is_none")]
     differs: Option<u64>,
 }
 
-/// A run as a page with its timeline.
-///
-/// ```
-/// # use holdover::{report::html, trace::Trace};
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::emit("</script>") });
-/// # });
-/// // The buyer says something that would end the script of another page.
-/// let page = html::timeline(&Trace::of(&shop.into(), &holdover::search::quiet(().into()))?);
-/// assert_eq!(page.matches("</script>").count(), 2);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// Renders a run as an interactive timeline.
 pub fn timeline(trace: &Trace) -> String {
     page(trace, &[Run { trace, heading: None, differs: None }])
 }
 
-/// Writes the timeline of a run into a folder, which is made if it is not there. The file is named after the
-/// system, what was found and the plan, so that the same run has the same file.
-///
-/// ```
-/// # use holdover::{report::html, trace::Trace};
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-/// # let folder = tempfile::tempdir()?;
-/// # let trace = Trace::of(&shop.into(), &holdover::search::quiet(().into())).unwrap();
-/// let file = html::save(folder.path(), &trace)?;
-/// assert!(file.ends_with("shop-client-succeeds-0.html"));
-/// # Ok::<(), std::io::Error>(())
-/// ```
+/// Writes a timeline into `folder`, creating it if needed. The file is named after the system, the
+/// finding and the seed.
 ///
 /// # Errors
 ///
-/// When the folder or the file cannot be written.
+/// Fails if the directory or the file cannot be written.
 pub fn save(folder: &Path, trace: &Trace) -> io::Result<PathBuf> {
     let found = trace.found.as_ref().map_or("holds", |found| &found.rule);
     let seed = trace.plan.as_ref().map_or(0, |plan| plan.seed.0);
-    let is_plain = |c: char| c.is_alphanumeric() || "-_".contains(c);
-    let name = format!("{}-{found}-{seed}", trace.system).replace(|c| !is_plain(c), "-");
+    let name = format!("{}-{}-{seed}", file_stem(&trace.system), file_stem(found));
     std::fs::create_dir_all(folder)?;
     let file = folder.join(name + ".html");
     std::fs::write(&file, timeline(trace))?;
     Ok(file)
 }
 
-/// Two runs beside each other, with the first difference marked in both: the one that is asked about, and what
-/// it is held against, each with its heading.
-///
-/// ```
-/// # use holdover::{report::html, trace::Trace};
-/// # let run = |sound: &'static str| {
-/// #     let house = holdover::system("house", move |world| {
-/// #         world.client("bell", move || async move { holdover::emit(sound) });
-/// #     });
-/// #     Trace::of(&house.into(), &holdover::search::quiet(().into())).unwrap()
-/// # };
-/// let page = html::side_by_side(("today", &run("ding")), ("as it was", &run("dong")));
-/// assert!(page.contains(r#""heading":"as it was""#));
-/// ```
+/// Renders two runs side by side, each under its heading, and marks their first difference.
 pub fn side_by_side(one: (&str, &Trace), other: (&str, &Trace)) -> String {
     let (first, second) = one.1.first_difference(other.1);
     let run = |(heading, trace), differs: Option<Place>| Run {
@@ -119,18 +84,45 @@ fn page(about: &Trace, runs: &[Run<'_>]) -> String {
     let found = about.found.as_ref().map_or("holds", |found| found.rule.as_str());
     let title = escaped(&format!("{}: {found}", about.system));
     let data = serde_json::to_string(&Data { runs }).expect("a trace is plain data");
-    // Within a string of JSON this is the same letter, and it ends no element of the page.
+    // JSON reads this escape as `<`, but it cannot close the script element.
     let data = data.replace('<', "\\u003c");
     let parts =
         [("title", title), ("style", STYLE.into()), ("script", SCRIPTS.concat()), ("data", data)];
     let mut page = String::new();
     let mut rest = PAGE;
     while let Some((before, after)) = rest.split_once("{{") {
-        let (name, after) = after.split_once("}}").expect("the page names what stands there");
+        let (name, after) = after.split_once("}}").expect("every placeholder is closed");
         let part = parts.iter().find(|(known, _)| *known == name);
         page.push_str(before);
-        page.push_str(&part.expect("the page names nothing else").1);
+        page.push_str(&part.expect("every placeholder is known").1);
         rest = after;
     }
     page + rest
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn an_event_cannot_close_the_script_element() -> Result<(), crate::plan::PlanError> {
+        use crate::{report::html, trace::Trace};
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async { holdover_engine::emit("</script>") });
+        });
+        // The buyer says something that would end the script of another page.
+        let page = html::timeline(&Trace::of(&shop.into(), &crate::search::quiet(().into()))?);
+        assert_eq!(page.matches("</script>").count(), 2);
+        Ok(())
+    }
+
+    #[test]
+    fn the_file_is_named_after_the_run() -> Result<(), std::io::Error> {
+        use crate::{report::html, trace::Trace};
+        let shop =
+            crate::system("shop", |world| world.client("buyer", || async { Err("no money") }));
+        let folder = tempfile::tempdir()?;
+        let trace = Trace::of(&shop.into(), &crate::search::quiet(().into())).unwrap();
+        let file = html::save(folder.path(), &trace)?;
+        assert!(file.ends_with("shop-client-succeeds-0.html"));
+        Ok(())
+    }
 }

@@ -1,4 +1,4 @@
-// One run as a picture: a lane for each host, and a table of what happened, line by line beside it.
+// Draws one run: a lane per host, beside a table of entries.
 "use strict";
 
 const SVG = "http://www.w3.org/2000/svg";
@@ -15,12 +15,13 @@ function element(name, attributes = {}, ...children) {
   return made;
 }
 
-// Colours are given to operations in the order in which they come up, and are told apart by their shade, too.
+// Operations get well-separated hues in order of appearance.
 const hue = (nth) => (nth * 137.5 + 205) % 360;
 
 class Picture {
   constructor({ trace, heading, differs }, other) {
     Object.assign(this, { trace, differs }, linesOf(trace, trace.found ? undefined : other?.lines));
+    this.isSecond = other !== undefined;
     const ids = [...new Set(this.lines.flatMap((line) => line.operations))];
     this.operations = new Map(ids.map((id, nth) => [id, nth]));
     this.cut = cutter(trace, this.operations);
@@ -32,10 +33,10 @@ class Picture {
     this.svg = document.createElementNS(SVG, "svg");
     this.svg.setAttribute("aria-hidden", "true");
     this.body = element("tbody", { role: "rowgroup" });
-    const label = heading ?? "What happened, in order";
-    // With another layout than that of tables they are none to some readers, unless their parts say what they are.
+    const label = heading ?? "Timeline";
+    // The CSS layout hides table semantics from some screen readers, so the roles are explicit.
     const column = (name) => element("th", { scope: "col", role: "columnheader" }, name);
-    const columns = ["When", "Who", "What"].map(column);
+    const columns = ["Time", "Host", "Entry"].map(column);
     const head = element("thead", { class: "unseen", role: "rowgroup" }, element("tr", { role: "row" }, ...columns));
     this.table = element("table", { role: "table" }, element("caption", { class: "unseen" }, label), head, this.body);
     this.sheet = element("div", { class: "sheet" }, this.svg, this.table);
@@ -49,13 +50,13 @@ class Picture {
     return `hsl(${hue(this.operations.get(id))} var(--vivid))`;
   }
 
-  // The colour of what names several operations is that of the one which matters.
+  // An entry with several operations takes the colour of the one involved in the finding.
   colourOf(operations, otherwise) {
     const id = operations.find((one) => this.concerned.has(one)) ?? operations[0];
     return id === undefined ? otherwise : this.colour(id);
   }
 
-  // Makes the lines that are to be seen, and then the picture beside them.
+  // Builds the visible rows, then draws the lanes beside them.
   show({ everything, operation }) {
     const isShown = (line) => {
       if (line.kind === "found") return true;
@@ -63,14 +64,14 @@ class Picture {
       return everything || line.matters || line.isNear;
     };
     this.shown = this.lines.filter(isShown);
-    // Who holds what else is left out with all else.
+    // The filtered view hides the leases on other resources.
     const hasFew = !everything && this.tenures.length > 0;
     this.bands = bandsOf(hasFew ? this.tenures : this.trace.tenures);
     const seen = new Set(this.shown.flatMap(({ host, message, fault }) => [host, message?.to, ...fault?.hosts ?? []]));
     this.hosts = this.trace.hosts.filter((host) => seen.has(host));
-    // What differs may not be shown; then it is the next line that is.
+    // If the first difference is hidden, mark the next visible line.
     this.parting = this.shown.find((line) => line.place[1] >= this.differs);
-    this.everything = everything;
+    this.countsRepeats = !everything && !operation;
     const rows = [];
     let before;
     const first = this.shown[0]?.place[0] ?? 0;
@@ -82,7 +83,7 @@ class Picture {
       before = line.place[0];
       rows.push(line.row);
     }
-    // The widths come first, so that the lines are laid out once.
+    // Set the widths first, so that the rows are laid out only once.
     this.measure();
     this.body.replaceChildren(...rows);
     this.draw();
@@ -112,11 +113,7 @@ class Picture {
         const { to, label, bytes, fate, cause } = line.message;
         what.append(element("span", { class: "to" }, `→ ${to}: `));
         this.say(what, label || `${bytes} bytes`);
-        if (line.repeats && !this.everything) {
-          const again = `, ${line.repeats} times until ${timeOf(trace, line.until)}`;
-          what.append(element("span", { class: "repeats" }, again));
-        }
-        const became = { late: "late", held: "held back", doubled: "arrives twice", lost: "lost" }[fate];
+        const became = { late: "late", held: "held back", doubled: "duplicated", lost: "lost" }[fate];
         if (became) {
           const why = cause ? `: ${cause}` : "";
           what.append(" ", element("span", { class: `fate ${fate}` }, became + why));
@@ -133,18 +130,21 @@ class Picture {
         what.append(element("strong", {}, "fault "), line.fault.text);
         break;
       case "over":
-        what.append(`over: ${line.fault.text}`);
+        what.append(`ended: ${line.fault.text}`);
         break;
-      case "found": {
-        const { rule, explanation } = trace.found;
-        what.append(element("strong", {}, `✗ ${rule}`), " ");
-        this.say(what, explanation);
-      }
+      case "found":
+        what.append(element("strong", {}, `✗ ${trace.found.rule}`));
+        // The page's heading states only the first run's finding.
+        if (this.isSecond) this.say(what, ` ${trace.found.explanation}`);
+    }
+    if (line.repeats && this.countsRepeats) {
+      const until = `${timeOf(trace, line.until)}${trace.clock === "steps" ? "" : " ms"}`;
+      what.append(element("span", { class: "repeats" }, ` (${line.repeats} times, until ${until})`));
     }
     return row;
   }
 
-  // A text in which the operations have their colours.
+  // Appends text with each operation id in its colour.
   say(what, text) {
     let plain = "";
     for (const piece of this.cut(text)) {
@@ -159,7 +159,7 @@ class Picture {
     what.append(plain);
   }
 
-  // Shares the room out: to the lanes as much as they need, and half of it at most.
+  // Gives the lanes the width that they need, up to half of the frame.
   measure() {
     const { hosts, bands, trace } = this;
     const width = this.frame.clientWidth;
@@ -179,7 +179,7 @@ class Picture {
     this.drawHeads(x, lane, lanes, time);
   }
 
-  // Draws lanes, arrows, spans and bands where the lines are.
+  // Draws lanes, arrows, spans and bands, aligned with the rows.
   draw() {
     const { hosts, bands, trace, shown, x, lane, lanes, bandsWidth, grounds, isNarrow } = this;
     const height = this.table.offsetHeight + 6;
@@ -198,7 +198,7 @@ class Picture {
     const heights = shown.map((line) => line.row.offsetHeight);
     const middles = tops.map((top, nth) => top + Math.min(heights[nth], 24) / 2);
     const orders = shown.map((line) => line.place[1]);
-    // What has no line of its own is between two that have one.
+    // A position without its own row lies between two rows.
     const between = ([, order]) => {
       let [low, high] = [0, orders.length];
       while (low < high) {
@@ -238,7 +238,7 @@ class Picture {
         const tall = Math.max(2, bottom - top - 1);
         const fill = tenure.holder ? `hsl(${hue(tenure.epoch + 2)} var(--soft))` : "var(--sealed)";
         draw("rect", { class: `tenure ${tenure.kind}`, x: left, y: top, width: BAND - 2, height: tall, fill });
-        const name = tenure.holder ? `${tenure.holder} ${tenure.epoch}` : "nobody";
+        const name = tenure.holder ? `${tenure.holder} ${tenure.epoch}` : "none";
         const text = tall > name.length * 6 + 6 ? name : tall > 12 && tenure.holder ? `${tenure.epoch}` : "";
         const turned = text.length > 2;
         const [middle, start] = [left + BAND / 2 - 1, top + (turned ? 5 : 11)];
@@ -294,7 +294,7 @@ class Picture {
     };
     const side = Math.sign(to - from);
     if (message.arrives.length === 0) {
-      // It ends short of the lane that it was for.
+      // The arrow stops short of its destination.
       const [endX, endY] = [to - side * this.lane * 0.4, top + 9];
       draw("line", { class: way, x1: from, y1: top, x2: endX, y2: endY, stroke });
       if (message.fate === "lost") {
@@ -311,7 +311,7 @@ class Picture {
     }
   }
 
-  // Joins what is broken to the events that it rests on.
+  // Connects the violation to its evidence.
   drawGrounds(draw, middles, x, left) {
     const end = this.shown.findIndex((line) => line.kind === "found");
     if (end < 0) return;
@@ -332,7 +332,7 @@ class Picture {
     }
   }
 
-  // The window, or the text, has another size.
+  // Redraws after a resize or zoom.
   fit() {
     this.measure();
     this.draw();
@@ -344,7 +344,7 @@ class Picture {
   }
 }
 
-// Who holds what, in columns of which none has two at one time.
+// Arranges leases and fences in columns without overlaps.
 function bandsOf(tenures) {
   const bands = [];
   for (const tenure of tenures) {
@@ -359,12 +359,12 @@ function bandsOf(tenures) {
       continue;
     }
     const { kind, resource } = tenure;
-    const title = kind === "lease" ? `who has the lease on ${resource}` : `whom the destination admits to ${resource}`;
+    const title = kind === "lease" ? `lease holder of ${resource}` : `holder admitted by the fence of ${resource}`;
     bands.push({ kind, resource, name: kind, title, tenures: [tenure] });
   }
   const resources = [...new Set(bands.map((band) => band.resource))];
   if (resources.length > 1) {
-    // The first band of each says whose they are.
+    // The first band of each resource names it.
     for (const resource of resources) {
       const first = bands.find((band) => band.resource === resource);
       first.name = `${resource.split("/").at(-1)}: ${first.kind}`;

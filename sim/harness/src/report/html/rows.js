@@ -1,18 +1,18 @@
-// From a trace to the lines of a picture, in the order in which they happened.
+// Converts a trace to the lines of a timeline, in order.
 "use strict";
 
-// How many lines are shown if there are as many.
+// The filtered view is padded to this many lines.
 const SHOWN_AT_ONCE = 30;
 
 const EFFECTS = {
-  "frozen": "frozen", "stalled": "one task stuck", "throttled": "throttled", "down": "down",
-  "cut-off": "cut off", "clock-off": "clock wrong", "disk-failing": "disk fails", "bad-link": "bad link",
+  "frozen": "frozen", "stalled": "task stalled", "throttled": "throttled", "down": "down",
+  "cut-off": "partitioned", "clock-off": "clock skew", "disk-failing": "disk fault", "bad-link": "bad link",
 };
 
-// What the lines of a run are: `kind`, `place` and `host` of each, its text, and whether it matters to what
-// was found. A run in which all held is shown `like` another beside it, if there is one.
+// Returns the lines of a run, each marked with whether it `matters` to the finding. A passing run
+// beside another is filtered `like` that one.
 function linesOf(trace, like) {
-  // What is not written is as usual.
+  // Fill in the defaults of omitted fields.
   trace.events = trace.events.map((event) => ({ operations: [], fields: null, is_concerned: false, ...event }));
   trace.messages = trace.messages.map((message) => ({ operations: [], fate: "arrived", data: "", ...message }));
   const lines = [];
@@ -27,7 +27,7 @@ function linesOf(trace, like) {
       operations: event.operations, ground: grounds.get(index),
     });
   });
-  // What an event follows from has arrived where it was said, at the same instant.
+  // A message that causes an event arrives on the same host at the same instant.
   const instants = new Set();
   for (const event of trace.events) {
     if (!broken || event.is_concerned) instants.add(`${event.host} ${event.place[0]}`);
@@ -41,7 +41,7 @@ function linesOf(trace, like) {
     const isTold = message.operations.some((id) => told.has(id));
     const isFollowed = arrives.some(([at]) => instants.has(`${to} ${at}`));
     const isAlike = ways ? ways.has(wayOf(message)) : !broken;
-    // A counterexample is as short as it can be: all that arrives is needed.
+    // A counterexample is minimal, so every delivered message is relevant.
     const isOfStory = isTold || isFollowed || trace.clock === "steps";
     const matters = isOdd || isAlike || (broken && fate !== "under-way" && isOfStory);
     lines.push({
@@ -56,7 +56,7 @@ function linesOf(trace, like) {
   }
   for (const fault of trace.faults) {
     const line = { host: fault.hosts[0], matters: true, fault, operations: [] };
-    // What strikes a message as it leaves is told before it.
+    // A fault that affects a message as it leaves is listed before it.
     const struck = causes.get(fault.text);
     const isAtOnce = struck && struck[0] === fault.begins[0] && struck[1] < fault.begins[1];
     lines.push({ ...line, kind: "fault", place: isAtOnce ? [struck[0], struck[1] - 0.5] : fault.begins });
@@ -77,32 +77,48 @@ function linesOf(trace, like) {
 
 const wayOf = ({ from, to, label }) => `${from} ${to} ${label}`;
 
-// Whoever polls, or gets no answer, sends the same again and again. As long as nothing comes of it the first time
-// says it all, and how often it was.
+// Polls and retries repeat the same entries. Shows the first with a count, until something new
+// happens on one of its hosts. Evidence for the finding always keeps its own line.
 function markRepeats(lines) {
   const known = new Map();
   for (const line of lines) {
-    if (line.kind === "event") {
-      // Something has come of it: what follows is new.
-      for (const [way, { message }] of known) {
-        if (message.from === line.host || message.to === line.host) known.delete(way);
-      }
-    }
-    if (line.kind !== "message") continue;
-    const way = `${wayOf(line.message)} ${line.message.fate}`;
-    const first = known.get(way);
-    if (!first) {
-      known.set(way, line);
+    const key = repeatKey(line);
+    const first = known.get(key);
+    if (first) {
+      first.repeats = (first.repeats ?? 1) + 1;
+      first.until = line.place[0];
+      first.matters ||= line.matters;
+      line.isRepeated = true;
+      line.matters = false;
       continue;
     }
-    first.repeats = (first.repeats ?? 1) + 1;
-    first.until = line.place[0];
-    line.isRepeated = true;
-    line.matters = false;
+    if (line.event || line.fault) {
+      const hosts = line.fault?.hosts ?? [line.host];
+      for (const [other, { host, message }] of known) {
+        if (hosts.includes(host) || hosts.includes(message?.to)) known.delete(other);
+      }
+    }
+    if (key) known.set(key, line);
   }
 }
 
-// Where little is known to matter, what is next to it is shown, too.
+function repeatKey({ host, ground, message, event, log }) {
+  if (message) return `message ${wayOf(message)} ${message.fate}`;
+  if (log) return `log ${host} ${log.level} ${log.spans} ${log.text}`;
+  return event && !ground ? `event ${host} ${event.text}` : undefined;
+}
+
+// Replaces consecutive identical lines of text with the first and a count.
+function countLines(texts) {
+  const groups = [];
+  for (const text of texts) {
+    if (groups.at(-1)?.text === text) groups.at(-1).count++;
+    else groups.push({ text, count: 1 });
+  }
+  return groups.map(({ text, count }) => (count > 1 ? `${text} (${count} times)` : text));
+}
+
+// Pads a short filtered view with the neighbours of its lines.
 function fillUp(lines) {
   let room = SHOWN_AT_ONCE - lines.filter((line) => line.matters).length;
   const others = lines.filter((line) => !line.isRepeated);
@@ -122,7 +138,7 @@ function fillUp(lines) {
   }
 }
 
-// A time as people say it.
+// Formats a time in milliseconds or steps.
 function timeOf(trace, at) {
   if (trace.clock === "steps") return at === 0 ? "before" : `step ${at}`;
   return (at / 1e6).toFixed(at % 1e6 === 0 ? 0 : at < 1e8 ? 2 : 1);
@@ -134,8 +150,8 @@ function durationOf(ns) {
   return `${+(ns / 1e3).toFixed(0)} µs`;
 }
 
-// Long names that are the same in every line are cut to what tells them apart. Gives the pieces of a text, each
-// with the operation that it is, if it is one.
+// Abbreviates long resource names, ids and hashes. The returned function splits a text into pieces
+// and marks those that are operation ids.
 function cutter(trace, operations) {
   const short = new Map();
   for (const { resource } of trace.tenures) short.set(resource, resource.split("/").at(-1));
@@ -148,14 +164,14 @@ function cutter(trace, operations) {
   });
 }
 
-// The fields of an event of any type, in a line.
+// Formats an event's fields on one line.
 function fieldsOf(fields) {
   if (fields === null || typeof fields !== "object") return String(fields ?? "");
   const value = (one) => (one !== null && typeof one === "object" ? JSON.stringify(one) : String(one));
   return Object.entries(fields).map(([name, one]) => `${name.replaceAll("_", " ")} ${value(one)}`).join(", ");
 }
 
-// What an event says. Those of the built-in vocabulary have words of their own.
+// Describes an event. Built-in events already have a description.
 function wordsOf(event) {
   if (event.kind === "step") return event.text;
   const isShown = /^["\w]+( \{.*\}|\(.*\)|")?$/s.test(event.text);

@@ -1,42 +1,27 @@
-//! What a sweep showed, as a page: what was found with its timelines, which faults struck at which moments, what was
-//! never reached.
+//! The HTML report of a sweep: failures with their timelines, fault coverage and situations.
 
 use std::fmt::Write as _;
 
 use super::timeline;
 use crate::fault::FaultKind;
-use crate::report::explanation;
 use crate::report::markup::escaped;
+use crate::report::{explanation, terminal};
 use crate::search::Origin;
 use crate::sweep::{Example, Outcome, Tried};
-use crate::trace::Trace;
 
 const STYLE: &str = concat!(include_str!("colours.css"), include_str!("sweep.css"));
 
-/// So many moments are shown, those first at which most was found.
+/// The most triggers shown in the matrix. Those with the most failures come first.
 const MOMENTS_MAX: usize = 60;
 
-/// A sweep as a page, with an [example](Outcome::examples) for each class of failures.
-///
-/// ```
-/// use holdover::report::html;
-///
-/// let shop = holdover::system("shop", |world| {
-///     world.host("till", || async {});
-///     world.client("buyer", || async { Err("no money") });
-/// });
-/// let outcome = shop.sweep().runs(50).run();
-/// let page = html::sweep(&outcome, &outcome.examples(None, &mut |_| ()));
-/// assert!(page.contains("<h1>shop: client-succeeds is broken</h1>"));
-/// assert!(page.contains("<iframe"), "there is a timeline of it");
-/// ```
+/// Renders a sweep, with a timeline for each [example](Outcome::examples).
 pub fn sweep(outcome: &Outcome, examples: &[Example]) -> String {
     let system = escaped(&outcome.sweep.system.name());
     let findings: Vec<_> =
         outcome.first_of_each_class().iter().map(|one| escaped(one.finding.class())).collect();
     let verdict = match findings.as_slice() {
-        [] if outcome.holds() => "all held".to_owned(),
-        [] => "nothing was found, but not all is well".to_owned(),
+        [] if outcome.holds() => "all rules held".to_owned(),
+        [] => "the sweep did not pass".to_owned(),
         [one] => format!("{one} is broken"),
         several => format!("{} are broken", several.join(", ")),
     };
@@ -61,30 +46,35 @@ fn summary(page: &mut String, outcome: &Outcome) {
     let Outcome { sweep, runs, events, struck, wall, failures, .. } = outcome;
     let _ = writeln!(
         page,
-        "<p>{runs} runs in {:.1} s, {:.0} a second. In {struck} of them something went wrong; {} failed. \
-         {events} events were judged.</p>",
+        "<p>{} in {:.1} s ({:.0} per second): {struck} with faults, {} failed. {} checked.</p>",
+        terminal::counted(runs, "run"),
         wall.as_secs_f64(),
         outcome.runs_per_second(),
         failures.len(),
+        terminal::counted(events, "event"),
     );
-    if let Some(rate) = outcome.failure_rate_below() {
+    if let Some(reason) = terminal::shortfall(outcome) {
+        let _ = writeln!(page, "<p><strong>Reason:</strong> {reason}.</p>");
+    } else if let Some(rate) = outcome.failure_rate_below() {
         let _ = writeln!(
             page,
-            "<p>Of the seeds, less than {:.2} % fail under these faults, with 95 % confidence. It does not mean \
-             that there is no failing schedule.</p>",
+            "<p>The failure rate of random seeds under this fault profile is below {:.2}% (95% \
+             confidence). A failing schedule may still exist.</p>",
             rate * 100.0
         );
     }
     if let Some(divergence) = outcome.divergences.first() {
         let _ = writeln!(
             page,
-            "<p><strong>Runs are not repeatable:</strong> {}</p>",
+            "<p><strong>Runs are nondeterministic:</strong> {}</p>",
             escaped(&divergence.to_string())
         );
     }
     let _ = writeln!(
         page,
-        "<p class=\"quiet\">seeds {}..{}, mix {}, {}</p>",
+        "<p class=\"quiet\">Assumptions: {}.</p>\n<details class=\"quiet\">\
+         <summary>Search parameters</summary>seeds {}..{}, mix {}, {}</details>",
+        escaped(&sweep.guide.environment().to_string()),
         sweep.seeds.start,
         sweep.seeds.end,
         escaped(&sweep.mix.to_string()),
@@ -96,7 +86,7 @@ fn found(page: &mut String, outcome: &Outcome, examples: &[Example]) {
     if examples.is_empty() {
         return;
     }
-    page.push_str("<h2>What was found</h2>\n");
+    page.push_str("<h2>Failures</h2>\n");
     for (index, example) in examples.iter().enumerate() {
         let Example { run, origin, class, count, shown, .. } = example;
         let open = if index == 0 { " open" } else { "" };
@@ -110,10 +100,8 @@ fn found(page: &mut String, outcome: &Outcome, examples: &[Example]) {
             run + 1,
             escaped(&origin.to_string()),
         );
-        match Trace::of(&outcome.sweep.system, &shown.saved.plan) {
+        match explanation::trace(&outcome.sweep, shown) {
             Ok(trace) => {
-                let explanation = explanation::of(&outcome.sweep.system, shown);
-                let trace = Trace { explanation, ..trace };
                 let _ = writeln!(
                     page,
                     "<iframe title=\"Timeline\" loading=\"lazy\" srcdoc=\"{}\"></iframe>",
@@ -128,7 +116,7 @@ fn found(page: &mut String, outcome: &Outcome, examples: &[Example]) {
     }
 }
 
-/// The matrix of moments and faults, coloured by what came of it.
+/// The matrix of triggers and faults, coloured by failure rate.
 fn moments(page: &mut String, outcome: &Outcome) {
     let mut moments: Vec<(&str, Tried)> = Vec::new();
     let mut kinds: Vec<FaultKind> = Vec::new();
@@ -148,11 +136,11 @@ fn moments(page: &mut String, outcome: &Outcome) {
         return;
     }
     kinds.sort_unstable();
-    // Sorting is stable: those that are alike stay in the order of their names.
+    // The sort is stable, so ties stay in alphabetical order.
     moments.sort_by_key(|(_, all)| std::cmp::Reverse((all.failed, all.runs)));
     page.push_str(
-        "<h2>What struck when</h2>\n<p class=\"quiet\">In how many runs a fault struck at a moment; before the \
-         stroke, how many of these failed.</p>\n<div class=\"wide\"><table class=\"matrix\">\n<thead><tr><th>moment</th>",
+        "<h2>Fault coverage</h2>\n<p class=\"quiet\">Runs per trigger and fault. Red cells show \
+         failed/total.</p>\n<div class=\"wide\"><table class=\"matrix\">\n<thead><tr><th>trigger</th>",
     );
     for kind in &kinds {
         let _ = write!(page, "<th scope=\"col\">{}</th>", kind.name());
@@ -167,7 +155,7 @@ fn moments(page: &mut String, outcome: &Outcome) {
                 Tried { runs, failed: 0 } => write!(page, "<td class=\"held\">{runs}</td>"),
                 Tried { runs, failed } => write!(
                     page,
-                    "<td class=\"failed\" style=\"--share:{:.2}\">{failed}/{runs}</td>",
+                    "<td class=\"failed\" style=\"--share:{:.2}\">{failed}/<wbr>{runs}</td>",
                     share(failed, runs)
                 ),
             };
@@ -176,7 +164,7 @@ fn moments(page: &mut String, outcome: &Outcome) {
     }
     page.push_str("</tbody></table></div>\n");
     if let Some(more) = moments.len().checked_sub(MOMENTS_MAX).filter(|more| *more > 0) {
-        let _ = writeln!(page, "<p class=\"quiet\">{more} more moments are not shown.</p>");
+        let _ = writeln!(page, "<p class=\"quiet\">{more} more triggers are not shown.</p>");
     }
 }
 
@@ -204,8 +192,8 @@ fn faults(page: &mut String, outcome: &Outcome) {
     let missed = FaultKind::ALL.iter().filter(|kind| !struck.contains(kind));
     let (never, promised): (Vec<&FaultKind>, Vec<_>) =
         missed.partition(|kind| environment.has(**kind));
-    listed(page, "Never struck", never.iter().map(|kind| kind.name()));
-    listed(page, "Promised not to happen", promised.iter().map(|kind| kind.name()));
+    listed(page, "Never injected", never.iter().map(|kind| kind.name()));
+    listed(page, "Excluded by the fault model", promised.iter().map(|kind| kind.name()));
 }
 
 fn situations(page: &mut String, outcome: &Outcome) {
@@ -227,7 +215,12 @@ fn situations(page: &mut String, outcome: &Outcome) {
         page.push_str("</tbody></table>\n");
     }
     listed(page, "Never reached", outcome.unreached().into_iter());
-    listed(page, "Rules that held for lack of events", outcome.unheard.iter().map(String::as_str));
+    listed(page, "Required and never reached", outcome.missing().into_iter());
+    listed(
+        page,
+        "Not checked, because the rule never received the event",
+        outcome.unheard.iter().map(String::as_str),
+    );
 }
 
 fn listed<'a>(page: &mut String, what: &str, names: impl Iterator<Item = &'a str>) {
@@ -237,7 +230,24 @@ fn listed<'a>(page: &mut String, what: &str, names: impl Iterator<Item = &'a str
     }
 }
 
-#[allow(clippy::cast_precision_loss, reason = "it is for the eyes")]
+#[allow(clippy::cast_precision_loss, reason = "for display only")]
 fn share(part: u64, whole: u64) -> f64 {
     part as f64 / whole.max(1) as f64
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_failure_has_a_heading_and_a_timeline() {
+        use crate::report::html;
+
+        let shop = crate::system("shop", |world| {
+            world.host("till", || async {});
+            world.client("buyer", || async { Err("no money") });
+        });
+        let outcome = shop.sweep().runs(50).run();
+        let page = html::sweep(&outcome, &outcome.examples(None, &mut |_| ()));
+        assert!(page.contains("<h1>shop: client-succeeds is broken</h1>"));
+        assert!(page.contains("<iframe"), "there is a timeline of it");
+    }
 }

@@ -1,21 +1,21 @@
-//! The cells of one use: everything that can go wrong in it, one at a time and in pairs.
+//! The matrix cells of one scenario.
 
 use super::Use;
 use crate::fault::PlannedFault;
 use crate::plan::Plan;
 
-/// Everything that can go wrong in a use, in an order.
+/// The faults of a scenario, in priority order.
 pub(super) struct Block {
     plan: Plan,
     pace: usize,
-    /// Each fault, and in which scene it strikes.
+    /// Each fault with the index of its trigger.
     faults: Vec<(usize, PlannedFault)>,
-    /// For each fault, how many pairs there are of which neither is a later one.
+    /// For each fault, the number of pairs among it and the earlier faults.
     pairs_up_to: Vec<u64>,
 }
 
 impl Block {
-    /// The faults of a use, the most telling first, and the turn of each.
+    /// Orders a scenario's faults by rank, and returns the turn of each.
     pub(super) fn new(used: Use) -> (Self, Vec<usize>) {
         let Use { plan, pace, mut faults } = used;
         faults.sort_by_key(|fault| fault.rank);
@@ -35,27 +35,27 @@ impl Block {
         (Self { plan, pace, faults, pairs_up_to }, turns)
     }
 
-    /// What is done in it.
+    /// The base plan.
     pub(super) fn plan(&self) -> &Plan {
         &self.plan
     }
 
-    /// How many faults there are.
+    /// The number of faults.
     pub(super) fn singles(&self) -> u64 {
         self.faults.len() as u64
     }
 
-    /// How many pairs of faults of different scenes.
+    /// The number of pairs of faults with different triggers.
     pub(super) fn pairs(&self) -> u64 {
         self.pairs_up_to.last().copied().unwrap_or(0)
     }
 
-    /// The plan with one fault more.
+    /// The base plan with one added fault.
     pub(super) fn single(&self, number: usize) -> Plan {
         self.plan_with(&[number])
     }
 
-    /// How many pairs have had their turn.
+    /// The number of pairs scheduled within this many turns.
     pub(super) fn pairs_within(&self, turns: u64) -> u64 {
         (turns / self.pace as u64).min(self.pairs())
     }

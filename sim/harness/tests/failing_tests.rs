@@ -1,0 +1,146 @@
+//! The output and the files of a failing test. Each test here runs a fixture in a child process.
+
+#![cfg(unix)]
+
+use std::path::Path;
+use std::process::Command;
+use std::{env, fs};
+
+mod fixture {
+    use holdover_harness::rule::Rule;
+    use holdover_harness::situation::Situation;
+    use holdover_harness::sweep::Sweep;
+    use holdover_harness::system;
+
+    fn closed() -> Sweep {
+        let shop = system("shop", |world| world.client("buyer", || async { Err("sold out") }));
+        shop.sweep().runs(3).jobs(1)
+    }
+
+    fn awkward_name() -> String {
+        let wraps = "::warning::forged ".repeat(20);
+        format!("../x\u{1b}[2J\n::warning::forged\r##[warning]forged {wraps}")
+    }
+
+    #[test]
+    #[ignore = "fixture"]
+    fn fails() {
+        closed().assert_holds();
+    }
+
+    #[test]
+    #[ignore = "fixture"]
+    fn fails_in_its_second_sweep() {
+        let bank = system("bank", |world| world.client("teller", || async {}));
+        bank.sweep().runs(3).assert_holds();
+        closed().corpus("anna's $plans").assert_holds();
+    }
+
+    #[test]
+    #[ignore = "fixture"]
+    fn awkward_names() {
+        let name = awkward_name();
+        let shop = system(&name, |world| {
+            world.client(&awkward_name(), || async { holdover_engine::emit(awkward_name()) });
+        });
+        let rule = || {
+            Rule::new(&awkward_name(), &awkward_name(), ())
+                .on(|(), text: &String| Err(text.clone()))
+        };
+        let shop = shop.rule(rule).situation(Situation::on::<u8>(&name, &name));
+        shop.sweep().runs(3).corpus("plans").assert_holds();
+    }
+
+    #[test]
+    #[ignore = "fixture"]
+    fn awkward_panic() {
+        let shop = system("shop", |world| {
+            world.client("buyer", || async {
+                assert!(awkward_name().is_empty(), "{}", awkward_name());
+            });
+        });
+        shop.sweep().runs(3).corpus("plans").assert_holds();
+    }
+}
+
+/// Runs a failing shell command in which `cargo` stands for this executable. Returns its output.
+fn shell(directory: &Path, command: &str) -> String {
+    let cargo = r#"cargo() { while [ "$1" != -- ]; do shift; done; shift; "$0" "$@"; }"#;
+    let output = Command::new("bash")
+        .args(["-c", &format!("{cargo}; {command} 2>&1")])
+        .arg(env::current_exe().unwrap())
+        .current_dir(directory)
+        .env_clear()
+        .env("CARGO_PKG_NAME", env!("CARGO_PKG_NAME"))
+        .output()
+        .unwrap();
+    let text = String::from_utf8(output.stdout).unwrap();
+    assert!(text.contains("0 passed; 1 failed"), "{command}: {text}");
+    text
+}
+
+fn run(directory: &Path, variables: &str, fixture: &str) -> String {
+    shell(directory, &format!("{variables} cargo test -- --ignored --exact fixture::{fixture}"))
+}
+
+fn after<'a>(output: &'a str, prefix: &str) -> &'a str {
+    let rest = output.lines().find_map(|line| line.strip_prefix(prefix));
+    rest.unwrap_or_else(|| panic!("no {prefix:?} in {output}"))
+}
+
+#[test]
+fn a_plan_is_saved_under_the_target_directory() {
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("holdover"), "").unwrap();
+    let output = run(directory.path(), "TMPDIR=.", "fails");
+    let plan = Path::new(after(&output, "saved as "));
+    assert!(plan.is_file() && plan.parent().unwrap().ends_with("holdover"), "{output}");
+    assert!(env::current_exe().unwrap().starts_with(plan.ancestors().nth(2).unwrap()));
+}
+
+#[test]
+fn the_printed_command_replays_exactly_the_failing_test() {
+    for fixture in ["fails", "fails_in_its_second_sweep"] {
+        let directory = tempfile::tempdir().unwrap();
+        let output = run(directory.path(), "RUST_TEST_THREADS=1", fixture);
+        let command = after(&output, "replay with: ");
+        assert!(
+            command.contains(" cargo test -p holdover-harness --test failing_tests "),
+            "{command}"
+        );
+        let replayed = shell(directory.path(), command);
+        assert!(replayed.contains("same digest, same verdict"), "{replayed}");
+        assert_eq!(replayed.matches("sold out").count(), 1, "{replayed}");
+    }
+}
+
+#[test]
+fn a_report_states_its_finding_once_and_parameters_on_request() {
+    let directory = tempfile::tempdir().unwrap();
+    let output = run(directory.path(), "", "fails");
+    assert!(after(&output, "holdover ").ends_with("sweeping shop, 3 runs from seed 0, 1 job"));
+    assert_eq!(output.matches("sold out").count(), 1, "{output}");
+    assert!(!output.contains("faults_max"), "{output}");
+    assert!(run(directory.path(), "HOLDOVER_VERBOSE=1", "fails").contains("faults_max"));
+}
+
+#[test]
+fn user_text_stays_text_in_output_and_file_names() {
+    let variables = "GITHUB_ACTIONS=true HOLDOVER_HTML=html HOLDOVER_JUNIT=junit";
+    for fixture in ["awkward_names", "awkward_panic"] {
+        let directory = tempfile::tempdir().unwrap();
+        // The second run fails on the plan that the first saved.
+        for heading in ["FAILED ", "FAILED on a saved plan"] {
+            let output = run(directory.path(), variables, fixture);
+            assert!(output.contains(heading) && output.contains(r"\u{1b}[2J"), "{output}");
+            for line in output.split('\n') {
+                assert!(!line.contains(char::is_control), "{line:?}");
+                assert!(!line.trim_start().starts_with("::warning"), "{line:?}");
+                assert!(line.starts_with("::error title=") || !line.contains("##["), "{line:?}");
+            }
+        }
+        for kind in ["plans", "html", "junit"] {
+            assert_eq!(fs::read_dir(directory.path().join(kind)).unwrap().count(), 1, "{kind}");
+        }
+    }
+}
