@@ -132,7 +132,7 @@ fn the_packet_has_what_a_review_needs_and_no_payload() {
         "* stale epoch: ",
         "collision_receipt:",
         "dispatch_blocked: true",
-        "## Unknown outcomes that stay unknown",
+        "## Unresolved outcomes",
         "| worker-paused-before-mutation | ",
         "check = \"current-epoch\"",
     ] {

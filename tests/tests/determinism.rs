@@ -114,7 +114,7 @@ fn the_order_of_a_hash_map_is_found() {
         assert!(told.contains(part), "no {part:?} in {told}");
     }
     let summary = terminal::summary(&outcome);
-    assert!(summary.contains("5 of 5 seeds give another run each time"), "{summary}");
+    assert!(summary.contains("5 of 5 runs are nondeterministic"), "{summary}");
     let report = serde_json::to_value(json::sweep(&outcome, &[], &[])).unwrap();
     assert_eq!(report["divergences"][4]["seed"], 4);
     assert_eq!(report["divergences"][4]["host"], "leaky");

@@ -260,7 +260,7 @@ fn a_busy_loop_is_a_finding_of_its_seed() {
             }
         });
     };
-    finds_in_seed_three(hosts, "stuck", &["no time passes"]);
+    finds_in_seed_three(hosts, "stuck", &["without simulated time advancing"]);
 }
 
 /// In seed 2, code that never awaits. (It sleeps, so that it does not take a core from the
@@ -310,7 +310,7 @@ fn a_process_whose_sweep_hangs_fails_and_says_why() {
         .unwrap();
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(!output.status.success());
-    for part in ["FAILED hang in seed 2", "extra", "neither ended nor awaited", "plan"] {
+    for part in ["FAILED hang in seed 2", "extra", "did not return or yield", "plan"] {
         assert!(error.contains(part), "no {part:?} in {error}");
     }
 }

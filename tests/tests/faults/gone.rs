@@ -94,13 +94,16 @@ fn a_plan_says_who_is_gone_and_takes_away_nobody_who_is_needed() {
     let one = plan(&design, [crash("worker-A")]);
     run(&one).unwrap();
     let told = told(&one);
-    assert!(told.ends_with("worker-A never comes back: all has to settle without it\n"), "{told}");
+    assert!(
+        told.ends_with("worker-A fails permanently: the workload must finish without it\n"),
+        "{told}"
+    );
 
     for gone in [&["authority"][..], &["agent-2"], &["supervisor"], &["worker-A", "worker-B"]] {
         let plan = plan(&design, gone.iter().map(|host| crash(host)));
         let error = run(&plan).unwrap_err().to_string();
         assert!(error.contains(gone[0]), "{error}");
-        assert!(error.contains("only one of worker-A, worker-B may be gone for good"), "{error}");
+        assert!(error.contains("only one of worker-A, worker-B may fail permanently"), "{error}");
     }
 }
 

@@ -37,7 +37,7 @@ fn an_error_a_panic_and_work_without_end_are_findings() {
     let broke = || async { assert!(pending::<()>().now_or_never().is_some(), "no money") };
     finds(buyer(broke), "panic", "buyer panicked: no money");
     let for_ever = || buyer(pending::<()>);
-    finds(for_ever(), "everything-settles", "buyer had not ended 60 s after everything had healed");
+    finds(for_ever(), "everything-settles", "buyer had not finished 60 s after all faults healed");
     finds(for_ever().settles_within(Duration::from_secs(5)), "everything-settles", "not ended 5 s");
 }
 

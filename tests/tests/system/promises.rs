@@ -99,9 +99,9 @@ fn what_was_promised_is_said_with_the_result() {
     for part in [
         "store-1 never crashes",
         "store-2 has a disk that never fails",
-        "store-2 and client are never cut off",
-        "clocks drift by 200 ppm at most",
-        "clocks are set by 1 ms at most",
+        "store-2 and client are never partitioned",
+        "clocks drift by at most 200 ppm",
+        "clocks step by at most 1 ms",
     ] {
         assert!(summary.contains(part), "no {part:?} in {summary}");
     }

@@ -156,7 +156,7 @@ fn what_only_some_invariants_need_may_be_missing_if_they_are_not_asked() {
             .rule(move || Invariants::claiming(Guarantee::default()).only(&[invariant]))
     };
     assert_eq!(found(asked(AtMostOneEffect)), None);
-    let says = "effect-committed lacks `version_before`, on which no-lost-update rests (tests/tests/system/receipts";
+    let says = "effect-committed lacks `version_before`, which no-lost-update requires (tests/tests/system/receipts";
     finds(asked(NoLostUpdate), "evidence-is-whole", says);
 }
 

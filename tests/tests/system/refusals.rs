@@ -70,7 +70,7 @@ fn a_plan_that_takes_away_the_only_worker() {
     let plan = Plan { faults, ..quiet(().into()) };
     assert!(run(&shop(&["a", "b"]), &plan).is_ok());
     let error = run(&shop(&["a"]), &plan).unwrap_err().to_string();
-    says(&error, &["one of a, b may be gone, but no other one is there"]);
+    says(&error, &["one of a, b may fail permanently, but no other exists"]);
 }
 
 #[test]
@@ -118,7 +118,7 @@ impl System for Picky {
 #[test]
 fn a_work_that_cannot_be_drawn_or_done() {
     let nothing = || drop(AnySystem::from(Picky { draws_nothing: true }).draw(Seed(1)));
-    says(&panics(nothing), &["`picky` draws no work", "instead of filtering"]);
+    says(&panics(nothing), &["`picky` generates no workload", "instead of filtering"]);
     let picky = AnySystem::from(Picky { draws_nothing: false });
     let error = run(&picky, &quiet(7.into())).unwrap_err().to_string();
     says(&error, &["not a work of `picky`", "7 is below 1000"]);

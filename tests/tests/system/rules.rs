@@ -166,7 +166,7 @@ fn a_rule_that_never_saw_its_event_is_named() {
     let silent = heard(pays(&[]));
     assert_eq!(silent.unheard, ["paid-once: Paid"]);
     let summary = terminal::summary(&silent);
-    assert!(summary.contains("hold for lack of evidence:\n  paid-once: Paid"), "{summary}");
+    assert!(summary.contains("never received the event:\n  paid-once: Paid"), "{summary}");
 }
 
 /// One effect under two attempts of an operation.

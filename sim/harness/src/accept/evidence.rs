@@ -120,11 +120,14 @@ impl Evidence {
 
 #[cfg(test)]
 mod tests {
+
+    use holdover_events::identity::AttemptId;
+
+    use super::*;
+    use crate::random::Seed;
+
     #[test]
     fn a_collision_keeps_its_receipt() {
-        use crate::accept::Evidence;
-        use crate::random::Seed;
-        use holdover_events::event::Event;
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async {
                 let receipt = serde_json::from_value(serde_json::json!({
@@ -148,8 +151,6 @@ mod tests {
 
     #[test]
     fn unresolved_operations_add_up() {
-        use crate::{accept::Evidence, random::Seed};
-        use holdover_events::{event::Event, identity::AttemptId};
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async {
                 let (operation_id, attempt_id) = ("payment-1".into(), AttemptId(1));

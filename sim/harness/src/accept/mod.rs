@@ -1,12 +1,10 @@
-//! The acceptance table: what has to be shown before a handover is switched on, and what was.
+//! Acceptance tables: the evidence required before enabling automatic worker replacement.
 //!
-//! Each row says what happens and which evidence is required. It is judged in every run: in those
-//! that are planned to come to it, and in a sweep of seeds. A row passes if at least one run came
-//! to it and every run that did has the evidence. One that no run came to is *not exercised*, and
-//! evidence that did not come is missing: neither is ever a pass.
+//! Each row is checked in planned runs and in a sweep of random seeds. It passes if at least one
+//! run exercises it and every such run produces the evidence. An unexercised row never passes.
 //!
-//! The rows are a system's own: [`System::acceptance`](crate::system::System::acceptance). For whoever
-//! emits the events of the vocabulary, three tables are built in: `holdover::row::handover`.
+//! Define rows in [`System::acceptance`](crate::system::System::acceptance). Systems that emit
+//! built-in events can use the three tables in `holdover::row::handover`.
 //!
 //! ```
 //! use holdover::accept::Acceptance;
@@ -15,7 +13,7 @@
 //!
 //! # struct Shop;
 //! impl System for Shop {
-//!     // Its name, its work and its hosts are as always.
+//!     // `name`, `work` and `build` are omitted here.
 //! #     type Work = ();
 //! #     fn name(&self) -> String { "shop".into() }
 //! #     fn work(&self) -> impl Strategy<Value = ()> { Just(()) }
@@ -61,105 +59,45 @@ use crate::search::quiet;
 use crate::situation::{Lookout, Situation};
 use crate::sweep::{IntoSweep, Sweep, save};
 
-/// How many seeds are swept beside the planned runs, if nothing else is asked for: enough for
-/// most rows to be met by chance as well.
-///
-/// ```
-/// # use holdover::accept::{Acceptance, SEEDS};
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// let nightly = Acceptance::new(shop.sweep()).seeds(10 * SEEDS);
-/// assert_eq!(nightly.seeds, 5_000);
-/// ```
+/// The default number of random seeds, enough to also exercise most rows by chance.
 pub const SEEDS: u64 = 500;
 
-/// An acceptance that is to be done.
-///
-/// ```
-/// use holdover::accept::{Acceptance, Status};
-/// use holdover::row::Row;
-/// use holdover::situation;
-/// use holdover::sweep::Sweep;
-/// use holdover::world::Sight;
-///
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::point("at-the-till").await; });
-/// # });
-/// let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
-/// let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
-/// let row = Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays);
-///
-/// let acceptance = Acceptance { rows: vec![row], ..Acceptance::new(Sweep::new(shop)).seeds(5) };
-/// let table = acceptance.run()?;
-/// assert_eq!(table.rows[0].status, Status::Fail, "nobody has paid");
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// The configuration of an acceptance test.
 #[derive(Clone)]
 pub struct Acceptance {
-    /// What draws the plans of the seeds.
+    /// The sweep that generates the random plans.
     pub sweep: Sweep,
     /// The rows.
     pub rows: Vec<Row>,
-    /// How many seeds are swept, from 0 on.
+    /// The number of random seeds, starting at 0.
     pub seeds: u64,
-    /// How many runs happen at once.
+    /// The number of parallel runs.
     pub jobs: usize,
 }
 
-/// Which run it was.
-///
-/// ```
-/// # use holdover::{accept::*, prelude::*, row::Row};
-/// # let shop = system("shop", |world| world.client("buyer", || async { emit('?'); emit("paid") }));
-/// # let asked = Situation::on::<char>("asked", "A price is asked.");
-/// # let paid = Situation::on::<&str>("paid", "It is paid.");
-/// # let row = Row::new("payment", "A price is asked", "It is paid", asked, paid);
-/// # let acceptance = Acceptance { rows: vec![row], ..Acceptance::new(shop.sweep()) }.seeds(5);
-/// let table = acceptance.run()?;
-/// let example = table.rows[0].example.as_ref().unwrap();
-/// assert_eq!(example.origin, Origin::Swept(Seed(0)));
-/// assert_eq!(example.origin.to_string(), "seed 0");
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// The source of a run.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Origin {
-    /// The n-th of those that are planned, and the row for which it is.
+    /// A planned run: its index and the name of its row.
     Planned(usize, String),
-    /// One of the sweep.
+    /// A random seed.
     Swept(Seed),
 }
 
-/// What became of a row.
-///
-/// ```
-/// # use holdover::{accept::*, prelude::*, row::Row};
-/// # let shop = system("shop", |world| world.client("buyer", || async { emit('?'); emit("paid") }));
-/// # let asked = Situation::on::<char>("asked", "A price is asked.");
-/// # let paid = Situation::on::<&str>("paid", "It is paid.");
-/// # let row = Row::new("payment", "A price is asked", "It is paid", asked, paid);
-/// # let acceptance = Acceptance { rows: vec![row], ..Acceptance::new(shop.sweep()) }.seeds(5);
-/// assert_eq!(acceptance.run()?.rows[0].status, Status::Pass);
-/// let unseen = acceptance.seeds(0).run()?;
-/// assert_eq!(unseen.rows[0].status, Status::NotExercised, "no run is no pass");
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// The result of a row.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Status {
-    /// Every run that came to it has the evidence.
+    /// Every run that exercised the row produced the evidence.
     Pass,
-    /// At least one run that came to it has not.
+    /// At least one run exercised the row without producing the evidence.
     Fail,
-    /// No run came to it.
+    /// No run exercised the row.
     NotExercised,
 }
 
 impl Status {
     /// The name in tables and reports.
-    ///
-    /// ```
-    /// # use holdover::accept::Status;
-    /// assert_eq!(Status::NotExercised.as_str(), "not-exercised");
-    /// ```
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Pass => "pass",
@@ -169,118 +107,68 @@ impl Status {
     }
 }
 
-/// A row with what was found about it.
-///
-/// ```
-/// # use holdover::{accept::*, prelude::*, row::Row};
-/// # let shop = system("shop", |world| world.client("buyer", || async { emit('?'); emit("paid") }));
-/// # let asked = Situation::on::<char>("asked", "A price is asked.");
-/// # let paid = Situation::on::<&str>("paid", "It is paid.");
-/// # let row = Row::new("payment", "A price is asked", "It is paid", asked, paid);
-/// # let acceptance = Acceptance { rows: vec![row], ..Acceptance::new(shop.sweep()) }.seeds(5);
-/// let table = acceptance.run()?;
-/// let payment = &table.rows[0];
-/// assert_eq!((payment.status, payment.runs), (Status::Pass, 5));
-/// assert_eq!(payment.wrong, None);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// A row and its result.
 pub struct Judged {
     /// The row.
     pub row: Row,
-    /// What became of it.
+    /// The result.
     pub status: Status,
-    /// How many runs came to it.
+    /// The number of runs that exercised the row.
     pub runs: u64,
-    /// The first run that decides: one that failed, or else one that passed.
+    /// The first failing run, or else a passing one.
     pub example: Option<Example>,
-    /// What was wrong in it.
+    /// The reason for a failure.
     pub wrong: Option<String>,
 }
 
 /// A run that can be replayed.
-///
-/// ```
-/// # use holdover::{accept::*, prelude::*, row::Row};
-/// # let shop = system("shop", |world| world.client("buyer", || async { emit('?'); emit("paid") }));
-/// # let asked = Situation::on::<char>("asked", "A price is asked.");
-/// # let paid = Situation::on::<&str>("paid", "It is paid.");
-/// # let row = Row::new("payment", "A price is asked", "It is paid", asked, paid);
-/// # let acceptance = Acceptance { rows: vec![row], ..Acceptance::new(shop.sweep()) }.seeds(5);
-/// let table = acceptance.run()?;
-/// let example = table.rows[0].example.clone().unwrap();
-/// let shown = holdover::sweep::replay(&acceptance.sweep.system, example.saved)?;
-/// assert!(shown.has_same_digest());
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
 #[derive(Clone, Debug)]
 pub struct Example {
-    /// Which run it was.
+    /// The source of the run.
     pub origin: Origin,
     /// Its plan, ready to be saved.
     pub saved: SavedPlan,
 }
 
-/// The table.
-///
-/// ```
-/// # use holdover::{accept::*, prelude::*, row::Row};
-/// # let shop = system("shop", |world| world.client("buyer", || async { emit('?'); emit("paid") }));
-/// # let asked = Situation::on::<char>("asked", "A price is asked.");
-/// # let paid = Situation::on::<&str>("paid", "It is paid.");
-/// # let row = Row::new("payment", "A price is asked", "It is paid", asked, paid);
-/// # let acceptance = Acceptance { rows: vec![row], ..Acceptance::new(shop.sweep()) }.seeds(5);
-/// let table = acceptance.run()?;
-/// assert_eq!((table.runs, table.findings.len()), (5, 0));
-/// for judged in &table.rows {
-///     assert_eq!(judged.status, Status::Pass, "{}: {:?}", judged.row.name, judged.wrong);
-/// }
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// The result of an acceptance test.
 pub struct Table {
-    /// What was asked for.
+    /// The configuration.
     pub acceptance: Acceptance,
     /// Every row, in order.
     pub rows: Vec<Judged>,
-    /// How many runs there were.
+    /// The number of runs completed.
     pub runs: u64,
-    /// How many were left out, because the sweep was [stopped](Sweep::stopped_by).
+    /// The number of runs skipped because one hung or the sweep was [stopped](Sweep::stopped_by).
     pub left_out: usize,
-    /// Every run in which something was found, and what.
+    /// Every failing run and its finding.
     pub findings: Vec<(Origin, Finding)>,
-    /// In how many runs each situation was reached.
+    /// The number of runs that reached each situation.
     pub situations: BTreeMap<String, u64>,
-    /// What the runs leave behind for a review.
+    /// Rejected writes, collisions and unresolved operations.
     pub evidence: Evidence,
     /// SHA-256 over the runs' digests, the planned ones first.
     pub digest: [u8; 32],
 }
 
-/// How far an acceptance is.
-///
-/// ```
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// let acceptance = holdover::accept::Acceptance::new(shop.sweep()).seeds(3);
-/// acceptance.run_with(|progress| assert_eq!((progress.of, progress.findings), (3, 0)))?;
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// The progress of an acceptance test.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Progress {
-    /// How many runs are over.
+    /// The number of runs completed.
     pub runs: usize,
-    /// How many there will be.
+    /// The total number of runs.
     pub of: usize,
-    /// In how many of those that are over something was found.
+    /// The number of failing runs so far.
     pub findings: usize,
 }
 
-/// The same as it is counted.
+/// The shared counters behind [`Progress`].
 #[derive(Default)]
 struct Over {
     runs: AtomicUsize,
     findings: AtomicUsize,
 }
 
-/// What is kept of one run.
+/// The result of one run.
 struct Outcome {
     verdicts: Vec<Verdict>,
     finding: Option<Finding>,
@@ -290,104 +178,43 @@ struct Outcome {
 }
 
 impl Acceptance {
-    /// An acceptance with [`SEEDS`] seeds on all cores, of the system that a sweep is about.
-    ///
-    /// ```
-    /// # use holdover::accept::{Acceptance, SEEDS};
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let acceptance = Acceptance::new(shop.sweep());
-    /// assert_eq!(acceptance.seeds, SEEDS);
-    /// assert!(acceptance.rows.is_empty(), "a closure has none of its own");
-    /// ```
+    /// Creates an acceptance test for a sweep's system, with [`SEEDS`] seeds on all cores.
     pub fn new<Marker>(sweep: impl IntoSweep<Marker>) -> Self {
         let sweep = sweep.into_sweep();
         let rows = sweep.system.acceptance();
         Self { sweep, rows, seeds: SEEDS, jobs: parallel::cores() }
     }
 
-    /// The same with so many seeds.
-    ///
-    /// ```
-    /// # use holdover::{accept::*, prelude::*, row::Row};
-    /// # let shop = system("shop", |world| world.client("buyer", || async { emit('?'); emit("paid") }));
-    /// # let asked = Situation::on::<char>("asked", "A price is asked.");
-    /// # let paid = Situation::on::<&str>("paid", "It is paid.");
-    /// # let row = Row::new("payment", "A price is asked", "It is paid", asked, paid);
-    /// # let acceptance = Acceptance { rows: vec![row], ..Acceptance::new(shop.sweep()) }.seeds(5);
-    /// assert_eq!(acceptance.seeds(3).run()?.runs, 3);
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Sets the number of random seeds.
     #[must_use]
     pub fn seeds(self, seeds: u64) -> Self {
         Self { seeds, ..self }
     }
 
-    /// The same with so many runs at once.
-    ///
-    /// ```
-    /// # use holdover::{accept::*, prelude::*, row::Row};
-    /// # let shop = system("shop", |world| world.client("buyer", || async { emit('?'); emit("paid") }));
-    /// # let asked = Situation::on::<char>("asked", "A price is asked.");
-    /// # let paid = Situation::on::<&str>("paid", "It is paid.");
-    /// # let row = Row::new("payment", "A price is asked", "It is paid", asked, paid);
-    /// # let acceptance = Acceptance { rows: vec![row], ..Acceptance::new(shop.sweep()) }.seeds(5);
-    /// let (one, three) = (acceptance.clone().jobs(1), acceptance.jobs(3));
-    /// assert_eq!(one.run()?.digest, three.run()?.digest);
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Sets the number of parallel runs.
     #[must_use]
     pub fn jobs(self, jobs: usize) -> Self {
         Self { jobs: jobs.max(1), ..self }
     }
 
-    /// Does all runs.
-    ///
-    /// ```
-    /// # use holdover::{accept::*, prelude::*, row::Row};
-    /// # let shop = system("shop", |world| world.client("buyer", || async { emit('?'); emit("paid") }));
-    /// # let asked = Situation::on::<char>("asked", "A price is asked.");
-    /// # let paid = Situation::on::<&str>("paid", "It is paid.");
-    /// # let row = Row::new("payment", "A price is asked", "It is paid", asked, paid);
-    /// # let acceptance = Acceptance { rows: vec![row], ..Acceptance::new(shop.sweep()) }.seeds(5);
-    /// let table = acceptance.run()?;
-    /// assert!(table.is_accepted());
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Runs the test.
     ///
     /// # Errors
     ///
-    /// When a run that is planned for a row is not one of the system.
+    /// Fails if a row's planned run is invalid for the system.
     pub fn run(&self) -> Result<Table, PlanError> {
         self.run_with(|_| ())
     }
 
-    /// Does all runs, and tells after each how many of how many are over. That is told from
-    /// several threads.
-    ///
-    /// ```
-    /// # use holdover::{accept::*, prelude::*, row::Row};
-    /// # let shop = system("shop", |world| world.client("buyer", || async { emit('?'); emit("paid") }));
-    /// # let asked = Situation::on::<char>("asked", "A price is asked.");
-    /// # let paid = Situation::on::<&str>("paid", "It is paid.");
-    /// # let row = Row::new("payment", "A price is asked", "It is paid", asked, paid);
-    /// # let acceptance = Acceptance { rows: vec![row], ..Acceptance::new(shop.sweep()) }.seeds(5);
-    /// use std::sync::atomic::{AtomicUsize, Ordering};
-    ///
-    /// let most = AtomicUsize::new(0);
-    /// acceptance.run_with(|progress| {
-    ///     most.fetch_max(progress.runs, Ordering::Relaxed);
-    /// })?;
-    /// assert_eq!(most.into_inner(), 5);
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Runs the test and calls `progress` after each run, from several threads.
     ///
     /// # Errors
     ///
-    /// When a run that is planned for a row is not one of the system.
+    /// Fails if a row's planned run is invalid for the system.
     ///
     /// # Panics
     ///
-    /// When a thread of its own panics; a panic in a run is a finding.
+    /// Panics if a worker thread panics. A panic on a host is a finding instead.
     pub fn run_with(&self, progress: impl Fn(Progress) + Sync) -> Result<Table, PlanError> {
         let situations = self.sweep.situations.clone();
         let planned = self.planned();
@@ -425,7 +252,7 @@ impl Acceptance {
         Ok(Table { left_out, ..self.table(&situations, &planned, outcomes) })
     }
 
-    /// The runs that are planned, each with the row for which it is.
+    /// The planned runs, each with the name of its row.
     fn planned(&self) -> Vec<(String, Plan)> {
         let heal_at_us = self.sweep.profile.heal_at_us();
         let plan = |(work, faults): &(serde_json::Value, Vec<_>)| Plan {
@@ -446,7 +273,7 @@ impl Acceptance {
         }
     }
 
-    /// Runs a plan and has every row judge it.
+    /// Runs a plan and evaluates every row.
     fn judge(
         &self,
         origin: &Origin,
@@ -494,7 +321,7 @@ impl Acceptance {
                     .filter(|(_, verdict)| *verdict != Verdict::NotExercised)
                     .collect();
                 let wrong = verdicts.iter().find(|(_, verdict)| *verdict != Verdict::Right);
-                // Of those that pass, the one that was made for this row is the easiest to read.
+                // Among passing runs, the one planned for this row is the easiest to read.
                 let made_for =
                     |origin: &Origin| matches!(origin, Origin::Planned(_, of) if *of == row.name);
                 let deciding = wrong
@@ -518,7 +345,7 @@ impl Acceptance {
                     example,
                     wrong: wrong.map(|(_, verdict)| match verdict {
                         Verdict::Wrong(what) => what.clone(),
-                        _ => "the evidence never came".into(),
+                        _ => "the required evidence is missing".into(),
                     }),
                 }
             })
@@ -547,7 +374,7 @@ impl Acceptance {
 }
 
 impl Outcome {
-    /// What a row makes of the run, its finding considered.
+    /// A row's result in this run, taking its finding into account.
     fn verdict(&self, place: usize, row: &Row) -> Verdict {
         let broken = self.finding.as_ref().map(Finding::class);
         let is_against = broken.is_some_and(|rule| row.breaks.iter().any(|one| one == rule));
@@ -555,7 +382,7 @@ impl Outcome {
             Verdict::Right | Verdict::Open if is_against => {
                 Verdict::Wrong(self.finding.as_ref().map(Finding::explanation).unwrap_or_default())
             }
-            // The run was ended by something else before the evidence could come.
+            // An unrelated failure ended the run before the evidence could appear.
             Verdict::Open if self.finding.is_some() => Verdict::NotExercised,
             verdict => verdict.clone(),
         }
@@ -563,39 +390,14 @@ impl Outcome {
 }
 
 impl Table {
-    /// Whether every row passes and nothing else was found.
-    ///
-    /// ```
-    /// # use holdover::{accept::*, prelude::*, row::Row};
-    /// # let shop = system("shop", |world| world.client("buyer", || async { emit('?'); emit("paid") }));
-    /// # let asked = Situation::on::<char>("asked", "A price is asked.");
-    /// # let paid = Situation::on::<&str>("paid", "It is paid.");
-    /// # let row = Row::new("payment", "A price is asked", "It is paid", asked, paid);
-    /// # let acceptance = Acceptance { rows: vec![row], ..Acceptance::new(shop.sweep()) }.seeds(5);
-    /// assert!(acceptance.run()?.is_accepted());
-    /// assert!(!acceptance.seeds(0).run()?.is_accepted(), "nobody has paid in no run");
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Whether every row passed and no run failed.
     pub fn is_accepted(&self) -> bool {
         let passes = |judged: &Judged| judged.status == Status::Pass;
         let is_whole = self.left_out == 0 && !self.rows.is_empty();
         is_whole && self.rows.iter().all(passes) && self.findings.is_empty()
     }
 
-    /// The row of that name.
-    ///
-    /// ```
-    /// # use holdover::{accept::*, prelude::*, row::Row};
-    /// # let shop = system("shop", |world| world.client("buyer", || async { emit('?'); emit("paid") }));
-    /// # let asked = Situation::on::<char>("asked", "A price is asked.");
-    /// # let paid = Situation::on::<&str>("paid", "It is paid.");
-    /// # let row = Row::new("payment", "A price is asked", "It is paid", asked, paid);
-    /// # let acceptance = Acceptance { rows: vec![row], ..Acceptance::new(shop.sweep()) }.seeds(5);
-    /// let table = acceptance.run()?;
-    /// assert_eq!(table.row("payment").unwrap().runs, 5);
-    /// assert!(table.row("refund").is_none());
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Looks up a row by name.
     pub fn row(&self, name: &str) -> Option<&Judged> {
         self.rows.iter().find(|judged| judged.row.name == name)
     }
@@ -607,5 +409,54 @@ impl fmt::Display for Origin {
             Self::Planned(place, row) => write!(f, "planned run {place}, for {row}"),
             Self::Swept(seed) => write!(f, "seed {seed}"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::situation::Situation;
+
+    fn acceptance() -> Acceptance {
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async {
+                holdover_engine::emit("order");
+                holdover_engine::emit(300_u32);
+            });
+        });
+        let orders = Situation::on::<&str>("orders", "A buyer orders.");
+        let pays = Situation::on::<u32>("pays", "A buyer pays.");
+        let rows = vec![Row::new("payment", "A buyer orders", "The order is paid", orders, pays)];
+        Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(5) }
+    }
+
+    #[test]
+    fn an_example_replays() {
+        let table = acceptance().run().unwrap();
+        let saved = table.rows[0].example.clone().unwrap().saved;
+        assert!(
+            crate::sweep::replay(&table.acceptance.sweep.system, saved).unwrap().has_same_digest()
+        );
+    }
+
+    #[test]
+    fn the_result_does_not_depend_on_jobs() {
+        let digest = |jobs| acceptance().jobs(jobs).run().unwrap().digest;
+        assert_eq!(digest(1), digest(3));
+    }
+
+    #[test]
+    fn progress_counts_every_run() {
+        let most = AtomicUsize::new(0);
+        acceptance()
+            .run_with(|progress| _ = most.fetch_max(progress.runs, Ordering::Relaxed))
+            .unwrap();
+        assert_eq!(most.into_inner(), 5);
+    }
+
+    #[test]
+    fn an_unexercised_row_is_not_accepted() {
+        assert!(acceptance().run().unwrap().is_accepted());
+        assert!(!acceptance().seeds(0).run().unwrap().is_accepted());
     }
 }

@@ -7,7 +7,9 @@ use std::path::PathBuf;
 use holdover_events::text::{one_line, printable};
 use serde::Serialize;
 
+use super::terminal::notes;
 use crate::accept::{Evidence, Judged, Status, Table};
+use crate::sweep::process_caveats;
 
 /// The paths of saved example plans, by row name.
 pub type Saved = BTreeMap<String, PathBuf>;
@@ -79,8 +81,9 @@ pub fn terminal(table: &Table, saved: &Saved) -> String {
         let _ =
             writeln!(text, "use `replay` to rerun a seed, and --save DIR to save the planned runs");
     }
+    text += &notes(&process_caveats());
     if table.left_out > 0 {
-        let _ = writeln!(text, "INCOMPLETE: interrupted; {} runs were skipped", table.left_out);
+        let _ = writeln!(text, "INCOMPLETE: stopped early; {} runs were skipped", table.left_out);
     }
     let count = |status| table.rows.iter().filter(|row| row.status == status).count();
     let verdict = if table.is_accepted() { "ACCEPTED" } else { "NOT ACCEPTED" };
@@ -216,7 +219,7 @@ pub fn markdown(table: &Table, saved: &Saved) -> String {
         acceptance.sweep.system.name(),
         env!("CARGO_PKG_VERSION"),
         table.runs,
-        table.runs - acceptance.seeds,
+        acceptance.rows.iter().map(|row| row.runs.len()).sum::<usize>(),
         acceptance.seeds.saturating_sub(1),
         hex::encode(table.digest),
         acceptance.sweep.profile,
@@ -253,6 +256,7 @@ pub fn markdown(table: &Table, saved: &Saved) -> String {
         let _ = writeln!(text, "| {name} | {runs} |");
     }
     let _ = write!(text, "\n## Assumptions\n\n{}.\n", acceptance.sweep.guide.environment());
+    let _ = write!(text, "\n{}", notes(&process_caveats()));
     if let Some(about) = acceptance.sweep.system.about() {
         let _ = write!(text, "\n{about}");
     }
@@ -311,57 +315,27 @@ fn evidence(text: &mut String, evidence: &Evidence) {
 
 #[cfg(test)]
 mod tests {
-    #[test]
-    fn the_verdict_counts_the_rows() -> Result<(), crate::plan::PlanError> {
-        use crate::{accept::Acceptance, report::accept, row::Row, situation, world::Sight};
-        let shop = crate::system("shop", |world| {
-            world.client("buyer", || async { holdover_engine::point("at-the-till").await });
-        });
-        let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
-        let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
-        let rows =
-            vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
-        let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
-        // A buyer comes to the till, and never pays.
-        let table = acceptance.run()?;
-        let told = accept::terminal(&table, &accept::Saved::new());
-        assert!(told.ends_with(
-            "NOT ACCEPTED shop: 0 pass, 1 fail, 0 not exercised; 3 runs, 0 with findings"
-        ));
-        Ok(())
-    }
+    use super::*;
+    use crate::accept::Acceptance;
+    use crate::row::Row;
+    use crate::situation::Situation;
 
     #[test]
-    fn json_has_the_status_of_each_row() -> Result<(), crate::plan::PlanError> {
-        use crate::{accept::Acceptance, report::accept, row::Row, situation, world::Sight};
+    fn every_format_reports_missing_evidence() {
         let shop = crate::system("shop", |world| {
-            world.client("buyer", || async { holdover_engine::point("at-the-till").await });
+            world.client("buyer", || async { holdover_engine::emit("order") });
         });
-        let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
-        let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
-        let rows =
-            vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
-        let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
-        let table = acceptance.run()?;
-        let report = serde_json::to_value(accept::json(&table, &accept::Saved::new())).unwrap();
-        assert_eq!(report["rows"][0]["status"], "fail");
-        Ok(())
-    }
+        let orders = Situation::on::<&str>("orders", "A buyer orders.");
+        let pays = Situation::on::<u32>("pays", "A buyer pays.");
+        let rows = vec![Row::new("payment", "Order", "Receipt", orders, pays)];
+        let table = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) }.run().unwrap();
+        let saved = Saved::from([("payment".into(), "payment.toml".into())]);
 
-    #[test]
-    fn markdown_has_the_verdict_and_the_rows() -> Result<(), crate::plan::PlanError> {
-        use crate::{accept::Acceptance, report::accept, row::Row, situation, world::Sight};
-        let shop = crate::system("shop", |world| {
-            world.client("buyer", || async { holdover_engine::point("at-the-till").await });
-        });
-        let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
-        let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
-        let rows =
-            vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
-        let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
-        let packet = accept::markdown(&acceptance.run()?, &accept::Saved::new());
-        assert!(packet.starts_with("# Acceptance of `shop`: not accepted\n"));
-        assert!(packet.contains("| A buyer comes to the till | It is paid | **fail** | 3 |"));
-        Ok(())
+        let text = terminal(&table, &saved);
+        for part in ["3 runs, see payment.toml", "\nnote: ", "NOT ACCEPTED shop: 0 pass, 1 fail"] {
+            assert!(text.contains(part), "{text}");
+        }
+        assert_eq!(json(&table, &saved).rows[0].wrong, Some("the required evidence is missing"));
+        assert!(markdown(&table, &saved).contains("| Order | Receipt | **fail** | 3 |"));
     }
 }

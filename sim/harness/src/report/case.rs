@@ -224,11 +224,19 @@ pub fn of_acceptance(table: &Table, saved: &super::accept::Saved) -> Vec<Case> {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+    use crate::accept::Acceptance;
+    use crate::random::Seed;
+    use crate::report::case;
+    use crate::row::Row;
+    use crate::rule::Rule;
+    use crate::situation;
+    use crate::sweep::Shown;
+    use crate::world::Sight;
+
     #[test]
     fn a_broken_rule_fails_only_its_own_case() {
-        use crate::report::case::{self, Came};
-        use crate::rule::Rule;
-
         let shop = crate::system("shop", |world| world.client("buyer", || async {}));
         let closed =
             || Rule::new("closed", "The shop closes.", ()).at_end(|()| Err("it is open".into()));
@@ -241,11 +249,6 @@ mod tests {
 
     #[test]
     fn a_saved_plan_is_named_after_its_file() {
-        use crate::report::case;
-        use crate::{
-            random::Seed,
-            sweep::{Replayed, Shown},
-        };
         let closed = crate::system("shop", |world| {
             world.client("buyer", || async {
                 holdover_engine::ensure!("open", false, "it is closed")
@@ -259,7 +262,6 @@ mod tests {
 
     #[test]
     fn a_row_without_evidence_fails() -> Result<(), crate::plan::PlanError> {
-        use crate::{accept::Acceptance, report::case, row::Row, situation, world::Sight};
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async { holdover_engine::point("at-the-till").await });
         });

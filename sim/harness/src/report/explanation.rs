@@ -262,12 +262,14 @@ fn milliseconds(at_ns: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+    use crate::random::Seed;
+    use crate::report::explanation;
+    use crate::rule::{Rule, holds};
+
     #[test]
     fn an_explanation_names_the_evidence_and_the_rule() {
-        use crate::report::explanation;
-        use crate::rule::{Rule, holds};
-        use crate::{random::Seed, sweep::Shown};
-
         #[derive(Debug, serde::Serialize)]
         struct Paid {
             cents: u64,

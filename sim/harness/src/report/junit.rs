@@ -68,13 +68,12 @@ fn write_case(text: &mut String, case: &Case) {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+    use crate::report::junit;
+
     #[test]
     fn messages_are_escaped() {
-        use crate::report::{
-            case::{Came, Case},
-            junit,
-        };
-
         let why = "a < b & \u{1b}[31m".to_owned();
         let came = Came::Failed { why, text: String::new(), file: None };
         let xml = junit::xml(&[Case::new("shop.rules", "ordered", "", came)]);

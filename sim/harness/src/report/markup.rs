@@ -20,10 +20,11 @@ pub fn escaped(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+
     #[test]
     fn markup_is_escaped_and_control_characters_are_dropped() {
-        use crate::report::markup::escaped;
-
         assert_eq!(escaped("a < b & \u{1b}[31m"), "a &lt; b &amp; [31m");
     }
 }

@@ -5,7 +5,7 @@
 //!
 //! # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
 //! let outcome = shop.sweep().runs(5).run();
-//! assert!(terminal::summary(&outcome).starts_with("HOLDS shop"));
+//! assert!(terminal::summary(&outcome).contains("HOLDS shop"));
 //! assert!(json::sweep(&outcome, &[], &[]).failures.is_empty());
 //! ```
 

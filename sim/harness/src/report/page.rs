@@ -77,10 +77,11 @@ impl Page {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+
     #[test]
     fn continuation_lines_are_indented() {
-        use crate::report::Page;
-
         let narrow = Page { columns: 20, ..Page::default() };
         assert_eq!(
             narrow.lines("plan\n  the shop is closed today"),

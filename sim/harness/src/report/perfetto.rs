@@ -86,10 +86,14 @@ fn in_us(clock: Clock, at: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
+
+    use holdover_engine::net::UdpSocket;
+
+    use super::*;
+    use crate::report::perfetto;
+
     #[test]
     fn a_message_is_one_arrow() -> Result<(), crate::plan::PlanError> {
-        use crate::{report::perfetto, trace::Trace};
-        use holdover_engine::net::UdpSocket;
         let shop = crate::system("shop", |world| {
             world.host("shop", || async {
                 let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();

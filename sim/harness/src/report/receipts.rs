@@ -33,12 +33,14 @@ pub fn of(records: &[Record]) -> BTreeMap<String, String> {
 
 #[cfg(test)]
 mod tests {
+
+    use holdover_events::event::Event;
+    use holdover_events::lease::{Epoch, Holder};
+
+    use crate::report::receipts;
+
     #[test]
     fn each_host_has_its_own_numbered_log() -> Result<(), crate::plan::PlanError> {
-        use crate::report::receipts;
-        use holdover_events::event::Event;
-        use holdover_events::lease::{Epoch, Holder};
-
         let shop = crate::system("shop", |world| {
             world.client("supervisor", || async {
                 let holder = Holder { worker: "anna".into(), epoch: Epoch(3) };

@@ -25,10 +25,11 @@ pub fn table(rows: &[Vec<String>]) -> String {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+
     #[test]
     fn columns_are_aligned() {
-        use crate::report::table::table;
-
         let rows = [vec!["fault".to_owned()], vec!["crash".to_owned()]];
         assert_eq!(table(&rows), "| fault |\n| ----- |\n| crash |\n");
     }

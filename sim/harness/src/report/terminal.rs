@@ -12,7 +12,9 @@ use crate::report::page::Ink;
 use crate::report::{Page, explanation, timeline};
 use crate::search::Origin;
 use crate::shrink::Shrunk;
-use crate::sweep::{Divergence, Example, Outcome, Replayed, Shown, Standing, Sweep};
+use crate::sweep::{
+    Divergence, Example, Outcome, Replayed, Shown, Standing, Sweep, process_caveats,
+};
 use crate::system::AnySystem;
 
 /// The first line of a sweep's output: the system, the number of runs and the first seed.
@@ -222,9 +224,16 @@ fn faults(outcome: &Outcome) -> String {
     )
 }
 
-/// Summarises a sweep: injected faults, coverage and the verdict.
+/// Summarises a sweep: injected faults, coverage, [caveats](Outcome::caveats) and the verdict.
 pub fn summary(outcome: &Outcome) -> String {
-    printable(&(faults(outcome) + &situations(outcome) + &verdict(outcome)))
+    let sections =
+        [faults(outcome), situations(outcome), notes(&outcome.caveats()), verdict(outcome)];
+    printable(&sections.concat())
+}
+
+/// A `note:` line for each limit of the simulation that qualifies a verdict.
+pub(super) fn notes(caveats: &[String]) -> String {
+    caveats.iter().map(|caveat| one_line(&format!("note: {caveat}")) + "\n").collect()
 }
 
 /// The reason why a sweep without failures still does not pass, if any.
@@ -303,6 +312,7 @@ fn verdict(outcome: &Outcome) -> String {
 pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page) -> String {
     let Shown { saved, run, divergence } = shown;
     let mut text = story(system, shown, page);
+    text += &notes(&process_caveats());
     let verdict = run.finding.as_ref().map_or("everything held", |finding| finding.class());
     let _ = writeln!(text, "digest {}\nverdict {}", hex::encode(run.digest), one_line(verdict));
     if let Some(finding) = &run.finding {
@@ -374,6 +384,20 @@ mod tests {
     use super::*;
     use crate::situation;
     use crate::world::Sight;
+
+    #[test]
+    fn every_verdict_has_its_caveats() {
+        for result in [Ok(()), Err("sold out")] {
+            let shop = crate::system("shop", move |world| {
+                world.client("buyer", move || async move { result })
+            });
+            let outcome = shop.sweep().runs(1).run();
+            assert_eq!(outcome.holds(), result.is_ok());
+            let note = format!("note: {}", outcome.caveats()[0]);
+            assert!(summary(&outcome).contains(&note));
+            assert!(crate::report::html::sweep(&outcome, &[]).contains(&note));
+        }
+    }
 
     #[test]
     fn an_undefined_situation_is_reported_apart_from_an_unreached_one() {

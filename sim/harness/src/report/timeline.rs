@@ -234,8 +234,10 @@ fn milliseconds(at_ns: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
+
     use super::*;
     use crate::fault::{PlannedFault, Trigger};
+    use crate::report::timeline;
     use crate::run::run;
     use crate::search::quiet;
     use crate::system::AnySystem;
@@ -297,10 +299,6 @@ mod tests {
 
     #[test]
     fn an_event_is_one_line() -> Result<(), crate::plan::PlanError> {
-        use crate::report::{Page, timeline};
-        use crate::run::run;
-        use crate::search::quiet;
-
         #[derive(Debug, serde::Serialize)]
         struct Sold {
             loaves: u32,
@@ -316,9 +314,6 @@ mod tests {
 
     #[test]
     fn a_standalone_timeline_states_the_finding() -> Result<(), crate::plan::PlanError> {
-        use crate::report::{Page, timeline};
-        use crate::{run::run, search::quiet};
-
         let closed = crate::system("shop", |world| {
             world.client("buyer", || async {
                 holdover_engine::ensure!("open", false, "it is closed")

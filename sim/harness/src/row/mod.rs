@@ -143,12 +143,15 @@ impl Judge for Then {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+    use crate::accept::{Acceptance, Status};
+    use crate::fault::{Fault, Trigger};
+    use crate::situation;
+    use crate::sweep::Sweep;
+
     #[test]
     fn a_row_is_open_until_its_evidence_arrives() {
-        use crate::row::{Row, Verdict};
-        use crate::situation;
-        use crate::world::Sight;
-
         let comes = situation!("comes", "A buyer comes.", Sight::Point { name: "at-the-till", .. });
         let pays = situation!("pays", "A buyer pays.", Sight::Point { name: "paid", .. });
         let row = Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays);
@@ -162,8 +165,6 @@ mod tests {
 
     #[test]
     fn a_broken_rule_fails_the_row() {
-        use crate::accept::{Acceptance, Status};
-        use crate::{row::Row, situation, sweep::Sweep, world::Sight};
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async {
                 holdover_engine::point("at-the-till").await;
@@ -187,9 +188,6 @@ mod tests {
 
     #[test]
     fn a_planned_run_needs_no_seed() -> Result<(), crate::plan::PlanError> {
-        use crate::accept::Acceptance;
-        use crate::fault::{Fault, PlannedFault, Trigger};
-        use crate::{row::Row, situation, sweep::Sweep, world::Sight};
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async { holdover_engine::point("at-the-till").await });
         });

@@ -98,7 +98,7 @@ fn quietly(ask: impl FnOnce() -> Option<Broken>) -> Option<Broken> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
+    use std::collections::{BTreeMap, BTreeSet};
 
     use super::*;
     use crate::random::Seed;
@@ -164,10 +164,6 @@ mod tests {
 
     #[test]
     fn both_sales_of_a_seat_are_evidence() {
-        use crate::rule::{Rule, Rules, holds};
-        use crate::{random::Seed, run::Finding};
-        use std::collections::BTreeSet;
-
         #[derive(Debug, serde::Serialize)]
         struct Sold {
             seat: u32,

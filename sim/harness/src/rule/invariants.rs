@@ -163,13 +163,13 @@ impl From<Violation> for Broken {
 
 #[cfg(test)]
 mod tests {
+
+    use holdover_events::invariant::InvariantId::OneOperationPerIntent;
+
+    use super::*;
+
     #[test]
     fn only_claimed_guarantees_are_checked() {
-        use crate::rule::Invariants;
-        use holdover_events::design::guarantee::Guarantee;
-        use holdover_events::invariant::InvariantId::OneOperationPerIntent;
-
-        use holdover_events::event::Event;
         let intent_hash = serde_json::from_str(&format!("\"sha256:{}\"", "0".repeat(64))).unwrap();
         let claimed = move |id: &str| Event::OperationClaimed {
             operation_id: id.into(),
@@ -193,10 +193,6 @@ mod tests {
 
     #[test]
     fn unselected_invariants_are_ignored() {
-        use crate::rule::Invariants;
-        use holdover_events::event::Event;
-        use holdover_events::invariant::InvariantId;
-
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async {
                 let intent_hash =
@@ -217,7 +213,6 @@ mod tests {
 
     #[test]
     fn unanswered_requests_fail() {
-        use crate::rule::Invariants;
         let shop = crate::system("shop", |world| world.client("buyer", || async {}));
         let shop = shop.settles_within(std::time::Duration::from_secs(1));
         // Two buyers are to be answered, and nobody ever asks.

@@ -419,9 +419,11 @@ impl From<Invariants> for Rules {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+
     #[test]
     fn on_any_receives_the_host() {
-        use crate::rule::{Rule, holds};
         #[derive(Debug, serde::Serialize)]
         struct Paid {
             cents: u64,
@@ -440,7 +442,6 @@ mod tests {
 
     #[test]
     fn at_end_sees_the_final_state() {
-        use crate::rule::{Rule, holds};
         #[derive(Debug, serde::Serialize)]
         struct Paid {
             cents: u64,

@@ -132,6 +132,11 @@ impl Finding {
 
 #[cfg(test)]
 mod tests {
+
+    use holdover_events::event::Event;
+
+    use crate::rule::Invariants;
+
     #[test]
     fn a_panic_is_reported_with_its_host_and_message() {
         let shop = crate::system("shop", |world| {
@@ -145,8 +150,6 @@ mod tests {
 
     #[test]
     fn a_built_in_invariant_names_its_subject() {
-        use crate::rule::Invariants;
-        use holdover_events::event::Event;
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async {
                 let intent_hash =

@@ -1,4 +1,5 @@
-//! One run of a plan: faults first, then everything heals and has to settle, then somebody looks.
+//! Execution of one plan: inject its faults, heal them, wait for the workload, and check the final
+//! state.
 //!
 //! ```
 //! use holdover::run::run;
@@ -31,63 +32,51 @@ use crate::system::AnySystem;
 use crate::world::{self, FiredFault, HostFacts, Moment, Record, RunEnd, World, WorldConfig};
 use finding::EVERYTHING_SETTLES;
 
-/// How long a settled system is watched for stragglers.
+/// How long a run continues after the workload finishes, to catch delayed effects.
 const WATCH_FOR: Duration = Duration::from_millis(1500);
 
-/// How many steps a run may take before it counts as stuck.
+/// The step limit of a run.
 const STEPS_MAX: u64 = 2_000_000;
 
-/// The host on which somebody looks at the system in the end.
+/// The host that runs the final inspections.
 pub(crate) const INSPECTOR: &str = "inspector";
 
-/// What a run showed.
-///
-/// ```
-/// # use holdover::random::Seed;
-/// let shop = holdover::system("shop", |world| {
-///     world.client("buyer", || async {
-///         holdover::time::sleep(std::time::Duration::from_secs(3)).await;
-///         holdover::emit("paid");
-///     });
-/// });
-/// let run = shop.sweep().run_seed(Seed(7));
-/// assert_eq!((run.finding, run.records.len()), (None, 1));
-/// assert!(run.simulated.as_secs() >= 3);
-/// ```
+/// The result of one run.
 #[derive(Clone, Debug)]
 pub struct Run {
-    /// What was found wrong, if anything.
+    /// The reason for the failure, if the run failed.
     pub finding: Option<Finding>,
     /// The digest over everything that happened.
     pub digest: [u8; 32],
-    /// The evidence, in order.
+    /// The emitted events, in order.
     pub records: Vec<Record>,
-    /// The faults that struck.
+    /// The injected faults.
     pub faults_fired: Vec<FiredFault>,
-    /// What rules want to hear of, and whether they have in this run.
+    /// Each event that a rule subscribes to, and whether it was received.
     pub heard: Vec<(String, bool)>,
     /// The hosts.
     pub hosts: Vec<HostFacts>,
-    /// When all that was asked for was done, in simulated time; where that is not known, when all healed.
+    /// The simulated time at which the workload finished or, if that is unknown, at which faults
+    /// healed.
     pub settled_at: Duration,
-    /// How long it took in simulated time.
+    /// The simulated duration.
     pub simulated: Duration,
-    /// How many [steps](World::steps) it took.
+    /// The number of [steps](World::steps).
     pub steps: u64,
     /// Every moment, if the world was asked to [record](World::record_trace) them.
     pub trace: Vec<Moment>,
 }
 
 impl Run {
-    /// The places of the events that what was found rests on, among the records of a run with this work.
+    /// The indices of the records that are evidence for the finding.
     pub(crate) fn grounds(&self, system: &AnySystem, work: &Value) -> Vec<usize> {
         let Some(Finding::Broken(broken)) = &self.finding else { return Vec::new() };
-        // What cannot be asked for rules now could not be run either.
+        // An invalid workload could not have run.
         let rules = || system.rules(work).unwrap_or_default();
         Rules::grounds(&rules, &self.records, broken)
     }
 
-    /// A run that never came back: all that can be said about it.
+    /// The result of a run that hung.
     pub(crate) fn hung(host: String, after: Duration) -> Self {
         Self {
             finding: Some(Finding::Hang { host, after_s: after.as_secs() }),
@@ -106,43 +95,22 @@ impl Run {
 
 /// Runs a plan.
 ///
-/// ```
-/// # use holdover::run::run;
-/// # use holdover::system::AnySystem;
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async { holdover::emit(5) }));
-/// let shop = AnySystem::from(shop);
-/// let plan = holdover::search::quiet(shop.simplest());
-/// assert_eq!(run(&shop, &plan)?.digest, run(&shop, &plan)?.digest);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
-///
 /// # Errors
 ///
-/// When the system [does not admit](AnySystem::admits) it, or it names a host that is not there.
+/// Fails if the plan is [invalid](AnySystem::admits) or names an unknown host.
 pub fn run(system: &AnySystem, plan: &Plan) -> Result<Run, PlanError> {
     world::machine::on_its_own(|| run_with(system, plan, |_| ()))
 }
 
-/// The same, with a world that `prepare` has changed: it may add hosts, which the plan's
-/// faults may then name.
+/// Runs a plan in a world modified by `prepare`, which may add hosts for the plan's faults to name.
 ///
-/// Faults strike until `heal_at_us`, or until every client has ended. Then everything heals, has to
-/// settle, and is watched a little longer for stragglers; last come those who look at what is left.
-///
-/// ```
-/// # use holdover::run::run_with;
-/// # use holdover::system::AnySystem;
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async { holdover::emit(5) }));
-/// let shop = AnySystem::from(shop);
-/// let plan = holdover::search::quiet(shop.simplest());
-/// let run = run_with(&shop, &plan, |world| world.host("guard", || async {}))?;
-/// assert_eq!(run.hosts.len(), 2);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// Faults are injected until `heal_at_us` or until every client has finished. The run then heals
+/// all faults, waits for the workload, watches briefly for delayed effects, and runs the rules'
+/// inspections.
 ///
 /// # Errors
 ///
-/// When the system [does not admit](AnySystem::admits) it, or it names a host that is not there.
+/// Fails if the plan is [invalid](AnySystem::admits) or names an unknown host.
 pub fn run_with(
     system: &AnySystem,
     plan: &Plan,
@@ -196,7 +164,7 @@ async fn inspect(inspections: Vec<(String, Inspection)>) {
     }
 }
 
-/// The rules, and what they have said so far.
+/// The rules and their result so far.
 struct Bench {
     rules: RefCell<Rules>,
     broken: RefCell<Option<Broken>>,
@@ -216,7 +184,7 @@ impl Bench {
     }
 }
 
-/// A run on its way. Each part of it ends with an error if something was found.
+/// A run in progress. Each phase returns a finding as its error.
 struct Course {
     world: World,
     bench: Rc<Bench>,
@@ -261,7 +229,7 @@ impl Course {
             if self.bench.rules.borrow().are_settled() || self.world.now() >= deadline {
                 break;
             }
-            // A straggler has begun something.
+            // A delayed message may have started new work.
             self.settle(deadline)?;
         }
         if self.bench.rules.borrow().want_inspection() {
@@ -274,8 +242,7 @@ impl Course {
         self.bench.rules.borrow_mut().end().map_err(Finding::Broken)
     }
 
-    /// Waits until every client has ended and every rule that knows of it says that nothing more is to
-    /// come.
+    /// Waits until every client has finished and every liveness goal is met.
     fn settle(&mut self, deadline: Duration) -> Result<(), Finding> {
         let within = deadline.saturating_sub(self.world.now());
         if self.has_clients {
@@ -292,7 +259,7 @@ impl Course {
         Ok(())
     }
 
-    /// Whether every client has ended by now.
+    /// Checks that every client has finished.
     fn has_ended(&self, within: Duration) -> Result<(), Finding> {
         let busy = self.world.busy_clients();
         if busy.is_empty() {
@@ -303,7 +270,7 @@ impl Course {
             rule: EVERYTHING_SETTLES.into(),
             host: None,
             explanation: format!(
-                "{busy} had not ended {} s after everything had healed",
+                "{busy} had not finished {} s after all faults healed",
                 within.as_secs_f64()
             ),
             subject: Box::default(),

@@ -1,9 +1,7 @@
-//! Notices runs that never come back.
+//! Detection of hung runs.
 //!
-//! Code that neither ends nor awaits cannot be interrupted from within its process, and its
-//! thread cannot be stopped from outside. What can be done is to notice it, to say at which
-//! seed and host it happened, and to go on without that thread. The thread itself goes on,
-//! too, until the process ends.
+//! A thread that neither returns nor yields cannot be interrupted. The watchdog reports its seed
+//! and host and abandons it. The thread keeps running until the process exits.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex};
@@ -15,20 +13,20 @@ use crate::plan::{Plan, PlanError};
 use crate::system::AnySystem;
 use crate::world::{Pulse, World};
 
-/// How often the watchdog looks.
+/// The polling interval.
 pub(crate) const LOOKS_EVERY: Duration = Duration::from_millis(20);
 
-/// How long a pulse may pause in real time. Between two beats lies one poll of one task, so
-/// this is generous even on a machine that has much else to do.
+/// The default timeout, in real time. It applies to a single poll of one task, so it is generous
+/// even on a busy machine.
 pub const HANG_AFTER: Duration = Duration::from_secs(30);
 
-/// What a thread is busy with, for the watchdog to see.
+/// A thread's current run, shared with the watchdog.
 #[derive(Debug)]
 pub(crate) struct Busy<T>(Mutex<Option<(T, Arc<Pulse>)>>);
 
-/// A thread that did not come back.
+/// A hung thread.
 pub(crate) struct Hung<T> {
-    /// What it was busy with.
+    /// The run that hung.
     pub(crate) with: T,
     /// The host whose code it was running.
     pub(crate) host: String,
@@ -50,7 +48,7 @@ impl<T: Clone> Busy<T> {
     }
 
     fn set(&self, now: Option<(T, Arc<Pulse>)>) {
-        *self.0.lock().expect("nobody panics while holding it") = now;
+        *self.0.lock().expect("the lock is never poisoned") = now;
     }
 }
 
@@ -67,9 +65,9 @@ impl Watchdog {
         Self { hang_after, pulse: None, beats: 0, since: Instant::now() }
     }
 
-    /// Looks at the thread; tells if its pulse has stopped for too long.
+    /// Reports the thread if it has made no progress within the timeout.
     pub(crate) fn look<T: Clone>(&mut self, busy: &Busy<T>) -> Option<Hung<T>> {
-        let now = busy.0.lock().expect("nobody panics while holding it");
+        let now = busy.0.lock().expect("the lock is never poisoned");
         let Some((with, pulse)) = &*now else {
             self.pulse = None;
             return None;

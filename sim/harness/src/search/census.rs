@@ -1,17 +1,4 @@
-//! What happens in a run: the moments at which something could go wrong.
-//!
-//! ```
-//! use holdover::search::{census, quiet};
-//! use holdover::system::AnySystem;
-//!
-//! let shop = AnySystem::from(holdover::system("shop", |world| {
-//!     world.client("buyer", || async { holdover::point("at-the-till").await });
-//! }));
-//! let (_, census) = census::of(&shop, &quiet(shop.simplest()))?;
-//! let moments: Vec<_> = census.moments.iter().map(|one| one.trigger().to_string()).collect();
-//! assert_eq!(moments, ["at point at-the-till of buyer, time 1"]);
-//! # Ok::<(), holdover::plan::PlanError>(())
-//! ```
+//! Discovery of the moments in a run at which a fault can be injected.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,79 +14,60 @@ use crate::system::AnySystem;
 use crate::world::Sight;
 
 /// A moment that a trigger can name.
-///
-/// ```
-/// use holdover::search::{census::{self, Moment}, quiet};
-///
-/// # let shop = holdover::system::AnySystem::from(holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::point("at-the-till").await });
-/// # }));
-/// let (_, census) = census::of(&shop, &quiet(shop.simplest()))?;
-/// let (host, name) = ("buyer".into(), "at-the-till".into());
-/// assert_eq!(census.moments, [Moment::Point { host, name, nth: 1 }]);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Moment {
-    /// A host is about to send a message that says what it is: it is at a named point.
+    /// A host is at the failpoint before a named message.
     Message {
-        /// Who sends.
+        /// The sender.
         from: String,
-        /// To whom.
+        /// The recipient.
         to: String,
-        /// What kind of message.
+        /// The kind of message.
         kind: String,
-        /// How often it has reached that point, this time included.
+        /// The occurrence, counting from 1.
         nth: u64,
     },
-    /// A host reaches a named point that is not one of those.
+    /// A host reaches any other failpoint.
     Point {
-        /// Which host.
+        /// The host.
         host: String,
-        /// Which point.
+        /// The name of the failpoint.
         name: String,
-        /// How often, this time included.
+        /// The occurrence, counting from 1.
         nth: u64,
     },
-    /// A host is about to sync what it has written.
+    /// A host is about to sync its disk.
     Sync {
-        /// Which host.
+        /// The host.
         host: String,
-        /// How often, this time included.
+        /// The occurrence, counting from 1.
         nth: u64,
     },
     /// An event is recorded on a host.
     Event {
-        /// Which host.
+        /// The host.
         host: String,
-        /// What kind of event.
+        /// The kind of event.
         kind: EventName,
-        /// How often on this host, this time included.
+        /// The occurrence on this host, counting from 1.
         nth: u64,
     },
     /// A packet with data is about to leave a host.
     Packet {
-        /// Who sends.
+        /// The sender.
         from: String,
-        /// To whom.
+        /// The recipient.
         to: String,
         /// Whether it is a datagram, and not part of a connection.
         is_datagram: bool,
-        /// The how-many-th between the two in this direction.
+        /// The occurrence between these hosts in this direction, counting from 1.
         nth: u64,
     },
 }
 
 impl Moment {
-    /// Whether it is the same thing once more, or on another host of the same role.
-    ///
-    /// ```
-    /// use holdover::search::census::Moment;
-    ///
-    /// let comes = |host: &str, nth| Moment::Point { host: host.into(), name: "at-the-till".into(), nth };
-    /// assert!(comes("buyer-1", 1).is_like(&comes("buyer-2", 5)));
-    /// assert!(!comes("buyer-1", 1).is_like(&comes("thief", 1)));
-    /// ```
+    /// Whether two moments are equal apart from the occurrence and the choice of host within a
+    /// role.
     pub fn is_like(&self, other: &Self) -> bool {
         let is_pair = |a: (&str, &str), b: (&str, &str)| {
             role_of(a.0) == role_of(b.0) && role_of(a.1) == role_of(b.1)
@@ -121,7 +89,7 @@ impl Moment {
         }
     }
 
-    /// Who sends what to whom, if that is what it is.
+    /// The sender and recipient, for a message or packet.
     fn ends(&self) -> Option<(&str, &str)> {
         match self {
             Self::Message { from, to, .. } | Self::Packet { from, to, .. } => Some((from, to)),
@@ -139,18 +107,7 @@ impl Moment {
         }
     }
 
-    /// Whether who sends has opened the connection: it spoke first.
-    ///
-    /// ```
-    /// use holdover::search::census::Moment;
-    ///
-    /// # let packet = |from: &str, to: &str| {
-    /// #     Moment::Packet { from: from.into(), to: to.into(), is_datagram: false, nth: 1 }
-    /// # };
-    /// let (request, answer) = (packet("buyer", "till"), packet("till", "buyer"));
-    /// assert!(request.opens(&[]));
-    /// assert!(!answer.opens(&[request]));
-    /// ```
+    /// Whether the sender opened the connection, judged by which side sent first.
     pub fn opens(&self, before: &[Self]) -> bool {
         let Some((from, to)) = self.ends() else { return false };
         let first = before
@@ -160,18 +117,7 @@ impl Moment {
         first.is_none_or(|first| first.0 == from)
     }
 
-    /// What waits for it.
-    ///
-    /// ```
-    /// use holdover::fault::{Fault, PlannedFault};
-    /// use holdover::search::census::Moment;
-    ///
-    /// // The till is gone as soon as it has sold something twice.
-    /// let twice = Moment::Event { host: "till".into(), kind: "sold".into(), nth: 2 };
-    /// let fault = Fault::Crash { host: "till".into(), restart_after_us: 10_000 };
-    /// let planned = PlannedFault { trigger: twice.trigger(), fault };
-    /// assert_eq!(planned.trigger.to_string(), "at event sold 2 of till");
-    /// ```
+    /// The trigger that fires at this moment.
     pub fn trigger(&self) -> Trigger {
         match self.clone() {
             Self::Message { from, kind, nth, .. } => {
@@ -185,47 +131,21 @@ impl Moment {
     }
 }
 
-/// What happens in a run.
-///
-/// ```
-/// use std::time::Duration;
-///
-/// use holdover::search::{census, quiet};
-///
-/// let patient = holdover::system("shop", |world| {
-///     world.client("buyer", || holdover::time::sleep(Duration::from_millis(300)));
-/// });
-/// let shop = patient.into();
-/// let (_, census) = census::of(&shop, &quiet(().into()))?;
-/// assert!(census.waits_us.contains(&300_000) && census.moments.is_empty());
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// The moments and timer durations observed in a run.
 #[derive(Default)]
 pub struct Census {
     /// Every moment, in order.
     pub moments: Vec<Moment>,
-    /// For how long its code waits, in microseconds, wherever it does.
+    /// The distinct timer durations, in microseconds.
     pub waits_us: BTreeSet<u64>,
     counts: BTreeMap<(String, String), u64>,
 }
 
-/// Runs a plan and notes what happens.
-///
-/// ```
-/// use holdover::search::{census, quiet};
-///
-/// # let shop = holdover::system::AnySystem::from(holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::point("at-the-till").await });
-/// # }));
-/// let (run, census) = census::of(&shop, &quiet(shop.simplest()))?;
-/// assert!(run.finding.is_none());
-/// assert_eq!(census.moments.len(), 1);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// Runs a plan and records its moments.
 ///
 /// # Errors
 ///
-/// When it cannot be run.
+/// Fails if the plan is invalid for the system.
 pub fn of(system: &AnySystem, plan: &Plan) -> Result<(Run, Census), PlanError> {
     within(system, plan, watchdog::HANG_AFTER)
 }
@@ -243,7 +163,7 @@ pub(super) fn within(
         move || census.take()
     })?;
     let mut census = census.unwrap_or_default();
-    // Who looks at the system in the end is not part of it.
+    // The inspector is not part of the system.
     census.moments.retain(|moment| !moment.hosts().contains(&INSPECTOR));
     Ok((run, census))
 }
@@ -261,7 +181,7 @@ impl Census {
                 self.moments.push(Moment::Sync { host: host.to_owned(), nth });
             }
             Sight::Sends { host, to, kind, .. } => {
-                // It has just passed the point before.
+                // The host has just passed the failpoint for this message.
                 if let Some(Moment::Point { host: at, name, nth }) = self.moments.last()
                     && at == host
                     && name.strip_prefix("before-") == Some(kind)
@@ -292,5 +212,44 @@ impl Census {
         let count = self.counts.entry((host.to_owned(), what.to_owned())).or_default();
         *count += 1;
         *count
+    }
+}
+
+#[cfg(test)]
+mod tests {
+
+    use super::*;
+    use crate::search::{census, quiet};
+
+    #[test]
+    fn a_failpoint_becomes_a_trigger() -> Result<(), crate::plan::PlanError> {
+        let shop = AnySystem::from(crate::system("shop", |world| {
+            world.client("buyer", || async { holdover_engine::point("at-the-till").await });
+        }));
+        let (_, census) = census::of(&shop, &quiet(shop.simplest()))?;
+        let moments: Vec<_> = census.moments.iter().map(|one| one.trigger().to_string()).collect();
+        assert_eq!(moments, ["at point at-the-till of buyer, time 1"]);
+        Ok(())
+    }
+
+    #[test]
+    fn hosts_of_one_role_are_alike() {
+        let comes =
+            |host: &str, nth| Moment::Point { host: host.into(), name: "at-the-till".into(), nth };
+        assert!(comes("buyer-1", 1).is_like(&comes("buyer-2", 5)));
+        assert!(!comes("buyer-1", 1).is_like(&comes("thief", 1)));
+    }
+
+    #[test]
+    fn the_first_sender_opens_the_connection() {
+        let packet = |from: &str, to: &str| Moment::Packet {
+            from: from.into(),
+            to: to.into(),
+            is_datagram: false,
+            nth: 1,
+        };
+        let (request, answer) = (packet("buyer", "till"), packet("till", "buyer"));
+        assert!(request.opens(&[]));
+        assert!(!answer.opens(&[request]));
     }
 }

@@ -148,6 +148,7 @@ mod tests {
     use super::*;
     use crate::fault::{Fault, Trigger};
     use crate::random::Seed;
+    use crate::search::quiet;
     use crate::world::{LinkProfile, Order};
 
     /// A scenario with two faults at each of nine triggers.
@@ -202,9 +203,6 @@ mod tests {
 
     #[test]
     fn two_faults_give_two_singles_and_one_pair() {
-        use crate::fault::{Fault, PlannedFault, Trigger};
-        use crate::search::{Candidate, Matrix, Use, quiet};
-
         // The till freezes at the beginning, a moment later, or both.
         let freeze = |scene, at_us| {
             let fault = Fault::Freeze { host: "till".into(), for_us: 1_000 };
@@ -222,9 +220,6 @@ mod tests {
 
     #[test]
     fn a_lower_rank_runs_first() {
-        use crate::fault::{Fault, PlannedFault, Trigger};
-        use crate::search::{Candidate, Matrix, Use, quiet};
-
         let freeze = |for_us| PlannedFault {
             trigger: Trigger::At { at_us: 0 },
             fault: Fault::Freeze { host: "till".into(), for_us },

@@ -1,19 +1,15 @@
-//! Which plans a sweep runs, and in which order.
+//! The search strategy: which plans a sweep runs, and in which order.
 //!
-//! Three sources take turns, each good at what the others miss:
+//! Three sources alternate, in the proportions of a [`Mix`]:
 //!
-//! * [`Matrix`]: every moment of a few runs with every fault, one at a time and in pairs. No
-//!   randomness; finds whatever one or two faults at the right moment do.
-//! * [`Swarm`]: a seed's plan, with a random half of the kinds of faults, in one of several
-//!   [orders](crate::world::Order).
-//! * mutation: plans that reached something new, changed a little. What counts as new is in
-//!   [`novelty`]; plans are changed, not bytes, so every mutant means something.
+//! * [`Matrix`] tries every trigger with every fault, singly and in pairs, without randomness.
+//! * [`Swarm`] generates a random plan from each seed, using half of the fault kinds and one of
+//!   several latency [orders](crate::world::Order).
+//! * Mutation changes plans that reached new [coverage](novelty). It works in rounds, so the plans
+//!   do not depend on the number of jobs.
 //!
-//! How many runs each gets is the [`Mix`]. What a run is does not depend on how many happen at
-//! once: mutants are made in rounds, from what all rounds before have reached.
-//!
-//! What there is to strike in a system, a few quiet runs of it tell ([`Observed`]). Who knows it better
-//! is a [`Guide`].
+//! Fault targets are [`Observed`] in a few fault-free runs. Implement [`Guide`] to supply them
+//! yourself.
 //!
 //! ```
 //! use holdover::search::Mix;
@@ -21,7 +17,7 @@
 //! # #[derive(Debug, serde::Serialize)] struct Sold;
 //! # let buys = || async { holdover::emit(Sold) };
 //! # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-//! // What would be run first, and why, without running it.
+//! // List the first plans without running them.
 //! let search = shop.sweep().mix(Mix { matrix: 1, swarm: 1, mutation: 0 }).search();
 //! let origins = [0, 1, 2].map(|run| search.plan(run).0.to_string());
 //! assert_eq!(origins, ["cell 0 of the matrix", "seed 0", "cell 1 of the matrix"]);
@@ -63,34 +59,23 @@ pub(crate) use swarm::a_swarm;
 pub use targets::{Messages, Observed, Targets};
 pub use ways::Ways;
 
-/// How many runs there are between two looks at what was reached.
-///
-/// ```
-/// use holdover::search::ROUND;
-///
-/// # #[derive(Debug, serde::Serialize)] struct Sold;
-/// # let buys = || async { holdover::emit(Sold) };
-/// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-/// // The usual sweep changes its mind three times about which plans are worth changing.
-/// let sweep = shop.sweep();
-/// assert_eq!((sweep.seeds.end - sweep.seeds.start) / ROUND, 3);
-/// ```
+/// The number of runs between updates of the coverage feedback.
 pub const ROUND: u64 = 256;
 
-/// How many plans that reached something new are kept: the latest.
+/// The number of recent plans with new coverage that are kept for mutation.
 const KEPT_MAX: usize = 512;
 
-/// The latency of every packet in a plan that leaves nothing to chance.
+/// The constant latency of a [`quiet`] plan.
 const QUIET_US: u64 = 2_000;
 
-/// What a search has to know about a system.
+/// The search's knowledge of a system.
 ///
 /// ```
 /// # use std::sync::Arc;
 /// # use holdover::search::{Guide, Matrix, Profile, Targets};
 /// # use holdover::sweep::Sweep;
 /// # use holdover::system::Environment;
-/// struct Till; // Nothing else is worth striking.
+/// struct Till; // Inject faults only on the till.
 ///
 /// impl Guide for Till {
 ///     fn targets(&self) -> Targets {
@@ -114,47 +99,13 @@ const QUIET_US: u64 = 2_000;
 /// assert!(faults.map(|planned| planned.fault).all(|fault| fault.hosts() == ["till"]));
 /// ```
 pub trait Guide: Send + Sync {
-    /// What faults can strike.
-    ///
-    /// ```
-    /// use holdover::search::{Guide, Observed};
-    ///
-    /// # #[derive(Debug, serde::Serialize)] struct Sold;
-    /// # let buys = || async { holdover::emit(Sold) };
-    /// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-    /// let guide = Observed::new(&shop.into())?;
-    /// assert_eq!(guide.targets().events[0].as_str(), "sold");
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// The hosts, links and triggers available to faults.
     fn targets(&self) -> Targets;
 
-    /// What is promised.
-    ///
-    /// ```
-    /// use holdover::search::{Guide, Observed};
-    ///
-    /// # #[derive(Debug, serde::Serialize)] struct Sold;
-    /// # let buys = || async { holdover::emit(Sold) };
-    /// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-    /// let guide = Observed::new(&shop.into())?;
-    /// let promised = Guide::environment(&guide).to_string();
-    /// assert!(promised.contains("buyer never crashes, for it does the asking"));
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// The fault model.
     fn environment(&self) -> Environment;
 
-    /// Every moment that is worth a run, with what can go wrong at it. It is asked once for a search.
-    ///
-    /// ```
-    /// use holdover::search::{Guide, Observed};
-    ///
-    /// # #[derive(Debug, serde::Serialize)] struct Sold;
-    /// # let buys = || async { holdover::emit(Sold) };
-    /// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-    /// let matrix = Observed::new(&shop.into())?.matrix();
-    /// assert!(matrix.plan(0).unwrap().faults.is_empty(), "first the run in which nothing goes wrong");
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Builds the fault matrix. Called once per search.
     fn matrix(&self) -> Matrix;
 
     /// The matrix, and the plan that hung while it was built, if one did.
@@ -209,22 +160,7 @@ impl Guide for HungGuide {
     }
 }
 
-/// A plan in which a work is done, nothing goes wrong and nothing is left to chance: every packet
-/// takes as long as every other.
-///
-/// ```
-/// use holdover::run::run;
-/// use holdover::search::quiet;
-/// use holdover::system::AnySystem;
-///
-/// # #[derive(Debug, serde::Serialize)] struct Sold;
-/// # let buys = || async { holdover::emit(Sold) };
-/// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-/// let system = AnySystem::from(shop);
-/// let run = run(&system, &quiet(system.simplest()))?;
-/// assert!(run.faults_fired.is_empty() && run.finding.is_none());
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// A fault-free plan for a workload, with constant latency.
 pub fn quiet(work: Value) -> Plan {
     Plan {
         seed: Seed(0),
@@ -236,30 +172,19 @@ pub fn quiet(work: Value) -> Plan {
     }
 }
 
-/// Where the plan of a run comes from.
-///
-/// ```
-/// use holdover::search::Origin;
-///
-/// let closed = holdover::system("shop", |world| {
-///     world.client("buyer", || async { holdover::ensure!("open", false, "it is closed") });
-/// });
-/// let failure = closed.sweep().runs(4).first_failure().unwrap();
-/// assert_eq!(failure.origin, Origin::Matrix { cell: 0 });
-/// ```
+/// The source of a run's plan.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Origin {
-    /// The matrix, and which of its cells.
+    /// A cell of the fault matrix.
     Matrix {
-        /// Its place, from 0.
+        /// The index of the cell.
         cell: u64,
     },
-    /// A seed.
+    /// A random seed.
     Seed(Seed),
-    /// The plan of an earlier run, changed a little, or that of a seed as long as nothing new was
-    /// reached.
+    /// A mutation of an earlier plan, or of a random one if none has reached new coverage yet.
     Mutant {
-        /// What the changes were drawn from.
+        /// The seed of the mutation.
         seed: Seed,
     },
 }
@@ -274,25 +199,7 @@ impl fmt::Display for Origin {
     }
 }
 
-/// A search: what comes next, and what was reached so far.
-///
-/// ```
-/// use holdover::run::run;
-/// use holdover::search::features;
-///
-/// # #[derive(Debug, serde::Serialize)] struct Sold;
-/// # let buys = || async { holdover::emit(Sold) };
-/// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-/// // What a sweep does, by hand.
-/// let sweep = shop.sweep();
-/// let mut search = sweep.search();
-/// for number in 0..4 {
-///     let (_, plan) = search.plan(number);
-///     search.learn(&plan, &features(&run(&sweep.system, &plan)?));
-/// }
-/// assert!(search.reached() > 1, "a sale after a fault is another than one without");
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// The state of a search: its sources of plans and the coverage reached.
 pub struct Search {
     swarm: Swarm,
     profile: Profile,
@@ -300,28 +207,12 @@ pub struct Search {
     matrix: Matrix,
     first_seed: u64,
     known: BTreeSet<Feature>,
-    /// Plans that reached something new, the latest last.
+    /// The plans that reached new coverage, oldest first.
     kept: VecDeque<Plan>,
 }
 
 impl Search {
-    /// A search that has not begun. Its seeds begin with this one.
-    ///
-    /// ```
-    /// use std::sync::Arc;
-    ///
-    /// use holdover::search::{Guide, Mix, Observed, Profile, Search};
-    /// use holdover::system::AnySystem;
-    ///
-    /// # #[derive(Debug, serde::Serialize)] struct Sold;
-    /// # let buys = || async { holdover::emit(Sold) };
-    /// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-    /// let system = AnySystem::from(shop);
-    /// let guide: Arc<dyn Guide> = Arc::new(Observed::new(&system)?);
-    /// let search = Search::new(&system, &guide, Profile::default(), Mix::SWARM, 700);
-    /// assert_eq!(search.plan(1).0.to_string(), "seed 701");
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Creates a search whose random seeds start at `first_seed`.
     pub fn new(
         system: &AnySystem,
         guide: &Arc<dyn Guide>,
@@ -359,41 +250,20 @@ impl Search {
         (search, hung.or_else(|| guide.hung().cloned()))
     }
 
-    /// The matrix.
-    ///
-    /// ```
-    /// # #[derive(Debug, serde::Serialize)] struct Sold;
-    /// # let buys = || async { holdover::emit(Sold) };
-    /// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-    /// // How many runs it takes to see every single fault at every moment.
-    /// let search = shop.sweep().search();
-    /// let singles = search.matrix().cells_with(1);
-    /// assert!((1..100).contains(&singles), "{singles}");
-    /// ```
+    /// The fault matrix.
     pub fn matrix(&self) -> &Matrix {
         &self.matrix
     }
 
-    /// The plan of a run, and where it comes from. It depends on what was [learned](Self::learn)
-    /// so far.
-    ///
-    /// ```
-    /// use holdover::random::Seed;
-    /// use holdover::search::{Mix, Origin};
-    ///
-    /// # #[derive(Debug, serde::Serialize)] struct Sold;
-    /// # let buys = || async { holdover::emit(Sold) };
-    /// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-    /// let (origin, plan) = shop.sweep().mix(Mix::SWARM).search().plan(3);
-    /// assert_eq!((origin, plan.seed), (Origin::Seed(Seed(3)), Seed(3)));
-    /// ```
+    /// The source and plan of a run. Mutated plans depend on earlier calls to
+    /// [`learn`](Self::learn).
     pub fn plan(&self, run: u64) -> (Origin, Plan) {
         let (slot, number) = self.mix.slot(run);
         let seed = Seed(self.first_seed + number);
         match slot {
             Slot::Matrix => match self.matrix.plan(number) {
                 Some(plan) => (Origin::Matrix { cell: number }, plan),
-                // All of it was run.
+                // The matrix is exhausted.
                 None => self.mutant(Seed(self.first_seed + run)),
             },
             Slot::Swarm => (Origin::Seed(seed), self.of_seed(seed)),
@@ -407,10 +277,10 @@ impl Search {
 
     fn mutant(&self, seed: Seed) -> (Origin, Plan) {
         let mut random = seed.stream("mutation");
-        // Of seeds that no other run of the search has.
+        // Invert the seed so that no other run uses it.
         let other = self.of_seed(Seed(!seed.0));
         let latest = self.kept.len().saturating_sub(KEPT_MAX / 8);
-        // Half of them from the latest: where something new was reached, more may be near.
+        // Half of the parents are recent, because new coverage tends to lead to more.
         let from = if between(&mut random, 0, 1) == 0 { latest } else { 0 };
         let parent = match self.kept.len() {
             0 => self.of_seed(Seed(!seed.0 >> 1)),
@@ -423,22 +293,7 @@ impl Search {
         (Origin::Mutant { seed }, mutant)
     }
 
-    /// Takes in what a run has reached. Runs are learned from in their order.
-    ///
-    /// ```
-    /// # use holdover::{run::run, search::features};
-    /// # #[derive(Debug, serde::Serialize)] struct Sold;
-    /// # let buys = || async { holdover::emit(Sold) };
-    /// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-    /// # let sweep = shop.sweep();
-    /// # let mut search = sweep.search();
-    /// let (_, plan) = search.plan(0);
-    /// let reached = features(&run(&sweep.system, &plan)?);
-    /// search.learn(&plan, &reached);
-    /// search.learn(&plan, &reached);
-    /// assert_eq!(search.reached(), reached.len(), "the same once more is nothing new");
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Records the coverage of a run. Call this in run order.
     pub fn learn(&mut self, plan: &Plan, reached: &[Feature]) {
         let before = self.known.len();
         self.known.extend(reached.iter().cloned());
@@ -450,51 +305,54 @@ impl Search {
         }
     }
 
-    /// How many different things were reached so far.
-    ///
-    /// ```
-    /// # #[derive(Debug, serde::Serialize)] struct Sold;
-    /// # let buys = || async { holdover::emit(Sold) };
-    /// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-    /// // A sweep has a search of its own: this one has not run anything.
-    /// assert_eq!(shop.sweep().search().reached(), 0);
-    /// ```
+    /// The number of distinct features reached so far.
     pub fn reached(&self) -> usize {
         self.known.len()
     }
 
-    /// Whether it wants to know what runs reach.
-    ///
-    /// ```
-    /// use holdover::search::Mix;
-    ///
-    /// # #[derive(Debug, serde::Serialize)] struct Sold;
-    /// # let buys = || async { holdover::emit(Sold) };
-    /// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-    /// let sweep = shop.sweep();
-    /// assert!(sweep.search().is_learning());
-    /// assert!(!sweep.mix(Mix::SWARM).search().is_learning(), "no mutant would profit");
-    /// ```
+    /// Whether the search uses coverage feedback.
     pub fn is_learning(&self) -> bool {
         self.mix.mutation > 0
     }
 }
 
-/// What a run has reached.
-///
-/// ```
-/// use holdover::run::run;
-/// use holdover::search::{features, quiet};
-/// use holdover::system::AnySystem;
-///
-/// # #[derive(Debug, serde::Serialize)] struct Sold;
-/// # let buys = || async { holdover::emit(Sold) };
-/// # let shop = holdover::system("shop", move |world| world.client("buyer", buys));
-/// let system = AnySystem::from(shop);
-/// let run = run(&system, &quiet(system.simplest()))?;
-/// assert_eq!(features(&run).len(), 1, "there is a sale, and that is all");
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// The coverage features of a run.
 pub fn features(run: &Run) -> Vec<Feature> {
     novelty::features(&run.records, &run.faults_fired)
+}
+
+#[cfg(test)]
+mod tests {
+
+    use super::*;
+    use crate::run::run;
+
+    #[test]
+    fn seeds_count_from_the_first() -> Result<(), crate::plan::PlanError> {
+        #[derive(Debug, serde::Serialize)]
+        struct Sold;
+        let buys = || async { holdover_engine::emit(Sold) };
+        let shop = crate::system("shop", move |world| world.client("buyer", buys));
+        let system = AnySystem::from(shop);
+        let guide: Arc<dyn Guide> = Arc::new(Observed::new(&system)?);
+        let search = Search::new(&system, &guide, Profile::default(), Mix::SWARM, 700);
+        assert_eq!(search.plan(1).0.to_string(), "seed 701");
+        Ok(())
+    }
+
+    #[test]
+    fn known_features_are_not_counted_twice() -> Result<(), crate::plan::PlanError> {
+        #[derive(Debug, serde::Serialize)]
+        struct Sold;
+        let buys = || async { holdover_engine::emit(Sold) };
+        let shop = crate::system("shop", move |world| world.client("buyer", buys));
+        let sweep = shop.sweep();
+        let mut search = sweep.search();
+        let (_, plan) = search.plan(0);
+        let reached = features(&run(&sweep.system, &plan)?);
+        search.learn(&plan, &reached);
+        search.learn(&plan, &reached);
+        assert_eq!(search.reached(), reached.len(), "the same once more is nothing new");
+        Ok(())
+    }
 }

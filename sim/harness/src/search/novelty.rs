@@ -141,11 +141,13 @@ impl Following {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+    use crate::run::run;
+    use crate::search::quiet;
+
     #[test]
     fn a_second_event_is_new_but_a_ninth_is_not() -> Result<(), crate::plan::PlanError> {
-        use crate::run::run;
-        use crate::search::{features, quiet};
-
         #[derive(Debug, serde::Serialize)]
         struct Sold;
         let reached = |sales: usize| {
@@ -154,7 +156,8 @@ mod tests {
                     (0..sales).for_each(|_| holdover_engine::emit(Sold))
                 });
             });
-            run(&shop.into(), &quiet(().into())).map(|run| features(&run))
+            run(&shop.into(), &quiet(().into()))
+                .map(|run| features(&run.records, &run.faults_fired))
         };
         assert_ne!(reached(1)?, reached(2)?, "a second sale is new");
         assert_eq!(reached(2)?, reached(9)?, "one more of many is not");

@@ -101,12 +101,13 @@ impl fmt::Display for Profile {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+    use crate::fault::Trigger;
+    use crate::random::Seed;
+
     #[test]
     fn the_baseline_uses_only_timed_faults() {
-        use crate::fault::Trigger;
-        use crate::random::Seed;
-        use crate::search::Profile;
-
         let shop = crate::system("shop", |world| {
             world.host("till", || async {});
             world.client("buyer", || async {});

@@ -154,13 +154,11 @@ pub(crate) fn a_swarm() -> Swarm {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+
     #[test]
     fn a_seed_determines_its_plan() {
-        use crate::{
-            random::Seed,
-            search::{Profile, Swarm, Targets},
-            system::Environment,
-        };
         let swarm = Swarm {
             system: crate::system("shop", |world| world.client("buyer", || async {})).into(),
             targets: Targets { others: vec!["till".into()], ..Targets::default() },

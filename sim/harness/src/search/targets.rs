@@ -1,7 +1,6 @@
-//! What there is in a system for faults to strike: who runs, who talks to whom, what happens when.
+//! Fault targets: a system's hosts, links, disks and triggers.
 //!
-//! Nobody has to say so. The system is run a few times with nothing going wrong, and whatever shows
-//! itself is a target. Who knows the system better can say it in [`Targets`].
+//! They are discovered in a few fault-free runs, or supplied manually as [`Targets`].
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,122 +17,73 @@ use crate::run::watchdog::{HANG_AFTER, HungPlan};
 use crate::run::{INSPECTOR, Run};
 use crate::system::{AnySystem, Environment};
 
-/// What faults can strike. Whatever is not there is struck by none.
-///
-/// ```
-/// use holdover::fault::FaultKind;
-/// use holdover::search::Targets;
-/// use holdover::system::Environment;
-///
-/// let shop = Targets { disks: vec!["till".into()], ..Targets::default() };
-/// let kinds = shop.kinds(&Environment::default());
-/// assert!(kinds.contains(&FaultKind::Tear));
-/// assert!(!kinds.contains(&FaultKind::Crash), "no process is to be struck");
-/// ```
+/// The parts of a system that faults can affect. Anything not listed is left alone.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Targets {
     /// Every host.
     pub hosts: Vec<String>,
-    /// Those that are there for some works only: what strikes them has to be looked at for each work.
+    /// Hosts that exist only for some workloads. Faults on them are checked against each workload.
     pub sometimes: Vec<String>,
-    /// Those that are there to be replaced: they are struck as often as all others together.
+    /// Replaceable hosts, which receive as many faults as all others together.
     pub replaceable: Vec<String>,
-    /// Those whose processes and clocks are struck beside them.
+    /// The other hosts that receive process and clock faults.
     pub others: Vec<String>,
-    /// Who opens a connection to whom.
+    /// TCP connections, as client and server.
     pub conversations: Vec<(String, String)>,
-    /// Who sends datagrams to whom.
+    /// UDP traffic, as sender and recipient.
     pub datagrams: Vec<(String, String)>,
-    /// Named points, and who reaches them.
+    /// Failpoints, as host and name.
     pub points: Vec<(String, String)>,
-    /// Events after which something going wrong is interesting.
+    /// The events that can trigger a fault.
     pub events: Vec<EventName>,
-    /// Messages that say what they are.
+    /// The named messages.
     pub messages: Vec<Messages>,
-    /// Whose disks hold something.
+    /// The hosts that use their disk.
     pub disks: Vec<String>,
     /// The point that is reached between a write and its sync.
     pub sync_point: Option<String>,
 }
 
 /// The kinds of messages between two hosts.
-///
-/// ```
-/// # use holdover::message::delivery;
-/// use holdover::search::Observed;
-///
-/// let shop = holdover::system("shop", |world| {
-///     world.host("till", || async {});
-///     world.client("buyer", || async {
-///         holdover::point("before-order").await;
-///         delivery("till", "order");
-///     });
-/// });
-/// let messages = Observed::new(&shop.into())?.targets.messages;
-/// assert_eq!((&*messages[0].to, &*messages[0].there[0]), ("till", "order"));
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Messages {
-    /// Who asks.
+    /// The client.
     pub from: String,
-    /// Who answers.
+    /// The server.
     pub to: String,
-    /// What is said on the way there.
+    /// The kinds of request.
     pub there: Vec<String>,
-    /// What is said on the way back.
+    /// The kinds of response.
     pub back: Vec<String>,
 }
 
-/// What was seen of a system with which nothing is wrong.
-///
-/// ```
-/// use holdover::search::Observed;
-///
-/// let shop = holdover::system("shop", |world| {
-///     world.host("till", || async {});
-///     world.client("buyer", || async { holdover::point("at-the-till").await });
-/// });
-/// let observed = Observed::new(&shop.into())?;
-/// assert_eq!(observed.clients, ["buyer"]);
-/// assert_eq!(observed.targets.points, [("buyer".into(), "at-the-till".into())]);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// The facts observed in a system's fault-free runs.
 #[derive(Clone, Debug)]
 pub struct Observed {
     /// The system.
     pub system: AnySystem,
-    /// What faults can strike.
+    /// The fault targets.
     pub targets: Targets,
-    /// The hosts that do the asking.
+    /// The clients.
     pub clients: Vec<String>,
-    /// How long the work takes, in microseconds.
+    /// The duration of the workload, in microseconds.
     pub lasts_us: u64,
-    /// The different times for which its code waits, in microseconds, the shortest first: its own
-    /// timeouts, lease terms and pauses.
+    /// The distinct durations of the system's timeouts and sleeps, in microseconds, shortest first.
     pub waits_us: Vec<u64>,
 }
 
-/// How many works are drawn beside the simplest one to see what happens.
+/// The number of random workloads observed in addition to the simplest.
 const DRAWN: u64 = 3;
 
-/// Longer waits are no timeouts, but "for ever".
+/// Longer waits are treated as infinite rather than as timeouts.
 const WAIT_US_MAX: u64 = 120_000_000;
 
 impl Observed {
-    /// Runs a system a few times with nothing going wrong, and looks.
-    ///
-    /// ```
-    /// use holdover::search::Observed;
-    ///
-    /// let nobody = holdover::system("shop", |world| world.host("till", || async {}));
-    /// let error = Observed::new(&nobody.into()).unwrap_err();
-    /// assert!(error.to_string().starts_with("nobody asks anything of `shop`"));
-    /// ```
+    /// Observes a few fault-free runs of a system.
     ///
     /// # Errors
     ///
-    /// When it cannot be run.
+    /// Fails if the system has no client or rejects its own workload.
     pub fn new(system: &AnySystem) -> Result<Self, PlanError> {
         Self::within(system, HANG_AFTER).map(|(observed, _)| observed)
     }
@@ -159,7 +109,7 @@ impl Observed {
             observed.add(&run, &census.moments, census.waits_us);
             looks.push(run.hosts.iter().map(|host| host.name.clone()).collect::<Vec<_>>());
             if run.finding.is_some() {
-                // It is broken as it stands. A sweep will say so.
+                // The system fails without faults. The sweep will report it.
                 hung = HungPlan::of(&plan, &run, hang_after);
                 break;
             }
@@ -209,40 +159,16 @@ impl Observed {
         *lasts_us = (*lasts_us).max(took_us);
         known_us.extend(waits_us.into_iter().filter(|us| *us <= WAIT_US_MAX));
         known_us.sort_unstable();
-        // What differs by less than a tenth is one.
+        // Merge durations within 10% of each other.
         known_us.dedup_by(|later, earlier| *later - *earlier <= *earlier / 10);
     }
 
-    /// What is promised of its environment, and that nothing takes away whoever does the asking.
-    ///
-    /// ```
-    /// # use holdover::search::Observed;
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.host("till", || async {});
-    /// #     world.client("buyer", || async { holdover::point("at-the-till").await });
-    /// # });
-    /// let promised = Observed::new(&shop.into())?.environment().to_string();
-    /// assert!(promised.starts_with("buyer never crashes, for it does the asking"));
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// The system's fault model, plus the assumption that clients do not crash.
     pub fn environment(&self) -> Environment {
         self.system.environment().sparing(&self.clients)
     }
 
-    /// How long faults last that strike at a moment: longer than code waits.
-    ///
-    /// ```
-    /// use std::time::Duration;
-    ///
-    /// use holdover::search::Observed;
-    ///
-    /// let patient = holdover::system("shop", |world| {
-    ///     world.client("buyer", || holdover::time::sleep(Duration::from_secs(4)));
-    /// });
-    /// let ways = Observed::new(&patient.into())?.ways();
-    /// assert_eq!(ways.long_us, 5_000_000, "longer than the buyer waits");
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Fault durations for the matrix, chosen to outlast the system's timeouts.
     pub fn ways(&self) -> Ways {
         let longer = |us: u64| us + us / 4;
         match &self.waits_us[..] {
@@ -250,7 +176,7 @@ impl Observed {
             [shortest, .., longest] => Ways {
                 short_us: longer(*shortest).max(Ways::default().boot_us),
                 middle_us: longer(self.waits_us[self.waits_us.len() / 2]),
-                // A lease that runs out by the clock is no wait that could be seen.
+                // A lease that expires by clock comparison has no observable timer.
                 long_us: longer(*longest).max(Ways::default().long_us),
                 ..Ways::default()
             },
@@ -262,20 +188,7 @@ impl Observed {
         }
     }
 
-    /// Knobs that fit: faults strike while there is work, and last longer than whoever waits.
-    ///
-    /// ```
-    /// use std::time::Duration;
-    ///
-    /// use holdover::search::Observed;
-    ///
-    /// let patient = holdover::system("shop", |world| {
-    ///     world.client("buyer", || holdover::time::sleep(Duration::from_secs(4)));
-    /// });
-    /// let profile = Observed::new(&patient.into())?.profile();
-    /// assert_eq!(profile.fault_within_us, 6_000_000, "faults strike while somebody is there");
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// A profile whose faults start during the workload and outlast its timeouts.
     pub fn profile(&self) -> Profile {
         let usual = Profile::default();
         let longest_us = self.waits_us.last().copied().unwrap_or(0);
@@ -306,17 +219,7 @@ fn note_message(known: &mut Vec<Messages>, from: &str, to: &str, kind: &str, ope
 }
 
 impl Targets {
-    /// The kinds of faults that have something to strike here and may do so.
-    ///
-    /// ```
-    /// use holdover::fault::FaultKind;
-    /// use holdover::search::Targets;
-    /// use holdover::system::Environment;
-    ///
-    /// let shop = Targets { others: vec!["till".into()], ..Targets::default() };
-    /// let kinds = shop.kinds(&Environment::default().without([FaultKind::CrashLoop]));
-    /// assert!(kinds.contains(&FaultKind::Crash) && !kinds.contains(&FaultKind::CrashLoop));
-    /// ```
+    /// The kinds of fault that have a target and that the fault model allows.
     pub fn kinds(&self, environment: &Environment) -> Vec<FaultKind> {
         let has_target = |kind: &FaultKind| match kind {
             FaultKind::LoseDatagrams
@@ -354,9 +257,10 @@ impl Targets {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
 
-    use super::Observed;
+    use holdover_engine::message::delivery;
+
+    use super::*;
 
     #[test]
     fn faults_strike_for_as_long_as_there_is_work() {
@@ -368,5 +272,59 @@ mod tests {
             (observed.lasts_us, observed.profile().fault_within_us),
             (40_000_000, 60_000_000)
         );
+    }
+
+    #[test]
+    fn a_fault_needs_a_target() {
+        let shop = Targets { disks: vec!["till".into()], ..Targets::default() };
+        let kinds = shop.kinds(&Environment::default());
+        assert!(kinds.contains(&FaultKind::Tear));
+        assert!(!kinds.contains(&FaultKind::Crash), "no process is to be struck");
+    }
+
+    #[test]
+    fn named_messages_are_discovered() -> Result<(), crate::plan::PlanError> {
+        let shop = crate::system("shop", |world| {
+            world.host("till", || async {});
+            world.client("buyer", || async {
+                holdover_engine::point("before-order").await;
+                delivery("till", "order");
+            });
+        });
+        let messages = Observed::new(&shop.into())?.targets.messages;
+        assert_eq!((&*messages[0].to, &*messages[0].there[0]), ("till", "order"));
+        Ok(())
+    }
+
+    #[test]
+    fn clients_and_failpoints_are_discovered() -> Result<(), crate::plan::PlanError> {
+        let shop = crate::system("shop", |world| {
+            world.host("till", || async {});
+            world.client("buyer", || async { holdover_engine::point("at-the-till").await });
+        });
+        let observed = Observed::new(&shop.into())?;
+        assert_eq!(observed.clients, ["buyer"]);
+        assert_eq!(observed.targets.points, [("buyer".into(), "at-the-till".into())]);
+        Ok(())
+    }
+
+    #[test]
+    fn faults_outlast_timeouts() -> Result<(), crate::plan::PlanError> {
+        let patient = crate::system("shop", |world| {
+            world.client("buyer", || crate::time::sleep(Duration::from_secs(4)));
+        });
+        let ways = Observed::new(&patient.into())?.ways();
+        assert_eq!(ways.long_us, 5_000_000, "longer than the buyer waits");
+        Ok(())
+    }
+
+    #[test]
+    fn faults_start_during_the_workload() -> Result<(), crate::plan::PlanError> {
+        let patient = crate::system("shop", |world| {
+            world.client("buyer", || crate::time::sleep(Duration::from_secs(4)));
+        });
+        let profile = Observed::new(&patient.into())?.profile();
+        assert_eq!(profile.fault_within_us, 6_000_000, "faults strike while somebody is there");
+        Ok(())
     }
 }

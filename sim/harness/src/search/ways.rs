@@ -196,10 +196,12 @@ impl Ways {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+    use crate::fault::FaultKind;
+
     #[test]
     fn requests_and_responses_are_lost_first() {
-        use crate::search::Ways;
-
         // What is lost first of a request, and of an answer.
         let first = |packet, opens| Ways::default().about_a_packet(packet, opens)[0].to_string();
         assert_eq!(first(("buyer", "till"), true), "lose a request buyer -> till");
@@ -208,9 +210,6 @@ mod tests {
 
     #[test]
     fn a_sync_can_tear_but_not_stall() {
-        use crate::fault::FaultKind;
-        use crate::search::Ways;
-
         let faults = Ways::default().before_a_sync("till");
         assert!(faults.iter().any(|fault| fault.kind() == FaultKind::Tear));
         assert!(faults.iter().all(|fault| fault.kind() != FaultKind::Stall));
@@ -218,9 +217,6 @@ mod tests {
 
     #[test]
     fn only_a_restorable_disk_is_restored() {
-        use crate::fault::FaultKind;
-        use crate::search::Ways;
-
         let has_backup = |can_be_restored| {
             let faults = Ways::default().after_an_event("till", can_be_restored);
             faults.iter().any(|fault| fault.kind() == FaultKind::Restore)

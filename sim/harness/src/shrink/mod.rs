@@ -194,11 +194,12 @@ fn hash(plan: &Plan) -> [u8; 32] {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+    use crate::random::Seed;
+
     #[test]
     fn shrinking_stops_at_the_run_limit() {
-        use crate::random::Seed;
-        use crate::shrink::Effort;
-
         let sweep = crate::system("shop", |world| {
             world.client("buyer", || async {
                 holdover_engine::ensure!("cheap", false, "it costs 3")
@@ -212,7 +213,6 @@ mod tests {
 
     #[test]
     fn shrinking_stops_at_the_time_limit() {
-        use crate::{random::Seed, shrink::Effort};
         let sweep = crate::system("shop", |world| {
             world.client("buyer", || async {
                 holdover_engine::ensure!("cheap", false, "it costs 3")
@@ -229,7 +229,6 @@ mod tests {
 
     #[test]
     fn the_number_of_faults_never_grows() {
-        use crate::{random::Seed, shrink::Effort};
         let sweep = crate::system("shop", |world| {
             world.client("buyer", || async {
                 holdover_engine::ensure!("cheap", false, "it costs 3")

@@ -73,9 +73,11 @@ impl State {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+
     #[test]
     fn indices_are_sorted() {
-        use crate::{situation, situation::Lookout, world::Sight};
         let situations = ["till", "scales"].map(|name| {
             crate::situation::Situation::new(name, "It crashes.", move || {
                 move |sight: &Sight<'_>| matches!(sight, Sight::Down { host, .. } if *host == name)

@@ -176,11 +176,11 @@ macro_rules! situation {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+
     #[test]
     fn a_detector_sees_only_the_kinds_it_watches() {
-        use crate::situation::{Lookout, Situation};
-        use crate::world::{Sight, SightKind};
-
         // Any sight would do, but it is only shown those of machines that come up.
         let first = Situation::new("first", "A machine is up.", || |_: &Sight<'_>| true);
         let lookout = Lookout::new(&[first.watching(&[SightKind::Up])]);

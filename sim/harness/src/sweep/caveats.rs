@@ -6,24 +6,7 @@ use crate::world::machine;
 impl Outcome {
     /// The limits that may have hidden a bug from this sweep or caused a failure. Reports print them with the verdict.
     pub fn caveats(&self) -> Vec<String> {
-        let mut caveats = vec![
-            "all hosts and runs share one process: statics, thread-locals and environment variables are \
-             shared and survive crashes, so bugs in such state are not checked."
-                .to_owned(),
-        ];
-        if machine::lacks_backstop() {
-            caveats.push(
-                "raw system calls were neither simulated nor blocked: that needs Linux 5.11 or later, \
-                 without HOLDOVER_TRAPS=off."
-                    .into(),
-            );
-        }
-        if let Some(waker) = machine::orphan_waker() {
-            caveats.push(format!(
-                "{waker} tried to wake a thread of a host that had ended. A global thread pool, such as \
-                 rayon's, ends with the first host that uses it; give each host its own pool."
-            ));
-        }
+        let mut caveats = process_caveats();
         if !self.divergences.is_empty() {
             caveats.push(
                 "runs of one seed differ if a static carries state between them, such as a counter or \
@@ -39,4 +22,27 @@ impl Outcome {
         }
         caveats
     }
+}
+
+/// The caveats that apply to every run in this process.
+pub(crate) fn process_caveats() -> Vec<String> {
+    let mut caveats = vec![
+        "all hosts and runs share one process: statics, thread-locals and environment variables are \
+         shared and survive crashes, so bugs in such state are not checked."
+            .to_owned(),
+    ];
+    if machine::lacks_backstop() {
+        caveats.push(
+            "raw system calls were neither simulated nor blocked: that needs Linux 5.11 or later, \
+             without HOLDOVER_TRAPS=off."
+                .into(),
+        );
+    }
+    if let Some(waker) = machine::orphan_waker() {
+        caveats.push(format!(
+            "{waker} tried to wake a thread of a host that had ended. A global thread pool, such as \
+             rayon's, ends with the first host that uses it; give each host its own pool."
+        ));
+    }
+    caveats
 }

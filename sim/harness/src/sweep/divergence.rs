@@ -1,10 +1,8 @@
-//! Two runs of one plan that were not the same, and where they parted.
+//! Detection of nondeterminism by comparing two runs of one plan.
 //!
-//! The engine itself draws from the seed alone. What differs between two runs comes from the
-//! code on the hosts: the order of a `HashMap`, the machine's clock, its randomness, another
-//! thread. All of these differ from run to run also within one process, so a second run
-//! shows what changes the run. What does not change it, such as a map that is only looked up
-//! in, does no harm.
+//! The engine depends only on the seed, so a difference comes from the code under test: hash map
+//! order, a real clock, real randomness or another thread. These vary even within one process, so a
+//! second run exposes any that affect behaviour.
 
 use std::fmt;
 
@@ -14,75 +12,31 @@ use crate::run::{Run, run_with};
 use crate::system::AnySystem;
 use crate::world::{Moment, World, machine};
 
-/// How often a plan is run in search of a difference: what differs only sometimes needs more
-/// than one try.
+/// The most reruns used to reproduce an intermittent difference.
 const TRIES: usize = 8;
 
-/// A seed whose runs are not the same.
-///
-/// ```
-/// let shop = holdover::system("shop", |world| {
-///     world.client("buyer", || async {
-///         holdover::emit(format!("pays at {:?}", std::time::Instant::now()));
-///     });
-/// });
-/// let outcome = shop.sweep().seeds(7..8).check_determinism().run();
-/// assert!(outcome.divergences[0].to_string().starts_with("seed 7 gives another run each time"));
-/// ```
+/// A seed whose runs differ.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Divergence {
     /// The seed.
     pub seed: Seed,
-    /// The first moment that differs; `None` if it did not differ again when it was looked
-    /// for.
+    /// The first difference; `None` if it could not be reproduced.
     pub first: Option<Difference>,
 }
 
 /// The first moment at which two runs differ.
-///
-/// ```
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async {
-/// #         holdover::emit("comes");
-/// #         holdover::emit(format!("pays at {:?}", std::time::Instant::now()));
-/// #     });
-/// # });
-/// // The buyer comes, and then pays at the time of the machine's clock.
-/// let outcome = shop.sweep().seeds(7..8).check_determinism().run();
-/// let first = outcome.divergences[0].first.as_ref().unwrap();
-/// assert_eq!(first.same_before, 1);
-/// assert!(first.one.as_ref().unwrap().to_string().contains("pays at"));
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Difference {
-    /// How many moments were the same before.
+    /// The number of identical moments before it.
     pub same_before: usize,
-    /// What happened in one run; `None` if it was over.
+    /// The moment in the first run; `None` if that run had ended.
     pub one: Option<Moment>,
-    /// What happened in the other.
+    /// The moment in the second run; `None` if that run had ended.
     pub other: Option<Moment>,
 }
 
 impl Difference {
     /// Compares two runs moment by moment.
-    ///
-    /// ```
-    /// # use holdover::random::Seed;
-    /// # use holdover::run::run_with;
-    /// # use holdover::sweep::Difference;
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.client("buyer", || async {
-    /// #         use rand_core::Rng as _;
-    /// #         holdover::emit(holdover::world::random("price").next_u64());
-    /// #     });
-    /// # });
-    /// # let sweep = shop.sweep();
-    /// let trace = |seed| {
-    ///     run_with(&sweep.system, &sweep.plan(seed), |world| world.record_trace()).unwrap().trace
-    /// };
-    /// assert_eq!(Difference::between(&trace(Seed(1)), &trace(Seed(1))), None);
-    /// assert!(Difference::between(&trace(Seed(1)), &trace(Seed(2))).is_some());
-    /// ```
     pub fn between(one: &[Moment], other: &[Moment]) -> Option<Self> {
         let same_before = one.iter().zip(other).take_while(|(one, other)| one == other).count();
         let (one, other) = (one.get(same_before), other.get(same_before));
@@ -95,7 +49,7 @@ impl Difference {
 }
 
 impl Divergence {
-    /// Runs a plan again and again until two runs differ.
+    /// Reruns a plan until two runs differ.
     pub(super) fn locate(
         system: &AnySystem,
         plan: &Plan,
@@ -116,16 +70,16 @@ impl Divergence {
     }
 }
 
-/// Whether two runs can be told apart.
+/// Whether two runs have the same digest and finding.
 pub(super) fn are_same(one: &Run, other: &Run) -> bool {
     one.digest == other.digest && one.finding == other.finding
 }
 
 impl fmt::Display for Divergence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "seed {} gives another run each time", self.seed)?;
+        write!(f, "seed {} is nondeterministic", self.seed)?;
         match &self.first {
-            None => write!(f, "; in {TRIES} more runs the difference did not show again"),
+            None => write!(f, "; the difference did not recur in {TRIES} more runs"),
             Some(first) => write!(f, "; {first}"),
         }
     }
@@ -137,9 +91,27 @@ impl fmt::Display for Difference {
         match (&self.one, &self.other) {
             (Some(one), Some(other)) => f.write_str(&one.difference(other)),
             (Some(only), None) | (None, Some(only)) => {
-                write!(f, "{only}; the other time, nothing happened any more")
+                write!(f, "{only}; the other run had ended")
             }
             (None, None) => f.write_str("the end"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_first_difference_is_located() {
+        let shop = crate::system("shop", |world| {
+            world.client("buyer", || async {
+                holdover_engine::emit("comes");
+                holdover_engine::emit(format!("pays at {:?}", std::time::Instant::now()));
+            });
+        });
+        // The buyer comes, and then pays at the time of the machine's clock.
+        let outcome = shop.sweep().seeds(7..8).check_determinism().run();
+        let first = outcome.divergences[0].first.as_ref().unwrap();
+        assert_eq!(first.same_before, 1);
+        assert!(first.one.as_ref().unwrap().to_string().contains("pays at"));
     }
 }

@@ -125,10 +125,11 @@ impl Sweep {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+
     #[test]
     fn failures_with_one_cause_share_an_example() {
-        use crate::shrink::Effort;
-
         let shop = crate::system("shop", |world| {
             world.host("till", || async {});
             world.client("buyer", || async { Err("no money") });

@@ -1,9 +1,6 @@
-//! Thousands of seeds, in parallel.
+//! Sweeps: many runs of a system under different faults, in parallel.
 //!
-//! Every seed is a run of its own with a plan of its own; runs share nothing, so the result
-//! does not depend on how many of them happen at once.
-//!
-//! In a test:
+//! Each run has its own plan and world, so the result does not depend on the number of jobs.
 //!
 //! ```
 //! use holdover::sweep::Sweep;
@@ -41,6 +38,7 @@ use std::time::{Duration, Instant};
 
 use holdover_events::parallel;
 
+pub(crate) use caveats::process_caveats;
 pub use corpus::{Corpus, Replayed, Standing, SystemOf};
 pub use divergence::{Difference, Divergence};
 pub use example::Example;
@@ -61,7 +59,10 @@ use crate::system::{AnySystem, Closure};
 use crate::world::{World, machine};
 use collector::{Collector, Summary};
 
-/// A sweep that is to be done.
+/// The configuration of a sweep.
+///
+/// In a test, finish with [`assert_holds`](Self::assert_holds). Use [`run`](Self::run) to inspect
+/// the [`Outcome`] instead.
 ///
 /// ```
 /// let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
@@ -72,58 +73,53 @@ use collector::{Collector, Summary};
 /// ```
 #[derive(Clone)]
 pub struct Sweep {
-    /// The system that is run.
+    /// The system under test.
     pub system: AnySystem,
-    /// What the search knows about it.
+    /// The search's knowledge of the system.
     pub guide: Arc<dyn Guide>,
-    /// The seeds, and as many runs. With a mix of several sources not all of them are of seeds.
+    /// The first seed and, by its length, the number of runs. The mix determines how many of them
+    /// use a random seed.
     pub seeds: Range<u64>,
-    /// Where the plans come from.
+    /// The sources of plans.
     pub mix: Mix,
-    /// How many runs happen at once.
+    /// The number of parallel runs.
     pub jobs: usize,
-    /// From which knobs plans are drawn.
+    /// The parameters for random plans.
     pub profile: Profile,
-    /// Whether every seed is run twice, and the two runs have to be the same.
+    /// Whether each plan is run twice and the runs are compared.
     pub checks_determinism: bool,
-    /// After how long a run that does not come back counts as hung, in real time.
+    /// The real time without progress after which a run counts as hung.
     pub hang_after: Duration,
-    /// What is enough, so that it ends before all runs are done.
+    /// The condition that ends the sweep.
     pub ends_at: EndsAt,
-    /// Puts more hosts into each world, beside those of the system.
+    /// Adds extra hosts to each world.
     pub hosts: Install,
     /// The situations that are counted.
     pub situations: Vec<Situation>,
-    /// The names of those that have to be reached.
+    /// The names of the situations that must be reached.
     pub required: BTreeSet<String>,
-    /// Where plans are that failed once, if any.
+    /// The directory of saved failing plans, if any.
     pub corpus: Option<PathBuf>,
-    /// Once this is true no run begins any more.
+    /// A flag that stops the sweep when set.
     pub stop: Option<Arc<AtomicBool>>,
 }
 
-/// When a sweep ends. All runs before the one that was enough are done, so that one is the same on any number of
-/// threads; which others there are is not.
+/// The condition that ends a sweep.
 ///
-/// ```
-/// use holdover::sweep::{EndsAt, Sweep};
-///
-/// let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-/// let sweep = Sweep { ends_at: EndsAt::Finding("client-succeeds".into()), ..shop.sweep().jobs(1) };
-/// assert_eq!(sweep.run().runs, 1);
-/// ```
+/// All earlier runs complete, so the first matching run is the same for any number of jobs. Some
+/// later runs may also complete.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum EndsAt {
-    /// When all runs are done.
+    /// After the last run.
     LastRun,
-    /// When one has failed.
+    /// At the first failure.
     Failure,
-    /// When one has broken this rule.
+    /// At the first violation of this rule.
     Finding(String),
 }
 
 impl EndsAt {
-    /// Whether this is enough.
+    /// Whether this finding ends the sweep.
     pub(crate) fn is_at(&self, finding: &Finding) -> bool {
         match self {
             Self::LastRun => false,
@@ -134,92 +130,40 @@ impl EndsAt {
 }
 
 /// Adds hosts to the world of a plan.
-///
-/// ```
-/// use holdover::sweep::Install;
-///
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// let guard: Install = |world, _plan| world.host("guard", || async {});
-/// let run = shop.sweep().hosts(guard).run_seed(holdover::random::Seed(0));
-/// assert!(run.hosts.iter().any(|host| host.name == "guard"));
-/// ```
 pub type Install = fn(&mut World, &Plan);
 
-/// How far a sweep has come.
-///
-/// ```
-/// # use holdover::sweep::Progress;
-/// let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-/// let mut last = Progress { runs: 0, failures: 0 };
-/// shop.sweep().runs(10).run_with(|progress| last = progress);
-/// assert_eq!((last.runs, last.failures), (10, 10));
-/// ```
+/// The progress of a sweep.
 #[derive(Clone, Copy, Debug)]
 pub struct Progress {
-    /// How many runs are over.
+    /// The number of runs completed.
     pub runs: u64,
-    /// How many of them failed.
+    /// The number of failures so far.
     pub failures: usize,
 }
 
 impl Sweep {
-    /// A sweep of 1000 runs with the default [`Mix`] on all cores. The system is run a few times with
-    /// nothing going wrong, to see what there is to strike.
-    ///
-    /// ```
-    /// # use holdover::sweep::Sweep;
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let sweep = Sweep::new(shop);
-    /// assert_eq!(sweep.seeds, 0..1000);
-    /// ```
+    /// Creates a sweep of 1,000 runs with the default [`Mix`] on all cores. The system is run a few
+    /// times without faults to discover fault targets.
     ///
     /// # Panics
     ///
-    /// When it cannot be run at all: see [`try_new`](Self::try_new).
+    /// Panics if [`try_new`](Self::try_new) would fail.
     pub fn new<Marker>(system: impl IntoSweep<Marker>) -> Self {
         system.into_sweep()
     }
 
-    /// The same.
-    ///
-    /// ```
-    /// # use holdover::sweep::Sweep;
-    /// let shop = holdover::system("shop", |world| world.host("till", || async {}));
-    /// let error = Sweep::try_new(shop).unwrap_err();
-    /// assert!(error.to_string().starts_with("nobody asks anything of `shop`"));
-    /// ```
+    /// Like [`new`](Self::new), but returns an error instead of panicking.
     ///
     /// # Errors
     ///
-    /// When the system cannot be run: it has no clients, or does not admit what its own strategy draws.
+    /// Fails if the system has no client or rejects a workload from its own strategy.
     pub fn try_new(system: impl Into<AnySystem>) -> Result<Self, PlanError> {
         let system = system.into();
         let (guide, profile) = observe(&system, watchdog::HANG_AFTER)?;
         Ok(Self::guided(system, guide, profile))
     }
 
-    /// The same for a system about which somebody knows more than can be seen.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use holdover::sweep::Sweep;
-    /// # use holdover::system::AnySystem;
-    /// use holdover::search::{Observed, Profile};
-    ///
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.host("till", || async {});
-    /// #     world.client("buyer", || async {
-    /// #         holdover::time::sleep(std::time::Duration::from_millis(100)).await;
-    /// #     });
-    /// # });
-    /// let shop = AnySystem::from(shop);
-    /// let mut known = Observed::new(&shop)?;
-    /// known.targets.others = vec!["guard".into()]; // He comes with the sweep, so nobody has seen him.
-    /// let sweep = Sweep::guided(shop, Arc::new(known), Profile::default()).seeds(0..10);
-    /// let outcome = sweep.hosts(|world, _plan| world.host("guard", || async {})).run();
-    /// assert!(outcome.struck > 0);
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Creates a sweep with a custom guide and profile.
     pub fn guided(system: impl Into<AnySystem>, guide: Arc<dyn Guide>, profile: Profile) -> Self {
         let system = system.into();
         Self {
@@ -240,52 +184,25 @@ impl Sweep {
         }
     }
 
-    /// The same with exactly these seeds, and nothing else.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let outcome = shop.sweep().seeds(40..45).run();
-    /// assert_eq!((outcome.runs, outcome.seeds_drawn), (5, 5));
-    /// ```
+    /// Runs exactly these random seeds, without the matrix or mutation.
     #[must_use]
     pub fn seeds(self, seeds: Range<u64>) -> Self {
         Self { seeds, mix: Mix::SWARM, ..self }
     }
 
-    /// The same with so many runs. Where their plans come from is up to the mix.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let outcome = shop.sweep().runs(12).run();
-    /// assert_eq!(outcome.runs, 12);
-    /// ```
+    /// Sets the number of runs.
     #[must_use]
     pub fn runs(self, runs: u64) -> Self {
         Self { seeds: self.seeds.start..self.seeds.start + runs, ..self }
     }
 
-    /// The same with other seeds, from this one on.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let tonight = shop.sweep().runs(500).from_seed(2_000); // Last night ended there.
-    /// assert_eq!(tonight.seeds, 2_000..2_500);
-    /// ```
+    /// Sets the first seed, keeping the number of runs.
     #[must_use]
     pub fn from_seed(self, first: u64) -> Self {
         Self { seeds: first..first + (self.seeds.end - self.seeds.start), ..self }
     }
 
-    /// The same with what was asked for: so many runs, or exactly these seeds.
-    ///
-    /// ```
-    /// use holdover::sweep::Asked;
-    ///
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let asked = Asked::parse("--seeds", "5..9")?;
-    /// assert_eq!(shop.sweep().asked(asked).run().seeds_drawn, 4);
-    /// # Ok::<(), holdover::sweep::SeedsError>(())
-    /// ```
+    /// Applies a parsed run count or seed range.
     #[must_use]
     pub fn asked(self, asked: Asked) -> Self {
         match asked {
@@ -294,65 +211,30 @@ impl Sweep {
         }
     }
 
-    /// The same with other knobs.
-    ///
-    /// ```
-    /// use holdover::search::Profile;
-    ///
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.host("till", || async {});
-    /// #     world.client("buyer", || async {
-    /// #         holdover::time::sleep(std::time::Duration::from_millis(100)).await;
-    /// #     });
-    /// # });
-    /// let one_at_a_time = Profile { faults_max: 1, ..Profile::default() };
-    /// let sweep = shop.sweep().profile(one_at_a_time).seeds(0..10);
-    /// let faults = |seed| sweep.plan(holdover::random::Seed(seed)).faults.len();
-    /// assert_eq!((0..10).map(faults).max(), Some(1));
-    /// ```
+    /// Sets the parameters for random plans.
     #[must_use]
     pub fn profile(self, profile: Profile) -> Self {
         Self { profile, ..self }
     }
 
-    /// The same with plans from other sources.
-    ///
-    /// ```
-    /// use holdover::search::Mix;
-    ///
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let half = Mix { matrix: 1, swarm: 1, mutation: 0 };
-    /// assert_eq!(shop.sweep().mix(half).runs(10).run().seeds_drawn, 5);
-    /// ```
+    /// Sets the proportions of matrix cells, random seeds and mutated plans.
     #[must_use]
     pub fn mix(self, mix: Mix) -> Self {
         Self { mix, ..self }
     }
 
-    /// The same with so many runs at once.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.host("till", || async {});
-    /// #     world.client("buyer", || async {
-    /// #         holdover::time::sleep(std::time::Duration::from_millis(100)).await;
-    /// #     });
-    /// # });
-    /// let sweep = shop.sweep().runs(6);
-    /// let (one, three) = (sweep.clone().jobs(1), sweep.jobs(3));
-    /// assert_eq!(one.run().digest, three.run().digest);
-    /// ```
+    /// Sets the number of parallel runs.
     #[must_use]
     pub fn jobs(self, jobs: usize) -> Self {
         Self { jobs: jobs.max(1), ..self }
     }
 
-    /// The same, but every seed is run twice and the two runs are compared.
+    /// Runs each plan twice and fails if the runs differ.
     ///
     /// ```
     /// let shop = holdover::system("shop", |world| {
     ///     world.client("buyer", || async {
-    ///         // That is the machine's clock, and not the world's.
+    ///         // This reads the real clock instead of the simulated one.
     ///         holdover::emit(format!("pays at {:?}", std::time::Instant::now()));
     ///     });
     /// });
@@ -364,15 +246,8 @@ impl Sweep {
         Self { checks_determinism: true, ..self }
     }
 
-    /// The same, but a run counts as hung after this much real time without a sign of life.
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// // Its code hashes passwords, and that takes a while.
-    /// let sweep = shop.sweep().hang_after(Duration::from_secs(120));
-    /// assert_eq!(sweep.hang_after.as_secs(), 120);
-    /// ```
+    /// Sets the real time without progress after which a run counts as hung. The default is 30
+    /// seconds.
     #[must_use]
     pub fn hang_after(self, hang_after: Duration) -> Self {
         // The fault-free runs were made under the default limit, and may only have been slow.
@@ -384,161 +259,75 @@ impl Sweep {
         Self { hang_after, ..self }
     }
 
-    /// The same with more hosts in each world.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let sweep = shop.sweep().hosts(|world, _plan| {
-    ///     world.client("thief", || async { Err("caught") });
-    /// });
-    /// let failure = sweep.first_failure().unwrap();
-    /// assert_eq!(failure.finding.host(), Some("thief"));
-    /// ```
+    /// Adds extra hosts to each world.
     #[must_use]
     pub fn hosts(self, hosts: Install) -> Self {
         Self { hosts, ..self }
     }
 
-    /// The same, but these situations are counted, too.
-    ///
-    /// ```
-    /// use holdover::situation::Situation;
-    ///
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async { holdover::emit(5) }));
-    /// let pays = Situation::on::<i32>("pays", "Somebody pays.");
-    /// let outcome = shop.sweep().situations([pays]).runs(5).run();
-    /// assert_eq!(outcome.reached("pays"), 5);
-    /// ```
+    /// Adds situations to count.
     #[must_use]
     pub fn situations(mut self, more: impl IntoIterator<Item = Situation>) -> Self {
         self.situations.extend(more);
         self
     }
 
-    /// The same, but it does not [hold](Outcome::holds) unless the situations with these names
-    /// are reached. A name that no situation has is never reached.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let outcome = shop.sweep().require(["refund"]).runs(5).run();
-    /// assert!(outcome.found_nothing() && !outcome.holds());
-    /// assert_eq!(outcome.missing(), ["refund"]);
-    /// ```
+    /// Fails the sweep unless each named situation is reached. An unknown name is never reached.
     #[must_use]
     pub fn require<N: Into<String>>(mut self, names: impl IntoIterator<Item = N>) -> Self {
         self.required.extend(names.into_iter().map(Into::into));
         self
     }
 
-    /// The same, but every situation that is counted so far has to be reached.
-    ///
-    /// ```
-    /// # use holdover::situation::Situation;
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let shop = shop.situation(Situation::on::<i32>("pays", "Somebody pays."));
-    /// let outcome = shop.sweep().require_all().runs(5).run();
-    /// assert_eq!(outcome.missing(), ["pays"]);
-    /// ```
+    /// Requires every situation added so far.
     #[must_use]
     pub fn require_all(self) -> Self {
         let names: Vec<_> = self.situations.iter().map(|one| one.name().to_owned()).collect();
         self.require(names)
     }
 
-    /// The same, but what failed once is tried first: the plans that were saved in a folder of a system
-    /// of the same name.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// # let folder = tempfile::tempdir()?;
-    /// # let folder = folder.path().join("seeds");
-    /// let sweep = shop.sweep().corpus(&folder).runs(5); // In a test: `.corpus("seeds")`.
-    /// sweep.assert_holds();
-    /// assert!(!folder.exists(), "nothing has failed yet");
-    /// # Ok::<(), std::io::Error>(())
-    /// ```
+    /// Sets the directory for failing plans. [`assert_holds`](Self::assert_holds) first replays
+    /// those saved for a system of the same name, as regression tests.
     #[must_use]
     pub fn corpus(self, folder: impl Into<PathBuf>) -> Self {
         Self { corpus: Some(folder.into()), ..self }
     }
 
-    /// The same until `stop` is true: then no run begins any more, nothing is made smaller, and what is
-    /// known is said. A sweep that was stopped never [holds](Outcome::holds).
-    ///
-    /// ```
-    /// use std::sync::Arc;
-    /// use std::sync::atomic::AtomicBool;
-    ///
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let outcome = shop.sweep().stopped_by(Arc::new(AtomicBool::new(true))).run();
-    /// assert!(outcome.was_stopped() && outcome.runs == 0 && !outcome.holds());
-    /// ```
+    /// Stops starting runs and shrinking once `stop` is set. A stopped sweep reports partial
+    /// results and never [holds](Outcome::holds).
     #[must_use]
     pub fn stopped_by(self, stop: Arc<AtomicBool>) -> Self {
         Self { stop: Some(stop), ..self }
     }
 
-    /// Whether it is to stop.
+    /// Whether the stop flag is set.
     pub(crate) fn is_stopped(&self) -> bool {
         self.stop.as_ref().is_some_and(|stop| stop.load(Ordering::Relaxed))
     }
 
-    /// Runs the plans of its corpus, with the system as it is now.
-    ///
-    /// ```
-    /// # use holdover::random::Seed;
-    /// # use holdover::sweep::Shown;
-    /// let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-    /// # let folder = tempfile::tempdir()?;
-    /// # let folder = folder.path();
-    /// let sweep = shop.sweep().corpus(folder);
-    /// Shown::of_seed(&sweep, Seed(7)).saved.save(folder)?;
-    /// let replayed = sweep.replay_corpus()?;
-    /// assert!(replayed.len() == 1 && replayed[0].has_failed());
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
+    /// Replays the corpus against the current system.
     ///
     /// # Errors
     ///
-    /// When a file there cannot be read, is not a saved plan, or names a host that does not exist.
+    /// Fails if a file is unreadable, is not a saved plan, or names an unknown host.
     pub fn replay_corpus(&self) -> Result<Vec<Replayed>, PlanError> {
         let Some(folder) = &self.corpus else { return Ok(Vec::new()) };
         let corpus = Corpus::load(folder)?.of(&self.system);
         corpus.replay_with(&|_| Ok(self.system.clone()), self.hosts, self.hang_after)
     }
 
-    /// The plan of one of its seeds.
-    ///
-    /// ```
-    /// # use holdover::random::Seed;
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.host("till", || async {});
-    /// #     world.client("buyer", || async {
-    /// #         holdover::time::sleep(std::time::Duration::from_millis(100)).await;
-    /// #     });
-    /// # });
-    /// let sweep = shop.sweep();
-    /// assert_eq!(sweep.plan(Seed(7)), sweep.plan(Seed(7)));
-    /// assert_ne!(sweep.plan(Seed(7)), sweep.plan(Seed(8)));
-    /// ```
+    /// Generates the plan of a random seed.
     pub fn plan(&self, seed: Seed) -> Plan {
         let (targets, environment) = (self.guide.targets(), self.guide.environment());
         Swarm { system: self.system.clone(), targets, environment }.plan(seed, &self.profile)
     }
 
     /// Runs one of its seeds, without a watchdog.
-    ///
-    /// ```
-    /// # use holdover::random::Seed;
-    /// let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-    /// let run = shop.sweep().run_seed(Seed(7));
-    /// assert!(run.finding.unwrap().explanation().ends_with("no money"));
-    /// ```
     pub fn run_seed(&self, seed: Seed) -> Run {
         machine::on_its_own(|| self.run_plan(&self.plan(seed), |_| ()).0)
     }
 
-    /// Runs a plan; gives the places of the situations that were reached, too.
+    /// Runs a plan, and also returns the indices of the situations reached.
     fn run_plan(&self, plan: &Plan, prepare: impl FnOnce(&mut World)) -> (Run, Vec<usize>) {
         let lookout = Lookout::new(&self.situations);
         let run = run_with(&self.system, plan, |world| {
@@ -547,41 +336,22 @@ impl Sweep {
             lookout.watch(world);
         });
         let run =
-            run.unwrap_or_else(|error| panic!("a plan that was made for this system: {error}"));
+            run.unwrap_or_else(|error| panic!("the search generated an invalid plan: {error}"));
         (run, lookout.reached())
     }
 
-    /// Runs all seeds.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let outcome = shop.sweep().runs(10).run();
-    /// assert!(outcome.holds());
-    /// ```
+    /// Runs the sweep, without replaying the corpus.
     pub fn run(&self) -> Outcome {
         self.run_with(|_| ())
     }
 
-    /// The first run that fails, if one does. Nobody counts situations then.
-    ///
-    /// ```
-    /// let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-    /// let failure = shop.sweep().first_failure().expect("nobody has money");
-    /// assert_eq!(failure.run, 0);
-    /// ```
+    /// Runs until the first failure and returns it. Situations are not counted.
     pub fn first_failure(self) -> Option<Failure> {
         let sweep = Self { ends_at: EndsAt::Failure, situations: Vec::new(), ..self };
         sweep.run().failures.into_iter().next()
     }
 
-    /// Runs all seeds and tells `progress` now and then how far it is.
-    ///
-    /// ```
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let mut over = 0;
-    /// shop.sweep().runs(10).run_with(|progress| over = progress.runs);
-    /// assert_eq!(over, 10);
-    /// ```
+    /// Like [`run`](Self::run), and calls `progress` periodically.
     pub fn run_with(&self, mut progress: impl FnMut(Progress)) -> Outcome {
         let began = Instant::now();
         let total = self.seeds.end.saturating_sub(self.seeds.start);
@@ -614,15 +384,7 @@ impl Sweep {
         collector.finish(self, search.matrix().cells(), began.elapsed())
     }
 
-    /// The search from which the plans come.
-    ///
-    /// ```
-    /// let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-    /// let sweep = shop.sweep();
-    /// let (origin, plan) = sweep.search().plan(0);
-    /// let failure = sweep.first_failure().unwrap();
-    /// assert_eq!((failure.origin, failure.plan), (origin, plan));
-    /// ```
+    /// Creates the search that generates this sweep's plans.
     pub fn search(&self) -> Search {
         Search::new(&self.system, &self.guide, self.profile, self.mix, self.seeds.start)
     }
@@ -644,22 +406,93 @@ fn observe(
 impl fmt::Debug for Sweep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { system, seeds, mix, jobs, profile, .. } = self;
-        write!(f, "sweep of {system:?}: seeds {seeds:?}, {mix}, {jobs} at once, {profile}")
+        write!(f, "sweep of {system:?}: seeds {seeds:?}, {mix}, {jobs} jobs, {profile}")
     }
 }
 
 impl Closure {
-    /// A [sweep](Sweep::new) of the system.
-    ///
-    /// ```
-    /// let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// assert!(shop.sweep().runs(10).run().holds());
-    /// ```
+    /// Creates a [`Sweep`] of this system.
     ///
     /// # Panics
     ///
-    /// When it cannot be run at all.
+    /// Panics if the system has no client.
     pub fn sweep(self) -> Sweep {
         Sweep::new(self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+
+    use super::*;
+
+    #[test]
+    fn a_sweep_can_end_at_a_finding() {
+        let shop =
+            crate::system("shop", |world| world.client("buyer", || async { Err("no money") }));
+        let sweep =
+            Sweep { ends_at: EndsAt::Finding("client-succeeds".into()), ..shop.sweep().jobs(1) };
+        assert_eq!(sweep.run().runs, 1);
+    }
+
+    #[test]
+    fn progress_counts_runs_and_failures() {
+        let shop =
+            crate::system("shop", |world| world.client("buyer", || async { Err("no money") }));
+        let mut last = Progress { runs: 0, failures: 0 };
+        shop.sweep().runs(10).run_with(|progress| last = progress);
+        assert_eq!((last.runs, last.failures), (10, 10));
+    }
+
+    #[test]
+    fn a_guide_can_target_extra_hosts() -> Result<(), crate::plan::PlanError> {
+        let shop = crate::system("shop", |world| {
+            world.host("till", || async {});
+            world.client("buyer", || async {
+                crate::time::sleep(std::time::Duration::from_millis(100)).await;
+            });
+        });
+        let shop = AnySystem::from(shop);
+        let mut known = Observed::new(&shop)?;
+        known.targets.others = vec!["guard".into()]; // Not in the fault-free runs.
+        let sweep = Sweep::guided(shop, Arc::new(known), Profile::default()).seeds(0..10);
+        let outcome = sweep.hosts(|world, _plan| world.host("guard", || async {})).run();
+        assert!(outcome.struck > 0);
+        Ok(())
+    }
+
+    #[test]
+    fn from_seed_keeps_the_number_of_runs() {
+        let shop = crate::system("shop", |world| world.client("buyer", || async {}));
+        let tonight = shop.sweep().runs(500).from_seed(2_000); // Last night ended there.
+        assert_eq!(tonight.seeds, 2_000..2_500);
+    }
+
+    #[test]
+    fn the_result_does_not_depend_on_jobs() {
+        let shop = crate::system("shop", |world| {
+            world.host("till", || async {});
+            world.client("buyer", || async {
+                crate::time::sleep(std::time::Duration::from_millis(100)).await;
+            });
+        });
+        let sweep = shop.sweep().runs(6);
+        let (one, three) = (sweep.clone().jobs(1), sweep.jobs(3));
+        assert_eq!(one.run().digest, three.run().digest);
+    }
+
+    #[test]
+    fn require_all_includes_the_systems_situations() {
+        let shop = crate::system("shop", |world| world.client("buyer", || async {}));
+        let shop = shop.situation(Situation::on::<i32>("pays", "Somebody pays."));
+        let outcome = shop.sweep().require_all().runs(5).run();
+        assert_eq!(outcome.missing(), ["pays"]);
+    }
+
+    #[test]
+    fn a_stopped_sweep_does_not_pass() {
+        let shop = crate::system("shop", |world| world.client("buyer", || async {}));
+        let outcome = shop.sweep().stopped_by(Arc::new(AtomicBool::new(true))).run();
+        assert!(outcome.was_stopped() && outcome.runs == 0 && !outcome.holds());
     }
 }

@@ -150,6 +150,10 @@ fn as_float(count: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+    use crate::rule::{Rule, holds};
+
     #[test]
     fn a_missing_situation_prevents_a_pass() {
         let shop = crate::system("shop", |world| world.client("buyer", || async {}));
@@ -160,7 +164,6 @@ mod tests {
 
     #[test]
     fn many_runs_without_a_fault_do_not_pass() {
-        use crate::sweep::Outcome;
         let shop = crate::system("shop", |world| world.client("buyer", || async {}));
         let outcome = shop.sweep().runs(5).run();
         assert!(!outcome.is_idle(), "five runs may be lucky");
@@ -170,8 +173,6 @@ mod tests {
 
     #[test]
     fn many_runs_without_an_event_do_not_pass() {
-        use crate::prelude::*;
-        use crate::sweep::Outcome;
         #[derive(serde::Serialize)]
         struct Sold(u8);
         let shop = crate::system("shop", |world| world.client("buyer", || async {})).rule(|| {

@@ -1,4 +1,4 @@
-//! Runs on several threads, watched.
+//! Parallel execution of one round of runs, under the watchdog.
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -12,15 +12,14 @@ use crate::run::watchdog::{self, Busy, Watchdog};
 use crate::search::{self, Origin, Search};
 use crate::world::machine;
 
-/// A thread, and what watches it.
+/// A thread and its watchdog.
 struct Worker {
     busy: Arc<Busy<u64>>,
     watchdog: Watchdog,
     thread: thread::JoinHandle<()>,
 }
 
-/// Does these runs, and puts them together; `false` if others were left out, because one hung or a
-/// failure was enough.
+/// Executes and collects these runs. Returns `false` if a hang or a failure ended the sweep early.
 pub(super) fn run(
     sweep: &Sweep,
     search: &Arc<Search>,
@@ -52,7 +51,7 @@ pub(super) fn run(
     drop(sender);
     let mut is_whole = true;
     loop {
-        // At once when all threads have ended.
+        // Returns immediately once all threads have ended.
         match summaries.recv_timeout(watchdog::LOOKS_EVERY) {
             Ok((run, summary)) => {
                 collector.add(run, summary);
@@ -79,14 +78,14 @@ pub(super) fn run(
         });
     }
     for worker in workers {
-        // A run's panics are findings, so this is one of the sweep itself.
+        // Panics on hosts are findings, so this one comes from the sweep itself.
         worker.thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
     }
     collector.extend(summaries.try_iter());
     is_whole && !shared.is_enough.load(Ordering::Relaxed)
 }
 
-/// What the threads share.
+/// The state shared by the workers.
 struct Shared {
     sweep: Sweep,
     search: Arc<Search>,
@@ -94,12 +93,12 @@ struct Shared {
     end: u64,
     done: AtomicU64,
     failed: AtomicUsize,
-    /// Whether a run has shown what the sweep was to find.
+    /// Whether a run has met the sweep's end condition.
     is_enough: AtomicBool,
 }
 
 impl Shared {
-    /// Does one run after the other until there are no more.
+    /// Executes runs until none are left.
     fn work(&self, busy: &Busy<u64>, done: &mpsc::Sender<(u64, Summary)>) {
         while !self.sweep.is_stopped() {
             let run = self.next.fetch_add(1, Ordering::Relaxed);

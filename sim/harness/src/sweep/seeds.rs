@@ -97,6 +97,7 @@ pub(crate) fn from_environment() -> Result<Option<Asked>, SeedsError> {
 
 #[cfg(test)]
 mod tests {
+
     use super::*;
 
     #[test]
@@ -119,7 +120,6 @@ mod tests {
 
     #[test]
     fn a_number_is_a_count_and_a_range_is_seeds() {
-        use crate::sweep::Asked;
         assert_eq!(Asked::parse("--seeds", "2000").unwrap(), Asked::Runs(2000));
         assert_eq!(Asked::parse("--seeds", "5..9").unwrap(), Asked::Seeds(5..9));
     }

@@ -52,9 +52,11 @@ impl Tally {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+
     #[test]
     fn runs_are_counted_from_the_first_seed() {
-        use crate::situation::Situation;
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async { holdover_engine::emit(5) })
         });

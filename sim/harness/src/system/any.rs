@@ -369,16 +369,15 @@ fn by_fields(work: &Value, fixed: &[String]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
 
+    use holdover_engine::net::{TcpListener, TcpStream};
     use proptest::collection::vec;
     use proptest::strategy::Strategy;
 
+    use super::*;
     use crate::shrink::Effort;
     use crate::sweep::Sweep;
-    use crate::system::System;
-    use crate::world::{World, since_start};
-    use holdover_engine::net::{TcpListener, TcpStream};
+    use crate::world::since_start;
 
     /// A system with one client per workload entry.
     struct Shop;
@@ -422,7 +421,6 @@ mod tests {
 
     #[test]
     fn a_plan_of_another_system_is_rejected() {
-        use crate::system::AnySystem;
         let shop = |name: &str| crate::system(name, |world| world.client("buyer", || async {}));
         let [bakery, butcher] = ["bakery", "butcher"].map(|name| AnySystem::from(shop(name)));
         let plan = crate::search::quiet(bakery.simplest());

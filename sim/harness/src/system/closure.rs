@@ -145,11 +145,13 @@ impl System for Closure {
 
 #[cfg(test)]
 mod tests {
+
+    use crate::random::Seed;
+    use crate::report::explanation;
+    use crate::sweep::Shown;
+
     #[test]
     fn a_safeguard_that_helps_is_named() {
-        use crate::random::Seed;
-        use crate::{report::explanation, sweep::Shown};
-
         let world_with = |is_locked: bool| {
             move |world: &mut crate::world::World| {
                 world.client("thief", move || async move {

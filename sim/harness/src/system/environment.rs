@@ -338,6 +338,7 @@ impl fmt::Display for Environment {
 
 #[cfg(test)]
 mod tests {
+
     use super::*;
     use crate::fault::{GoneFault, Trigger};
 
@@ -409,9 +410,6 @@ mod tests {
 
     #[test]
     fn a_reliable_disk_never_fills() {
-        use crate::fault::{DiskFault, Fault, PlannedFault, Trigger};
-        use crate::system::Environment;
-
         let full = DiskFault::Fill { host: "till".into(), free_bytes: 0, for_us: 1_000 };
         let full = [PlannedFault { trigger: Trigger::At { at_us: 0 }, fault: Fault::Disk(full) }];
         assert!(Environment::default().admits(&full).is_ok());
@@ -420,8 +418,6 @@ mod tests {
 
     #[test]
     fn restores_are_opt_in() {
-        use crate::{fault::FaultKind, system::Environment};
-
         // A backup of last night has none of today's sales: that is only tried if somebody says so.
         let environment = Environment::default();
         assert!(!environment.has(FaultKind::Restore));

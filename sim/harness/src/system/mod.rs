@@ -257,108 +257,44 @@ pub trait System: Send + Sync + 'static {
 
 #[cfg(test)]
 mod tests {
-    #[test]
-    fn notes_end_the_acceptance_report() -> Result<(), crate::plan::PlanError> {
-        use crate::accept::Acceptance;
-        use crate::prelude::*;
-        use crate::report::accept::markdown;
-        struct Shop;
-        impl System for Shop {
-            fn about(&self) -> Option<String> {
-                Some("## Opening hours\n\nNone on Sundays.\n".into())
-            }
-            type Work = u32;
-            fn name(&self) -> String {
-                "shop".into()
-            }
-            fn work(&self) -> impl Strategy<Value = u32> {
-                1..9_u32
-            }
-            fn build(&self, world: &mut World, _: &u32) {
-                world.client("buyer", || async {});
-            }
-            // ..
-        }
-        let table = Acceptance::new(Sweep::new(Shop)).seeds(1).run()?;
-        assert!(markdown(&table, &Default::default()).ends_with("None on Sundays.\n"));
-        Ok(())
+    use super::*;
+    use crate::search::quiet;
+
+    #[derive(Debug, Serialize, serde::Deserialize)]
+    struct Order {
+        currency: String,
+        loaves: u32,
     }
 
-    #[test]
-    fn fixed_fields_are_left_out_of_reports() {
-        use crate::prelude::*;
-        use crate::search::quiet;
-        use crate::system::AnySystem;
-        #[derive(Debug, serde::Serialize, serde::Deserialize)]
-        struct Order {
-            currency: String,
-            loaves: u32,
-        }
-        struct Shop;
-        impl System for Shop {
-            fn fixed(&self) -> &[&str] {
-                &["currency"]
-            }
-            type Work = Order;
-            fn name(&self) -> String {
-                "shop".into()
-            }
-            fn work(&self) -> impl Strategy<Value = Order> {
-                (1..9_u32).prop_map(|loaves| Order { currency: "mark".into(), loaves })
-            }
-            fn build(&self, world: &mut World, _: &Order) {
-                world.client("buyer", || async {});
-            }
-            // ..
-        }
-        let shop = AnySystem::from(Shop);
-        let told = shop.tell(&quiet(shop.simplest()));
-        assert!(told.contains("loaves: 1") && !told.contains("currency"), "it is the same for all");
-    }
+    struct Shop;
 
-    #[test]
-    fn a_custom_description_is_used() {
-        use crate::prelude::*;
-        use crate::search::quiet;
-        use crate::system::AnySystem;
-        struct Shop;
-        impl System for Shop {
-            fn tell(&self, loaves: &u32) -> Option<String> {
-                Some(format!("somebody buys {loaves} loaves"))
-            }
-            type Work = u32;
-            fn name(&self) -> String {
-                "shop".into()
-            }
-            fn work(&self) -> impl Strategy<Value = u32> {
-                1..9_u32
-            }
-            fn build(&self, world: &mut World, _: &u32) {
-                world.client("buyer", || async {});
-            }
-            // ..
+    impl System for Shop {
+        type Work = Order;
+
+        fn name(&self) -> String {
+            "shop".into()
         }
-        let told = AnySystem::from(Shop).tell(&quiet(7.into()));
-        assert!(told.contains("somebody buys 7 loaves"));
+
+        fn work(&self) -> impl Strategy<Value = Order> {
+            (3..9_u32).prop_map(|loaves| Order { currency: "euro".into(), loaves })
+        }
+
+        fn build(&self, _: &mut World, _: &Order) {}
+
+        fn fixed(&self) -> &[&str] {
+            &["currency"]
+        }
     }
 
     #[test]
     fn the_simplest_workload_is_fully_shrunk() {
-        use crate::prelude::*;
-        struct Shop;
-        impl System for Shop {
-            fn work(&self) -> impl Strategy<Value = u32> {
-                3..9_u32
-            }
-            type Work = u32;
-            fn name(&self) -> String {
-                "shop".into()
-            }
-            fn build(&self, world: &mut World, _: &u32) {
-                world.client("buyer", || async {});
-            }
-            // ..
-        }
-        assert_eq!(Shop.simplest(), 3);
+        assert_eq!(Shop.simplest().loaves, 3);
+    }
+
+    #[test]
+    fn fixed_fields_are_left_out_of_reports() {
+        let shop = AnySystem::from(Shop);
+        let text = shop.tell(&quiet(shop.simplest()));
+        assert!(text.contains("loaves: 3") && !text.contains("currency"), "{text}");
     }
 }

@@ -57,14 +57,15 @@ impl Trace {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::fault::{Fault, PlannedFault, Trigger};
+    use crate::time::sleep;
+    use crate::world::since_start;
+
     #[test]
     fn removing_the_fault_gives_a_passing_run() -> Result<(), crate::plan::PlanError> {
-        use std::time::Duration;
-
-        use crate::fault::{Fault, PlannedFault, Trigger};
-        use crate::trace::Trace;
-        use crate::{time::sleep, world::since_start};
-
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async {
                 sleep(Duration::from_millis(10)).await;
@@ -86,7 +87,6 @@ mod tests {
 
     #[test]
     fn the_shorter_run_has_no_differing_entry() {
-        use crate::trace::Trace;
         let run = |sounds: &'static [&'static str]| {
             let house = crate::system("house", move |world| {
                 world.client("bell", move || async move {

@@ -195,11 +195,13 @@ pub(super) fn strikes(notes: &[(Place, Note)]) -> Vec<Strike> {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+    use crate::fault::{PlannedFault, Trigger};
+    use crate::trace::Trace;
+
     #[test]
     fn a_freeze_spans_its_duration() -> Result<(), crate::plan::PlanError> {
-        use crate::fault::{Fault, PlannedFault, Trigger};
-        use crate::trace::{Effect, Trace};
-
         let shop = crate::system("shop", |world| {
             world.client("buyer", || crate::time::sleep(std::time::Duration::from_millis(10)));
         });

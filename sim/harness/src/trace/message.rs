@@ -367,7 +367,11 @@ fn shortened(text: &str, letters: usize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{label, readable};
+
+    use holdover_engine::net::UdpSocket;
+
+    use super::{label, readable, *};
+    use crate::trace::Trace;
 
     #[test]
     fn a_message_is_called_what_http_says_or_how_it_begins() {
@@ -382,9 +386,6 @@ mod tests {
 
     #[test]
     fn a_datagram_is_one_message() -> Result<(), crate::plan::PlanError> {
-        use crate::trace::{Fate, Trace};
-        use holdover_engine::net::UdpSocket;
-
         let shop = crate::system("shop", |world| {
             world.host("shop", || async {
                 let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();

@@ -186,10 +186,12 @@ impl Trace {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+    use crate::rule::{Rule, holds};
+
     #[test]
     fn a_place_is_written_as_a_pair() {
-        use crate::trace::Place;
-
         let (asked, answered) =
             (Place { at: 5_000_000, order: 7 }, Place { at: 5_000_000, order: 8 });
         assert!(asked < answered);
@@ -198,7 +200,6 @@ mod tests {
 
     #[test]
     fn a_finding_has_its_statement_and_evidence() -> Result<(), crate::plan::PlanError> {
-        use crate::rule::{Rule, holds};
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async {
                 for cents in [300, 100, 300] {
@@ -226,8 +227,6 @@ mod tests {
 
     #[test]
     fn another_version_is_rejected() {
-        use crate::trace::Trace;
-
         let error = Trace::from_json("old.json", r#"{"holdover_trace": 0}"#).unwrap_err();
         assert_eq!(
             error.to_string(),
@@ -237,7 +236,6 @@ mod tests {
 
     #[test]
     fn other_json_is_rejected() {
-        use crate::trace::Trace;
         let error = Trace::from_json("notes.json", "[]").unwrap_err();
         assert_eq!(error.to_string(), "notes.json: not a trace: missing field `holdover_trace`");
     }

@@ -62,13 +62,14 @@ impl Trace {
 
 #[cfg(test)]
 mod tests {
+
+    use holdover_events::event::Event;
+    use holdover_events::lease::{Epoch, Holder};
+
+    use super::*;
+
     #[test]
     fn logged_events_become_steps() {
-        use crate::trace::{Clock, Trace};
-        use holdover_events::event::Event;
-        use holdover_events::invariant::InvariantId;
-        use holdover_events::lease::{Epoch, Holder};
-
         let holder = Holder { worker: "anna".into(), epoch: Epoch(3) };
         let ready = Event::TakeoverComplete { resource: "till".into(), holder };
         let events = [("supervisor".to_owned(), ready)];

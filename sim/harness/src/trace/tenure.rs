@@ -104,11 +104,14 @@ pub(super) fn tenures<'a>(events: impl Iterator<Item = (Place, &'a Known)>) -> V
 
 #[cfg(test)]
 mod tests {
+
+    use holdover_events::event::Event;
+
+    use super::*;
+    use crate::trace::Trace;
+
     #[test]
     fn a_fence_lasts_until_it_advances() -> Result<(), crate::plan::PlanError> {
-        use crate::trace::{TenureKind, Trace};
-        use holdover_events::event::Event;
-        use holdover_events::lease::{Epoch, Holder};
         let shop = crate::system("shop", |world| {
             world.client("till", || async {
                 let holder = Holder { worker: "anna".into(), epoch: Epoch(3) };

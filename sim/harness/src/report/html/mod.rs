@@ -102,9 +102,12 @@ fn page(about: &Trace, runs: &[Run<'_>]) -> String {
 
 #[cfg(test)]
 mod tests {
+
+    use super::*;
+    use crate::report::html;
+
     #[test]
     fn an_event_cannot_close_the_script_element() -> Result<(), crate::plan::PlanError> {
-        use crate::{report::html, trace::Trace};
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async { holdover_engine::emit("</script>") });
         });
@@ -116,7 +119,6 @@ mod tests {
 
     #[test]
     fn the_file_is_named_after_the_run() -> Result<(), std::io::Error> {
-        use crate::{report::html, trace::Trace};
         let shop =
             crate::system("shop", |world| world.client("buyer", || async { Err("no money") }));
         let folder = tempfile::tempdir()?;

@@ -70,6 +70,9 @@ fn summary(page: &mut String, outcome: &Outcome) {
             escaped(&divergence.to_string())
         );
     }
+    for caveat in outcome.caveats() {
+        let _ = writeln!(page, "<p>note: {}</p>", escaped(&caveat));
+    }
     let _ = writeln!(
         page,
         "<p class=\"quiet\">Assumptions: {}.</p>\n<details class=\"quiet\">\
@@ -237,10 +240,11 @@ fn share(part: u64, whole: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
+
+    use crate::report::html;
+
     #[test]
     fn a_failure_has_a_heading_and_a_timeline() {
-        use crate::report::html;
-
         let shop = crate::system("shop", |world| {
             world.host("till", || async {});
             world.client("buyer", || async { Err("no money") });

@@ -1,5 +1,4 @@
-//! The matrix of a system about which nobody has said anything: its moments are those of a few runs
-//! with which nothing is wrong, and of runs in which it has recovered from something.
+//! The default fault matrix, built from fault-free runs and runs that recover from one fault.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -16,27 +15,27 @@ use crate::search::targets::Observed;
 use crate::search::ways::Ways;
 use crate::system::Environment;
 
-/// How many works are drawn beside the simplest one.
+/// The number of random workloads in addition to the simplest.
 const DRAWN: u64 = 2;
 
-/// The pace of those.
+/// The pace of the random workloads.
 const DRAWN_PACE: usize = 4;
 
-/// From how many different faults the system recovers in uses of their own: what it does only then is
-/// code that hardly ever runs, and meets the second (Gunawi et al., *FATE and DESTINI*, NSDI 2011).
+/// The number of recovery scenarios. Recovery code rarely runs, and only a second fault tests it
+/// (Gunawi et al., *FATE and DESTINI*, NSDI 2011).
 const RECOVERIES: usize = 4;
 
-/// The pace of those.
+/// The pace of the recovery scenarios.
 const RECOVERY_PACE: usize = 3;
 
-/// By how many ranks a moment comes later for each time that something like it has happened before.
+/// The rank penalty for each earlier similar moment.
 const FOR_EACH_BEFORE: usize = 3;
 
-/// Moments beyond so many alike are much the same.
+/// The most similar moments included.
 const ALIKE_MAX: usize = 12;
 
 impl Observed {
-    /// Every moment that was seen, with everything that can go wrong at it.
+    /// Combines every observed moment with every applicable fault.
     pub(in crate::search) fn every_moment(
         &self,
         hang_after: Duration,
@@ -47,7 +46,7 @@ impl Observed {
             hung: OnceCell::new(),
             environment: self.environment(),
             ways: self.ways(),
-            // One of them has to remain, and any two faults can make a pair: it is always the same one.
+            // Any two faults can be paired and one host must survive, so always fail the same one.
             losable: self.system.environment().losable().next().map(str::to_owned),
         };
         let heal_at_us = self.profile().heal_at_us();
@@ -81,12 +80,12 @@ struct Maker<'a> {
 }
 
 impl Maker<'_> {
-    /// Every moment of a run that can be named, each under the best name that it has.
+    /// The moments of a run, each with its most specific trigger.
     fn moments(&self, plan: &Plan) -> Vec<Moment> {
         if self.hung.get().is_some() {
             return Vec::new();
         }
-        // A plan that cannot be run has no moments; the sweep says why.
+        // An invalid plan has no moments; the sweep reports the error.
         let Ok((run, census)) = census::within(&self.observed.system, plan, self.hang_after) else {
             return Vec::new();
         };
@@ -150,8 +149,8 @@ impl Maker<'_> {
         ways
     }
 
-    /// Uses in which the most telling faults have struck already, one of each kind. Their moments are
-    /// those that there are only then: with the others, the fault is a pair already.
+    /// Scenarios that start with a high-priority fault, one per kind. They contribute only moments
+    /// that fault-free runs lack, because pairs cover the rest.
     fn recoveries(&self, simplest: &Plan, quiet: &[Moment], first: &Use) -> Vec<Use> {
         let known: BTreeSet<_> = quiet.iter().cloned().collect();
         let mut ranked: Vec<_> = first.faults.iter().collect();
@@ -167,7 +166,7 @@ impl Maker<'_> {
     }
 }
 
-/// The rank of the first thing that can go wrong at a moment: the lower, the more telling.
+/// The rank of the first fault at a moment. Lower ranks run first.
 fn importance(moment: &Moment) -> usize {
     match moment {
         Moment::Message { .. } | Moment::Packet { .. } => 0,
