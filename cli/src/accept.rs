@@ -36,6 +36,9 @@ pub struct Arguments {
     /// Print a Markdown review packet: checklist, fault-model assumptions, findings and evidence.
     #[arg(long)]
     markdown: bool,
+    /// Also print the search parameters.
+    #[arg(long, short)]
+    verbose: bool,
     #[command(flatten)]
     cases: CaseFiles,
 }
@@ -61,13 +64,14 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     arguments.cases.check()?;
     acceptance.sweep = acceptance.sweep.stopped_by(interrupt::flag()?);
     crate::note(&format!(
-        "holdover {} accept system={} seeds={} jobs={} {}",
+        "holdover {}: acceptance of {}, planned runs and seeds 0..{}",
         env!("CARGO_PKG_VERSION"),
-        acceptance.sweep.system.name(),
-        acceptance.seeds,
-        acceptance.jobs,
-        acceptance.sweep.profile,
+        holdover::events::text::one_line(&acceptance.sweep.system.name()),
+        acceptance.seeds
     ));
+    if arguments.verbose {
+        crate::note(&format!("parameters: jobs={} {}", acceptance.jobs, acceptance.sweep.profile));
+    }
     let watch = Watch::counting();
     watch.count("runs", 0, acceptance.seeds, String::new());
     let table = acceptance.run_with(|at| {

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use holdover::events::text::shell_word;
 use holdover::report::{case, html, json, terminal};
 use holdover::shrink::{self, Effort};
 use holdover::situation::Situation;
@@ -23,6 +24,7 @@ Examples (after the program name):
   sweep --seeds 50000 --require all  fail unless every situation is reached
   sweep --seeds 13..14               run exactly one seed
   sweep --quiet --junit results.xml  write results for CI")]
+#[allow(clippy::struct_excessive_bools, reason = "independent command-line flags")]
 pub struct Arguments {
     /// Number of runs (N), or an exact range of seeds (A..B).
     #[arg(long, value_name = "N|A..B", default_value = "1000")]
@@ -61,6 +63,9 @@ pub struct Arguments {
     /// Print one JSON object instead of text.
     #[arg(long)]
     json: bool,
+    /// Also print the search parameters.
+    #[arg(long, short)]
+    verbose: bool,
     #[command(flatten)]
     cases: CaseFiles,
 }
@@ -93,7 +98,10 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     sweep = sweep.corpus(&arguments.save).stopped_by(interrupt::flag()?);
 
     // Print the header first, so that the log identifies the sweep even if the process dies.
-    let headline = terminal::headline(&sweep);
+    let mut headline = terminal::headline(&sweep);
+    if arguments.verbose {
+        headline = format!("{headline}\n{}", terminal::parameters(&sweep));
+    }
     if arguments.json {
         crate::note(&headline);
     } else {
@@ -169,9 +177,10 @@ fn again(file: &Path) -> String {
     let program = std::env::current_exe().ok();
     let program = program.as_deref().and_then(Path::file_stem).and_then(OsStr::to_str);
     format!(
-        "saved as {0}\nreplay with: {1} replay {0}",
+        "saved as {}\nreplay with: {} replay {}",
         file.display(),
-        program.unwrap_or("holdover")
+        shell_word(program.unwrap_or("holdover")),
+        shell_word(&file.to_string_lossy())
     )
 }
 

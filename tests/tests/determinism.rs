@@ -110,7 +110,7 @@ fn diverges(hosts: fn(&mut World, &Plan)) -> Outcome {
 fn the_order_of_a_hash_map_is_found() {
     let outcome = diverges(|world, _| add(world, || send(map().into_values())));
     let told = outcome.divergences[0].to_string();
-    for part in ["seed 0", "leaky", "packet to ledger", "word ", "the other time"] {
+    for part in ["seed 0", "leaky", "packet to ledger", "word ", "in the other run"] {
         assert!(told.contains(part), "no {part:?} in {told}");
     }
     let summary = terminal::summary(&outcome);

@@ -40,7 +40,10 @@ fn a_sweep_fails_without_what_is_required() {
     let out = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{out}");
     assert!(out.contains("REQUIRED and never reached"), "{out}");
-    assert!(out.contains("FAILS, for lack of situations, push-before-ready"), "{out}");
+    assert!(
+        out.contains("FAILS push-before-ready: a required situation was never reached"),
+        "{out}"
+    );
     is_refused(folder.path(), &["sweep", "--require", "luck"], &["--require luck", "all, worker-"]);
 }
 

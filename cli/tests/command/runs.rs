@@ -14,14 +14,16 @@ fn a_safe_design_holds() {
     let out = text(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{out}");
     let first = out.lines().next().unwrap();
-    for part in [env!("CARGO_PKG_VERSION"), "push-before-ready", "0..50", "faults_max=6"] {
+    for part in [env!("CARGO_PKG_VERSION"), "push-before-ready", "50 runs from seed 0"] {
         assert!(first.contains(part), "no {part} in {first}");
     }
     let last = out.lines().last().unwrap();
     for part in ["50 runs", "events", "runs per second", "3/N"] {
         assert!(last.contains(part), "no {part} in {last}");
     }
-    assert!(out.contains("HOLDS push-before-ready, where of worker-A, worker-B one at most"));
+    assert!(out.contains("HOLDS push-before-ready, assuming at most one of worker-A, worker-B"));
+    let verbose = text(&holdover(folder.path(), &["sweep", "--seeds", "0..1", "--verbose"]).stdout);
+    assert!(verbose.contains("faults_max=6") && !out.contains("faults_max"), "{verbose}");
     assert!(!folder.path().join("seeds").exists(), "nothing failed, so nothing is saved");
 }
 
@@ -30,9 +32,9 @@ fn a_safe_design_holds() {
 fn a_failure_rate_is_that_of_the_seeds_among_the_runs() {
     let folder = folder();
     for (arguments, seeds_drawn, says) in [
-        (&["--seeds", "0..50"][..], 50, "50 of the runs were seeds: their failure rate"),
-        (&["--seeds", "50", "--mix", "matrix=1,swarm=1"], 25, "is below 12.000 %"),
-        (&["--seeds", "50", "--mix", "matrix=1"], 0, "nothing is said of a rate"),
+        (&["--seeds", "0..50"][..], 50, "Over 50 random seeds, the failure rate"),
+        (&["--seeds", "50", "--mix", "matrix=1,swarm=1"], 25, "is below 12.000%"),
+        (&["--seeds", "50", "--mix", "matrix=1"], 0, "rate is not estimated"),
     ] {
         let arguments = [&["sweep"], arguments].concat();
         let out = text(&holdover(folder.path(), &arguments).stdout);
@@ -167,7 +169,7 @@ fn a_design_can_come_from_a_file() {
     let design = folder.path().join("ours.toml");
     fs::write(&design, "name = \"ours\"\n[fence]\nenforced-at = \"adapter\"\n").unwrap();
     let output = holdover(folder.path(), &["sweep", "--seeds", "3", "--design", "ours.toml"]);
-    assert!(text(&output.stdout).contains("system=ours"));
+    assert!(text(&output.stdout).contains("sweeping ours"));
 }
 
 #[test]
@@ -279,7 +281,7 @@ fn what_failed_once_is_run_first() {
     let out = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "the corpus fails: {out}");
     let name = saved.file_name().unwrap().to_str().unwrap();
-    assert!(out.contains(name) && out.contains("1 of 1 plans show what they showed"), "{out}");
+    assert!(out.contains(name) && out.contains("1 of 1 plans reproduce their verdict"), "{out}");
     let other = holdover(folder.path(), &["sweep", "--seeds", "1"]);
     assert_eq!(other.status.code(), Some(0), "another design has no part in it");
 }
@@ -296,7 +298,7 @@ fn a_corpus_replays_at_once() {
     };
     let (code, out) = replay(&[]);
     assert_eq!(code, Some(0), "what is expected to break breaks: {out}");
-    assert!(out.contains("1 of 1 plans show what they showed"), "{out}");
+    assert!(out.contains("1 of 1 plans reproduce their verdict"), "{out}");
 
     // The code has moved.
     let whole = fs::read_to_string(&saved).unwrap();

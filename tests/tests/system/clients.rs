@@ -33,12 +33,16 @@ fn a_client_that_ends_ends_the_run() {
 #[test]
 fn an_error_a_panic_and_work_without_end_are_findings() {
     let sold_out = || async { Err::<(), _>(std::io::Error::other("sold out")) };
-    finds(buyer(sold_out), "client-succeeds", "on buyer: its work ended in an error: sold out");
+    finds(buyer(sold_out), "client-succeeds", "on buyer: the client returned an error: sold out");
     let broke = || async { assert!(pending::<()>().now_or_never().is_some(), "no money") };
     finds(buyer(broke), "panic", "buyer panicked: no money");
     let for_ever = || buyer(pending::<()>);
     finds(for_ever(), "everything-settles", "buyer had not finished 60 s after all faults healed");
-    finds(for_ever().settles_within(Duration::from_secs(5)), "everything-settles", "not ended 5 s");
+    finds(
+        for_ever().settles_within(Duration::from_secs(5)),
+        "everything-settles",
+        "not finished 5 s",
+    );
 }
 
 /// What is waited for is every client, and nobody else.

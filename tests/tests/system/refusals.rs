@@ -50,7 +50,7 @@ fn a_fault_for_a_host_that_is_not_there() {
     let fault = Fault::Freeze { host: "tills".into(), for_us: 1 };
     let faults = vec![PlannedFault { trigger: Trigger::At { at_us: 0 }, fault }];
     let error = run(&system, &Plan { faults, ..quiet(system.simplest()) }).unwrap_err();
-    says(&error.to_string(), &["`tills`", "there are: till, buyer"]);
+    says(&error.to_string(), &["`tills`", "expected one of: till, buyer"]);
 }
 
 /// How many there are may be up to the work.

@@ -31,6 +31,7 @@ use std::pin::Pin;
 
 use holdover_events::invariant::Subject;
 
+#[cfg(feature = "model")]
 pub(crate) use ground::fewest;
 pub use invariants::Invariants;
 

@@ -9,7 +9,7 @@ use crate::system::AnySystem;
 use crate::world::CLIENT_SUCCEEDS;
 
 /// The built-in liveness rule.
-pub(super) const EVERYTHING_SETTLES: &str = "everything-settles";
+pub(crate) const EVERYTHING_SETTLES: &str = "everything-settles";
 
 /// The reason why a run failed.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -30,7 +30,7 @@ use crate::plan::{Plan, PlanError};
 use crate::rule::{Broken, Inspection, Rules};
 use crate::system::AnySystem;
 use crate::world::{self, FiredFault, HostFacts, Moment, Record, RunEnd, World, WorldConfig};
-use finding::EVERYTHING_SETTLES;
+pub(crate) use finding::EVERYTHING_SETTLES;
 
 /// How long a run continues after the workload finishes, to catch delayed effects.
 const WATCH_FOR: Duration = Duration::from_millis(1500);

@@ -288,7 +288,7 @@ mod tests {
             world.host("till", || async {});
             world.client("buyer", || async {
                 holdover_engine::point("before-order").await;
-                delivery("till", "order");
+                let _ = delivery("till", "order");
             });
         });
         let messages = Observed::new(&shop.into())?.targets.messages;

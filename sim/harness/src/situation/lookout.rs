@@ -84,7 +84,9 @@ mod tests {
             })
         });
         let lookout = Lookout::new(&situations);
-        ["scales", "till"].map(|host| lookout.sees(&Sight::Down { at_ns: 0, host }));
+        for host in ["scales", "till"] {
+            lookout.sees(&Sight::Down { at_ns: 0, host });
+        }
         assert_eq!(lookout.reached(), [0, 1], "as they stand in the list, not as they happened");
     }
 }

@@ -11,9 +11,10 @@ use sha2::{Digest, Sha256};
 use super::strikes::Struck;
 use super::{Divergence, EndsAt, Failure, Outcome, Strikes, Sweep, Tally};
 use crate::plan::Plan;
-use crate::run::{Finding, Run};
+use crate::run::{EVERYTHING_SETTLES, Finding, Run};
 use crate::search::novelty::Feature;
 use crate::search::{Origin, Search};
+use crate::world::machine;
 
 /// The result of a run, buffered until it can be counted.
 pub(super) struct Summary {
@@ -75,7 +76,17 @@ impl Summary {
     /// Whether this run ends the sweep.
     pub(super) fn is_enough(&self, ends_at: &EndsAt) -> bool {
         let diverges = *ends_at == EndsAt::Failure && self.divergence.is_some();
-        diverges || self.finding.as_ref().is_some_and(|finding| ends_at.is_at(finding))
+        // Once a global thread pool has died, every further run fails slowly and leaks threads.
+        let pool_has_died = |finding: &Finding| {
+            *ends_at == EndsAt::LastRun
+                && finding.class() == EVERYTHING_SETTLES
+                && machine::orphan_waker().is_some()
+        };
+        diverges
+            || self
+                .finding
+                .as_ref()
+                .is_some_and(|finding| ends_at.is_at(finding) || pool_has_died(finding))
     }
 }
 
