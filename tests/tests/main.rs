@@ -18,7 +18,6 @@ mod http;
 mod import_cycles;
 mod interventions;
 mod pages;
-mod recorded;
 mod search;
 mod shrinking;
 mod sights;

@@ -144,3 +144,26 @@ fn user_text_stays_text_in_output_and_file_names() {
         }
     }
 }
+
+#[test]
+fn each_sweep_writes_junit_and_only_a_failure_is_annotated() {
+    let directory = tempfile::tempdir().unwrap();
+    let fixture = "fails_in_its_second_sweep";
+    let output = run(directory.path(), "GITHUB_ACTIONS=true HOLDOVER_JUNIT=.", fixture);
+    assert_eq!(output.matches("::error ").count(), 1, "{output}");
+    assert!(output.contains("::error title=shop.rules client-succeeds,file="), "{output}");
+
+    let [passed, failed] = ["bank", "shop"].map(|system| {
+        fs::read_to_string(directory.path().join(format!("fixture.{fixture}-{system}.xml")))
+            .unwrap()
+    });
+    assert!(passed.contains(r#"<testcase classname="bank.rules" name="client-succeeds"/>"#));
+    for part in [
+        r#"<failure type="client-succeeds" message="on buyer: "#,
+        r#"sold out">No client returns an error."#,
+        "what happened\n",
+        "saved as ",
+    ] {
+        assert!(failed.contains(part), "{failed}");
+    }
+}

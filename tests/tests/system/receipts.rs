@@ -132,13 +132,13 @@ fn host(code: fn()) -> Closure {
 fn a_receipt_that_is_none_is_a_finding_with_its_event_its_field_and_its_place() {
     let lacks =
         || tracing::info!(target: "holdover", resource = "card", epoch = 1, "takeover-complete");
-    let says = "takeover-complete lacks `worker`: expected a text that is not empty (tests/tests/system/receipts.rs:";
+    let says = "takeover-complete lacks `worker`: expected a non-empty string (tests/tests/system/receipts.rs:";
     finds(host(lacks), "evidence-is-whole", says);
     let malformed = || tracing::info!(target: "holdover", operation_id = "op", attempt_id = -1, "outcome-unknown");
     let says = "`attempt_id` of outcome-unknown cannot be read: expected a number below 2^32 (tests/tests/system";
     finds(host(malformed), "evidence-is-whole", says);
     let misspelt = || tracing::info!(target: "holdover", "outcome-unkown");
-    finds(host(misspelt), "evidence-is-whole", "no event is called `outcome-unkown`");
+    finds(host(misspelt), "evidence-is-whole", "unknown event `outcome-unkown`");
     let elsewhere = || tracing::info!(target: "holdovers", "outcome-unkown");
     assert_eq!(found(host(elsewhere)), None);
 }
