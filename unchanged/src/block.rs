@@ -64,8 +64,8 @@ pub(crate) fn patiently<T>(
             return Some(answer);
         }
         if threads::is_first()? {
-            let what = format!("a `{name}` that waits on the thread of the host's runtime");
-            machine::refuse(&what, "sockets of tokio, or a thread for it");
+            let what = format!("a blocking `{name}` on the runtime's thread");
+            machine::refuse(&what, "tokio's sockets or `spawn_blocking`");
             return Some(Err(io::Error::from_raw_os_error(EDEADLK)));
         }
         until = until.or_else(|| deadline(awaited.limit(descriptor)));
@@ -91,8 +91,8 @@ pub(crate) fn until_any(
             return Some(told);
         }
         if threads::is_first()? {
-            let what = format!("a `{name}` that waits on the thread of the host's runtime");
-            machine::refuse(&what, "tokio, or a thread for it");
+            let what = format!("a blocking `{name}` on the runtime's thread");
+            machine::refuse(&what, "tokio or `spawn_blocking`");
             return Some(told);
         }
         if threads::wait(Awaits::Events(wanted.to_vec()), until)? == Waited::TimedOut {

@@ -23,7 +23,7 @@
 //! | `pthread_create`, `pthread_join`, `sched_yield`, `futex`, pthread mutexes and condition variables | One thread runs at a time, until it blocks or yields. The seed picks the next one. |
 //! | `sched_getaffinity`, `sysconf` | Two processors |
 //! | `getpid` | A different id for each host and boot |
-//! | `getrandom`, `getentropy`, `/dev/urandom`, `/dev/random` | Derived from the seed |
+//! | `getrandom`, `getentropy`, `/dev/urandom`, `/dev/random`, the `fastrand` crate in tasks | Derived from the seed |
 //! | `epoll_wait`, `poll`, `eventfd` and related calls | The engine learns the runtime's next deadline, so idle time is skipped. |
 //! | `socket`, `connect`, `send`, `recv` and related calls | TCP, UDP and Unix sockets on the simulated network |
 //! | `getaddrinfo`, `gethostname` | The names of the hosts |

@@ -1,5 +1,6 @@
 //! Registration with the engine when the program starts.
 
+use holdover_engine::random::Seed;
 use holdover_engine::world::machine;
 
 use crate::{count, parking, trap};
@@ -10,7 +11,12 @@ extern "C" fn register() {
     count::begin();
 }
 
-fn prepare_thread() -> bool {
+fn prepare_thread(seed: Option<Seed>) -> bool {
+    // `fastrand`, which tempfile and retry libraries use, would seed itself from the thread's id.
+    // A spawned thread cannot be seeded here: asking for its id before `std` has set it up aborts.
+    if let Some(seed) = seed {
+        fastrand::seed(seed.0);
+    }
     parking::register_thread();
     trap::enable()
 }

@@ -81,7 +81,7 @@ stand_in! {
         given(syscall::counter(0, flags & SFD_NONBLOCK != 0));
 
     // The signal would reach the process that runs all hosts, and end it.
-    alarm(_seconds: c_uint) -> c_uint = refuse("alarm", "a timer of the runtime", 0);
+    alarm(_seconds: c_uint) -> c_uint = refuse("alarm", "tokio's timers", 0);
     setitimer(_timer: c_int, _wanted: *const itimerval, _old: *mut itimerval) -> c_int =
-        refuse("setitimer", "a timer of the runtime", -1);
+        refuse("setitimer", "tokio's timers", -1);
 }

@@ -34,7 +34,7 @@ fn wanted(domain: c_int, kind: c_int) -> Option<Result<(Kind, Family), c_int>> {
         (Ok(carries), Ok(family)) => Some(Ok((carries, family))),
         (Err(reason), _) | (_, Err(reason)) => {
             let what = format!("a socket of domain {domain} and type {kind}");
-            machine::refuse(&what, "TCP, UDP or a socket of Unix").then_some(Err(reason))
+            machine::refuse(&what, "a TCP, UDP or Unix socket").then_some(Err(reason))
         }
     }
 }

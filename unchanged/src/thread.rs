@@ -193,7 +193,7 @@ unsafe extern "C-unwind" fn begin(start: *mut c_void) -> *mut c_void {
     LAST.with(|last| {
         last.get_or_init(|| Last { baton, _signal_stack: SignalStack::new() }).baton.begin_turn();
     });
-    machine::prepare_thread();
+    machine::prepare_thread(None);
     threads::introduce(number());
     // A thread of C may end in the middle of it. So nothing is left here that would have to be dropped.
     let result = routine(argument);

@@ -29,8 +29,8 @@ fn lock(name: &str, may_wait: bool, mut lock: impl FnMut() -> Answer<()>) -> Ans
             return Some(answer);
         }
         if threads::is_first()? {
-            let what = format!("a `{name}` that waits on the thread of the host's runtime");
-            machine::refuse(&what, "a lock that is only tried, or a thread for it");
+            let what = format!("a blocking `{name}` on the runtime's thread");
+            machine::refuse(&what, "a non-blocking lock or `spawn_blocking`");
             return Some(Err(error(EDEADLK)));
         }
         threads::wait(Awaits::Deadline, deadline(Some(AGAIN_AFTER)))?;

@@ -13,7 +13,7 @@ use super::{Use, ask, fails, stand_in};
 use crate::call::set_errno;
 
 fn is_refused(name: &str) -> bool {
-    let is_refused = machine::refuse(&format!("`{name}` of libc"), "`open`, or the files of std");
+    let is_refused = machine::refuse(&format!("libc's `{name}`"), "`open` or `std::fs`");
     if is_refused {
         set_errno(EACCES);
     }

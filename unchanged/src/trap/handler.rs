@@ -76,3 +76,13 @@ impl Handler {
 pub(super) fn register(context: &mut ucontext_t, name: c_int) -> &mut i64 {
     &mut context.uc_mcontext.gregs[name.cast_unsigned() as usize]
 }
+
+/// Whether an instruction belongs to the executable, as opposed to a shared library or the vDSO.
+pub(super) fn is_in_program(instruction: usize) -> bool {
+    // The linker defines these around the executable's code.
+    unsafe extern "C" {
+        static __ehdr_start: u8;
+        static etext: u8;
+    }
+    ((&raw const __ehdr_start).addr()..(&raw const etext).addr()).contains(&instruction)
+}

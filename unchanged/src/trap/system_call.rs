@@ -13,7 +13,7 @@ use libc::{
     ucontext_t,
 };
 
-use super::handler::{Handler, register};
+use super::handler::{Handler, is_in_program, register};
 use crate::call::{Word, errno, set_errno};
 use crate::guard::is_harmless;
 use crate::syscall;
@@ -85,15 +85,6 @@ unsafe fn dispatch(number: c_long, arguments: [c_long; 6], instruction: usize) -
             syscall::simulate(number, arguments)
         }
     }
-}
-
-fn is_in_program(instruction: usize) -> bool {
-    // The linker defines these around the executable's code.
-    unsafe extern "C" {
-        static __ehdr_start: u8;
-        static etext: u8;
-    }
-    ((&raw const __ehdr_start).addr()..(&raw const etext).addr()).contains(&instruction)
 }
 
 fn uses_simulated_descriptor(number: c_long, first: c_long) -> bool {

@@ -8,7 +8,7 @@ use std::cell::Cell;
 use holdover_engine::world::machine;
 use libc::{REG_RAX, REG_RCX, REG_RDX, REG_RIP, c_int, c_long, siginfo_t, ucontext_t};
 
-use super::handler::{Handler, register};
+use super::handler::{Handler, is_in_program, register};
 use crate::call::Word;
 
 const RDTSC: &[u8] = &[0x0f, 0x31];
@@ -52,8 +52,11 @@ fn set_mode(mode: c_int) {
     machine::natively(|| unsafe { libc::prctl(libc::PR_SET_TSC, c_long::from(mode)) });
 }
 
-fn ticks() -> u64 {
-    if let Some(now) = machine::monotonic() {
+fn ticks(instruction: usize) -> u64 {
+    // The vDSO scales the counter by the real machine's calibration.
+    if is_in_program(instruction)
+        && let Some(now) = machine::monotonic()
+    {
         return u64::try_from(now.as_nanos()).unwrap_or(u64::MAX);
     }
     set_mode(libc::PR_TSC_ENABLE);
@@ -77,7 +80,7 @@ unsafe extern "C" fn handle(_signal: c_int, info: *mut siginfo_t, context: *mut 
         let Some(instruction) = [RDTSC, RDTSCP].into_iter().find(is_next) else {
             return HANDLER.forward(info, context);
         };
-        let (context, ticks) = (&mut *context, ticks());
+        let (context, ticks) = (&mut *context, ticks(code.addr()));
         *register(context, REG_RAX) = (ticks & 0xffff_ffff).word();
         *register(context, REG_RDX) = (ticks >> 32).word();
         if instruction == RDTSCP {

@@ -76,7 +76,7 @@ impl World {
                 if let Some(error) = main.await.error() {
                     let explanation = format!("the main task returned an error: {error}");
                     context::with_current(|core, host| {
-                        core.task_fails(host, HOST_SUCCEEDS, explanation)
+                        core.task_fails(host, HOST_SUCCEEDS, explanation);
                     });
                 }
             }

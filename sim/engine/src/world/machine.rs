@@ -48,7 +48,7 @@ thread_local! {
 }
 
 struct ThreadHooks {
-    prepare: fn() -> bool,
+    prepare: fn(Option<Seed>) -> bool,
     finish: fn(),
 }
 
@@ -58,14 +58,14 @@ static LACKS_BACKSTOP: AtomicBool = AtomicBool::new(false);
 /// Sets the functions that run on a thread before its first and after its last host code. `prepare` returns whether
 /// the kernel traps the thread's raw system calls.
 #[doc(hidden)]
-pub fn set_thread_hooks(prepare: fn() -> bool, finish: fn()) {
+pub fn set_thread_hooks(prepare: fn(Option<Seed>) -> bool, finish: fn()) {
     THREAD_HOOKS.get_or_init(|| ThreadHooks { prepare, finish });
 }
 
-/// Prepares the calling thread for host code.
+/// Prepares the calling thread for host code. The world's own thread passes a seed for its thread-local generators.
 #[doc(hidden)]
-pub fn prepare_thread() {
-    if THREAD_HOOKS.get().is_some_and(|hooks| !natively(hooks.prepare)) {
+pub fn prepare_thread(seed: Option<Seed>) {
+    if THREAD_HOOKS.get().is_some_and(|hooks| !natively(|| (hooks.prepare)(seed))) {
         LACKS_BACKSTOP.store(true, Ordering::Relaxed);
     }
 }

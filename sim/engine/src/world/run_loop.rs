@@ -33,7 +33,7 @@ impl World {
     pub(super) fn run_until_ns(&mut self, deadline_ns: u64) -> RunEnd {
         if self.lives.is_none() {
             self.lives = Some(Lives::claim());
-            machine::prepare_thread();
+            machine::prepare_thread(Some(self.core.borrow().seed));
         }
         let core = Rc::clone(&self.core);
         let (listener, _listens) = listener::listen();
