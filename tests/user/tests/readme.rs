@@ -32,7 +32,11 @@ async fn store() -> io::Result<()> {
 /// Waits for its one-second lease, then writes with a timeout well within it.
 async fn worker(epoch: u8) {
     sleep(Duration::from_secs(epoch.into())).await;
-    let write = async { TcpStream::connect("store:7000").await?.write_u8(epoch).await };
+    let write = async {
+        let mut stream = TcpStream::connect("store:7000").await?;
+        stream.write_u8(epoch).await?;
+        stream.read_to_end(&mut Vec::new()).await
+    };
     let _ = timeout(Duration::from_millis(500), write).await;
 }
 
