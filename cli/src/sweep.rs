@@ -162,7 +162,7 @@ fn report(
         crate::say(&terminal::diverges(divergence));
     }
     if arguments.json {
-        let report = json::sweep(outcome, replayed, &saved);
+        let report = json::sweep(outcome, replayed, &saved).with_caveats(outcome);
         crate::say(&serde_json::to_string_pretty(&report)?);
     } else {
         crate::say(&terminal::summary(outcome));

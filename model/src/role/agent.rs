@@ -85,6 +85,11 @@ impl Agent {
         Self { brief, begun, progress }
     }
 
+    /// Returns the number of tasks.
+    pub fn tasks(&self) -> usize {
+        self.progress.len()
+    }
+
     /// How each task ended, for those that have.
     pub fn outcomes(&self) -> impl Iterator<Item = Option<Outcome>> {
         self.progress.iter().map(|progress| progress.as_ref().and_then(|progress| progress.outcome))

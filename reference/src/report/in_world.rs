@@ -39,6 +39,7 @@ pub struct InWorldReport<'a> {
     /// How many plans were tried.
     pub tried: Option<u64>,
     /// The plan.
+    #[serde(serialize_with = "holdover_harness::report::json::aliases::plan")]
     pub plan: Option<&'a Plan>,
     /// Where it was saved.
     pub saved: Option<&'a Path>,

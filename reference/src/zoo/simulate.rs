@@ -157,7 +157,17 @@ pub struct Simulated {
     /// The safe ones.
     pub survivors: Vec<Survivor>,
     /// How many searches were left out, because of an interrupt.
+    #[serde(flatten, serialize_with = "omissions")]
     pub left_out: usize,
+}
+
+/// Writes `left_out` and the released key `not_in_the_world`, which is empty because every design
+/// is simulated.
+fn omissions<S: serde::Serializer>(
+    left_out: &impl Serialize,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    serde_json::json!({ "left_out": left_out, "not_in_the_world": {} }).serialize(serializer)
 }
 
 impl Simulated {

@@ -86,7 +86,7 @@ fn two_hosts_of_one_name() {
 fn nobody_who_asks_for_anything() {
     let idle = system("idle", |world| world.host("till", || async {}));
     let error = Sweep::try_new(idle).unwrap_err().to_string();
-    says(&error, &["nobody asks anything of `idle`", "world.client("]);
+    says(&error, &["`idle` has no client", "world.client("]);
 }
 
 /// A system whose works are numbers that no strategy finds, or that it does not admit.
@@ -121,7 +121,7 @@ fn a_work_that_cannot_be_drawn_or_done() {
     says(&panics(nothing), &["`picky` generates no workload", "instead of filtering"]);
     let picky = AnySystem::from(Picky { draws_nothing: false });
     let error = run(&picky, &quiet(7.into())).unwrap_err().to_string();
-    says(&error, &["not a work of `picky`", "7 is below 1000"]);
+    says(&error, &["invalid workload for `picky`", "7 is below 1000"]);
 }
 
 fn saved() -> SavedPlan {
@@ -139,7 +139,7 @@ fn a_saved_plan_of_another_system_or_of_another_version_of_its_work() {
     old.plan.work = vec![1_234].into();
     let picky = AnySystem::from(Picky { draws_nothing: false });
     assert!(matches!(replay(&picky, old.clone()), Err(PlanError::Work { .. })));
-    says(&replay(&picky, old).unwrap_err().to_string(), &["not a work of `picky`", "u32"]);
+    says(&replay(&picky, old).unwrap_err().to_string(), &["invalid workload for `picky`", "u32"]);
 }
 
 #[test]

@@ -63,7 +63,7 @@ use crate::sweep::{IntoSweep, Sweep, save};
 pub const SEEDS: u64 = 500;
 
 /// The configuration of an acceptance test.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct Acceptance {
     /// The sweep that generates the random plans.
     pub sweep: Sweep,

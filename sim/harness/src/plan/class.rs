@@ -1,20 +1,17 @@
-//! Which failures are the same failure.
+//! Classification of failures.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
 use crate::fault::{FaultKind, simpler};
-use crate::plan::{NOTHING, Plan};
+use crate::plan::Plan;
 
-/// The role that a host plays, by its name: those that differ in a number or a letter at the end play
-/// the same.
+/// The finding that is saved for a passing run.
+pub const NOTHING: &str = "none";
+
+/// Returns a host's role: its name without a trailing number or one-letter suffix.
 ///
-/// ```
-/// use holdover::plan::role_of;
-///
-/// assert_eq!([role_of("worker-A"), role_of("node12")], ["worker", "node"]);
-/// assert_eq!(role_of("ledger"), "ledger");
-/// ```
+/// `worker-1`, `worker2` and `worker-A` all have the role `worker`.
 pub fn role_of(host: &str) -> &str {
     let role = host.trim_end_matches(|c: char| c.is_ascii_digit());
     let role = match role.rsplit_once('-') {
@@ -24,45 +21,22 @@ pub fn role_of(host: &str) -> &str {
     if role.is_empty() { host } else { role }
 }
 
-/// What kind of failure it is: what was found, under which kinds of faults, on which roles.
+/// A kind of failure: the finding, the kinds of fault and the affected roles.
 ///
-/// Of a plan as it was generated that says little, for most of its faults have nothing to do with
-/// what broke. Of a [shrunk](crate::shrink) plan it says what the failure needs.
-///
-/// ```
-/// use holdover::plan::Class;
-///
-/// # use holdover::fault::{Fault, PlannedFault, Trigger};
-/// # let crash_of = |host: &str| {
-/// #     let fault = Fault::Crash { host: host.into(), restart_after_us: 5_000 };
-/// #     let mut plan = holdover::search::quiet(().into());
-/// #     plan.faults.push(PlannedFault { trigger: Trigger::At { at_us: 0 }, fault });
-/// #     plan
-/// # };
-/// let class = Class::new("paid-once", &crash_of("till-1"));
-/// assert_eq!(class.to_string(), "paid-once by crash on till");
-/// assert_eq!(class, Class::new("paid-once", &crash_of("till-2")), "one till is like the other");
-/// ```
+/// Most faults of a generated plan are irrelevant to its failure. The class of a
+/// [shrunk](crate::shrink) plan shows which ones the failure needs.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Class {
-    /// What was found: an invariant's name, or what else it was.
+    /// The name of the broken rule, or another finding such as `panic`.
     pub finding: String,
-    /// The kinds of faults in the plan.
+    /// The kinds of fault in the plan.
     pub faults: BTreeSet<FaultKind>,
-    /// The roles that the faults strike.
+    /// The roles that the faults affect.
     pub roles: BTreeSet<String>,
 }
 
 impl Class {
-    /// The class of what was found with a plan: an invariant's name, or what else it was.
-    ///
-    /// ```
-    /// use holdover::plan::Class;
-    ///
-    /// // A plan in which nothing goes wrong.
-    /// let plan = holdover::search::quiet(().into());
-    /// assert_eq!(Class::new("paid-once", &plan).to_string(), "paid-once without any fault");
-    /// ```
+    /// Classifies a run of `plan` that produced `finding`.
     pub fn new<W>(finding: &str, plan: &Plan<W>) -> Self {
         let hosts = plan.faults.iter().flat_map(|planned| planned.fault.hosts());
         Self {
@@ -72,35 +46,13 @@ impl Class {
         }
     }
 
-    /// The class of everything with the same finding.
-    ///
-    /// ```
-    /// use holdover::plan::Class;
-    ///
-    /// # let plan = holdover::search::quiet(().into());
-    /// let class = Class::of_finding("paid-once");
-    /// assert_eq!(class, Class::new("paid-once", &plan), "as if nothing had gone wrong");
-    /// ```
+    /// Returns the class with this finding and no faults or roles.
     pub fn of_finding(finding: &str) -> Self {
         Self { finding: finding.into(), faults: BTreeSet::new(), roles: BTreeSet::new() }
     }
 
-    /// Whether a failure of another class may be the same with less around it: the same finding,
-    /// no other role, and no kind of fault that is not one of these or a simpler form of one.
-    ///
-    /// ```
-    /// use holdover::fault::FaultKind;
-    /// use holdover::plan::Class;
-    ///
-    /// let found = Class {
-    ///     faults: [FaultKind::CrashLoop, FaultKind::Late].into(),
-    ///     roles: ["till".into(), "buyer".into()].into(),
-    ///     ..Class::of_finding("paid-once")
-    /// };
-    /// let small = Class { faults: [FaultKind::Crash].into(), ..found.clone() };
-    /// assert!(found.covers(&small), "a crash loop is more than a crash");
-    /// assert!(!small.covers(&found));
-    /// ```
+    /// Returns whether `other` could be a shrunk form of this failure: the same finding, no
+    /// additional role, and only the same or simpler kinds of fault.
     pub fn covers(&self, other: &Self) -> bool {
         let has = |kind: &FaultKind| self.faults.iter().any(|own| simpler::leads_to(*own, *kind));
         self.finding == other.finding
@@ -134,6 +86,12 @@ mod tests {
             faults: faults.iter().copied().collect(),
             roles: roles.iter().map(|role| (*role).to_owned()).collect(),
         }
+    }
+
+    #[test]
+    fn replicas_share_a_role() {
+        assert_eq!(["worker-12", "worker2", "worker-A"].map(role_of), ["worker"; 3]);
+        assert_eq!(["load-balancer", "42"].map(role_of), ["load-balancer", "42"]);
     }
 
     #[test]

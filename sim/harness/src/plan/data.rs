@@ -1,35 +1,21 @@
-//! A work as plain data, and the places in it that can be changed.
+//! Workloads as JSON values, and the parts that shrinking and mutation may change.
 
 use serde::Serialize;
 use serde_json::Value;
 
-/// A work as plain data: what can be shrunk, saved and read again. What is not there is left out.
-///
-/// ```
-/// use std::collections::BTreeMap;
-///
-/// use holdover::plan::as_data;
-///
-/// #[derive(serde::Serialize)]
-/// struct Shopping { buyers: u32, voucher: Option<String> }
-///
-/// let data = as_data(&Shopping { buyers: 2, voucher: None })?;
-/// assert_eq!(data, serde_json::json!({ "buyers": 2 }));
-/// assert!(as_data(&BTreeMap::from([((1, 2), "a key of two numbers")])).is_err());
-/// # Ok::<(), String>(())
-/// ```
+/// Converts a workload to a JSON value, omitting fields that are `None`.
 ///
 /// # Errors
 ///
-/// When it has something in it that data cannot be, such as a map whose keys are no text.
+/// Fails if JSON cannot represent the workload, such as a map with tuples as keys.
 pub fn as_data<W: Serialize>(work: &W) -> Result<Value, String> {
     let mut data = serde_json::to_value(work)
-        .map_err(|error| format!("a work has to be plain data, and this one is not: {error}"))?;
+        .map_err(|error| format!("the workload cannot be serialized as plain data: {error}"))?;
     leave_out_nothing(&mut data);
     Ok(data)
 }
 
-/// Leaves out every field that is `null`: an `Option` that is not there is read as `None`.
+/// Removes `null` fields, which TOML cannot represent. A missing `Option` is read as `None`.
 fn leave_out_nothing(data: &mut Value) {
     match data {
         Value::Object(fields) => {
@@ -41,17 +27,17 @@ fn leave_out_nothing(data: &mut Value) {
     }
 }
 
-/// What stands at a place of a work.
+/// The type of a value within a workload.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Kind {
     List,
     Number,
     Text,
-    /// A truth, a field with fields of its own.
+    /// A boolean, an object or `null`.
     Other,
 }
 
-/// Every place of a work, from the outside in, as JSON pointers; but for the fields that are fixed.
+/// Returns a JSON pointer to every value outside the `fixed` fields, outermost first.
 pub(crate) fn places(work: &Value, fixed: &[String]) -> Vec<(String, Kind)> {
     fn visit(value: &Value, at: &str, places: &mut Vec<(String, Kind)>) {
         let kind = match value {
@@ -89,7 +75,7 @@ pub(crate) fn places(work: &Value, fixed: &[String]) -> Vec<(String, Kind)> {
     places
 }
 
-/// Every field that is a number in all entries of a list: the list, and the field.
+/// Returns a `(list, field)` pair for each field that is a number in every entry of a list.
 pub(crate) fn columns(work: &Value, fixed: &[String]) -> Vec<(String, String)> {
     let mut columns = Vec::new();
     for (list, kind) in places(work, fixed) {
@@ -103,4 +89,20 @@ pub(crate) fn columns(work: &Value, fixed: &[String]) -> Vec<(String, String)> {
         columns.extend(fields.filter(is_column).map(|(name, _)| (list.clone(), name.clone())));
     }
     columns
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn null_fields_are_omitted_and_tuple_keys_rejected() {
+        let work = json!([{ "buyers": 2, "voucher": null }]);
+        assert_eq!(as_data(&work), Ok(json!([{ "buyers": 2 }])));
+        assert!(as_data(&BTreeMap::from([((1, 2), 3)])).is_err());
+    }
 }

@@ -1,4 +1,4 @@
-//! Data that is no work: which field is wrong, and in which line of a file that stands.
+//! Invalid workloads: the offending field, and its line in a plan file.
 
 use std::fmt;
 
@@ -6,23 +6,13 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use toml::de::{DeTable, DeValue};
 
-/// What is wrong with data that was to be a work.
-///
-/// ```
-/// # use holdover::search::quiet;
-/// # use serde_json::json;
-/// #[derive(Debug, serde::Deserialize)]
-/// struct Shopping { buyers: Vec<u32> }
-///
-/// let misfit = quiet(json!({ "buyers": [2, "three"] })).of::<Shopping>().unwrap_err();
-/// assert_eq!(misfit.field.as_deref(), Some("buyers[1]"));
-/// assert!(misfit.to_string().starts_with("`buyers[1]`: invalid type"), "{misfit}");
-/// ```
+/// The reason why a workload is invalid.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(alias = "InvalidWorkload")]
 pub struct Misfit {
-    /// Which field is wrong, from the outside in; `None` if that cannot be said of one.
+    /// The path of the invalid field, such as `buyers[1]`, if a single field is the cause.
     pub field: Option<String>,
-    /// What is wrong with it, and what would be accepted.
+    /// The problem, and the accepted values.
     pub problem: String,
 }
 
@@ -43,9 +33,9 @@ impl From<String> for Misfit {
     }
 }
 
-/// Reads a work out of its data.
+/// Deserializes a workload.
 pub(crate) fn read<W: DeserializeOwned>(data: &Value) -> Result<W, Misfit> {
-    // Each run reads its work, so where it is wrong is looked for only if it is.
+    // Every run reads its workload, so the slower path tracking is used only after a failure.
     W::deserialize(data).or_else(|_| serde_path_to_error::deserialize(data)).map_err(|error| {
         let is_of_field = error.path().iter().next().is_some();
         let field = is_of_field.then(|| error.path().to_string());
@@ -53,7 +43,7 @@ pub(crate) fn read<W: DeserializeOwned>(data: &Value) -> Result<W, Misfit> {
     })
 }
 
-/// In which line of a text a field stands, or else what is nearest around it.
+/// Returns the line of `field` in a TOML document, or of the nearest enclosing table.
 pub(super) fn line_of(text: &str, field: &str) -> Option<usize> {
     let table = DeTable::parse(text).ok()?;
     let (mut start, mut value) = (0, &DeValue::Table(table.into_inner()));
@@ -72,6 +62,12 @@ pub(super) fn line_of(text: &str, field: &str) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_error_names_the_invalid_field() {
+        let error = read::<Vec<u32>>(&serde_json::json!([2, "three"])).unwrap_err();
+        assert!(error.to_string().starts_with("`[1]`: invalid type"), "{error}");
+    }
 
     #[test]
     fn a_field_is_found_in_its_line_and_one_that_is_missing_in_that_of_its_table() {

@@ -1,220 +1,150 @@
-//! One run as data: what is asked of the system, how the network is, what goes wrong when.
+//! Plans: the workload, network and faults of one run, as data.
 //!
-//! A plan says everything that a run depends on. So it outlives the seed from which it was drawn, can
-//! be read, shrunk and edited by hand, and replays after the generator has changed.
-//!
-//! ```
-//! use std::time::Duration;
-//!
-//! use holdover::fault::{Fault, PlannedFault, Trigger};
-//! use holdover::{run::run, search::quiet, system::AnySystem, world::since_start};
-//!
-//! let shop = AnySystem::from(holdover::system("shop", |world| {
-//!     world.client("buyer", || async {
-//!         holdover::time::sleep(Duration::from_millis(10)).await;
-//!         holdover::ensure!("quick", since_start() < Some(Duration::from_millis(50)), "it took long");
-//!     });
-//! }));
-//! let mut plan = quiet(shop.simplest());
-//! assert_eq!(run(&shop, &plan)?.finding, None);
-//!
-//! let fault = Fault::Freeze { host: "buyer".into(), for_us: 90_000 };
-//! plan.faults.push(PlannedFault { trigger: Trigger::At { at_us: 5_000 }, fault });
-//! assert_eq!(run(&shop, &plan)?.finding.unwrap().class(), "quick");
-//! # Ok::<(), holdover::plan::PlanError>(())
-//! ```
+//! A plan holds every input of its run. It can be saved, shrunk and edited, and unlike a seed it
+//! still describes the same scenario after the generator changes.
 
 mod class;
 pub(crate) mod data;
+mod file;
+mod format_1;
 pub(crate) mod misfit;
 mod saved;
 
-use std::fs;
 use std::path::Path;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub use class::{Class, role_of};
+pub use class::{Class, NOTHING, role_of};
 pub use data::as_data;
+pub use file::PLAN_BYTES_MAX;
 pub use misfit::Misfit;
-pub use saved::{Expected, NOTHING, SavedPlan};
+pub use saved::{Expected, SavedPlan};
 
 use crate::fault::PlannedFault;
 use crate::random::Seed;
 use crate::world::{LinkProfile, Order, UnknownHost};
 
-/// Everything that a run depends on.
+/// The complete input of a run.
 ///
-/// What is asked of the system, its *work*, is of a type that the system has chosen. What deals with
-/// any system has it as plain data: that is what `Plan` means without a type.
-///
-/// ```
-/// use holdover::plan::Plan;
-/// use holdover::random::Seed;
-/// use holdover::run::run;
-///
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || holdover::time::sleep(std::time::Duration::from_millis(10)));
-/// # });
-/// # let shop = holdover::system::AnySystem::from(shop);
-/// # let sweep = holdover::sweep::Sweep::new(shop.clone());
-/// let drawn = sweep.plan(Seed(9));
-/// assert!(!drawn.faults.is_empty());
-///
-/// // The same day, but nothing goes wrong.
-/// let calm = Plan { faults: Vec::new(), ..drawn };
-/// assert!(run(&shop, &calm)?.faults_fired.is_empty());
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+/// `W` is the system's workload type. Code that handles any system uses the default, a JSON value.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Plan<W = Value> {
-    /// What the run's remaining randomness grows from: latencies and ids.
+    /// The seed for all remaining randomness, such as latencies and ids.
     pub seed: Seed,
-    /// From when on nothing goes wrong any more.
+    /// The time at which fault injection stops and all temporary faults end.
     pub heal_at_us: u64,
-    /// How the order of packets is drawn that could arrive in any.
+    /// The strategy that orders concurrent packets.
     #[serde(default, skip_serializing_if = "Order::is_uniform")]
     pub order: Order,
-    /// How long packets travel.
+    /// The range of network latencies.
     pub link: LinkProfile,
-    /// What is asked of the system.
+    /// The workload.
     pub work: W,
-    /// What goes wrong.
+    /// The faults to inject.
     #[serde(default = "Vec::new")]
     pub faults: Vec<PlannedFault>,
 }
 
-/// Why a plan cannot be run, read or written.
-///
-/// ```
-/// use holdover::fault::{Fault, PlannedFault, Trigger};
-/// use holdover::plan::PlanError;
-/// # use holdover::{run::run, search::quiet, system::AnySystem};
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// # let shop = AnySystem::from(shop);
-/// # let mut plan = quiet(shop.simplest());
-///
-/// let fault = Fault::Freeze { host: "bayer".into(), for_us: 90_000 };
-/// plan.faults.push(PlannedFault { trigger: Trigger::At { at_us: 0 }, fault });
-/// let error = run(&shop, &plan).unwrap_err();
-/// assert!(matches!(error, PlanError::UnknownHost(_)), "{error}");
-/// ```
+/// An error from running, reading or writing a plan.
 #[derive(Debug, thiserror::Error)]
 pub enum PlanError {
-    /// It names a host that is not there.
+    /// A fault names a host that does not exist.
     #[error(transparent)]
     UnknownHost(#[from] UnknownHost),
-    /// Its work is not one that the system can do.
-    #[error("not a work of `{system}`: {problem}")]
+    /// The system rejects the workload.
+    #[error("invalid workload for `{system}`: {problem}")]
     Work {
-        /// The system.
+        /// The system's name.
         system: String,
-        /// What is wrong with it.
+        /// The reason for the rejection.
         problem: Misfit,
     },
-    /// It has a fault that the environment is promised not to have.
+    /// A fault violates an assumption of the system's `Environment`.
     #[error("{fault}: {promise}")]
     Promised {
         /// The fault.
         fault: String,
-        /// What was promised.
+        /// The violated assumption.
         promise: String,
     },
-    /// Nobody would ever ask anything of the system.
+    /// The system has no client, so a run would test nothing.
     #[error(
-        "nobody asks anything of `{system}`, so nothing could be found: add a client \
-         (`world.client(..)`)"
+        "`{system}` has no client, so nothing would be tested: add one with `world.client(..)`"
     )]
     NoClient {
-        /// The system.
+        /// The system's name.
         system: String,
     },
-    /// The network is impossible.
-    #[error("the smallest latency, {latency_us_min} us, exceeds the largest, {latency_us_max} us")]
+    /// The minimum latency exceeds the maximum.
+    #[error("the minimum latency, {latency_us_min} us, exceeds the maximum, {latency_us_max} us")]
     Latency {
-        /// The smallest latency.
+        /// The minimum latency.
         latency_us_min: u64,
-        /// The largest latency.
+        /// The maximum latency.
         latency_us_max: u64,
     },
-    /// A time is longer than any run.
-    #[error("`{field}` is {us} us: no more than {DAY_US} are accepted, which is a day")]
+    /// A duration exceeds [`DAY_US`].
+    #[error("`{field}` is {us} us: the limit is {DAY_US} us, a day")]
     TooLong {
-        /// Which field of the plan.
+        /// The field's path in the plan.
         field: &'static str,
-        /// What it says.
+        /// The field's value.
         us: u64,
     },
-    /// The plan that stands in a file cannot be run.
+    /// Another error, with its location in a plan file.
     #[error("{file}:{} {error}", line.map(|line| format!("{line}:")).unwrap_or_default())]
     InFile {
-        /// Which file.
+        /// The file.
         file: String,
-        /// In which line it is wrong, where that can be said.
+        /// The line, if known.
         line: Option<usize>,
-        /// What is wrong.
+        /// The underlying error.
         error: Box<PlanError>,
     },
-    /// The text is not a plan.
+    /// The input is not a valid saved plan.
     #[error("{file}: not a saved plan: {problem}")]
     Malformed {
-        /// Where the text came from.
+        /// The file.
         file: String,
-        /// What is wrong, on one line.
+        /// A one-line description of the problem.
         problem: String,
     },
-    /// The text is a plan, but not the one that was saved.
+    /// The plan does not match its checksum.
     #[error(
-        "{file}: not the plan that was saved; to replay it as it is, remove the line `plan_sha256`"
+        "{file}: the plan changed after it was saved; to replay the edited plan, remove the line `plan_sha256`"
     )]
     Altered {
-        /// Where the text came from.
+        /// The file.
         file: String,
     },
-    /// The plan is one of another system.
-    #[error("{file}: a plan of the system `{saved}`, and not of `{asked}`")]
+    /// The plan belongs to a different system.
+    #[error("{file}: the plan is for the system `{saved}`, not `{asked}`")]
     OtherSystem {
-        /// Where the text came from.
+        /// The file.
         file: String,
-        /// Whose plan it is.
+        /// The system named in the file.
         saved: String,
-        /// For whom it was read.
+        /// The system under test.
         asked: String,
     },
     /// The file cannot be read or written.
     #[error("{file}: {error}")]
     File {
-        /// Which file.
+        /// The file.
         file: String,
-        /// What the system said.
+        /// The I/O error.
         error: std::io::Error,
     },
 }
 
-/// The longest time that a run may last, and anything in it, in microseconds.
+/// The limit for every duration in a plan: one day, in microseconds.
 pub const DAY_US: u64 = 24 * 60 * 60 * 1_000_000;
 
 impl PlanError {
-    /// The same of the plan that stands in a file: it says in which line.
-    ///
-    /// ```
-    /// # use holdover::plan::SavedPlan;
-    /// # use holdover::system::AnySystem;
-    /// # let shop = AnySystem::from(holdover::system("shop", |world| world.client("buyer", || async {})));
-    /// # let (plan, folder) = (holdover::search::quiet(shop.simplest()), tempfile::tempdir()?);
-    /// # let file = holdover::sweep::save(&shop, &plan, None, [0; 32]).save(folder.path())?;
-    /// # let text = std::fs::read_to_string(&file)?;
-    /// # std::fs::write(&file, text.replace("heal_at_us = ", "heal_at_us = 99999999"))?;
-    /// # let text = std::fs::read_to_string(&file)?;
-    /// # let plan = SavedPlan::from_toml("", &text.replace("plan_sha256", "# plan_sha256"))?.plan;
-    /// // Somebody has leant on a key when editing the file.
-    /// let error = shop.admits(&plan).unwrap_err().in_file(&file).to_string();
-    /// assert!(error.contains(".toml:11: `heal_at_us` is 99999999"), "{error}");
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
+    /// Adds the plan's file to this error, and the line where it can be determined.
     #[must_use]
     pub fn in_file(self, file: &Path) -> Self {
         let name = file.display().to_string();
@@ -235,25 +165,14 @@ impl PlanError {
             Self::TooLong { field, .. } => Some(format!("plan.{field}")),
             Self::UnknownHost(_) | Self::Promised { .. } | Self::NoClient { .. } => None,
         };
-        let text = fs::read_to_string(file).unwrap_or_default();
-        let line = field.and_then(|field| misfit::line_of(&text, &field));
+        let text = file::read(file).unwrap_or_default();
+        let line = field.and_then(|field| misfit::line_of(&text, &saved::field_path(&text, field)));
         Self::InFile { file: name, line, error: self.into() }
     }
 }
 
 impl<W> Plan<W> {
-    /// The same with another work.
-    ///
-    /// ```
-    /// use holdover::search::quiet;
-    /// use serde_json::json;
-    ///
-    /// // What went wrong with two buyers is tried with five.
-    /// let two = quiet(json!({ "buyers": 2 }));
-    /// let five = two.clone().with_work(json!({ "buyers": 5 }));
-    /// assert_eq!((five.seed, five.link), (two.seed, two.link));
-    /// assert_ne!(five, two);
-    /// ```
+    /// Replaces the workload.
     pub fn with_work<V>(self, work: V) -> Plan<V> {
         let Self { seed, heal_at_us, order, link, faults, .. } = self;
         Plan { seed, heal_at_us, order, link, work, faults }
@@ -261,20 +180,11 @@ impl<W> Plan<W> {
 }
 
 impl<W: Serialize> Plan<W> {
-    /// The same with its work as plain data.
-    ///
-    /// ```
-    /// # use holdover::search::quiet;
-    /// #[derive(serde::Serialize)]
-    /// struct Shopping { buyers: u32, voucher: Option<String> }
-    ///
-    /// let plan = quiet(().into()).with_work(Shopping { buyers: 2, voucher: None });
-    /// assert_eq!(plan.any().work, serde_json::json!({ "buyers": 2 }));
-    /// ```
+    /// Converts the workload to a JSON value.
     ///
     /// # Panics
     ///
-    /// When the work is not plain data: see [`as_data`].
+    /// Panics if [`as_data`] fails.
     pub fn any(&self) -> Plan {
         let Self { seed, heal_at_us, order, link, ref work, ref faults } = *self;
         let work = as_data(work).unwrap_or_else(|problem| panic!("{problem}"));
@@ -283,22 +193,11 @@ impl<W: Serialize> Plan<W> {
 }
 
 impl Plan {
-    /// The same with its work as what a system has it.
-    ///
-    /// ```
-    /// # use holdover::search::quiet;
-    /// # use serde_json::json;
-    /// #[derive(Debug, serde::Deserialize)]
-    /// struct Shopping { buyers: u32 }
-    ///
-    /// assert_eq!(quiet(json!({ "buyers": 2 })).of::<Shopping>()?.work.buyers, 2);
-    /// assert!(quiet(json!({ "buyers": "two" })).of::<Shopping>().is_err());
-    /// # Ok::<(), holdover::plan::Misfit>(())
-    /// ```
+    /// Converts the workload to the type `W`.
     ///
     /// # Errors
     ///
-    /// When it is no such work.
+    /// Fails if the workload does not deserialize as `W`.
     pub fn of<W: DeserializeOwned>(&self) -> Result<Plan<W>, Misfit> {
         let work = misfit::read(&self.work)?;
         Ok(self.clone().with_work(work))

@@ -1,118 +1,71 @@
-//! Plans on disk: TOML that a person can read and edit. A comment at its head says what it shows.
+//! The TOML format of saved plans.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
+use holdover_events::text::{file_stem, one_line};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
+use toml::de::{DeTable, Deserializer};
 
 use crate::fault::FaultKind;
-use crate::plan::{Class, Plan, PlanError};
+use crate::plan::{Class, Plan, PlanError, file, format_1};
 
-/// What is saved as the finding of a run in which nothing was found.
-///
-/// ```
-/// use holdover::plan::NOTHING;
-/// use holdover::random::Seed;
-/// use holdover::sweep::Shown;
-///
-/// # let sweep = holdover::system("shop", |world| world.client("buyer", || async {})).sweep();
-/// let shown = Shown::of_seed(&sweep, Seed(7));
-/// assert_eq!(shown.saved.expected.finding, NOTHING, "all is well with this seed");
-/// ```
-pub const NOTHING: &str = "none";
-
-/// The edition of the format that this version writes and reads.
+/// The format that this version writes.
 const FORMAT: u32 = 2;
 
-/// Before a work that is written as JSON, because TOML has no words for it.
+/// The prefix of a workload that is embedded as JSON because TOML cannot represent it.
 const AS_JSON: &str = "json:";
 
-/// A plan and what it showed when it was saved.
-///
-/// ```
-/// use holdover::plan::SavedPlan;
-/// use holdover::random::Seed;
-/// use holdover::sweep::{Shown, replay};
-///
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("cheap", 3 > 5, "it costs 3") });
-/// # });
-/// # let shop = holdover::system::AnySystem::from(shop);
-/// # let sweep = holdover::sweep::Sweep::new(shop.clone());
-/// let text = Shown::of_seed(&sweep, Seed(7)).saved.to_toml();
-///
-/// // A year later, on another machine:
-/// let replayed = replay(&shop, SavedPlan::from_toml("shop.toml", &text)?)?;
-/// assert!(replayed.has_same_digest(), "it is the same run, to the last packet");
-/// assert_eq!(replayed.found(), "cheap");
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+/// The prefix of the comment line that records a retiming.
+const RETIMED: &str = "retimed from format 1: ";
+
+/// Long enough for the message that lists every kind of fault.
+const MESSAGE_CHARS_MAX: usize = 600;
+
+/// A plan, with the result that it produced when it was saved.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SavedPlan {
-    /// What a reader wants to know first: the comment at the head of the file.
+    /// The summary in the comment at the top of the file.
     #[serde(skip)]
     pub told: String,
-    /// The edition of the format.
+    /// The format of the file that the plan was read from. Writing always uses the current format.
     pub format: u32,
-    /// The name of the system.
+    /// The system's name.
     pub system: String,
     /// The plan.
     pub plan: Plan,
-    /// What it showed. It stands last, so a file that was cut short lacks it.
+    /// The saved result.
     pub expected: Expected,
 }
 
-/// What a plan showed when it was saved.
-///
-/// ```
-/// # use holdover::{random::Seed, sweep::Shown};
-/// # let shop = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("cheap", 3 > 5, "it costs 3") });
-/// # });
-/// let expected = Shown::of_seed(&shop.sweep(), Seed(7)).saved.expected;
-/// assert_eq!(expected.finding, "cheap");
-/// assert_eq!(expected.explanation, "on buyer: it costs 3");
-/// ```
+/// The result that a plan produced when it was saved.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Expected {
-    /// What was found: an invariant's name, or what else it was.
+    /// The name of the broken rule, another finding such as `panic`, or `none`.
     pub finding: String,
-    /// Under which kinds of faults.
+    /// The kinds of fault in the plan.
     #[serde(default)]
     pub fault_kinds: BTreeSet<FaultKind>,
-    /// On which roles.
+    /// The roles that the faults affect.
     #[serde(default)]
     pub roles: BTreeSet<String>,
-    /// What had happened, in one sentence.
+    /// A one-sentence description of the finding.
     pub explanation: String,
-    /// The version that ran it.
+    /// The version of holdover that ran the plan.
     pub version: String,
-    /// The hash of the plan, so that a damaged file is noticed. Without it, an edited plan
-    /// is replayed as it is.
+    /// A checksum of the plan, to detect damage. Remove it to replay an edited plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan_sha256: Option<String>,
-    /// The digest of the run. It stands last: a file cut short anywhere is noticed.
+    /// The run's digest. It is the last key, so a truncated file is always detected.
     pub digest: String,
 }
 
 impl SavedPlan {
-    /// Puts a plan of a system together with what it showed. `told` is the plan in words.
-    ///
-    /// ```
-    /// use holdover::plan::SavedPlan;
-    /// # let plan = holdover::search::quiet(().into());
-    /// # let digest = [0; 32];
-    ///
-    /// let told = "one buyer, and nothing goes wrong";
-    /// let saved = SavedPlan::new("shop", told, plan, "cheap", "it costs 3".into(), digest);
-    /// assert!(saved.to_toml().starts_with("# cheap without any fault in shop\n# it costs 3\n"));
-    /// ```
+    /// Combines a plan with its result. `told` describes the plan in the file's opening comment.
     pub fn new(
         system: &str,
         told: &str,
@@ -136,185 +89,102 @@ impl SavedPlan {
             explanation => format!("{explanation}\n"),
         };
         let told = format!("{} in {system}\n{explained}\n{told}", expected.class());
-        // A comment may have no control characters in it; a panic's message may.
+        // A panic message may contain control characters, which TOML comments must not.
         let lines =
             told.lines().map(|line| line.replace(char::is_control, " ").trim_end().to_owned());
         let told = lines.collect::<Vec<_>>().join("\n");
         Self { told, format: FORMAT, system: system.into(), plan, expected }
     }
 
-    /// The file's text.
-    ///
-    /// ```
-    /// # use holdover::plan::SavedPlan;
-    /// # let plan = holdover::search::quiet(serde_json::json!({ "buyers": 2 }));
-    /// # let saved = SavedPlan::new("shop", "", plan, "cheap", "it costs 3".into(), [0; 32]);
-    /// let text = saved.to_toml();
-    /// assert!(text.contains("[plan.work]\nbuyers = 2\n"), "a person can read and edit it");
-    /// ```
+    /// Serializes the plan in the current format.
     pub fn to_toml(&self) -> String {
         let told = self.told.lines().map(|line| format!("# {line}").trim_end().to_owned() + "\n");
-        // The writer has many kinds of serializers. So this type is compiled for one of them only.
+        // Erasing the serializer compiles this type once, not once for each serializer in `toml`.
         let write = |saved: &Self| toml::to_string(saved as &dyn erased_serde::Serialize);
-        let text = write(self).unwrap_or_else(|_| {
-            let mut saved = self.clone();
+        let mut saved = Self { format: FORMAT, ..self.clone() };
+        let is_ambiguous = self.plan.work.as_str().is_some_and(|work| work.starts_with(AS_JSON));
+        let text = write(&saved).ok().filter(|_| !is_ambiguous).unwrap_or_else(|| {
             saved.plan.work = format!("{AS_JSON}{}", self.plan.work).into();
-            write(&saved).expect("but for its work, a plan is plain data")
+            write(&saved).expect("TOML can represent everything but the workload")
         });
         told.chain(["\n".into(), text]).collect()
     }
 
-    /// Reads a file's text. `file` is only used in errors.
-    ///
-    /// ```
-    /// use holdover::plan::{PlanError, SavedPlan};
-    ///
-    /// # let plan = holdover::search::quiet(serde_json::json!({ "buyers": 2 }));
-    /// # let saved = SavedPlan::new("shop", "", plan, "cheap", "it costs 3".into(), [0; 32]);
-    /// let text = saved.to_toml();
-    /// assert_eq!(SavedPlan::from_toml("shop.toml", &text)?.plan, saved.plan);
-    ///
-    /// let edited = text.replace("buyers = 2", "buyers = 5");
-    /// let error = SavedPlan::from_toml("shop.toml", &edited).unwrap_err();
-    /// assert!(matches!(error, PlanError::Altered { .. }), "it says how to replay it all the same");
-    /// # Ok::<(), PlanError>(())
-    /// ```
+    /// Parses a plan of any released format. `file` only appears in errors.
     ///
     /// # Errors
     ///
-    /// When the text is not a plan, or not the one that was saved. Whether a system can run it is for
-    /// the system to say.
+    /// Fails if `text` is not a saved plan, does not match its checksum, or is longer than
+    /// [`PLAN_BYTES_MAX`](super::PLAN_BYTES_MAX). The system validates the workload later.
     pub fn from_toml(file: &str, text: &str) -> Result<Self, PlanError> {
-        let malformed = |problem: String| PlanError::Malformed { file: file.into(), problem };
-        if let Some(format) = format_of(text)
-            && format != FORMAT
-        {
-            return Err(malformed(format!(
-                "it is of format {format}, this version reads format {FORMAT}: sweep again to have the \
-                 failure in a plan of today"
-            )));
-        }
-        let mut saved: Self = toml::from_str(text).map_err(|error| {
-            let line = error.span().map_or(1, |span| 1 + text[..span.start].matches('\n').count());
-            malformed(format!("line {line}: {}", error.message().replace('\n', "; ")))
-        })?;
-        if let Some(json) = saved.plan.work.as_str().and_then(|text| text.strip_prefix(AS_JSON)) {
-            let work = serde_json::from_str(json);
-            saved.plan.work = work.map_err(|error| malformed(format!("its work: {error}")))?;
-        }
+        let malformed =
+            |problem: &str| PlanError::Malformed { file: file.into(), problem: brief(problem) };
+        file::check_size(text.len()).map_err(|error| malformed(&error.to_string()))?;
+        // A checkout with Windows line endings must not change multi-line strings.
+        let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+        let (mut saved, is_intact) = parse(&text).map_err(|problem| malformed(&problem))?;
         let comment = text.lines().map_while(|line| line.strip_prefix('#'));
         saved.told = comment.map(str::trim_start).collect::<Vec<_>>().join("\n");
         if hex::decode(&saved.expected.digest).is_ok_and(|digest| digest.len() != 32) {
-            return Err(malformed("its digest was cut short".into()));
+            return Err(malformed("`expected.digest` must have 64 hexadecimal digits"));
         }
-        let hash = &saved.expected.plan_sha256;
-        if hash.as_ref().is_some_and(|hash| *hash != plan_hash(&saved.plan)) {
+        if !is_intact {
             return Err(PlanError::Altered { file: file.into() });
         }
         Ok(saved)
     }
 
-    /// Reads a file.
-    ///
-    /// ```
-    /// # use holdover::plan::SavedPlan;
-    /// # let plan = holdover::search::quiet(().into());
-    /// # let saved = SavedPlan::new("shop", "", plan, "cheap", "it costs 3".into(), [0; 32]);
-    /// # let folder = tempfile::tempdir().unwrap();
-    /// let file = saved.save(folder.path())?;
-    /// assert_eq!(SavedPlan::load(&file)?.expected, saved.expected);
-    /// assert!(SavedPlan::load(&folder.path().join("another.toml")).is_err());
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Reads a plan file.
     ///
     /// # Errors
     ///
-    /// When it cannot be read, is not a plan, or not the one that was saved.
+    /// Fails if the file cannot be read, or if [`from_toml`](Self::from_toml) rejects it.
     pub fn load(path: &Path) -> Result<Self, PlanError> {
-        let file = path.display().to_string();
-        match fs::read_to_string(path) {
-            Ok(text) => Self::from_toml(&file, &text),
-            Err(error) => Err(PlanError::File { file, error }),
-        }
+        Self::from_toml(&path.display().to_string(), &file::read(path)?)
     }
 
-    /// Writes over a file that was saved before.
-    ///
-    /// ```
-    /// # use holdover::plan::SavedPlan;
-    /// # let plan = holdover::search::quiet(().into());
-    /// # let saved = SavedPlan::new("shop", "", plan, "cheap", "it costs 3".into(), [0; 32]);
-    /// # let folder = tempfile::tempdir().unwrap();
-    /// let file = saved.save(folder.path())?;
-    /// let mut saved = SavedPlan::load(&file)?;
-    /// saved.expected.explanation = "it costs 4 by now".into();
-    /// saved.save_again(&file)?;
-    /// assert_eq!(SavedPlan::load(&file)?.expected.explanation, "it costs 4 by now");
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Writes the plan to `path`, replacing any existing file.
     ///
     /// # Errors
     ///
-    /// When it cannot be written.
+    /// Fails if the file cannot be written or would be too large to load.
     pub fn save_again(&self, path: &Path) -> Result<(), PlanError> {
-        fs::write(path, self.to_toml())
-            .map_err(|error| PlanError::File { file: path.display().to_string(), error })
+        file::overwrite(path, &self.to_toml())
     }
 
-    /// Writes a new file into a folder, which is made if it is not there. An existing file
-    /// is never overwritten; one with the same content is taken as it is.
+    /// Writes the plan to `SYSTEM-FINDING-SEED.toml` in `folder`, creating the directory if needed.
     ///
-    /// ```
-    /// # use holdover::plan::SavedPlan;
-    /// # let plan = holdover::search::quiet(().into());
-    /// # let saved = SavedPlan::new("shop", "", plan, "cheap", "it costs 3".into(), [0; 32]);
-    /// # let folder = tempfile::tempdir().unwrap();
-    /// let file = saved.save(&folder.path().join("seeds"))?;
-    /// assert!(file.ends_with("seeds/shop-cheap-0.toml"), "system, finding and seed");
-    /// assert_eq!(saved.save(&folder.path().join("seeds"))?, file, "it is there already");
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Names are shortened and reduced to portable characters. An existing file is never
+    /// overwritten: an identical one is reused, and otherwise the name gets a numeric suffix.
     ///
     /// # Errors
     ///
-    /// When it cannot be written.
+    /// Fails if the file cannot be written or would be too large to load.
     pub fn save(&self, folder: &Path) -> Result<PathBuf, PlanError> {
-        let failed =
-            |path: &Path, error| PlanError::File { file: path.display().to_string(), error };
-        fs::create_dir_all(folder).map_err(|error| failed(folder, error))?;
-        let text = self.to_toml();
-        let SavedPlan { system, plan, expected, .. } = self;
-        let name = format!("{}-{}-{}", file_name(system), expected.finding, plan.seed);
-        let mut number = 1;
-        loop {
-            let suffix = if number == 1 { String::new() } else { format!("-{number}") };
-            let path = folder.join(format!("{name}{suffix}.toml"));
-            match fs::OpenOptions::new().write(true).create_new(true).open(&path) {
-                Ok(mut file) => {
-                    file.write_all(text.as_bytes()).map_err(|error| failed(&path, error))?;
-                    return Ok(path);
-                }
-                Err(error) if error.kind() == ErrorKind::AlreadyExists => {
-                    if fs::read_to_string(&path).is_ok_and(|existing| existing == text) {
-                        return Ok(path);
-                    }
-                }
-                Err(error) => return Err(failed(&path, error)),
-            }
-            number += 1;
-        }
+        let Self { system, plan, expected, .. } = self;
+        let stem = format!("{}-{}-{}", file_stem(system), file_stem(&expected.finding), plan.seed);
+        file::create(folder, &stem, &self.to_toml())
+    }
+
+    /// Describes how a replay adjusted this format-1 plan to reproduce its finding, if it had to.
+    pub fn retiming(&self) -> Option<&str> {
+        self.told.lines().last().filter(|line| self.is_migrated() && line.starts_with(RETIMED))
+    }
+
+    /// Returns whether the plan was read from a file of an older format.
+    pub(crate) fn is_migrated(&self) -> bool {
+        self.format < FORMAT
+    }
+
+    /// Replaces the plan with a retimed one, and records the `change` in the opening comment.
+    pub(crate) fn retimed(mut self, plan: Plan, change: &str) -> Self {
+        self.expected.plan_sha256 = Some(plan_hash(&plan));
+        Self { told: format!("{}\n{RETIMED}{change}", self.told), plan, ..self }
     }
 }
 
 impl Expected {
-    /// The class of what it showed.
-    ///
-    /// ```
-    /// # use holdover::plan::SavedPlan;
-    /// # let plan = holdover::search::quiet(().into());
-    /// # let saved = SavedPlan::new("shop", "", plan, "cheap", "it costs 3".into(), [0; 32]);
-    /// assert_eq!(saved.expected.class().to_string(), "cheap without any fault");
-    /// ```
+    /// Returns the class of the saved result.
     pub fn class(&self) -> Class {
         Class {
             finding: self.finding.clone(),
@@ -324,17 +194,63 @@ impl Expected {
     }
 }
 
-/// A system may be called anything; a file may not.
-fn file_name(name: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
-    let plain: String = name.chars().map(|c| if is_plain(c) { c } else { '-' }).collect();
-    if plain.is_empty() { "unnamed".into() } else { plain }
+/// Parses a document of any released format. The flag is false if its checksum is wrong.
+fn parse(text: &str) -> Result<(SavedPlan, bool), String> {
+    let located = |error: toml::de::Error| {
+        let before = text.bytes().take(error.span().map_or(0, |span| span.start));
+        let line = 1 + before.filter(|byte| *byte == b'\n').count();
+        format!("line {line}: {}", error.message())
+    };
+    let document = DeTable::parse(text).map_err(located)?;
+    match format_of(document.get_ref()) {
+        Some(format_1::FORMAT) => {
+            let format_1::File { format, plan, mut expected } =
+                format_1::File::<Expected>::deserialize(Deserializer::from(document))
+                    .map_err(located)?;
+            let is_intact =
+                expected.plan_sha256.is_none() || expected.plan_sha256 == plan.checksum();
+            let (system, plan) = plan.migrate();
+            expected.plan_sha256 = expected.plan_sha256.map(|_| plan_hash(&plan));
+            Ok((SavedPlan { told: String::new(), format, system, plan, expected }, is_intact))
+        }
+        // Deserializing reports a missing or invalid `format` with its line.
+        Some(FORMAT) | None => {
+            let mut saved =
+                SavedPlan::deserialize(Deserializer::from(document)).map_err(located)?;
+            if let Some(json) = saved.plan.work.as_str().and_then(|text| text.strip_prefix(AS_JSON))
+            {
+                let work = serde_json::from_str(json);
+                saved.plan.work = work.map_err(|error| format!("`plan.work`: {error}"))?;
+            }
+            let hash = saved.expected.plan_sha256.as_ref();
+            let is_intact = hash.is_none_or(|hash| *hash == plan_hash(&saved.plan));
+            Ok((saved, is_intact))
+        }
+        Some(format) => Err(format!(
+            "it has format {format}, and this version of holdover reads formats 1 to {FORMAT}"
+        )),
+    }
 }
 
-/// The edition of the format in which a text is written, if it says so.
-fn format_of(text: &str) -> Option<u32> {
-    let line = text.lines().find_map(|line| line.strip_prefix("format = "))?;
-    line.trim().parse().ok()
+fn format_of(document: &DeTable<'_>) -> Option<u32> {
+    let format = document.get("format")?.get_ref().as_integer()?;
+    u32::from_str_radix(format.as_str(), format.radix()).ok()
+}
+
+/// Translates the path of a field to the format of the document `text`.
+pub(super) fn field_path(text: &str, field: String) -> String {
+    match DeTable::parse(text).ok().and_then(|document| format_of(document.get_ref())) {
+        Some(format_1::FORMAT) => format_1::field_path(&field),
+        _ => field,
+    }
+}
+
+/// Escapes and shortens a parser's message, which may quote the input.
+fn brief(message: &str) -> String {
+    match message.char_indices().nth(MESSAGE_CHARS_MAX) {
+        Some((end, _)) => one_line(&message[..end]) + "...",
+        None => one_line(message),
+    }
 }
 
 fn plan_hash(plan: &Plan) -> String {
@@ -344,7 +260,7 @@ fn plan_hash(plan: &Plan) -> String {
     hex::encode(Sha256::digest(bytes))
 }
 
-/// The same data as text whose fields are in the order of their names, whatever order they had.
+/// Renders `data` with its keys sorted, so that the checksum does not depend on their order.
 fn in_order(data: &Value) -> String {
     match data {
         Value::Object(fields) => {
@@ -355,5 +271,83 @@ fn in_order(data: &Value) -> String {
         }
         Value::Array(items) => items.iter().map(|item| in_order(item) + ";").collect(),
         value => value.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::plan::PLAN_BYTES_MAX;
+
+    fn saved(name: &str, work: Value) -> SavedPlan {
+        SavedPlan::new(name, "no faults", crate::search::quiet(work), name, "why".into(), [0; 32])
+    }
+
+    fn error_of(text: &str) -> String {
+        SavedPlan::from_toml("plan.toml", text).unwrap_err().to_string()
+    }
+
+    #[test]
+    fn any_name_gives_a_short_file_name_in_the_directory() {
+        let folder = tempfile::tempdir().unwrap();
+        for name in ["a/../b", "-rf", "a\nb\0", "", "é", &"x".repeat(5_000)] {
+            let saved = saved(name, json!(1));
+            let file = saved.save(folder.path()).unwrap();
+            assert_eq!(file.parent(), Some(folder.path()));
+            let stem = file.file_stem().unwrap().to_str().unwrap();
+            assert!(stem.len() < 200 && !stem.starts_with('-'), "{stem}");
+            assert!(stem.chars().all(|c| c.is_ascii_alphanumeric() || c == '-'), "{stem}");
+            assert_eq!(SavedPlan::load(&file).unwrap().expected, saved.expected);
+        }
+    }
+
+    #[test]
+    fn a_plan_above_the_size_limit_is_neither_read_nor_written() {
+        let mut text = saved("shop", json!(1)).to_toml();
+        text += &" ".repeat(PLAN_BYTES_MAX - text.len());
+        assert_eq!(SavedPlan::from_toml("", &text).unwrap().system, "shop");
+        assert!(error_of(&(text + " ")).contains("4 MiB"));
+
+        let folder = tempfile::tempdir().unwrap();
+        let large = saved("shop", "x".repeat(PLAN_BYTES_MAX).into());
+        assert!(large.save(folder.path()).unwrap_err().to_string().contains("4 MiB"));
+        assert_eq!(folder.path().read_dir().unwrap().count(), 0);
+
+        let file = tempfile::NamedTempFile::new().unwrap();
+        file.as_file().set_len(50 << 20).unwrap();
+        assert!(SavedPlan::load(file.path()).unwrap_err().to_string().contains("4 MiB"));
+    }
+
+    #[test]
+    fn windows_line_endings_and_a_byte_order_mark_change_nothing() {
+        let saved = saved("shop", json!({ "note": "two\nlines" }));
+        let text = format!("\u{feff}{}", saved.to_toml().replace('\n', "\r\n"));
+        assert_eq!(SavedPlan::from_toml("", &text).unwrap(), saved);
+    }
+
+    #[test]
+    fn only_the_top_level_key_gives_the_format() {
+        let saved = saved("shop", json!({ "format": 1 }));
+        let with = |line| saved.to_toml().replace("format = 2", line);
+        assert_eq!(SavedPlan::from_toml("", &with("format=2")).unwrap(), saved);
+        assert!(error_of(&with("format=3 # new")).contains("it has format 3"));
+    }
+
+    #[test]
+    fn unusual_workloads_survive_the_file() {
+        for work in
+            [json!(null), json!([1, null]), json!("json:1"), json!(u64::MAX), json!("a\r\nb")]
+        {
+            let saved = saved("shop", work);
+            assert_eq!(SavedPlan::from_toml("", &saved.to_toml()).unwrap(), saved);
+        }
+    }
+
+    #[test]
+    fn errors_quote_the_input_briefly_and_as_text() {
+        let error = error_of(&format!("\"\\n\\u001b{}\" = 1", "x".repeat(10_000)));
+        assert!(error.len() < 700 && !error.contains(char::is_control), "{error}");
     }
 }

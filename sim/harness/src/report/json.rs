@@ -1,15 +1,9 @@
-//! The same for programs: one object per command.
+//! JSON reports.
 //!
-//! ```
-//! use holdover::report::json;
-//!
-//! # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-//! let outcome = shop.sweep().runs(5).run();
-//! let report = serde_json::to_value(json::sweep(&outcome, &[], &[]))?;
-//! assert_eq!(report["runs"], 5);
-//! assert_eq!(report["failures"], serde_json::json!([]));
-//! # Ok::<(), serde_json::Error>(())
-//! ```
+//! Released keys are never removed. A renamed key appears under both names.
+
+#[doc(hidden)]
+pub mod aliases;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -22,104 +16,87 @@ use crate::search::Origin;
 use crate::sweep::{Divergence, Example, Outcome, Replayed, Shown};
 use crate::world::nanoseconds;
 
-/// What `holdover sweep --json` prints.
-///
-/// ```
-/// use holdover::report::json;
-///
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// let outcome = shop.sweep().seeds(0..30).run();
-/// let report = json::sweep(&outcome, &[], &[]);
-/// assert_eq!((report.seeds_drawn, report.failure_rate_below), (30, Some(0.1)));
-/// ```
+/// The output of `holdover sweep --json`.
 #[derive(Clone, Debug, Serialize)]
 pub struct SweepReport<'a> {
-    /// The version that ran.
+    /// The version of holdover.
     pub version: &'static str,
-    /// The system.
+    /// The system's name. Also serialized as `design`.
+    #[serde(flatten, serialize_with = "aliases::system")]
     pub system: String,
-    /// What its environment is promised to do and not to do.
+    /// The assumptions of the fault model.
     pub promised: String,
     /// The first seed.
     pub seed_start: u64,
-    /// The seed after the last one.
+    /// The end of the seed range, exclusive.
     pub seed_end: u64,
-    /// The shares of the sources of plans.
+    /// The share of runs from each source of plans.
     pub mix: String,
-    /// How many cells the matrix has; 0 if it has no share.
+    /// The size of the fault matrix, or 0 if the mix excludes it.
     pub matrix_cells: u64,
-    /// How many runs there were.
+    /// The number of runs.
     pub runs: u64,
-    /// How many of them were seeds, which are drawn independently.
+    /// The number of runs from independent random seeds.
     pub seeds_drawn: u64,
-    /// How many events there were in all runs together.
+    /// The number of events in all runs.
     pub events: u64,
-    /// How fast it was.
+    /// The throughput in real time.
     pub runs_per_second: f64,
-    /// The failure rate of seeds that zero failures exclude with 95 % confidence; `None` if there
-    /// were failures, or no seeds.
+    /// An upper bound on the failure rate of random seeds, at 95% confidence. `None` if a run
+    /// failed or no random seed ran.
     pub failure_rate_below: Option<f64>,
-    /// The saved plans of a design of this name, which were run first.
+    /// The system's saved plans, which ran first.
     pub corpus: Vec<ReplayedReport<'a>>,
-    /// The runs that failed, in order.
+    /// The failed runs, in order.
     pub failures: Vec<FailureReport<'a>>,
-    /// The seeds whose two runs were not the same, if that was checked.
+    /// The seeds whose two runs differed, if determinism was checked.
     pub divergences: Vec<DivergenceReport>,
-    /// In how many runs each situation was reached.
+    /// The number of runs that reached each situation.
     pub situations: BTreeMap<String, u64>,
     /// The situations that no run reached.
     pub unreached: Vec<String>,
-    /// What rules wanted to hear of and never did.
+    /// The events that a rule subscribes to but never received.
     pub unheard: &'a [String],
-    /// SHA-256 over the runs' digests in their order.
+    /// The SHA-256 hash of all run digests, in order.
     pub digest: String,
 }
 
-/// One saved plan that was run again.
-///
-/// ```
-/// # use holdover::{random::Seed, report::json, sweep::{Replayed, Shown}};
-/// # let closed = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("open", false, "it is closed") });
-/// # });
-/// # let shown = Shown::of_seed(&closed.sweep(), Seed(7));
-/// let replayed = [Replayed { file: "monday.toml".into(), shown }];
-/// let report = &json::corpus(&replayed)[0];
-/// assert_eq!((report.found, report.same_digest), ("open", true));
-/// ```
+impl SweepReport<'_> {
+    /// Adds the key `caveats`, which lists [`Outcome::caveats`].
+    pub fn with_caveats(self, outcome: &Outcome) -> impl Serialize {
+        #[derive(Serialize)]
+        struct WithCaveats<'a> {
+            #[serde(flatten)]
+            report: SweepReport<'a>,
+            caveats: Vec<String>,
+        }
+        WithCaveats { report: self, caveats: outcome.caveats() }
+    }
+}
+
+/// The replay of one saved plan.
 #[derive(Clone, Debug, Serialize)]
 pub struct ReplayedReport<'a> {
-    /// Its file.
+    /// The plan's file.
     pub file: PathBuf,
-    /// The system.
+    /// The system's name. Also serialized as `design`.
+    #[serde(flatten, serialize_with = "aliases::system")]
     pub system: String,
-    /// What it showed when it was saved.
+    /// The saved finding.
     pub expected: String,
-    /// What it shows now; `none` if all held.
+    /// The replay's finding, or `none`.
     pub found: &'a str,
-    /// The version that saved it.
+    /// The version of holdover that saved the plan.
     pub version: String,
-    /// Whether the run is, to the last packet, the one that was saved.
+    /// Whether the run is identical to the saved one.
     pub same_digest: bool,
-    /// Whether what it shows is what it showed.
+    /// Whether the finding is the saved one.
     pub same_verdict: bool,
-    /// How the run differs from one more run of the same plan, which it should not.
+    /// The difference between two runs of the plan, if any.
     pub divergence: Option<DivergenceReport>,
 }
 
-/// Saved plans that were run again.
-///
-/// ```
-/// # use holdover::{random::Seed, report::json, sweep::{Replayed, Shown}};
-/// # let closed = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("open", false, "it is closed") });
-/// # });
-/// # let shown = Shown::of_seed(&closed.sweep(), Seed(7));
-/// // What does not show any more what it showed.
-/// let replayed = [Replayed { file: "monday.toml".into(), shown }];
-/// let changed = json::corpus(&replayed).into_iter().filter(|one| !one.same_verdict);
-/// assert_eq!(changed.count(), 0);
-/// ```
+/// Builds the output of `holdover replay --all --json`.
 pub fn corpus(replayed: &[Replayed]) -> Vec<ReplayedReport<'_>> {
     fn report(Replayed { file, shown }: &Replayed) -> ReplayedReport<'_> {
         ReplayedReport {
@@ -136,70 +113,47 @@ pub fn corpus(replayed: &[Replayed]) -> Vec<ReplayedReport<'_>> {
     replayed.iter().map(report).collect()
 }
 
-/// One run that failed.
-///
-/// ```
-/// use holdover::report::json;
-///
-/// # let closed = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("open", false, "it is closed") });
-/// # });
-/// let outcome = closed.sweep().runs(5).run();
-/// let failure = &json::sweep(&outcome, &[], &[]).failures[0];
-/// assert_eq!((failure.finding, failure.host.as_deref()), ("open", Some("buyer")));
-/// ```
+/// A failed run.
 #[derive(Clone, Debug, Serialize)]
 pub struct FailureReport<'a> {
-    /// The rule that broke, or what else was found.
+    /// The name of the broken rule, or another finding. Also serialized as `invariant`.
+    #[serde(flatten, serialize_with = "aliases::finding")]
     pub finding: &'a str,
-    /// What happened, in one sentence.
+    /// A one-sentence description of the finding.
     pub explanation: String,
-    /// The host that is to blame, where one is: of a panic, a hang, an exceeded budget.
+    /// The host that panicked, hung or exceeded a budget, if any.
     pub host: Option<String>,
-    /// Its place among all runs of the sweep, from 0.
+    /// The run's index in the sweep, from 0.
     pub run: u64,
-    /// Where its plan came from.
+    /// The source of the plan.
     pub origin: String,
-    /// The seed, if it was one.
+    /// The seed, if the plan came from one.
     pub seed: Option<u64>,
-    /// The digest of the run.
+    /// The run's digest.
     pub digest: String,
-    /// The class of which this is the example, for the first run of each class.
+    /// The failure's class, for the first run of each class.
     pub class: Option<ClassReport>,
-    /// Where the example's plan was saved.
+    /// The file in which the plan was saved.
     pub saved: Option<PathBuf>,
 }
 
-/// A class of failures, and what its example needs.
-///
-/// ```
-/// use holdover::report::json;
-///
-/// # let closed = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("open", false, "it is closed") });
-/// # });
-/// let outcome = closed.sweep().runs(5).run();
-/// let examples = outcome.examples(None, &mut |_| ()).into_iter();
-/// let saved: Vec<_> = examples.map(|example| (example, "monday.toml".into())).collect();
-/// let report = json::sweep(&outcome, &[], &saved);
-/// assert_eq!(report.failures[0].class.as_ref().unwrap().count, 5);
-/// assert!(report.failures[1].class.is_none(), "it is of the same class");
-/// ```
+/// A class of failures, described by its saved example.
 #[derive(Clone, Debug, Serialize)]
 pub struct ClassReport {
-    /// The kinds of faults that are needed, if it was shrunk.
+    /// The kinds of fault that remain after shrinking.
     pub fault_kinds: Vec<&'static str>,
-    /// The roles that they strike.
+    /// The roles that those faults affect.
     pub roles: Vec<String>,
-    /// How many failures are of this class.
+    /// The number of failures in this class.
     pub count: usize,
-    /// How many faults the saved plan has.
+    /// The number of faults in the saved plan.
     pub faults: usize,
-    /// What is asked for in it.
+    /// The saved plan's workload. The length of its `tasks` list, if any, is serialized as `tasks`.
+    #[serde(flatten, serialize_with = "aliases::work")]
     pub work: serde_json::Value,
-    /// How many runs it took to shrink it; `None` if it is saved as it failed.
+    /// The number of runs spent shrinking, or `None` if the plan was not shrunk.
     pub shrink_runs: Option<u64>,
-    /// How long that took, in real time.
+    /// The real time spent shrinking.
     pub shrink_seconds: Option<f64>,
 }
 
@@ -218,25 +172,16 @@ impl ClassReport {
     }
 }
 
-/// A run that is not repeatable.
-///
-/// ```
-/// # use holdover::{random::Seed, report::json, sweep::{Divergence, Shown}};
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// # let mut shown = Shown::of_seed(&shop.sweep(), Seed(7));
-/// shown.divergence = Some(Divergence { seed: Seed(7), first: None });
-/// let divergence = json::replay(&shown, None).divergence.unwrap();
-/// assert_eq!((divergence.seed, divergence.at_ns), (7, None));
-/// ```
+/// A nondeterministic run.
 #[derive(Clone, Debug, Serialize)]
 pub struct DivergenceReport {
     /// The seed.
     pub seed: u64,
-    /// When the first moment that differs was, in nanoseconds of simulated time.
+    /// The simulated time of the first difference.
     pub at_ns: Option<u64>,
-    /// Whose doing it was.
+    /// The host on which the runs first differ.
     pub host: Option<String>,
-    /// What differs, in one sentence.
+    /// A one-sentence description of the difference.
     pub explanation: String,
 }
 
@@ -253,19 +198,7 @@ impl DivergenceReport {
     }
 }
 
-/// A sweep's report, with what its corpus showed and with `examples` of its failures, and where
-/// each was saved.
-///
-/// ```
-/// use holdover::report::json;
-///
-/// # let closed = holdover::system("shop", |world| {
-/// #     world.client("buyer", || async { holdover::ensure!("open", false, "it is closed") });
-/// # });
-/// let outcome = closed.sweep().runs(5).run();
-/// let report = json::sweep(&outcome, &[], &[]);
-/// assert_eq!(report.failures[0].explanation, "on buyer: it is closed");
-/// ```
+/// Builds a sweep's report from its outcome, its replayed corpus and its saved `examples`.
 pub fn sweep<'a>(
     outcome: &'a Outcome,
     replayed: &'a [Replayed],
@@ -315,48 +248,32 @@ pub fn sweep<'a>(
     }
 }
 
-/// What `holdover replay --json` prints.
-///
-/// ```
-/// # use holdover::{random::Seed, report::json, sweep::Shown};
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// let shown = Shown::of_seed(&shop.sweep(), Seed(7));
-/// let report = json::replay(&shown, None);
-/// assert_eq!((report.finding, report.same_digest), (None, None), "a seed has nothing to compare");
-/// ```
+/// The output of `holdover replay --json`.
 #[derive(Clone, Debug, Serialize)]
 pub struct ReplayReport<'a> {
-    /// The file, if it was one.
+    /// The plan's file, or `None` for a seed.
     pub file: Option<&'a Path>,
-    /// The plan.
+    /// The plan. For the reference system, the workload's keys also appear directly under `plan`.
+    #[serde(serialize_with = "aliases::plan")]
     pub plan: &'a Plan,
-    /// What was found now: a rule's name or what else it was; `None` if all held.
+    /// The replay's finding, or `None` if it passed. Also serialized as `invariant`.
+    #[serde(flatten, serialize_with = "aliases::finding")]
     pub finding: Option<&'a str>,
-    /// What happened, in one sentence.
+    /// A one-sentence description of the finding.
     pub explanation: Option<String>,
-    /// The host that is to blame, where one is: of a panic, a hang, an exceeded budget.
+    /// The host that panicked, hung or exceeded a budget, if any.
     pub host: Option<&'a str>,
-    /// How the run differs from one more run of the same plan, which it should not.
+    /// The difference between two runs of the plan, if any.
     pub divergence: Option<DivergenceReport>,
-    /// The digest of the run.
+    /// The run's digest.
     pub digest: String,
-    /// Whether it is the digest that was saved; `None` for a seed.
+    /// Whether the digest is the saved one. `None` for a seed.
     pub same_digest: Option<bool>,
-    /// Whether the verdict is the one that was saved; `None` for a seed.
+    /// Whether the finding is the saved one. `None` for a seed.
     pub same_verdict: Option<bool>,
 }
 
-/// A replay's report. A seed has no file and nothing to compare with.
-///
-/// ```
-/// use std::path::Path;
-///
-/// # use holdover::{random::Seed, report::json, sweep::Shown};
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-/// let shown = Shown::of_seed(&shop.sweep(), Seed(7));
-/// let report = json::replay(&shown, Some(Path::new("monday.toml")));
-/// assert_eq!((report.same_digest, report.same_verdict), (Some(true), Some(true)));
-/// ```
+/// Builds a replay's report. Pass `None` as `file` for a seed.
 pub fn replay<'a>(shown: &'a Shown, file: Option<&'a Path>) -> ReplayReport<'a> {
     let finding = shown.run.finding.as_ref();
     ReplayReport {

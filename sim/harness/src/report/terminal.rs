@@ -324,6 +324,9 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
     if file.is_none() {
         return text;
     }
+    if let Some(retiming) = saved.retiming() {
+        text += &page.paragraph("", retiming);
+    }
     let expected = &saved.expected;
     let digest = if shown.has_same_digest() { "same digest" } else { "different digest" };
     let verdict = if shown.has_same_verdict() { "same verdict" } else { "different verdict" };
@@ -359,6 +362,11 @@ pub fn corpus(replayed: &[Replayed]) -> String {
             one_line(&one.shown.saved.expected.version),
             one.standing().as_str(),
         );
+        if let Some(retiming) = one.shown.saved.retiming() {
+            let _ = writeln!(text, "  {retiming}");
+        } else if one.shown.saved.is_migrated() && one.standing() == Standing::HoldsNow {
+            text += "  format 1 had different packet timing: only a sweep can confirm a fix\n";
+        }
     }
     let count = |standing| replayed.iter().filter(|one| one.standing() == standing).count();
     let refound = replayed.iter().filter(|one| one.standing().is_refound()).count();

@@ -21,6 +21,7 @@
 
 mod judge;
 
+use std::fmt;
 use std::sync::Arc;
 
 use serde::Serialize;
@@ -51,6 +52,12 @@ pub struct Row {
     /// The workload and faults of each planned run.
     pub runs: Vec<(serde_json::Value, Vec<PlannedFault>)>,
     judge: Arc<dyn Fn() -> Box<dyn Judge> + Send + Sync>,
+}
+
+impl fmt::Debug for Row {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Row").field("name", &self.name).finish_non_exhaustive()
+    }
 }
 
 impl Row {

@@ -8,7 +8,7 @@
 use rand_chacha::ChaCha8Rng;
 
 use super::{Profile, Style, Targets};
-use crate::fault::FaultKind;
+use crate::fault::{FaultKind, PlannedFault};
 use crate::plan::Plan;
 use crate::random::{Seed, between, choose};
 use crate::system::{AnySystem, Environment};
@@ -47,6 +47,13 @@ impl Swarm {
         };
         self.spare_the_absent(&mut plan);
         plan
+    }
+
+    /// Generates one fault of `kind`, which must be among [`Targets::kinds`]. Returns `None` if it
+    /// finds none that the environment allows.
+    #[doc(hidden)]
+    pub fn fault(&self, kind: FaultKind, seed: Seed, profile: &Profile) -> Option<PlannedFault> {
+        self.draw(seed, "fault", profile).fault_that_fits(kind)
     }
 
     /// Removes faults on hosts that this workload does not create.

@@ -74,7 +74,7 @@ pub struct Progress {
 }
 
 /// The result of shrinking.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Shrunk {
     /// The smallest failing plan found.
     pub plan: Plan,
@@ -94,7 +94,8 @@ pub struct Shrunk {
 /// and `progress` is called after every run.
 ///
 /// Returns `None` if the plan does not reproduce `finding`.
-pub(crate) fn shrink(
+#[doc(hidden)]
+pub fn shrink(
     (system, hosts): (&AnySystem, &[String]),
     plan: &Plan,
     finding: &Finding,

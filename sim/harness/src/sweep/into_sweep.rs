@@ -1,6 +1,9 @@
 //! The argument types of [`Sweep::new`].
 
 use super::Sweep;
+use crate::plan::Plan;
+use crate::random::Seed;
+use crate::search::Profile;
 use crate::system::AnySystem;
 
 /// A value that [`Sweep::new`] accepts: any system, or a `Design`, which sweeps the reference system.
@@ -29,5 +32,16 @@ impl<S: Into<AnySystem>> IntoSweep<AnySystem> for S {
 impl IntoSweep<Sweep> for Sweep {
     fn into_sweep(self) -> Sweep {
         self
+    }
+}
+
+impl Plan {
+    /// Generates the plan of `seed` for a system or design. For many seeds, use [`Sweep::plan`].
+    pub fn generate<Marker>(
+        seed: Seed,
+        system: &(impl IntoSweep<Marker> + Clone),
+        profile: &Profile,
+    ) -> Self {
+        system.clone().into_sweep().profile(*profile).plan(seed)
     }
 }

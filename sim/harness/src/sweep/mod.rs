@@ -22,6 +22,7 @@ mod divergence;
 mod example;
 mod into_sweep;
 mod outcome;
+mod retime;
 mod round;
 mod seeds;
 mod shown;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Divergence, Shown, Strikes, Sweep, Tally};
+use super::{Divergence, Strikes, Sweep, Tally};
 use crate::fault::FaultKind;
 use crate::plan::Plan;
 use crate::run::Finding;
@@ -132,14 +132,6 @@ impl Outcome {
             }
         }
         firsts
-    }
-
-    /// Replays a failure to verify it and record its timeline.
-    ///
-    /// If the replay differs, the result locates the first difference. A run that hung is not
-    /// replayed.
-    pub fn show(&self, failure: &Failure) -> Shown {
-        Shown::of_failure(&self.sweep, failure)
     }
 }
 

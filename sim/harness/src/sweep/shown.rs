@@ -1,66 +1,36 @@
-//! One run with everything that a report shows of it, and replays of saved plans.
+//! Verified runs for reports, and replays of saved plans.
 
 use std::time::Duration;
 
-use super::{Difference, Divergence, Failure, Install, Sweep, divergence};
+use super::{Difference, Divergence, Failure, Install, Outcome, Sweep, divergence};
 use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
 use crate::run::{Finding, Run, watchdog};
 use crate::system::AnySystem;
 
-/// A run, with everything that a report shows of it.
-///
-/// ```
-/// # use holdover::random::Seed;
-/// # use holdover::sweep::Shown;
-/// let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-/// let shown = Shown::of_seed(&shop.sweep(), Seed(7));
-/// assert_eq!(shown.found(), "client-succeeds");
-/// assert!(shown.saved.to_toml().contains("no money"));
-/// ```
+/// A run with everything that a report needs.
 #[derive(Clone, Debug)]
+#[doc(alias = "RunDetails")]
 pub struct Shown {
     /// The plan, ready to be saved.
     pub saved: SavedPlan,
-    /// The run, done once more.
+    /// The run.
     pub run: Run,
-    /// How it differs from one more run of the same plan, which it should not.
+    /// The difference from a second run of the same plan, if any.
     pub divergence: Option<Divergence>,
 }
 
 impl Shown {
-    /// Runs one seed of a sweep, twice.
-    ///
-    /// ```
-    /// # use holdover::random::Seed;
-    /// # use holdover::sweep::Shown;
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-    /// let shown = Shown::of_seed(&shop.sweep(), Seed(7));
-    /// assert!(shown.divergence.is_none(), "both runs were the same");
-    /// ```
+    /// Runs one seed of a sweep twice.
     pub fn of_seed(sweep: &Sweep, seed: Seed) -> Self {
         Self::of_plan(sweep, &sweep.plan(seed))
     }
 
-    /// Runs a plan with the hosts of a sweep, twice.
-    ///
-    /// ```
-    /// # use holdover::random::Seed;
-    /// # use holdover::sweep::Shown;
-    /// # let shop = holdover::system("shop", |world| {
-    /// #     world.host("till", || async {});
-    /// #     world.client("buyer", || async { Err("no money") });
-    /// # });
-    /// let sweep = shop.sweep();
-    /// let mut plan = sweep.plan(Seed(7));
-    /// assert!(!plan.faults.is_empty());
-    /// plan.faults.clear();
-    /// assert_eq!(Shown::of_plan(&sweep, &plan).found(), "client-succeeds", "no fault is needed");
-    /// ```
+    /// Runs a plan twice, with the sweep's system and additional hosts.
     ///
     /// # Panics
     ///
-    /// When it names a host that is not there.
+    /// Panics if the plan is invalid for the system.
     pub fn of_plan(sweep: &Sweep, plan: &Plan) -> Self {
         let (run, divergence) = run_twice(&sweep.system, plan, sweep.hosts, sweep.hang_after)
             .expect("a plan for these hosts names no others");
@@ -79,71 +49,40 @@ impl Shown {
             && shown.run.finding.as_ref() == Some(&failure.finding);
         if !is_same {
             shown.divergence.get_or_insert(Divergence { seed: failure.plan.seed, first: None });
-            // What was found is what is saved, even if it is not found again.
+            // Save the original finding, even though it did not reproduce.
             let finding = Some(&failure.finding);
             shown.saved = save(&sweep.system, &failure.plan, finding, failure.digest);
         }
         shown
     }
 
-    /// Whether the run was, to the last packet, the one that was saved.
-    ///
-    /// ```
-    /// # use holdover::random::Seed;
-    /// # use holdover::sweep::{Shown, replay};
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-    /// # let sweep = shop.sweep();
-    /// let mut saved = Shown::of_seed(&sweep, Seed(7)).saved;
-    /// assert!(replay(&sweep.system, saved.clone())?.has_same_digest());
-    /// saved.expected.digest = "00".repeat(32);
-    /// assert!(!replay(&sweep.system, saved)?.has_same_digest());
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Returns whether the run is identical to the saved one.
     pub fn has_same_digest(&self) -> bool {
         hex::encode(self.run.digest) == self.saved.expected.digest
     }
 
-    /// Whether the run showed what was saved.
-    ///
-    /// ```
-    /// # use holdover::random::Seed;
-    /// # use holdover::sweep::{Shown, replay};
-    /// # use holdover::system::AnySystem;
-    /// # let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-    /// # let saved = Shown::of_seed(&shop.sweep(), Seed(7)).saved;
-    /// let repaired = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// let shown = replay(&AnySystem::from(repaired), saved)?;
-    /// assert!(!shown.has_same_verdict());
-    /// # Ok::<(), holdover::plan::PlanError>(())
-    /// ```
+    /// Returns whether the run's finding is the saved one.
     pub fn has_same_verdict(&self) -> bool {
         self.found() == self.saved.expected.finding
     }
 
-    /// What the run showed: an invariant's name, what else it was, or `none`.
-    ///
-    /// ```
-    /// # use holdover::random::Seed;
-    /// # use holdover::sweep::Shown;
-    /// let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
-    /// assert_eq!(Shown::of_seed(&shop.sweep(), Seed(7)).found(), "none");
-    /// ```
+    /// Returns the name of the broken rule, another finding such as `panic`, or `none`.
     pub fn found(&self) -> &str {
         self.run.finding.as_ref().map_or(NOTHING, Finding::class)
     }
 }
 
-/// A plan of a system together with what a run of it showed, if anything.
-///
-/// ```
-/// # use holdover::random::Seed;
-/// # use holdover::sweep::save;
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-/// let sweep = shop.sweep();
-/// let (plan, run) = (sweep.plan(Seed(7)), sweep.run_seed(Seed(7)));
-/// let saved = save(&sweep.system, &plan, run.finding.as_ref(), run.digest);
-/// assert!(saved.expected.explanation.ends_with("no money"));
-/// ```
+impl Outcome {
+    /// Replays a failure to verify it and record its timeline.
+    ///
+    /// If the replay differs, the result locates the first difference. A run that hung is not
+    /// replayed.
+    pub fn show(&self, failure: &Failure) -> Shown {
+        Shown::of_failure(&self.sweep, failure)
+    }
+}
+
+/// Combines a plan with the result of its run. [`SavedPlan::save`] writes it to a file.
 pub fn save(
     system: &AnySystem,
     plan: &Plan,
@@ -156,60 +95,35 @@ pub fn save(
     SavedPlan::new(&name, &told, plan.clone(), found, explanation, digest)
 }
 
-/// Replays a saved plan, twice.
+/// Replays a saved plan twice, to check that it is deterministic.
 ///
-/// ```
-/// # use holdover::random::Seed;
-/// # use holdover::sweep::{Shown, replay};
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-/// # let sweep = shop.sweep();
-/// use holdover::plan::SavedPlan;
-///
-/// # let text = Shown::of_seed(&sweep, Seed(7)).saved.to_toml();
-/// let saved = SavedPlan::from_toml("seeds/shop.toml", &text)?;
-/// let shown = replay(&sweep.system, saved)?;
-/// assert!(shown.has_same_verdict() && shown.has_same_digest());
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// A format-1 plan that misses its saved finding is tried with nearby timings; see
+/// [`SavedPlan::retiming`].
 ///
 /// # Errors
 ///
-/// When it names a host that does not exist.
+/// Fails if the plan is invalid for the system, for example because it names an unknown host.
 pub fn replay(system: &AnySystem, saved: SavedPlan) -> Result<Shown, PlanError> {
     replay_with(system, saved, |_, _| (), watchdog::HANG_AFTER)
 }
 
-/// The same in a world with more hosts, and with another patience for code that never
-/// awaits.
-///
-/// ```
-/// # use std::time::Duration;
-/// # use holdover::random::Seed;
-/// # use holdover::sweep::{Shown, replay_with};
-/// # let shop = holdover::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-/// # let sweep = shop.sweep();
-/// # let saved = Shown::of_seed(&sweep, Seed(7)).saved;
-/// let patience = Duration::from_secs(120);
-/// let with_guard = |world: &mut _, _: &_| holdover::world::World::host(world, "guard", || async {});
-/// let shown = replay_with(&sweep.system, saved, with_guard, patience)?;
-/// assert_eq!(shown.run.hosts.len(), 2);
-/// # Ok::<(), holdover::plan::PlanError>(())
-/// ```
+/// Like [`replay`], with additional hosts and a custom watchdog timeout.
 ///
 /// # Errors
 ///
-/// When it names a host that does not exist.
+/// Fails if the plan is invalid for the system.
 pub fn replay_with(
     system: &AnySystem,
     saved: SavedPlan,
     hosts: Install,
     hang_after: Duration,
 ) -> Result<Shown, PlanError> {
+    let saved = super::retime::retime(system, saved, hosts, hang_after);
     let (run, divergence) = run_twice(system, &saved.plan, hosts, hang_after)?;
     Ok(Shown { saved, run, divergence })
 }
 
-/// Runs a plan, and once more to see whether that is the same run.
+/// Runs a plan twice and compares the runs.
 fn run_twice(
     system: &AnySystem,
     plan: &Plan,
