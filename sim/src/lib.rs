@@ -1,9 +1,8 @@
-//! Deterministic simulation testing of systems whose workers are replaced, retried and restarted.
+//! Deterministic simulation testing for systems that replace workers and retry requests.
 //!
-//! Your asynchronous code runs on a simulated network, clock and disk. Packets are late, connections break,
-//! machines freeze, crash and come back, clocks are off, at exactly chosen moments and in thousands of
-//! runs. What has to hold is checked at each event. A run that fails is made small, and replays to the last
-//! packet.
+//! holdover runs your async code on a simulated network, clock and disk. It injects crashes, pauses,
+//! partitions and other faults across thousands of runs, and checks your invariants after every
+//! event. A failing run is shrunk to a minimal plan that replays exactly.
 //!
 //! ```should_panic
 //! use std::time::Duration;
@@ -20,60 +19,94 @@
 //!     world.client("client", || async {
 //!         let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
 //!         socket.send_to(b"hi", "server:80").await.unwrap();
-//!         let answer = timeout(Duration::from_secs(1), socket.recv_from(&mut [0; 8])).await;
-//!         assert!(answer.is_ok(), "nobody says hello");
+//!         let response = timeout(Duration::from_secs(1), socket.recv_from(&mut [0; 8])).await;
+//!         assert!(response.is_ok(), "no response");
 //!     });
 //! })
 //! .sweep()
 //! .runs(100)
-//! .assert_holds(); // It does not: a datagram can be lost.
+//! .assert_holds(); // Fails: the client does not retry a lost datagram.
 //! ```
 //!
-//! # What you write
+//! # Writing a test
 //!
-//! * [`system`](mod@system): who is there, what is asked of them, what their environment promises. A closure,
-//!   as above, or a type.
-//! * [`rule`]: what has to hold. Your events are of any type that can be printed and serialised ([`emit`]);
-//!   whoever emits those of the [vocabulary](events::event) has the built-in invariants as well.
-//! * [`mod@situation`]: moments that runs have to come to, so that nothing passes because nothing happened.
-//! * [`row`]: the rows of an acceptance table, if a release depends on one.
-//! * [`prelude`] has what most tests need.
+//! The [`prelude`] imports everything in this table.
 //!
-//! # What your code imports
+//! | To | Use |
+//! | --- | --- |
+//! | Describe the system | [`system()`], or the [`System`](system::System) trait for generated workloads |
+//! | Add servers and clients | [`World::host`](world::World::host), [`World::client`](world::World::client) |
+//! | Record an event | [`emit`] |
+//! | State an invariant | [`Rule`](rule::Rule) and [`holds`](rule::holds), or [`ensure!`] inside a host |
+//! | Check leases and operation ids | [`Invariants`](rule::Invariants), over the [built-in events](events::event) |
+//! | Limit the fault model | [`Environment`](system::Environment), [`FaultKind`](fault::FaultKind) |
+//! | Add a failpoint | [`point()`] |
+//! | Set a coverage goal | [`situation!`], [`Sweep::require`](sweep::Sweep::require) |
+//! | Run the test | [`Sweep::assert_holds`](sweep::Sweep::assert_holds), or [`assert_finds`](sweep::Sweep::assert_finds) for a known bug |
+//! | Keep failures as regression tests | [`Sweep::corpus`](sweep::Sweep::corpus) |
 //!
-//! [`net`] for `tokio::net`, [`fs`] for `std::fs`, [`time`] for `tokio::time` (or keep tokio's own). That is
-//! all that changes, and libraries such as axum and hyper run unchanged. [`world`] says what of all else can
-//! be controlled, and how the rest is noticed. With [`mod@point`] and [`message`] code can name moments for
-//! faults to strike at; it does not have to.
+//! # Running your code
 //!
-//! # What it does
+//! On Linux, link [`holdover-unchanged`](https://docs.rs/holdover-unchanged) into the test to run
+//! unmodified code. On any platform, import [`net`] for `tokio::net`, [`fs`] for `std::fs`, and
+//! optionally [`time`] for `tokio::time`. [`world`] lists the sources of nondeterminism that the
+//! simulator controls.
 //!
-//! * [`sweep`]: runs, many at once. What failed once is tried first.
-//! * [`search`]: which runs. [`fault`]: what can go wrong in them, and when.
-//! * [`run`]: one of them. [`plan`]: everything that it depends on, as data that can be saved.
-//! * [`shrink`]: a failing plan, without all that the failure does not need.
-//! * [`accept`]: the acceptance table. [`report`]: what people and programs are told.
-//! * [`world`]: the simulation itself, for tests that plan their faults by hand. [`random`]: where all
-//!   randomness comes from.
+//! All hosts share one process, so a `static` is shared between them and survives a simulated crash.
+//!
+//! # Building tools
+//!
+//! These modules are also exported here, as `holdover::run` and so on, with the same stability.
+//! Most tests do not need them, so they are documented in the crates that define them:
+//! [`run`](holdover_harness::run), [`search`](holdover_harness::search),
+//! [`shrink`](holdover_harness::shrink), [`report`](holdover_harness::report),
+//! [`trace`](holdover_harness::trace), [`evidence`](holdover_engine::evidence),
+//! [`message`](holdover_engine::message) and [`random`](holdover_engine::random).
+//!
+//! # Feature flags
+//!
+//! `reference` (default) adds the model checker as `holdover::model`, the reference system as
+//! `holdover::reference`, and `Sweep::new(design)`. If you only test your own service, disable it
+//! for a faster build.
 
+pub mod accept;
+#[cfg(feature = "reference")]
+mod compat;
+pub mod plan;
 pub mod prelude;
 pub mod row;
+pub mod situation;
 
+#[cfg(feature = "reference")]
+#[doc(hidden)]
+pub use compat::{directed, report, search, shrink, stack, zoo};
 #[doc(inline)]
-pub use holdover_engine::{
-    emit, ensure, evidence, fault, fs, message, net, point, random, time, world,
-};
+pub use holdover_engine::{emit, ensure, fault, fs, net, point, time, world};
+#[doc(hidden)]
+pub use holdover_engine::{evidence, message, random};
 /// The built-in event schema and its invariants.
 pub use holdover_events as events;
+#[cfg(not(feature = "reference"))]
+#[doc(hidden)]
+pub use holdover_harness::{report, search, shrink};
 #[doc(inline)]
-pub use holdover_harness::{
-    accept, plan, report, rule, run, search, shrink, situation, sweep, system, trace,
-};
+pub use holdover_harness::{rule, sweep, system};
+#[doc(hidden)]
+pub use holdover_harness::{run, trace};
 /// Designs and the model checker.
 #[cfg(feature = "reference")]
 pub use holdover_model as model;
 /// The lease and identity protocol as a system under test.
 #[cfg(feature = "reference")]
 pub use holdover_reference as reference;
-/// Strategies from which the work of a system is drawn, in the version that this crate understands.
+/// The version of proptest with which workloads are generated.
 pub use proptest;
+
+// The harness has a macro and a module called `situation`. Through a glob, the module above shadows
+// the harness's, which leaves only the macro.
+mod macros {
+    #[allow(unreachable_pub, reason = "the macro is reachable")]
+    pub use holdover_harness::situation;
+}
+#[doc(inline)]
+pub use macros::*;

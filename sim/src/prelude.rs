@@ -1,4 +1,4 @@
-//! What a test of a system of one's own needs, to be imported at once.
+//! The items that most tests need.
 //!
 //! ```
 //! use holdover::prelude::*;

@@ -11,6 +11,7 @@ mod designs;
 mod documented;
 mod interrupts;
 mod pictures;
+mod released;
 mod repairs;
 mod runs;
 mod usage;

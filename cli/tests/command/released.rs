@@ -1,0 +1,221 @@
+//! Files written by earlier releases still open, and released JSON keys are still printed.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use holdover::model::design::Design;
+use holdover::plan::{PlanError, SavedPlan, as_data};
+use holdover::reference::{Reference, Work};
+use holdover::sweep::{Corpus, Standing, Sweep, replay};
+use holdover::trace::Trace;
+use serde_json::{Value, json};
+
+use super::{folder, holdover, json as json_of, text};
+
+/// A plan that misses its race on the current TCP model unless it is retimed.
+const NARROW_RACE: &str = "seeds/caller-dated-lease-no-stale-effect-11.toml";
+
+fn sample(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(name)
+}
+
+fn read(path: impl AsRef<Path>) -> String {
+    fs::read_to_string(path).unwrap()
+}
+
+/// Unpacks `seeds/` and `model/designs/` of release 1198186.
+fn first_release() -> tempfile::TempDir {
+    let folder = folder();
+    let tar =
+        Command::new("tar").arg("-xzf").arg(sample("1198186.tar.gz")).current_dir(&folder).status();
+    assert!(tar.unwrap().success());
+    folder
+}
+
+/// Asserts that `new` has every value of `old`. It may have additional keys.
+fn assert_keeps(new: &Value, old: &Value, path: &str) {
+    match (new, old) {
+        (_, Value::Object(old)) => {
+            for (key, old) in old {
+                assert_keeps(&new[key], old, &format!("{path}.{key}"));
+            }
+        }
+        (Value::Array(new), Value::Array(old)) if new.len() == old.len() => {
+            new.iter().zip(old).for_each(|(new, old)| assert_keeps(new, old, path));
+        }
+        _ => assert_eq!(new, old, "{path}"),
+    }
+}
+
+#[test]
+fn format_1_plans_lose_nothing() {
+    let release = first_release();
+    let seeds = release.path().join("seeds");
+    fs::copy(sample("plan-1.toml"), seeds.join("PLAN-1.TOML")).unwrap();
+    fs::write(seeds.join("._PLAN-1.TOML"), "macOS metadata").unwrap();
+    let corpus = Corpus::load(&seeds).unwrap();
+    assert_eq!(corpus.plans().len(), 79);
+    for (file, saved) in corpus.plans() {
+        let rewritten = SavedPlan::from_toml("", &saved.to_toml()).unwrap();
+        assert_eq!(rewritten, SavedPlan { format: 2, ..saved.clone() });
+
+        let mut old: Value = toml::from_str(&read(file)).unwrap();
+        let plan = old["plan"].as_object_mut().unwrap();
+        let mut work: Value =
+            ["timing", "design", "tasks"].into_iter().map(|key| (key, plan.remove(key))).collect();
+        if plan.remove("revocations").is_some() {
+            work["interventions"] =
+                json!([{ "at_us": 90_000, "intervention": { "revoke": "invoice" } }]);
+        }
+        assert_eq!(work["design"]["name"], saved.system);
+        plan.insert("work".into(), work);
+        old["expected"].as_object_mut().unwrap().remove("plan_sha256");
+        assert_keeps(&json!(saved.plan.of::<Work>().unwrap()), &old["plan"], &saved.system);
+        assert_keeps(&json!(saved.expected), &old["expected"], &saved.system);
+    }
+}
+
+#[test]
+fn format_1_plans_keep_their_verdicts_and_are_rewritten() {
+    let release = first_release();
+    let replay_all = |flags: &[&str], key| {
+        let output = holdover(release.path(), &[&["replay", "--all", "--json"], flags].concat());
+        assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
+        json_of(&output).as_array().unwrap().iter().filter(|plan| plan[key] == true).count()
+    };
+    assert_eq!(replay_all(&["--update"], "same_verdict"), 78);
+    assert_eq!(replay_all(&[], "same_digest"), 78);
+
+    let corpus = Corpus::load(&release.path().join("seeds")).unwrap();
+    assert!(corpus.plans().iter().all(|(_, saved)| saved.format == 2));
+    let retimed = corpus.plans().iter().filter(|(_, saved)| saved.told.contains("retimed"));
+    let systems: Vec<_> = retimed.map(|(_, saved)| &saved.system).collect();
+    assert_eq!(systems, ["blind-retry", "caller-dated-lease", "completion-by-id"]);
+}
+
+#[test]
+fn format_1_plans_do_not_block_a_sweep() {
+    let release = first_release();
+    let sweep = |design| {
+        holdover(
+            release.path(),
+            &["sweep", "--seeds", "1", "--no-shrink", "--json", "--design", design],
+        )
+    };
+    assert_eq!(sweep("push-before-ready").status.code(), Some(0));
+    let broken = sweep("caller-dated-lease");
+    assert_eq!(broken.status.code(), Some(1));
+    assert_eq!(json_of(&broken)["corpus"][0]["found"], "no-stale-effect");
+    assert!(json_of(&broken)["caveats"].is_array());
+}
+
+#[test]
+fn retiming_is_reported_and_spares_edited_plans_and_fixed_designs() {
+    let release = first_release();
+    let output = text(&holdover(release.path(), &["replay", NARROW_RACE]).stdout);
+    assert!(output.contains("retimed from format 1"), "{output}");
+
+    let edited = read(release.path().join(NARROW_RACE)).replace("plan_sha256", "#");
+    let edited = SavedPlan::from_toml("", &edited).unwrap();
+    assert_eq!(replay(&Reference::of(&edited).unwrap(), edited.clone()).unwrap().saved, edited);
+
+    let fixed = Design { name: "caller-dated-lease".into(), ..Design::default() };
+    let corpus = Corpus::load(&release.path().join("seeds")).unwrap().under(&fixed);
+    let system = Sweep::new(fixed).system;
+    assert_eq!(corpus.replay(&|_| Ok(system.clone())).unwrap()[0].standing(), Standing::HoldsNow);
+}
+
+#[test]
+fn damage_to_a_format_1_plan_is_detected_and_located() {
+    let plan = read(sample("plan-1.toml"));
+    for (from, to) in [
+        ("nth = ", "nth = 1"),
+        ("for_us = ", "for_us = 1"),
+        ("at_us = 90000", "at_us = 90001"),
+        ("current-epoch", "any-higher"),
+        ("lease = 9", "lease = 8"),
+        ("[plan.timing]", "[plan.timing]\nretention_us = 1"),
+    ] {
+        let result = SavedPlan::from_toml("", &plan.replacen(from, to, 1));
+        assert!(matches!(result, Err(PlanError::Altered { .. })), "{to}");
+    }
+
+    let folder = folder();
+    let misspelt = plan.replace("plan_sha256", "#").replace("current-epoch", "curent-epoch");
+    let line = 1 + misspelt.lines().position(|line| line.contains("curent")).unwrap();
+    fs::write(folder.path().join("plan.toml"), misspelt).unwrap();
+    let error = text(&holdover(folder.path(), &["replay", "plan.toml"]).stderr);
+    assert!(error.contains(&format!("plan.toml:{line}: ")), "{error}");
+}
+
+#[test]
+fn a_format_2_plan_loses_nothing_and_keeps_its_verdict() {
+    let saved = SavedPlan::load(&sample("plan-2.toml")).unwrap();
+    assert_keeps(&json!(saved), &toml::from_str(&read(sample("plan-2.toml"))).unwrap(), "");
+    assert_eq!(replay(&Reference::of(&saved).unwrap(), saved).unwrap().found(), "no-stale-effect");
+}
+
+#[test]
+fn design_files_keep_their_settings() {
+    let release = first_release();
+    let files: Vec<_> = release.path().join("model/designs").read_dir().unwrap().collect();
+    assert_eq!(files.len(), 74);
+    for file in files {
+        let text = read(file.unwrap().path());
+        let design = Design::from_toml("", &text).unwrap();
+        let mut old: Value = toml::from_str(&text).unwrap();
+        // `fixed` may name a whole section, which is read as its settings.
+        let fixed = old.as_object_mut().unwrap().remove("fixed");
+        assert_eq!(design.fixed.is_empty(), fixed.is_none());
+        assert_keeps(&as_data(&design).unwrap(), &old, &design.name);
+    }
+}
+
+#[test]
+fn format_1_receipts_show_their_stale_write() {
+    let output = holdover(&sample(""), &["audit", "receipts-1", "--json"]);
+    assert_eq!(output.status.code(), Some(1));
+    let report = json_of(&output);
+    let files = sample("receipts-1").read_dir().unwrap();
+    let lines: usize = files.map(|file| read(file.unwrap().path()).lines().count()).sum();
+    let counts = report["events"].as_object().unwrap().values();
+    assert_eq!(counts.filter_map(Value::as_u64).sum::<u64>(), lines as u64);
+    assert_eq!(report["findings"][0]["invariant"], "no-stale-effect");
+}
+
+#[test]
+fn a_format_1_trace_loses_nothing() {
+    let old = read(sample("trace-1.json"));
+    let new = Trace::from_json("", &old).unwrap().to_json();
+    assert_keeps(&new.parse().unwrap(), &old.parse().unwrap(), "");
+}
+
+#[test]
+fn released_json_keys_are_printed() {
+    fn has(value: &Value, path: &[&str]) -> bool {
+        match (value, path) {
+            (_, []) => true,
+            (Value::Array(items), _) => items.iter().any(|item| has(item, path)),
+            (_, [key, rest @ ..]) => value.get(key).is_some_and(|value| has(value, rest)),
+        }
+    }
+    let folder = folder();
+    for entry in read(sample("json-keys.txt")).split("\n\n") {
+        let (command, keys) = entry.split_once('\n').unwrap();
+        let arguments: Vec<_> = command.split(' ').chain(["--json"]).collect();
+        let report = json_of(&holdover(folder.path(), &arguments));
+        for key in keys.split_whitespace() {
+            assert!(has(&report, &key.split('.').collect::<Vec<_>>()), "{command}: no {key}");
+        }
+    }
+    assert_eq!(json!(holdover::zoo::Simulated::default())["not_in_the_world"], json!({}));
+}
+
+#[test]
+fn threads_is_still_an_alias_of_jobs() {
+    for command in ["check", "ablate", "repair", "zoo", "sweep", "accept"] {
+        let output = holdover(folder().path(), &[command, "--threads", "1", "--help"]);
+        assert!(output.status.success(), "{command}: {}", text(&output.stderr));
+    }
+}

@@ -1,0 +1,14 @@
+//! Acceptance tables: the evidence that a release requires, and the runs that produced it.
+//!
+//! Each [`Row`](crate::row::Row) of [`System::acceptance`](crate::system::System::acceptance) is
+//! checked in its planned runs and in a sweep of seeds. A row passes if at least one run reached its
+//! scenario and every such run produced the evidence. Start with [`Acceptance::new`].
+
+#[doc(inline)]
+pub use holdover_harness::accept::*;
+#[doc(hidden)]
+pub use holdover_harness::row::{Judge, Row, Verdict};
+
+#[cfg(feature = "reference")]
+#[doc(hidden)]
+pub use crate::compat::accept::{ROWS, Section};

@@ -1,0 +1,12 @@
+//! Coverage goals: named states that a sweep should reach.
+//!
+//! A sweep that never paused a worker before its write says nothing about that case. Each sweep
+//! therefore counts the runs that reach each [`Situation`], and fails if it misses a
+//! [required](crate::sweep::Sweep::require) one. [Rules](crate::rule) decide whether the system
+//! handled the situation correctly.
+
+#[doc(inline)]
+pub use holdover_harness::situation::*;
+#[cfg(feature = "reference")]
+#[doc(hidden)]
+pub use holdover_reference::situation::{catalogue, to_markdown};
