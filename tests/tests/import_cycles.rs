@@ -18,12 +18,15 @@ enum Parents {
 /// The source directory of each crate.
 const CRATES: &[(&str, Parents)] = &[
     ("audit/src", Parents::Ignore),
+    ("cli/src", Parents::Ignore),
+    ("cli/src/bin/holdover", Parents::Ignore),
     ("mcp/src", Parents::Ignore),
     ("model/events/src", Parents::Count),
     ("model/src", Parents::Count),
     ("receipt/src", Parents::Ignore),
     ("reference/src", Parents::Ignore),
     ("sim/engine/src", Parents::Ignore),
+    ("sim/harness/src", Parents::Ignore),
     ("sim/src", Parents::Ignore),
     ("unchanged/src", Parents::Ignore),
 ];
