@@ -161,7 +161,7 @@ const BANS: &[Ban] = &[
         word: "LazyLock",
         reason: "process-wide state outlives a run",
         folders: SIMULATED,
-        exceptions: &[],
+        exceptions: &[("sim/src/compat/accept.rs", "a constant table that no run changes")],
     },
     Ban {
         word: "todo!",
