@@ -1,6 +1,6 @@
 //! Acceptance tables: the evidence that a release requires, and the runs that produced it.
 //!
-//! Each [`Row`](crate::row::Row) of [`System::acceptance`](crate::system::System::acceptance) is
+//! Each [row](crate::row) of [`System::acceptance`](crate::system::System::acceptance) is
 //! checked in its planned runs and in a sweep of seeds. A row passes if at least one run reached its
 //! scenario and every such run produced the evidence. Start with [`Acceptance::new`].
 

@@ -56,12 +56,10 @@
 //!
 //! # Building tools
 //!
-//! These modules are also exported here, as `holdover::run` and so on, with the same stability.
+//! More modules are exported here, as `holdover::run` and so on, with the same stability.
 //! Most tests do not need them, so they are documented in the crates that define them:
-//! [`run`](holdover_harness::run), [`search`](holdover_harness::search),
-//! [`shrink`](holdover_harness::shrink), [`report`](holdover_harness::report),
-//! [`trace`](holdover_harness::trace), [`evidence`](holdover_engine::evidence),
-//! [`message`](holdover_engine::message) and [`random`](holdover_engine::random).
+//! [`holdover_harness`] has `run`, `search`, `shrink`, `report` and `trace`, and [`holdover_engine`]
+//! has `evidence`, `message` and `random`.
 //!
 //! # Feature flags
 //!
@@ -102,11 +100,12 @@ pub use holdover_reference as reference;
 /// The version of proptest with which workloads are generated.
 pub use proptest;
 
-// The harness has a macro and a module called `situation`. Through a glob, the module above shadows
-// the harness's, which leaves only the macro.
+// The harness has both a macro and a module called `situation`. Shadowing the module leaves only
+// the macro to export.
+#[allow(unreachable_pub, hidden_glob_reexports)]
 mod macros {
-    #[allow(unreachable_pub, reason = "the macro is reachable")]
-    pub use holdover_harness::situation;
+    pub use holdover_harness::*;
+    mod situation {}
 }
 #[doc(inline)]
-pub use macros::*;
+pub use macros::situation;

@@ -113,3 +113,9 @@ impl InWorld {
         )
     }
 }
+
+impl std::fmt::Display for InWorld {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.told(Page::default()))
+    }
+}
