@@ -64,6 +64,7 @@ impl Sweep {
     ///
     /// Panics if a run fails or is nondeterministic, a required situation is not reached, or an
     /// environment variable or saved plan is invalid.
+    #[track_caller]
     pub fn assert_holds(self) {
         SWEEPS.set(SWEEPS.get() + 1);
         if let Some(file) = std::env::var_os(REPLAY) {
@@ -122,6 +123,7 @@ impl Sweep {
     /// # Panics
     ///
     /// Panics if no run breaks the rule, or a saved plan is invalid or no longer breaks it.
+    #[track_caller]
     pub fn assert_finds(self, rule: &str) {
         SWEEPS.set(SWEEPS.get() + 1);
         if let Some(file) = std::env::var_os(REPLAY) {
@@ -176,6 +178,7 @@ impl Sweep {
     }
 
     /// Replays a saved plan, and panics with a report if it fails.
+    #[track_caller]
     fn assert_replays(&self, file: &Path) {
         let saved = SavedPlan::load(file);
         let is_skipped = match std::env::var(REPLAY_SWEEP).map(|number| number.parse::<u32>()) {

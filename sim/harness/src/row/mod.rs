@@ -12,7 +12,7 @@
 //! let row = Row::new(
 //!     "refund-after-a-crash",
 //!     "The till crashes",
-//!     "Whoever had paid is refunded",
+//!     "Every payment is refunded",
 //!     situation!("till-down", "The till crashes.", Sight::Down { host: "till", .. }),
 //!     situation!("refunded", "There is a refund.", Sight::Event(one) if one.event.get::<Refunded>().is_some()),
 //! );

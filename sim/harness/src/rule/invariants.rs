@@ -215,7 +215,7 @@ mod tests {
     fn unanswered_requests_fail() {
         let shop = crate::system("shop", |world| world.client("buyer", || async {}));
         let shop = shop.settles_within(std::time::Duration::from_secs(1));
-        // Two buyers are to be answered, and nobody ever asks.
+        // Two requests are expected, but none is made.
         let two = || Invariants::claiming(Default::default()).with_requests(2);
         let failure = shop.rule(two).sweep().runs(1).first_failure().unwrap();
         assert_eq!(failure.finding.explanation(), "only 0 of 2 tasks were answered");

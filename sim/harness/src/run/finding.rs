@@ -162,7 +162,7 @@ mod tests {
                 });
             })
         });
-        // The buyer pays under a consent that nobody has given.
+        // The buyer pays with an approval that was never granted.
         let shop = shop.rule(|| Invariants::claiming(Default::default()));
         let finding = shop.sweep().first_failure().unwrap().finding;
         assert_eq!(finding.class(), "approval-bound");

@@ -61,7 +61,7 @@ impl Draw<'_> {
     }
 
     /// Sometimes replaces the last fault with a permanent failure.
-    pub(super) fn lose_somebody(&mut self, all: &[FaultKind], faults: &mut [PlannedFault]) {
+    pub(super) fn add_permanent_failure(&mut self, all: &[FaultKind], faults: &mut [PlannedFault]) {
         if self.between(1, self.profile.loss_one_in.max(1)) > 1 {
             return;
         }

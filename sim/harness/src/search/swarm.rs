@@ -36,7 +36,7 @@ impl Swarm {
         let kinds = if first.is_empty() { &later } else { &first };
         let mut faults = self.draw(seed, "faults", profile).faults(kinds);
         self.draw(seed, "later kinds", profile).exchange_one(&later, &mut faults);
-        self.draw(seed, "losses", profile).lose_somebody(&for_good, &mut faults);
+        self.draw(seed, "losses", profile).add_permanent_failure(&for_good, &mut faults);
         let mut plan = Plan {
             seed,
             heal_at_us: profile.heal_at_us(),

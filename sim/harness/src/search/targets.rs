@@ -324,7 +324,7 @@ mod tests {
             world.client("buyer", || crate::time::sleep(Duration::from_secs(4)));
         });
         let profile = Observed::new(&patient.into())?.profile();
-        assert_eq!(profile.fault_within_us, 6_000_000, "faults strike while somebody is there");
+        assert_eq!(profile.fault_within_us, 6_000_000, "faults start during the workload");
         Ok(())
     }
 }

@@ -485,7 +485,7 @@ mod tests {
     #[test]
     fn require_all_includes_the_systems_situations() {
         let shop = crate::system("shop", |world| world.client("buyer", || async {}));
-        let shop = shop.situation(Situation::on::<i32>("pays", "Somebody pays."));
+        let shop = shop.situation(Situation::on::<i32>("pays", "A buyer pays."));
         let outcome = shop.sweep().require_all().runs(5).run();
         assert_eq!(outcome.missing(), ["pays"]);
     }

@@ -151,7 +151,7 @@ mod tests {
         let shop = crate::system("shop", |world| world.client("buyer", || async {}));
         let sweep = shop.sweep().runs(5);
         assert!(sweep.run().holds());
-        assert!(!sweep.require(["refund"]).run().holds(), "nobody was refunded");
+        assert!(!sweep.require(["refund"]).run().holds(), "no run has a refund");
     }
 
     #[test]
@@ -172,9 +172,9 @@ mod tests {
                 .on(|(), Sold(price): &Sold| holds(*price <= 5, || format!("it costs {price}")))
         });
         let outcome = shop.sweep().runs(5).run();
-        assert!(!outcome.is_silent(), "in five runs nobody may have bought anything");
+        assert!(!outcome.is_silent(), "five runs are too few");
         let outcome = Outcome { runs: 1_000, struck: 500, ..outcome };
-        assert!(outcome.is_silent() && !outcome.holds(), "in a thousand somebody would have");
+        assert!(outcome.is_silent() && !outcome.holds(), "a thousand are enough");
     }
 
     #[test]

@@ -90,9 +90,6 @@ mod tests {
             world.client("buyer", || async { Err("no money") });
         });
         let strikes = shop.sweep().runs(40).run().strikes;
-        assert!(
-            strikes.of_kinds().all(|(_, tried)| tried.failed == tried.runs),
-            "nobody ever has money"
-        );
+        assert!(strikes.of_kinds().all(|(_, tried)| tried.failed == tried.runs), "every run fails");
     }
 }

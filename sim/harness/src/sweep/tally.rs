@@ -60,7 +60,7 @@ mod tests {
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async { holdover_engine::emit(5) })
         });
-        let shop = shop.situation(Situation::on::<i32>("pays", "Somebody pays."));
+        let shop = shop.situation(Situation::on::<i32>("pays", "A buyer pays."));
         let outcome = shop.sweep().seeds(3..8).run();
         let pays = outcome.tally.of("pays").unwrap();
         assert_eq!((pays.runs, pays.first.unwrap().to_string()), (5, "seed 3".to_owned()));

@@ -415,7 +415,7 @@ mod tests {
     fn who_is_there_may_depend_on_the_work() {
         let outcome = Sweep::new(Shop).runs(300).run();
         let examples = outcome.examples(Some(Effort::runs(200)), &mut |_| ());
-        assert!(!examples.is_empty(), "no partition made anybody wait");
+        assert!(!examples.is_empty(), "no partition delayed a client");
         assert!(examples.iter().all(|example| example.shown.saved.plan.faults.len() == 1));
     }
 

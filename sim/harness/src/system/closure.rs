@@ -57,7 +57,7 @@ impl Closure {
     ///     world.client("buyer", || async { (0..2).for_each(|_| holdover::emit(Paid)) });
     /// });
     /// let shop = shop.rule(|| {
-    ///     Rule::new("paid-once", "Nobody pays twice.", 0).on(|paid, _: &Paid| {
+    ///     Rule::new("paid-once", "No buyer pays twice.", 0).on(|paid, _: &Paid| {
     ///         *paid += 1;
     ///         holds(*paid == 1, || "paid again".into())
     ///     })

@@ -418,7 +418,6 @@ mod tests {
 
     #[test]
     fn restores_are_opt_in() {
-        // A backup of last night has none of today's sales: that is only tried if somebody says so.
         let environment = Environment::default();
         assert!(!environment.has(FaultKind::Restore));
         assert!(environment.may_be_restored("till").has(FaultKind::Restore));

@@ -277,7 +277,7 @@ impl Circumstances<'_> {
                 None => (Fate::Lost, self.struck_by(draft, is_loss)),
             };
         };
-        let finds_nobody = self.strikes.iter().find(|strike| {
+        let recipient_down = self.strikes.iter().find(|strike| {
             let span = &strike.span;
             let since_ns = if draft.is_datagram { last_ns } else { *sent_ns };
             span.effect == Effect::Down
@@ -285,7 +285,7 @@ impl Circumstances<'_> {
                 && span.begins.at <= last_ns
                 && span.ends.is_none_or(|up| up.at > since_ns)
         });
-        if let Some(strike) = finds_nobody {
+        if let Some(strike) = recipient_down {
             return (Fate::Lost, Some(text(strike)));
         }
         if draft.is_datagram && draft.arrives_ns.len() > 1 {

@@ -208,7 +208,7 @@ mod tests {
             })
         });
         let once = || {
-            Rule::new("once", "Nobody pays twice.", Vec::new()).on(
+            Rule::new("once", "No buyer pays twice.", Vec::new()).on(
                 |seen: &mut Vec<i32>, cents: &i32| {
                     let is_new = !seen.contains(cents);
                     seen.push(*cents);
@@ -220,7 +220,7 @@ mod tests {
         let plan = crate::search::quiet(().into());
         // The buyer pays 300, then 100, then 300 again.
         let found = crate::trace::Trace::of(&shop.into(), &plan)?.found.unwrap();
-        assert_eq!(found.statement.as_deref(), Some("Nobody pays twice."));
+        assert_eq!(found.statement.as_deref(), Some("No buyer pays twice."));
         assert_eq!(found.rests_on, [0, 2]);
         Ok(())
     }

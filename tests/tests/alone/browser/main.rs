@@ -247,11 +247,25 @@ fn repeated_entries_are_counted_and_the_finding_is_stated_once() {
             }
             Err("gave up")
         });
+        world.client("ben", || async {
+            UdpSocket::bind("0.0.0.0:80")
+                .await?
+                .send_to(b"claim, claim, claim", "anna:80")
+                .await
+                .map(drop)
+        });
     });
     let page = html::timeline(&Trace::of(&poller.into(), &calm()).unwrap());
     let text = evaluate(&browser, &page, "document.body.innerText");
     let text = text.as_str().unwrap();
-    for entry in ["polled", "polled (40 times", "queue is empty (40 times", "gave up"] {
+    for entry in [
+        "note: all hosts",
+        "claim (3 times)",
+        "polled",
+        "polled (40 times",
+        "queue is empty (40 times",
+        "gave up",
+    ] {
         assert_eq!(text.matches(entry).count(), 1, "{entry}: {text}");
     }
 }

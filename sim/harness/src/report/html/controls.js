@@ -26,6 +26,8 @@ function summarise() {
   const told = element("p");
   pictures[0].say(told, story.join(" ").replaceAll("`", ""));
   summary.append(told);
+  // A sweep's page already shows the caveats above its embedded timelines.
+  if (!frameElement) summary.append(...data.caveats.map((text) => element("p", { class: "note" }, `note: ${text}`)));
   if (trace.told.length) {
     const plan = element("pre", {}, countLines(trace.told).join("\n"));
     summary.append(element("details", { id: "plan" }, element("summary", {}, "Plan"), plan));

@@ -24,6 +24,7 @@ use holdover_events::text::file_stem;
 use serde::Serialize;
 
 use super::markup::escaped;
+use crate::sweep::process_caveats;
 use crate::trace::{Place, Trace};
 pub use sweep::sweep;
 
@@ -36,6 +37,7 @@ const SCRIPTS: [&str; 3] =
 #[derive(Serialize)]
 struct Data<'a> {
     runs: &'a [Run<'a>],
+    caveats: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -83,7 +85,9 @@ pub fn side_by_side(one: (&str, &Trace), other: (&str, &Trace)) -> String {
 fn page(about: &Trace, runs: &[Run<'_>]) -> String {
     let found = about.found.as_ref().map_or("holds", |found| found.rule.as_str());
     let title = escaped(&format!("{}: {found}", about.system));
-    let data = serde_json::to_string(&Data { runs }).expect("a trace is plain data");
+    // Counterexamples and audited logs have no plan, and were not simulated.
+    let caveats = if about.plan.is_some() { process_caveats() } else { Vec::new() };
+    let data = serde_json::to_string(&Data { runs, caveats }).expect("a trace is plain data");
     // JSON reads this escape as `<`, but it cannot close the script element.
     let data = data.replace('<', "\\u003c");
     let parts =

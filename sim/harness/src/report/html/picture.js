@@ -112,7 +112,8 @@ class Picture {
       case "message": {
         const { to, label, bytes, fate, cause } = line.message;
         what.append(element("span", { class: "to" }, `→ ${to}: `));
-        this.say(what, label || `${bytes} bytes`);
+        // Messages that share a packet have their kinds listed in one label.
+        this.say(what, countLines(label.split(", ")).join(", ") || `${bytes} bytes`);
         const became = { late: "late", held: "held back", doubled: "duplicated", lost: "lost" }[fate];
         if (became) {
           const why = cause ? `: ${cause}` : "";
