@@ -9,6 +9,7 @@ use std::ffi::OsString;
 use std::fs;
 use std::io::{self, Write};
 use std::process::Command;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use holdover::fault::{Fault, PlannedFault, Trigger};
@@ -116,6 +117,9 @@ fn browser() -> Option<OsString> {
 
 /// Opens a page. Returns the resulting DOM and the browser's CPU seconds.
 fn open(browser: &OsString, page: &str) -> (String, f64) {
+    // Concurrent browsers would distort the load time.
+    static BROWSER: Mutex<()> = Mutex::new(());
+    let _guard = BROWSER.lock().unwrap_or_else(PoisonError::into_inner);
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("page.html");
     fs::write(&file, page).unwrap();
