@@ -47,7 +47,7 @@ pub fn holds(is_true: bool, otherwise: impl FnOnce() -> String) -> Result<(), St
 }
 
 /// A rule violation.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 pub struct Broken {
     /// The name of the rule.
     pub rule: String,

@@ -12,7 +12,8 @@ use crate::world::CLIENT_SUCCEEDS;
 pub(crate) const EVERYTHING_SETTLES: &str = "everything-settles";
 
 /// The reason why a run failed.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Finding {
     /// A rule was broken.
     Broken(Broken),
