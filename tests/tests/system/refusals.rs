@@ -133,7 +133,7 @@ fn saved() -> SavedPlan {
 fn a_saved_plan_of_another_system_or_of_another_version_of_its_work() {
     let shop = AnySystem::from(shop());
     let error = shop.is_of("plan.toml", &saved()).unwrap_err().to_string();
-    says(&error, &["plan.toml", "`picky`", "not of `shop`"]);
+    says(&error, &["plan.toml", "`picky`", "not `shop`"]);
     // The works of `picky` have become numbers; this one was a list of them.
     let mut old = saved();
     old.plan.work = vec![1_234].into();
@@ -146,6 +146,6 @@ fn a_saved_plan_of_another_system_or_of_another_version_of_its_work() {
 fn a_saved_plan_of_another_format() {
     let text = saved().to_toml();
     assert_eq!(SavedPlan::from_toml("plan.toml", &text).unwrap(), saved());
-    let error = SavedPlan::from_toml("plan.toml", &text.replace("format = 2", "format = 1"));
-    says(&error.unwrap_err().to_string(), &["plan.toml", "format 1", "format 2", "sweep again"]);
+    let error = SavedPlan::from_toml("plan.toml", &text.replace("format = 2", "format = 3"));
+    says(&error.unwrap_err().to_string(), &["plan.toml", "format 3", "reads formats 1 to 2"]);
 }
