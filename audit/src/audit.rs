@@ -22,7 +22,7 @@ use crate::order::Waits;
 use crate::repeats::Repeats;
 use crate::report::{Report, Step};
 use crate::resource::Resources;
-use crate::rules::RuleResult;
+use crate::rules::{Gap, RuleResult};
 use crate::source::Source;
 
 /// Checks the events of several sources against the built-in invariants.
@@ -208,8 +208,15 @@ impl<S: Source> Audit<S> {
         self.resources.close(rest, &mut self.findings);
         let exceeds_window = self.operations.exceeds_window();
         self.operations.close(rest, &mut self.findings);
-        let rule =
-            |invariant: &InvariantId| RuleResult::new(*invariant, &self.findings, exceeds_window);
+        let rule = |invariant: &InvariantId| {
+            let limit = match invariant {
+                InvariantId::AtMostOneEffect
+                | InvariantId::OneIntentPerOperation
+                | InvariantId::OneOperationPerIntent => exceeds_window.then_some(Gap::Window),
+                _ => self.resources.is_unsorted_for(*invariant).then_some(Gap::Unsorted),
+            };
+            RuleResult::new(*invariant, &self.findings, limit)
+        };
         let rules = InvariantId::ALL.iter().map(rule).collect();
         let (report, citations) = self.findings.finish();
         Conclusion { report, rules, citations }

@@ -10,7 +10,7 @@ use holdover_model::event::line::{Field, Fields, LineError, Read, Value};
 use holdover_model::event::{Event, EventKind};
 use holdover_model::intent::PayloadHash;
 
-use crate::decode::{date_ns, exact_integer, names};
+use crate::decode::{date_ns, exact_integer, may_group_thousands, names};
 use crate::logged::{FieldSet, Logged, NOT_LOGGED, is_hash, is_version};
 
 /// An event with the record of its substitutions.
@@ -145,7 +145,9 @@ fn digest(text: &str) -> PayloadHash {
 }
 
 fn integer(text: &str) -> Option<u64> {
-    text.parse().ok().or_else(|| exact_integer(text.parse().ok()?))
+    text.parse()
+        .ok()
+        .or_else(|| exact_integer(text.parse().ok()?).filter(|_| !may_group_thousands(text)))
 }
 
 /// Converts a value to the strict format, or returns `None` if it is unusable.

@@ -4,9 +4,10 @@
 //! reduced to its first and last line, and old epochs are dropped.
 
 use hashbrown::HashMap;
+use holdover_model::design::guarantee::FencedFrom;
 use holdover_model::event::line::Field;
 use holdover_model::event::{Event, EventKind};
-use holdover_model::invariant::InvariantId;
+use holdover_model::invariant::{InvariantId, Subject, Violation};
 use holdover_model::lease::{Epoch, Holder};
 use holdover_model::resource::{ResourceId, ResourceVersion};
 
@@ -14,6 +15,7 @@ use crate::case::{Case, Rest};
 use crate::findings::Findings;
 use crate::line::Line;
 use crate::order::epoch;
+use crate::report::Verdict;
 
 /// The invariants about resources.
 const ASKED: &[InvariantId] = &[
@@ -50,6 +52,8 @@ pub(crate) struct Resources {
     places: HashMap<ResourceId, usize>,
     /// The resources that have news.
     changed: Vec<usize>,
+    /// Whether a line arrived after the lines that followed it had been dropped.
+    is_unsorted: bool,
 }
 
 impl Resources {
@@ -63,6 +67,9 @@ impl Resources {
         let resource = &mut self.all[place];
         let is_late =
             resource.case.lines.last().is_some_and(|last| line.is_before(last) == Some(true));
+        if is_late && let Some(oldest) = resource.kept.checked_sub(RECENT_LINES) {
+            self.is_unsorted |= line.is_before(&resource.case.lines[oldest]) == Some(true);
+        }
         match resource.classify(line) {
             Novelty::None => return,
             Novelty::Routine if !is_late => {
@@ -77,6 +84,7 @@ impl Resources {
                 }
             }
             _ => {
+                resource.doubt_file_order(line, findings);
                 if !std::mem::replace(&mut resource.has_news, true) {
                     self.changed.push(place);
                 }
@@ -91,6 +99,11 @@ impl Resources {
             resource.close(rest, findings);
             resource.evict();
         }
+    }
+
+    /// Returns whether lines came too far out of order for the invariant to be checked.
+    pub(crate) fn is_unsorted_for(&self, invariant: InvariantId) -> bool {
+        self.is_unsorted && ASKED.contains(&invariant)
     }
 
     /// Checks the resources with news. This is batched, because a takeover has several lines.
@@ -154,6 +167,52 @@ impl Resource {
             }
         }
         Novelty::New
+    }
+
+    /// Reports a write that only its position in the file puts before its successor's write, while
+    /// versions or timestamps put it after. A table exported in key order has such rows.
+    fn doubt_file_order(&self, line: &Line, findings: &mut Findings) {
+        let Event::EffectCommitted { receipt: new, .. } = &line.event else { return };
+        if line.order.get().or(line.number.get()).is_some()
+            || findings.claims.guarantee.fenced_from == FencedFrom::Never
+        {
+            return;
+        }
+        let earlier = self
+            .case
+            .lines
+            .iter()
+            .rev()
+            .take_while(|other| other.event.kind() != EventKind::ResourceRecreated);
+        for other in earlier.filter(|other| other.is_before(line) == Some(true)) {
+            let Event::EffectCommitted { receipt: old, .. } = &other.event else { continue };
+            let has_counter = |line: &Line| {
+                line.has(Field::VersionAfter) && line.logged.original(Field::VersionAfter).is_none()
+            };
+            let seems_later = if has_counter(other) && has_counter(line) {
+                old.version_after > new.version_after
+            } else {
+                line.at_ns.get().is_some() && other.at_ns.get() > line.at_ns.get()
+            };
+            let invariant = InvariantId::NoStaleEffect;
+            if old.holder.epoch < new.holder.epoch
+                && seems_later
+                && findings.count(invariant, false)
+            {
+                let explanation = format!(
+                    "{} changed {} under {}, after the holder of {} had written: its version or time is later, but its line is earlier",
+                    old.operation_id, old.resource, old.holder, new.holder.epoch
+                );
+                let subject =
+                    Subject { resource: Some(old.resource.clone()), ..Subject::default() };
+                let verdict = Verdict::Undetermined { unordered: Some((line.place, other.place)) };
+                return findings.add(
+                    Violation { invariant, explanation, subject },
+                    verdict,
+                    &[line.clone(), other.clone()],
+                );
+            }
+        }
     }
 
     fn close(&mut self, rest: Rest, findings: &mut Findings) {

@@ -53,6 +53,8 @@ pub enum Gap {
     UnreadInput,
     /// The logs have more operations than the audit remembers at once.
     Window,
+    /// Lines came so far out of order that their neighbours were no longer stored.
+    Unsorted,
 }
 
 /// The number of finished operations that later lines are compared with. Four times as many do
@@ -68,6 +70,7 @@ impl fmt::Display for Gap {
             Self::NotClaimed => f.write_str("the design does not claim it"),
             Self::NotAtRest => f.write_str("needs --at-rest"),
             Self::UnreadInput => f.write_str("some input was not read"),
+            Self::Unsorted => f.write_str("the lines are too far out of order; sort them"),
             Self::Window => {
                 write!(f, "operations more than {OPERATION_WINDOW} apart were not compared")
             }
@@ -94,17 +97,14 @@ impl RuleResult {
         }
     }
 
-    pub(crate) fn new(invariant: InvariantId, findings: &Findings, exceeds_window: bool) -> Self {
-        use InvariantId::{
-            AtMostOneEffect, EveryOperationSettles, OneIntentPerOperation, OneOperationPerIntent,
-        };
+    pub(crate) fn new(invariant: InvariantId, findings: &Findings, limit: Option<Gap>) -> Self {
         let Findings { claims, report, inventory, .. } = findings;
         let violations = report.broken.get(&invariant).copied().unwrap_or(0);
         let mut result = Self { invariant, violations, could_fail: false, gaps: Vec::new() };
         if !needs::is_claimed(invariant, claims.guarantee) {
             return Self { gaps: vec![Gap::NotClaimed], ..result };
         }
-        if invariant == EveryOperationSettles && !claims.is_at_rest {
+        if invariant == InvariantId::EveryOperationSettles && !claims.is_at_rest {
             return Self { gaps: vec![Gap::NotAtRest], ..result };
         }
         let triggers = needs::to_fail(invariant);
@@ -129,11 +129,7 @@ impl RuleResult {
                 result.gaps.push(gap);
             }
         }
-        if exceeds_window
-            && matches!(invariant, AtMostOneEffect | OneIntentPerOperation | OneOperationPerIntent)
-        {
-            result.gaps.push(Gap::Window);
-        }
+        result.gaps.extend(limit.filter(|_| is_triggered));
         if report.counts.refused > 0 {
             result.mark_unread_input();
         }

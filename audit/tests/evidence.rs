@@ -131,3 +131,28 @@ fn numbers_order_lines_that_arrive_shuffled() {
     assert_eq!(verdict(log(7)), "no-stale-effect");
     assert_eq!(verdict(log(9)), "clean");
 }
+
+#[test]
+fn rows_in_key_order_do_not_pass_if_versions_or_times_show_a_stale_write() {
+    for stamp in ["version_after=", "committed_at=2026-09-21T14:13:0"] {
+        let log = |old: u8| {
+            effect(1, 41, &format!("{stamp}{old}")) + &effect(2, 42, &format!("{stamp}4"))
+        };
+        assert_eq!(verdict(log(5)), "undetermined", "{stamp}");
+        assert_eq!(verdict(log(3)), "clean", "{stamp}");
+    }
+}
+
+#[test]
+fn a_line_far_out_of_order_is_disclosed() {
+    for (late, is_unsorted) in [(1, true), (98, false)] {
+        let orders = (1..100).filter(|order| *order != late).chain([late]);
+        let log: Vec<_> =
+            orders.map(|order| effect(order, order, &format!("order={order}"))).collect();
+        let rules = audit(log.concat(), Mapping::default()).0.rules;
+        assert_eq!(
+            rules[InvariantId::NoStaleEffect as usize].gaps.contains(&Gap::Unsorted),
+            is_unsorted
+        );
+    }
+}

@@ -155,6 +155,8 @@ fn an_unread_receipt_prevents_a_pass() {
         r#"{"log":"{\"event\":\"effect-committed\",\"oper\n"}"#,
         r#"{"host":"store","#,
         "{$FIELDS}",
+        "event=write_ok job=7 fencing_token=41",
+        "operation_id;resource;worker;epoch\nop-9;r;w;1.000",
         r#"{"event":"write_ok",$FIELDS}"#,
         r#"{"event":"effect-committed","operation_id":"op-9","resource":"r","worker":"w","epoch":41.5}"#,
         r#"{"event":"effect-committed","operation_id":"op-9","resource":"r","worker":"w","epoch":1.8e18}"#,

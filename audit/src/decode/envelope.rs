@@ -150,8 +150,10 @@ impl Unwrapper<'_> {
             }
         }
         // The fields of a container were already classified with the record that owns them.
-        let is_owned =
-            context.is_attribute && context.envelope.is_some_and(|outer| outer.owns(members));
+        let is_owned = context.is_attribute
+            && context
+                .envelope
+                .is_some_and(|outer| outer.owns(members) || outer.class() == Class::Unnamed);
         if is_unnamed && !is_owned && found != Found::Receipt {
             (self.emit)(Decoded::Record(&record));
             return Found::Receipt;

@@ -46,7 +46,7 @@ mod time;
 pub use decoder::Decoder;
 pub use envelope::Decoded;
 pub use mapping::{Mapping, MappingError};
-pub(crate) use node::exact_integer;
+pub(crate) use node::{exact_integer, may_group_thousands};
 pub use problem::{LINE_BYTES_MAX, Problem};
 pub use record::Record;
 pub use survey::Survey;

@@ -26,6 +26,8 @@ pub(super) enum Role {
     Host(u8),
     /// A key that is only found in the result of a log query.
     Export,
+    /// An unmapped fencing token, which suggests a receipt.
+    Token,
     Other,
 }
 
@@ -44,6 +46,7 @@ const ROLES: &[(Role, &str)] = &[
     (Role::Host(0), "serviceinstanceid"),
     (Role::Host(1), "k8spodname podname instanceid logstreamname logstream"),
     (Role::Host(2), "hostname"),
+    (Role::Token, "fencingtoken fencetoken leaseepoch"),
     (Role::Export, "insertid logname ingestiontime ptr cursor"),
 ];
 

@@ -46,7 +46,9 @@ impl<'a> Node<'a> {
         }
         // Data frames write an integer column with empty cells as floats.
         let integer = text.split_once('.').filter(|(whole, fraction)| {
-            whole.parse::<u64>().is_ok() && fraction.bytes().all(|digit| digit == b'0')
+            whole.parse::<u64>().is_ok()
+                && !may_group_thousands(text)
+                && fraction.bytes().all(|digit| digit == b'0')
         });
         Self::Text(integer.map_or(text, |(whole, _)| whole).into())
     }
@@ -107,6 +109,11 @@ impl<'a> Node<'a> {
         };
         Self::Object(items.into_iter().filter_map(member).collect())
     }
+}
+
+/// Returns whether the point in a number such as `1.000` may be a thousands separator.
+pub(crate) fn may_group_thousands(number: &str) -> bool {
+    number.strip_suffix(".000").is_some_and(|whole| whole.len() <= 3)
 }
 
 /// Returns the integer that `number` equals, unless rounding may have changed it.

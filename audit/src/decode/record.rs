@@ -261,10 +261,16 @@ impl<'a> Record<'a> {
             return Class::BuiltIn(kind);
         }
         // Loggers repeat bound context on prose messages, so those need more to count as receipts.
-        let has_receipt_fields = self.has(OperationId)
-            && (self.has(Epoch) || self.has(IntentHash))
-            && has_at_least(3)
-            && (!is_prose || self.has(VersionAfter));
+        let is_token = |member: &Member<'_>| member.role == Role::Token;
+        let has_token = self.root.len() >= 3
+            && self
+                .members()
+                .any(|member| is_token(member) || member.value.members().iter().any(is_token));
+        let has_identity = || {
+            self.has(OperationId) && (self.has(Epoch) || self.has(IntentHash)) && has_at_least(3)
+        };
+        let has_receipt_fields =
+            (has_token || has_identity()) && (!is_prose || self.has(VersionAfter));
         let is_misspelt = || {
             (self.has_event_key && !is_prose || has_at_least(2))
                 && self.name.and_then(names::misspelt_event).is_some_and(fits)

@@ -65,8 +65,9 @@ impl<'a> Reader<'a> {
         if there.count_ones() as usize == all.len() {
             return Ok(());
         }
-        for (place, (field, value)) in all.iter().enumerate() {
-            if all[..place].iter().any(|(name, other)| name == field && other != value) {
+        let mut first = [None; Field::ALL.len()];
+        for (field, value) in all {
+            if *first[*field as usize].get_or_insert(value) != value {
                 return Err(LineError::Twice { event: self.event, field: *field });
             }
         }
