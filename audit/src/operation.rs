@@ -58,11 +58,9 @@ struct Operation {
 }
 
 impl Operation {
-    /// Resets the operation and keeps its memory.
+    /// Resets the slot for another operation.
     fn clear(&mut self) {
-        let Self { case, mut brief, .. } = std::mem::take(self);
-        brief.clear();
-        *self = Self { case: case.emptied(), brief, ..Self::default() };
+        *self = Self { case: std::mem::take(&mut self.case).emptied(), ..Self::default() };
     }
 
     /// Returns the case, with all lines rebuilt.
@@ -75,8 +73,11 @@ impl Operation {
     /// Adds a line and returns the number of lines.
     fn push(&mut self, line: &Line, is_plain: bool) -> usize {
         if is_plain && self.case.lines.is_empty() {
-            let is_full = self.brief.len() == self.brief.capacity();
-            self.brief.reserve_exact(if is_full { 4 } else { 0 });
+            // An operation waits with three lines and finishes with five more. A small buffer for the
+            // wait saves memory and cache misses.
+            if self.brief.len() == self.brief.capacity() {
+                self.brief.reserve_exact(if self.brief.is_empty() { 3 } else { 5 });
+            }
             self.brief.push(line.with(Brief::of(&line.event)));
             return self.brief.len();
         }

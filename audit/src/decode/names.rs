@@ -65,9 +65,12 @@ pub(crate) fn same(one: &str, other: &str) -> bool {
 }
 
 fn look_up<T: Copy>(table: &HashMap<Vec<u8>, T>, name: &str) -> Option<T> {
+    if name.len() > NAME_BYTES_MAX {
+        return None;
+    }
     let (mut key, mut length) = ([0; NAME_BYTES_MAX], 0);
     for byte in folded(name) {
-        *key.get_mut(length)? = byte;
+        key[length] = byte;
         length += 1;
     }
     table.get(&key[..length]).copied()

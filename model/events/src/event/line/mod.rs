@@ -259,7 +259,7 @@ impl Field {
 
 impl Default for Fields<'_> {
     fn default() -> Self {
-        Self::with_capacity(0)
+        Self::with_capacity(16)
     }
 }
 
@@ -269,6 +269,8 @@ impl<'a> Fields<'a> {
     }
 
     /// Adds a field.
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "an audit calls this for every field of every line")]
     pub fn set(&mut self, field: Field, value: impl Into<Value<'a>>) {
         if self.there & field.bit() == 0 {
             self.there |= field.bit();

@@ -389,7 +389,7 @@ impl<'a> Reader<'a> {
 
 fn name<T: for<'a> From<&'a str>>(value: &Value<'_>) -> Option<T> {
     match value {
-        Value::Text(text) if !text.trim().is_empty() => Some(T::from(text)),
+        Value::Text(text) if !text.chars().all(char::is_whitespace) => Some(T::from(text)),
         Value::Number(number) => Some(T::from(&number.to_string())),
         _ => None,
     }
