@@ -29,11 +29,11 @@ fn a_replay_is_written_as_a_page_for_perfetto_and_as_data() {
     let found = trace.found.as_ref().unwrap();
     assert_eq!(found.rule, "no-stale-effect");
     let kinds = found.rests_on.iter().map(|place| trace.events[*place].kind.as_str());
-    assert_eq!(kinds.collect::<Vec<_>>(), ["lease-granted", "lease-ended", "effect-committed"]);
+    assert_eq!(kinds.collect::<Vec<_>>(), ["lease-ended", "effect-committed"]);
     assert!(trace.messages.iter().all(|message| message.fate != Fate::Lost));
     let claims = trace.messages.iter().filter(|message| message.label == "claim");
     assert!(claims.clone().count() > 1, "the worker asks the frozen ledger again");
-    let operation = &trace.events[found.rests_on[2]].operations[0];
+    let operation = &trace.events[found.rests_on[1]].operations[0];
     assert!(claims.clone().all(|claim| claim.operations.contains(operation)));
 
     let page = read(folder.path(), "run.html");
