@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 static IS_ACTIVE: AtomicBool = AtomicBool::new(false);
 
 /// Whether libc is interposed in this process.
-pub(super) fn is_active() -> bool {
+pub fn is_active() -> bool {
     IS_ACTIVE.load(Ordering::Relaxed)
 }
 

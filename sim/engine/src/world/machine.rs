@@ -34,6 +34,7 @@ use super::{context, interposer, nanoseconds};
 #[doc(hidden)]
 pub use super::{
     context::{natively, on_host_flag},
+    interposer::is_active as is_interposed,
     listener::is_logging,
     orphans::orphan_waker,
 };

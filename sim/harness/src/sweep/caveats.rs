@@ -1,5 +1,7 @@
 //! Limits of the simulation that a verdict has to disclose.
 
+use std::time::Duration;
+
 use super::Outcome;
 use crate::world::machine;
 
@@ -7,6 +9,13 @@ impl Outcome {
     /// The limits that may have hidden a bug from this sweep or caused a failure. Reports print them with the verdict.
     pub fn caveats(&self) -> Vec<String> {
         let mut caveats = process_caveats();
+        if self.found_nothing() && machine::is_interposed() {
+            caveats.push(format!(
+                "random faults lasted at most {:?}. They do not adapt to tokio's or std's timers, so raise \
+                 `profile.fault_us_max` if a lease or timeout is longer.",
+                Duration::from_micros(self.sweep.profile.fault_us_max)
+            ));
+        }
         if !self.divergences.is_empty() {
             caveats.push(
                 "runs of one seed differ if a static carries state between them, such as a counter or \
