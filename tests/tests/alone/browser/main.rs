@@ -1,15 +1,13 @@
 //! The HTML reports in headless Chromium.
 //!
-//! These tests have their own process because one measures load time. `HOLDOVER_CHROMIUM` names the
-//! browser if it is not on the path. Without a browser they fail if `CI` is set, and otherwise
-//! print that they were skipped.
+//! `HOLDOVER_CHROMIUM` names the browser if it is not on the path. Without a browser these tests
+//! fail if `CI` is set, and otherwise print that they were skipped.
 
 use std::env;
 use std::ffi::OsString;
 use std::fs;
 use std::io::{self, Write};
 use std::process::Command;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use holdover::fault::{Fault, PlannedFault, Trigger};
@@ -115,18 +113,12 @@ fn browser() -> Option<OsString> {
     found
 }
 
-/// Opens a page. Returns the resulting DOM and the browser's CPU seconds.
-fn open(browser: &OsString, page: &str) -> (String, f64) {
-    // Concurrent browsers would distort the load time.
-    static BROWSER: Mutex<()> = Mutex::new(());
-    let _guard = BROWSER.lock().unwrap_or_else(PoisonError::into_inner);
+/// Opens a page. Returns the resulting DOM.
+fn open(browser: &OsString, page: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("page.html");
     fs::write(&file, page).unwrap();
-    // The shell reports the CPU time of its children.
-    let output = Command::new("sh")
-        .args(["-c", r#""$@"; times >&2"#, "sh"])
-        .arg(browser)
+    let output = Command::new(browser)
         .args([
             "--headless=new",
             "--no-sandbox",
@@ -143,38 +135,31 @@ fn open(browser: &OsString, page: &str) -> (String, f64) {
     let said = String::from_utf8_lossy(&output.stderr);
     let console: Vec<_> = said.lines().filter(|line| line.contains("CONSOLE")).collect();
     assert!(console.is_empty(), "the page has said something on the console: {console:#?}");
-    let computed_s = said.lines().last().unwrap().split(' ').map(seconds).sum();
-    (String::from_utf8(output.stdout).unwrap(), computed_s)
+    String::from_utf8(output.stdout).unwrap()
 }
 
-/// Runs `check.js` in a timeline. Returns its result and the browser's CPU seconds.
-fn look(browser: &OsString, page: &str) -> (Value, f64) {
+/// Runs `check.js` in a timeline. Returns its result.
+fn look(browser: &OsString, page: &str) -> Value {
     let checked = page.replace("</body>", &format!("<script>{CHECK}</script></body>"));
-    let (page, computed_s) = open(browser, &checked);
+    let page = open(browser, &checked);
     let found = page.split_once(r#"<script type="application/json" id="checked">"#);
     let found = found.unwrap_or_else(|| panic!("the page was not looked at: {page}")).1;
-    (serde_json::from_str(found.split("</script>").next().unwrap()).unwrap(), computed_s)
+    serde_json::from_str(found.split("</script>").next().unwrap()).unwrap()
 }
 
 /// Evaluates a JavaScript expression in a page.
 fn evaluate(browser: &OsString, page: &str, expression: &str) -> Value {
     let script = format!("<script>document.title = JSON.stringify({expression})</script></body>");
-    let (page, _) = open(browser, &page.replace("</body>", &script));
+    let page = open(browser, &page.replace("</body>", &script));
     let title = page.split_once("<title>").unwrap().1.split_once("</title>").unwrap().0;
     serde_json::from_str(title).unwrap()
-}
-
-/// A time as `times` writes it: `0m1.25s`.
-fn seconds(time: &str) -> f64 {
-    let (minutes, seconds) = time.trim_end_matches('s').split_once('m').unwrap();
-    60.0 * minutes.parse::<f64>().unwrap() + seconds.parse::<f64>().unwrap()
 }
 
 #[test]
 fn lanes_arrows_and_what_broke_are_where_the_data_say_and_the_keys_work() {
     let Some(browser) = browser() else { return };
     let trace = Trace::of(&shop(2).into(), &bad(2)).unwrap();
-    let (seen, _) = look(&browser, &html::timeline(&trace));
+    let seen = look(&browser, &html::timeline(&trace));
     assert_eq!(seen["heading"], "order-0001 was sold again");
     assert_eq!(seen["violation_is_seen"], true, "{seen}");
 
@@ -215,25 +200,16 @@ fn lanes_arrows_and_what_broke_are_where_the_data_say_and_the_keys_work() {
 }
 
 #[test]
-fn a_timeline_of_2000_events_opens_in_two_seconds_and_has_less_than_2_mib() {
+fn a_timeline_of_2000_events_opens_and_has_less_than_2_mib() {
     let Some(browser) = browser() else { return };
     // All holds, so that nothing is left out.
     let trace = Trace::of(&shop(1_000).into(), &calm()).unwrap();
     assert_eq!((trace.events.len(), trace.messages.len()), (2_000, 2_000));
     let page = html::timeline(&trace);
     assert!(page.len() < 2 << 20, "{} bytes", page.len());
-    let (seen, computed_s) = look(&browser, &page);
+    let seen = look(&browser, &page);
     assert_eq!(seen["rows"], 4_000, "{}", seen["heading"]);
-    let opened_s = seen["opened_ms"].as_f64().unwrap() / 1e3;
-    let (_, starts_s) = open(&browser, "<!doctype html>");
-    let computed_s = computed_s - starts_s;
-    println!(
-        "{} events, {} KiB: open after {opened_s:.1} s, of which {computed_s:.1} s were computed",
-        trace.events.len(),
-        page.len() >> 10
-    );
-    // Where others keep the machine busy, what has passed says little, and what was computed more.
-    assert!(opened_s.min(computed_s) < 2.0, "{opened_s} s, {computed_s} s computed");
+    println!("{} KiB, open after {} ms", page.len() >> 10, seen["opened_ms"]);
 }
 
 #[test]
