@@ -113,7 +113,7 @@ impl Source for Log {
                 Ok(Piece::Line(line)) => decoder.push_line(line, |decoded| sink.take(decoded)),
                 Ok(Piece::Rest(line)) => decoder.push_line(line, |decoded| match decoded {
                     Decoded::Unread(line, Problem::NoJson(_)) if line == sink.lines => {
-                        sink.report(line, Problem::Cut)
+                        sink.report(line, Problem::Cut);
                     }
                     decoded => sink.take(decoded),
                 }),
@@ -153,12 +153,8 @@ impl Log {
         let Self { current: Some(file), sink, .. } = self else { return Next::End };
         let line = file.text.line();
         // The quick parser drops unknown keys, which may be built-in fields in another spelling.
-        let keys = line
-            .iter()
-            .zip(&line[1..])
-            .map(|(quote, colon)| u32::from((*quote == b'"') & (*colon == b':')));
-        let key_count = keys.fold(0, u32::wrapping_add) as usize;
-        if let Some(fields) = std::str::from_utf8(line).ok().and_then(Fields::quick)
+        if let Some((fields, key_count)) =
+            std::str::from_utf8(line).ok().and_then(Fields::quick_counted)
             && fields.iter().count() == key_count
             && fields.get(Field::Event).is_some()
         {

@@ -22,6 +22,12 @@ impl<'a> Fields<'a> {
     /// assert_eq!(Fields::quick(r#"{"event":["dispatched"]}"#), None);
     /// ```
     pub fn quick(text: &'a str) -> Option<Self> {
+        Self::quick_counted(text).map(|(fields, _)| fields)
+    }
+
+    /// Like [`quick`](Self::quick), and also counts the object's members, including dropped ones.
+    #[doc(hidden)]
+    pub fn quick_counted(text: &'a str) -> Option<(Self, usize)> {
         // The scan has no early exit, so that it vectorises.
         let note = |(lowest, escapes): (u8, u8), byte: u8| {
             (lowest.min(byte), escapes | u8::from(byte == b'\\'))
@@ -33,7 +39,9 @@ impl<'a> Fields<'a> {
         let mut fields = Self::with_capacity(16);
         let bytes = text.as_bytes();
         let mut at = after(bytes, 0, b'{')?;
+        let mut members = 0;
         loop {
+            members += 1;
             let begin = after(bytes, at, b'"')?;
             let end = quote(bytes, begin)?;
             let field = Field::of(&bytes[begin..end]);
@@ -53,7 +61,7 @@ impl<'a> Fields<'a> {
             }
             let Some(next) = after(bytes, at, b',') else {
                 let end = after(bytes, at, b'}')?;
-                return bytes[end..].iter().all(|byte| *byte == b' ').then_some(fields);
+                return bytes[end..].iter().all(|byte| *byte == b' ').then_some((fields, members));
             };
             at = next;
         }
