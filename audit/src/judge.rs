@@ -125,6 +125,9 @@ pub(crate) fn unsettled(lines: &[Line], claims: Claims) -> Option<Violation> {
     monitor.finish().err().map(|violation| *violation)
 }
 
+/// The violating line, the explanation, whether it is certain, and the missing line if any.
+type Signature<'a> = ((usize, u64), &'a str, bool, Option<(EventKind, bool)>);
+
 impl Judged {
     pub(crate) fn invariant(&self) -> InvariantId {
         self.violation.invariant
@@ -140,7 +143,7 @@ impl Judged {
     }
 
     /// Returns everything that a subset of the lines has to reproduce.
-    fn signature(&self, lines: &[Line]) -> ((usize, u64), &str, bool, Option<(EventKind, bool)>) {
+    fn signature(&self, lines: &[Line]) -> Signature<'_> {
         let support = self.support(lines);
         let missing = support.missing_line().map(|kind| (kind, support.covers_missing_line()));
         (lines[self.at].id(), &self.violation.explanation, self.is_certain, missing)

@@ -68,7 +68,7 @@ fn escaped(text: &str) -> String {
             .map(|code| code.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';'));
         match end.and_then(|end| end.strip_prefix('m')) {
             Some(rest) => {
-                escaped.extend(["\u{1b}", &part[..part.len() - rest.len()], &printable(rest)])
+                escaped.extend(["\u{1b}", &part[..part.len() - rest.len()], &printable(rest)]);
             }
             None => escaped.extend([r"\u{1b}", &printable(part)]),
         }

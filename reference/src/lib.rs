@@ -11,7 +11,7 @@
 //! holdover_reference::sweep(design).seeds(0..20).assert_holds();
 //! ```
 //!
-//! * [`work`]: workloads.
+//! * [`work`]: the workloads.
 //! * [`stack`]: each role as a host.
 //! * [`situation`]: coverage goals.
 //! * [`checklist`]: the built-in acceptance rows.

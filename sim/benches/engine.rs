@@ -148,7 +148,7 @@ fn compare(workload: Workload) {
         ("holdover, plain tokio timers", |seed, workload| holdover(seed, workload, true)),
         ("turmoil, 1 ms tick", |seed, workload| turmoil(seed, workload, Duration::from_millis(1))),
         ("turmoil, 10 ms tick", |seed, workload| {
-            turmoil(seed, workload, Duration::from_millis(10))
+            turmoil(seed, workload, Duration::from_millis(10));
         }),
     ];
     let mut runs = [0_u32; 4];

@@ -174,7 +174,7 @@ impl State {
             out.line = document.first_line;
             match document.push(line) {
                 _ if document.text.len() > LINE_BYTES_MAX => {
-                    out.report(Problem::TooLong(document.text.len() as u64))
+                    out.report(Problem::TooLong(document.text.len() as u64));
                 }
                 Framed::Incomplete => self.document = Some(document),
                 Framed::ListHeader => self.is_in_list = true,

@@ -341,7 +341,7 @@ fn collect_values<'a>(prefix: &str, scope: Scope<'a>, values: &mut Vec<(String, 
     for Member { key, value, .. } in scope {
         match value.value().filter(|_| prefix.len() + key.len() <= PATH_BYTES_MAX) {
             Some(Value::Other) => {
-                collect_values(&format!("{prefix}{key}."), value.members(), values)
+                collect_values(&format!("{prefix}{key}."), value.members(), values);
             }
             Some(value) => values.push((format!("{prefix}{key}"), value)),
             None => {}

@@ -10,7 +10,7 @@ use super::{folder, holdover, is_refused, json, text};
 fn situations_are_listed() {
     let output = holdover(folder().path(), &["situations"]);
     assert_eq!(output.status.code(), Some(0));
-    assert!(text(&output.stdout).contains("stale-write-before-first-write\n    A write of"));
+    assert!(text(&output.stdout).contains("stale-write-before-first-write\n    An earlier"));
     let list = json(&holdover(folder().path(), &["situations", "--json"]));
     assert!(list.as_array().unwrap().len() >= 30);
     assert!(list[0]["name"].is_string() && list[0]["meaning"].is_string());

@@ -1,5 +1,7 @@
 //! The report of `check --replay-in-world`.
 
+#![expect(clippy::ref_option_ref, reason = "`serialize_with` borrows the field")]
+
 use std::path::{Path, PathBuf};
 
 use holdover_model::design::Design;

@@ -1,6 +1,6 @@
 //! Code written against earlier releases still compiles and works. Do not modernize it.
 //!
-//! The README example of b92b0a0 needs axum and SQLite. It is the first test in
+//! The README example of b92b0a0 needs axum and `SQLite`. It is the first test in
 //! `examples/box-office/tests/theatre.rs`.
 
 mod paths;

@@ -61,15 +61,15 @@ const THROUGH_LIBC: &[Attempt] = &[
     ("truncate", |real| c!(truncate(real.c_file.as_ptr(), 0))),
     ("setxattr", |real| c!(setxattr(real.c_file.as_ptr(), c"user.a".as_ptr(), null_mut(), 0, 0))),
     ("openat", |real| {
-        c!(openat(open(&real.directory).as_raw_fd(), c"file".as_ptr(), libc::O_TRUNC))
+        c!(openat(open(&real.directory).as_raw_fd(), c"file".as_ptr(), libc::O_TRUNC));
     }),
     ("mkdirat", |real| c!(mkdirat(open(&real.directory).as_raw_fd(), c"new".as_ptr(), 0o700))),
     ("symlinkat", |real| {
-        c!(symlinkat(c"file".as_ptr(), open(&real.directory).as_raw_fd(), c"new".as_ptr()))
+        c!(symlinkat(c"file".as_ptr(), open(&real.directory).as_raw_fd(), c"new".as_ptr()));
     }),
     ("fchdir", |real| c!(fchdir(open(&real.directory).as_raw_fd()))),
     ("mmap", |real| {
-        c!(mmap(null_mut(), 1, libc::PROT_WRITE, libc::MAP_SHARED, real.writable.as_raw_fd(), 0))
+        c!(mmap(null_mut(), 1, libc::PROT_WRITE, libc::MAP_SHARED, real.writable.as_raw_fd(), 0));
     }),
     ("SYS_utime", |real| c!(syscall(libc::SYS_utime, real.c_file.as_ptr(), 0_usize))),
 ];
@@ -78,11 +78,11 @@ const AROUND_LIBC: &[Attempt] = &[
     ("unlink", |real| _ = rustix::fs::unlink(&real.file)),
     ("unlinkat", |real| _ = rustix::fs::unlinkat(open(&real.directory), "file", AtFlags::empty())),
     ("open", |real| {
-        _ = rustix::fs::open(&real.file, OFlags::WRONLY | OFlags::TRUNC, Mode::empty())
+        _ = rustix::fs::open(&real.file, OFlags::WRONLY | OFlags::TRUNC, Mode::empty());
     }),
     ("fchmod", |real| _ = rustix::fs::fchmod(open(&real.file), Mode::RUSR)),
     ("fsetxattr", |real| {
-        _ = rustix::fs::fsetxattr(open(&real.file), "user.a", b"", XattrFlags::empty())
+        _ = rustix::fs::fsetxattr(open(&real.file), "user.a", b"", XattrFlags::empty());
     }),
     ("write", |real| _ = rustix::io::write(&real.stream, b"new")),
     // These functions are not interposed, so libc makes the system call itself.
@@ -155,7 +155,7 @@ fn has_backstop() -> bool {
     run_host(|| async {});
     if machine::lacks_backstop() {
         assert!(std::env::var_os("CI").is_none(), "CI needs Linux 5.11 or later");
-        writeln!(std::io::stderr(), "skipped: this kernel cannot trap system calls").unwrap();
+        _ = writeln!(std::io::stderr(), "skipped: this kernel cannot trap system calls");
     }
     !machine::lacks_backstop()
 }

@@ -140,7 +140,7 @@ mod tests {
                     "decision": "human_review_required",
                 }));
                 holdover_engine::emit(Event::IdentityCollision { receipt: receipt.unwrap() });
-            })
+            });
         });
         // Two invoices were paid as `payment-1`.
         let evidence = Evidence::of(&shop.sweep().run_seed(Seed(7)), "seed 7");
@@ -155,7 +155,7 @@ mod tests {
             world.client("buyer", || async {
                 let (operation_id, attempt_id) = ("payment-1".into(), AttemptId(1));
                 holdover_engine::emit(Event::OutcomeUnknown { operation_id, attempt_id });
-            })
+            });
         });
         // The buyer does not know whether `payment-1` was taken.
         let (sweep, mut all) = (shop.sweep(), Evidence::default());

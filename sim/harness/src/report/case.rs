@@ -251,7 +251,7 @@ mod tests {
     fn a_saved_plan_is_named_after_its_file() {
         let closed = crate::system("shop", |world| {
             world.client("buyer", || async {
-                holdover_engine::ensure!("open", false, "it is closed")
+                holdover_engine::ensure!("open", false, "it is closed");
             });
         });
         let shown = Shown::of_seed(&closed.sweep(), Seed(7));
@@ -271,7 +271,7 @@ mod tests {
             vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
         let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
         // A buyer comes to the till, and never pays.
-        let cases = case::of_acceptance(&acceptance.run()?, &Default::default());
+        let cases = case::of_acceptance(&acceptance.run()?, &std::collections::BTreeMap::new());
         assert_eq!((&*cases[0].name, cases[0].came.as_str()), ("payment", "failed"));
         Ok(())
     }

@@ -36,7 +36,7 @@ pub(crate) fn trace(sweep: &Sweep, shown: &Shown) -> Result<Trace, PlanError> {
     let (hosts, plan) = (sweep.hosts, shown.saved.plan.clone());
     let trace =
         Trace::prepared(&sweep.system, &shown.saved.plan, sweep.hang_after, move |world| {
-            hosts(world, &plan)
+            hosts(world, &plan);
         })?;
     Ok(Trace { explanation: of(&sweep.system, shown), ..trace })
 }

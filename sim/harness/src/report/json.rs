@@ -5,6 +5,8 @@
 #[doc(hidden)]
 pub mod aliases;
 
+#![expect(clippy::ref_option_ref, reason = "`serialize_with` borrows the field")]
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 

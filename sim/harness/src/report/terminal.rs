@@ -312,7 +312,7 @@ fn verdict(outcome: &Outcome) -> String {
 pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page) -> String {
     let Shown { saved, run, divergence } = shown;
     let mut text = story(system, shown, page);
-    text += &notes(&process_caveats());
+    text += &page.lines(&notes(&process_caveats()));
     let verdict = run.finding.as_ref().map_or("everything held", |finding| finding.class());
     let _ = writeln!(text, "digest {}\nverdict {}", hex::encode(run.digest), one_line(verdict));
     if let Some(finding) = &run.finding {
@@ -397,7 +397,7 @@ mod tests {
     fn every_verdict_has_its_caveats() {
         for result in [Ok(()), Err("sold out")] {
             let shop = crate::system("shop", move |world| {
-                world.client("buyer", move || async move { result })
+                world.client("buyer", move || async move { result });
             });
             let outcome = shop.sweep().runs(1).run();
             assert_eq!(outcome.holds(), result.is_ok());

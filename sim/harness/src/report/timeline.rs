@@ -316,7 +316,7 @@ mod tests {
     fn a_standalone_timeline_states_the_finding() -> Result<(), crate::plan::PlanError> {
         let closed = crate::system("shop", |world| {
             world.client("buyer", || async {
-                holdover_engine::ensure!("open", false, "it is closed")
+                holdover_engine::ensure!("open", false, "it is closed");
             });
         });
         let run = run(&closed.into(), &quiet(().into()))?;

@@ -176,7 +176,7 @@ mod tests {
         let theatre = crate::system("theatre", |world| {
             world.client("office", || async {
                 for seat in [3, 5, 8, 5] {
-                    holdover_engine::emit(Sold { seat })
+                    holdover_engine::emit(Sold { seat });
                 }
             });
         });

@@ -19,7 +19,7 @@ use crate::world::Record;
 ///
 /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
 /// let rules = || {
-///     let all = Invariants::claiming(Default::default());
+///     let all = Invariants::claiming(Guarantee::default());
 ///     Rules::none().with(all.only(&[InvariantId::AtMostOneEffect]))
 /// };
 /// let outcome = shop.rule(rules).sweep().runs(1).run();
@@ -205,7 +205,7 @@ mod tests {
         });
         let shop = shop.settles_within(std::time::Duration::from_secs(1));
         // The shop emits few of the events yet: it never says that a buyer has an answer.
-        let all = || Invariants::claiming(Default::default());
+        let all = || Invariants::claiming(Guarantee::default());
         let one = move || all().only(&[InvariantId::AtMostOneEffect]);
         assert!(shop.clone().rule(all).sweep().runs(1).first_failure().is_some());
         assert!(shop.rule(one).sweep().runs(1).first_failure().is_none());
@@ -216,7 +216,7 @@ mod tests {
         let shop = crate::system("shop", |world| world.client("buyer", || async {}));
         let shop = shop.settles_within(std::time::Duration::from_secs(1));
         // Two requests are expected, but none is made.
-        let two = || Invariants::claiming(Default::default()).with_requests(2);
+        let two = || Invariants::claiming(Guarantee::default()).with_requests(2);
         let failure = shop.rule(two).sweep().runs(1).first_failure().unwrap();
         assert_eq!(failure.finding.explanation(), "only 0 of 2 tasks were answered");
     }

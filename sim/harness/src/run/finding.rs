@@ -133,7 +133,7 @@ impl Finding {
 
 #[cfg(test)]
 mod tests {
-
+    use holdover_events::design::guarantee::Guarantee;
     use holdover_events::event::Event;
 
     use crate::rule::Invariants;
@@ -142,7 +142,7 @@ mod tests {
     fn a_panic_is_reported_with_its_host_and_message() {
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async {
-                let _: u32 = None.expect("no money");
+                "".parse::<u32>().expect("no money");
             });
         });
         let failure = shop.sweep().first_failure().unwrap();
@@ -161,10 +161,10 @@ mod tests {
                     operation_id,
                     intent_hash,
                 });
-            })
+            });
         });
         // The buyer pays with an approval that was never granted.
-        let shop = shop.rule(|| Invariants::claiming(Default::default()));
+        let shop = shop.rule(|| Invariants::claiming(Guarantee::default()));
         let finding = shop.sweep().first_failure().unwrap().finding;
         assert_eq!(finding.class(), "approval-bound");
         assert_eq!(finding.subject().unwrap().operations[0].as_str(), "payment-1");

@@ -153,7 +153,7 @@ mod tests {
         let reached = |sales: usize| {
             let shop = crate::system("shop", move |world| {
                 world.client("buyer", move || async move {
-                    (0..sales).for_each(|_| holdover_engine::emit(Sold))
+                    (0..sales).for_each(|_| holdover_engine::emit(Sold));
                 });
             });
             run(&shop.into(), &quiet(().into()))

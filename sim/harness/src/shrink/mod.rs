@@ -203,7 +203,7 @@ mod tests {
     fn shrinking_stops_at_the_run_limit() {
         let sweep = crate::system("shop", |world| {
             world.client("buyer", || async {
-                holdover_engine::ensure!("cheap", false, "it costs 3")
+                holdover_engine::ensure!("cheap", false, "it costs 3");
             });
         })
         .sweep();
@@ -216,7 +216,7 @@ mod tests {
     fn shrinking_stops_at_the_time_limit() {
         let sweep = crate::system("shop", |world| {
             world.client("buyer", || async {
-                holdover_engine::ensure!("cheap", false, "it costs 3")
+                holdover_engine::ensure!("cheap", false, "it costs 3");
             });
         })
         .sweep();
@@ -232,7 +232,7 @@ mod tests {
     fn the_number_of_faults_never_grows() {
         let sweep = crate::system("shop", |world| {
             world.client("buyer", || async {
-                holdover_engine::ensure!("cheap", false, "it costs 3")
+                holdover_engine::ensure!("cheap", false, "it costs 3");
             });
         })
         .sweep();

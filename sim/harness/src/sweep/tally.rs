@@ -58,7 +58,7 @@ mod tests {
     #[test]
     fn runs_are_counted_from_the_first_seed() {
         let shop = crate::system("shop", |world| {
-            world.client("buyer", || async { holdover_engine::emit(5) })
+            world.client("buyer", || async { holdover_engine::emit(5) });
         });
         let shop = shop.situation(Situation::on::<i32>("pays", "A buyer pays."));
         let outcome = shop.sweep().seeds(3..8).run();

@@ -155,7 +155,7 @@ mod tests {
         let world_with = |is_locked: bool| {
             move |world: &mut crate::world::World| {
                 world.client("thief", move || async move {
-                    holdover_engine::ensure!("safe", is_locked, "")
+                    holdover_engine::ensure!("safe", is_locked, "");
                 });
             }
         };

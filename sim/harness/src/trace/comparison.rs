@@ -90,7 +90,7 @@ mod tests {
         let run = |sounds: &'static [&'static str]| {
             let house = crate::system("house", move |world| {
                 world.client("bell", move || async move {
-                    sounds.iter().for_each(|one| holdover_engine::emit(*one))
+                    sounds.iter().copied().for_each(holdover_engine::emit);
                 });
             });
             Trace::of(&house.into(), &crate::search::quiet(().into())).unwrap()

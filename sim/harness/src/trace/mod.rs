@@ -203,9 +203,9 @@ mod tests {
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async {
                 for cents in [300, 100, 300] {
-                    holdover_engine::emit(cents)
+                    holdover_engine::emit(cents);
                 }
-            })
+            });
         });
         let once = || {
             Rule::new("once", "No buyer pays twice.", Vec::new()).on(

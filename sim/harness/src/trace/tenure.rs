@@ -121,7 +121,7 @@ mod tests {
                     admits,
                     epoch: Epoch(3),
                 });
-            })
+            });
         });
         let plan = crate::search::quiet(().into());
         let tenure = &Trace::of(&shop.into(), &plan)?.tenures[0];

@@ -108,7 +108,7 @@ fn browser() -> Option<OsString> {
         assert!(env::var_os("CI").is_none(), "{problem}");
         // Unlike `eprintln!`, this is not captured by the test runner.
         let test = std::thread::current();
-        writeln!(io::stderr(), "SKIPPED {}: {problem}", test.name().unwrap_or_default()).unwrap();
+        _ = writeln!(io::stderr(), "SKIPPED {}: {problem}", test.name().unwrap_or_default());
     }
     found
 }

@@ -97,7 +97,7 @@ impl Restorer<'_> {
                 (Some(stored), Some(logged))
                     if stored != logged && !matches!(json!(logged), Value::Number(_)) =>
                 {
-                    *value = json!(logged)
+                    *value = json!(logged);
                 }
                 _ => {}
             }

@@ -43,7 +43,7 @@ fn held_datagrams_arrive_on_release() {
     async fn shop() {
         let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
         while socket.recv_from(&mut [0; 8]).await.is_ok() {
-            emit("ordered")
+            emit("ordered");
         }
     }
     let mut world = empty_world();

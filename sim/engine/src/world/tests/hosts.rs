@@ -10,7 +10,7 @@ fn datagrams_beyond_the_capacity_are_dropped() {
         let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
         sleep(Duration::from_secs(1)).await;
         while socket.recv_from(&mut [0; 8]).await.is_ok() {
-            emit("ding")
+            emit("ding");
         }
     });
     world.client("ringer", || async {
@@ -69,7 +69,7 @@ fn the_monotonic_clock_follows_sleeps() {
     world.client("ringer", || async {
         let before = machine::monotonic().unwrap();
         sleep(Duration::from_secs(2)).await;
-        assert_eq!(machine::monotonic().unwrap() - before, Duration::from_secs(2));
+        assert_eq!(machine::monotonic().unwrap(), before + Duration::from_secs(2));
     });
     assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
     assert_eq!(machine::monotonic(), None);
@@ -91,7 +91,7 @@ fn standing_still_advances_the_clock_at_once() {
     world.client("ringer", || async {
         let before = machine::monotonic().unwrap();
         assert!(machine::stand_still(Duration::from_secs(2)));
-        assert_eq!(machine::monotonic().unwrap() - before, Duration::from_secs(2));
+        assert_eq!(machine::monotonic().unwrap(), before + Duration::from_secs(2));
     });
     assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
     assert!(!machine::stand_still(Duration::from_secs(2)));

@@ -3,8 +3,6 @@
 //! The report structs are exhaustive, so the earlier keys cannot be fields of their own. All but
 //! [`plan`] are for use with `#[serde(flatten)]`.
 
-#![expect(clippy::missing_errors_doc, reason = "these only pass on the serializer's errors")]
-
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
