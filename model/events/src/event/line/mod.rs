@@ -276,7 +276,8 @@ impl<'a> Fields<'a> {
             self.there |= field.bit();
             self.places[field as usize] = u8::try_from(self.all.len()).unwrap_or(u8::MAX);
         }
-        self.all.push((field, value.into()));
+        // Built in place: `push` copies the entry from the stack, which stalls on store forwarding.
+        self.all.extend(std::iter::once(value).map(|value| (field, value.into())));
     }
 
     /// Returns the first value of a field.
