@@ -2,10 +2,10 @@
 //!
 //! Released keys are never removed. A renamed key appears under both names.
 
+#![expect(clippy::ref_option_ref, reason = "`serialize_with` borrows the field")]
+
 #[doc(hidden)]
 pub mod aliases;
-
-#![expect(clippy::ref_option_ref, reason = "`serialize_with` borrows the field")]
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
