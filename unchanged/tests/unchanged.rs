@@ -160,7 +160,7 @@ fn what_would_stop_the_whole_host_is_refused_by_name() {
     }));
     let finding = run_quietly(&careless).finding.expect("nothing will ever come");
     assert_eq!(finding.class(), "all-is-simulated");
-    assert!(finding.explanation().contains("a `recv` that waits"), "{finding:?}");
+    assert!(finding.explanation().contains("a blocking `recv`"), "{finding:?}");
 }
 
 /// With sockets of `std` that were told not to, and again to.
@@ -177,5 +177,5 @@ fn whoever_does_not_want_to_wait_does_not() {
         });
     }));
     let finding = run_quietly(&impatient).finding.expect("nobody will ever come");
-    assert!(finding.explanation().contains("`accept` that waits"), "{finding:?}");
+    assert!(finding.explanation().contains("a blocking `accept`"), "{finding:?}");
 }

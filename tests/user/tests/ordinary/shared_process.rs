@@ -103,5 +103,7 @@ fn an_unbiased_select_needs_tokio_unstable() {
 /// This takes the watchdog's default 30 seconds, because the fault-free run precedes `hang_after`.
 #[test]
 fn a_hang_in_the_fault_free_run() {
-    reports(false, "FAILED hang", || must_hold(service("deadlock", || async { std::thread::park() })));
+    reports(false, "FAILED hang", || {
+        must_hold(service("deadlock", || async { std::thread::park() }))
+    });
 }
