@@ -211,10 +211,12 @@ impl<S: Clone> Threads<S> {
         self.all.iter().filter_map(deadline).filter(|until_ns| *until_ns > monotonic_ns).min()
     }
 
-    /// The addresses at which threads are waiting to be woken.
-    pub(crate) fn awaited_addresses(&self) -> impl Iterator<Item = usize> {
+    /// The threads that are waiting to be woken, each with its address.
+    pub(crate) fn sleepers(&self) -> impl Iterator<Item = (Name, usize)> {
         self.all.iter().filter_map(|thread| match thread.state {
-            State::Waits { awaits: Awaits::Wake { address, .. }, .. } => Some(address),
+            State::Waits { awaits: Awaits::Wake { address, .. }, .. } => {
+                Some((thread.name, address))
+            }
             _ => None,
         })
     }

@@ -5,13 +5,14 @@ use std::sync::{OnceLock, PoisonError, RwLock};
 
 use super::caller::caller;
 use super::context::natively;
+use crate::kernel::threads::Name;
 
 /// Where abandoned threads were waiting. Their memory is never freed, so the addresses are not reused.
 static ADDRESSES: RwLock<BTreeSet<usize>> = RwLock::new(BTreeSet::new());
 static FIRST_WAKER: OnceLock<String> = OnceLock::new();
 
-pub(super) fn abandon(addresses: impl Iterator<Item = usize>) {
-    for address in addresses {
+pub(super) fn abandon(sleepers: impl Iterator<Item = (Name, usize)>) {
+    for (_, address) in sleepers {
         natively(|| ADDRESSES.write().unwrap_or_else(PoisonError::into_inner).insert(address));
     }
 }

@@ -99,8 +99,12 @@ pub(super) fn end(core: &Rc<RefCell<Core>>, host: usize) {
             give_turn(core, host, name, &*seat);
             let turns = turns.entry(name).or_insert(0);
             *turns += 1;
-            if *turns >= LAST_TURNS && core.borrow_mut().hosts[host].threads.end(name) {
-                seat.leave_behind();
+            if *turns >= LAST_TURNS {
+                let threads = &mut core.borrow_mut().hosts[host].threads;
+                orphans::abandon(threads.sleepers().filter(|(sleeper, _)| *sleeper == name));
+                if threads.end(name) {
+                    seat.leave_behind();
+                }
             }
             continue;
         }
@@ -111,7 +115,7 @@ pub(super) fn end(core: &Rc<RefCell<Core>>, host: usize) {
     let host = &mut core.borrow_mut().hosts[host];
     host.stands_until_ns = 0;
     host.polling = ClockPolling::default();
-    orphans::abandon(host.threads.awaited_addresses());
+    orphans::abandon(host.threads.sleepers());
     std::mem::take(&mut host.threads).seats().for_each(|seat| seat.leave_behind());
 }
 

@@ -100,6 +100,7 @@ const RUNS: &str = "HOLDOVER_TEST_SERVICE_RUNS";
 fn equal_seeds_are_equal_runs_in_every_process() {
     if let Some(runs) = env::var(RUNS).ok().and_then(|runs| runs.parse().ok()) {
         let outcome = sweep(runs);
+        assert_eq!(outcome.divergences.first().map(ToString::to_string), None);
         assert!(outcome.holds(), "{:?}", outcome.failures.first());
         println!("digest {:?}", outcome.digest);
         return;
@@ -118,7 +119,7 @@ fn equal_seeds_are_equal_runs_in_every_process() {
             .unwrap();
         let printed = String::from_utf8(output.stdout).unwrap();
         let digest = printed.lines().find(|line| line.starts_with("digest "));
-        digest.unwrap_or_else(|| panic!("{printed}")).to_owned()
+        digest.unwrap_or_else(|| panic!("{}", String::from_utf8_lossy(&output.stderr))).to_owned()
     };
     assert_eq!(digest(), digest());
 }

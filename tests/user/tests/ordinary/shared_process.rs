@@ -59,7 +59,11 @@ fn a_global_thread_pool() {
             Some(sum.await.ok()?.to_string())
         })
     };
-    reports(false, "global thread pool", || must_hold(service("rayon", server)));
+    reports(true, "global thread pool", || {
+        let outcome = service("rayon", server).sweep().jobs(1).run();
+        assert_eq!((outcome.runs, outcome.holds()), (1, false));
+        println!("{}", holdover::report::terminal::summary(&outcome));
+    });
 }
 
 #[test]
