@@ -314,13 +314,12 @@ impl Core {
         }
     }
 
-    /// Goes on with the randomness of this boot of a host.
-    pub(super) fn fill_random(&mut self, host: usize, bytes: &mut [u8]) {
-        let boots = self.hosts[host].boots;
-        let known = self.hosts[host].random.take().filter(|(boot, _)| *boot == boots);
-        let (_, mut random) = known.unwrap_or_else(|| (boots, self.stream_of(host, "machine")));
+    /// Continues the random stream with this label, which starts anew at each boot.
+    pub(super) fn fill_random(&mut self, host: usize, label: &'static str, bytes: &mut [u8]) {
+        let known = self.hosts[host].random.remove(label);
+        let mut random = known.unwrap_or_else(|| Box::new(self.stream_of(host, label)));
         random.fill_bytes(bytes);
-        self.hosts[host].random = Some((boots, random));
+        self.hosts[host].random.insert(label, random);
     }
 
     pub(super) fn stream_of(&self, host: usize, label: &str) -> ChaCha8Rng {

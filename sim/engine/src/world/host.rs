@@ -73,8 +73,8 @@ pub(super) struct Host {
     pub(super) has_dialled_loopback: bool,
     /// Until when its process does nothing, because it said so.
     pub(super) stands_until_ns: u64,
-    /// The randomness that the machine gives to a boot, and to which.
-    pub(super) random: Option<(u64, ChaCha8Rng)>,
+    /// The operating system's random streams for this boot, by label.
+    pub(super) random: BTreeMap<&'static str, Box<ChaCha8Rng>>,
     pub(super) process: Option<ProcessView>,
 }
 
@@ -123,7 +123,7 @@ impl Host {
             polling: ClockPolling::default(),
             has_dialled_loopback: false,
             stands_until_ns: 0,
-            random: None,
+            random: BTreeMap::new(),
             process: None,
         }
     }
@@ -141,6 +141,7 @@ impl Host {
     pub(super) fn boots(&mut self) {
         static PROCESSES: AtomicU64 = AtomicU64::new(0);
         self.boots += 1;
+        self.random.clear();
         self.process_number = PROCESSES.fetch_add(1, Ordering::Relaxed);
     }
 

@@ -169,7 +169,7 @@ pub fn aside<R>(f: impl FnOnce() -> R) -> R {
 
 /// Fills `bytes` from the seed of this thread's world. Returns `false` if there is no world.
 pub fn fill_random(bytes: &mut [u8]) -> bool {
-    if context::if_free(|core, host| core.fill_random(host, bytes)).is_some() {
+    if context::if_free(|core, host| core.fill_random(host, "machine", bytes)).is_some() {
         return true;
     }
     let of_world = RANDOM.try_with(|random| {

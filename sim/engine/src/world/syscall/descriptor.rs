@@ -84,7 +84,9 @@ impl Core {
             }
             Open::Random => {
                 for buffer in &mut *buffers {
-                    self.fill_random(host, buffer);
+                    // SQLite reseeds its global generator from here whenever another host has used it.
+                    // That must not shift the stream of `getrandom`.
+                    self.fill_random(host, "urandom", buffer);
                 }
                 Ok(buffers.iter().map(|buffer| buffer.len()).sum())
             }
