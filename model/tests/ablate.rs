@@ -142,6 +142,7 @@ fn nothing_is_taken_away_from_a_design_that_is_broken_as_it_stands() {
 }
 
 #[test]
+#[ignore = "slow: `.ci/run` runs it with `--ignored`"]
 fn all_pairs_include_those_that_are_found_first() {
     let design = Design::named("push-before-ready").unwrap();
     let all = ablate(&design, &Options { scope: scope(), pairs: true, ..Options::default() });

@@ -98,6 +98,7 @@ fn the_smallest_repair_is_found() {
 }
 
 #[test]
+#[ignore = "slow: `.ci/run` runs it with `--ignored`"]
 fn a_demand_is_repaired_like_a_claim() {
     let text = "name = \"ours\"\n[guarantee]\nfenced-from = \"first-write\"\nexpiry = false\n\
         revocation = false\nrejects-invented-epochs = false\n\
@@ -128,6 +129,7 @@ fn a_team_decides_what_is_cheap() {
 }
 
 #[test]
+#[ignore = "slow: `.ci/run` runs it with `--ignored`"]
 fn where_the_destination_cannot_enforce_a_fence_nobody_takes_over_automatically() {
     let design = named("kubernetes-lease");
     let repairs = found(&design, 1);

@@ -19,7 +19,7 @@ use crate::world::Record;
 ///
 /// # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
 /// let rules = || {
-///     let all = Invariants::claiming(Guarantee::default());
+///     let all = Invariants::claiming(Default::default());
 ///     Rules::none().with(all.only(&[InvariantId::AtMostOneEffect]))
 /// };
 /// let outcome = shop.rule(rules).sweep().runs(1).run();
