@@ -10,7 +10,7 @@ use libc::{EAGAIN, ETIMEDOUT, c_int, c_long, timespec};
 
 use crate::call::{errno, set_errno};
 use crate::clock::duration;
-use crate::parking::{self, Contended};
+use crate::contention::{Contended, contended};
 use crate::real::real;
 use crate::runnable::RunnableThreads;
 
@@ -114,11 +114,11 @@ pub(crate) unsafe fn futex(
             return wait_for_lock(word, value, bits, threads::knows(address.addr())?);
         }
         if (command, value) == PARKING_LOT_WAIT {
-            match parking::contended() {
+            match contended() {
                 Some(Contended::Bucket) => return None,
                 // The word belongs to the thread, so earlier waits on it say nothing about this lock.
                 Some(Contended::Lock) => return wait_for_lock(word, value, bits, false),
-                None => {}
+                Some(Contended::Condition) | None => {}
             }
         }
     }
@@ -134,7 +134,8 @@ pub(crate) unsafe fn futex(
 /// A lock that `is_known` was held inside this world before, so the simulated wait comes first.
 fn wait_for_lock(word: &AtomicU32, value: u32, bits: u32, mut is_known: bool) -> Option<c_long> {
     let address = word.as_ptr().addr();
-    let mut moments = 0;
+    // A condition variable's counter can look like a lock. Waiting for its holder would only waste real time.
+    let mut moments = if contended() == Some(Contended::Condition) { MOMENTS_MAX } else { 0 };
     let mut patience = Duration::from_millis(1);
     loop {
         if !std::mem::take(&mut is_known) {

@@ -60,6 +60,7 @@ mod address;
 mod block;
 mod call;
 mod clock;
+mod contention;
 mod count;
 mod descriptor;
 mod file;

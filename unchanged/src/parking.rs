@@ -1,84 +1,13 @@
 //! Isolation of worlds from the process-wide state of `parking_lot`, which tokio's `full` feature enables.
 //!
 //! `parking_lot` queues all waiting threads of a process in one hash table. Two things in it would let one run disturb
-//! another: contention for a bucket's lock, and each bucket's timer for eventual fairness.
+//! another: contention for a bucket's lock (see [`contention`](crate::contention)), and each bucket's timer for
+//! eventual fairness, which this module disables.
 
-use std::backtrace::Backtrace;
 use std::cell::Cell;
-use std::collections::BTreeMap;
-use std::ffi::{c_int, c_void};
-use std::sync::{Barrier, Once, PoisonError, RwLock};
+use std::sync::{Barrier, Once};
 use std::thread;
 use std::time::Duration;
-
-use holdover_engine::world::machine;
-
-/// The kind of `parking_lot` lock for which a thread yields or waits.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Contended {
-    /// A bucket of the table. No thread gives up its turn while it holds one, so the holder is outside this world.
-    Bucket,
-    /// A mutex or reader-writer lock, whose holder can be anywhere.
-    Lock,
-}
-
-/// Enough to reach from here to the lock's own function in an unoptimised build.
-const FRAMES: usize = 16;
-
-#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
-struct CallSite {
-    addresses: [usize; FRAMES],
-    length: usize,
-}
-
-impl CallSite {
-    fn current() -> Self {
-        unsafe extern "C" {
-            fn _Unwind_Backtrace(
-                visit: extern "C" fn(*mut c_void, *mut c_void) -> c_int,
-                site: *mut c_void,
-            ) -> c_int;
-            fn _Unwind_GetIP(frame: *mut c_void) -> usize;
-        }
-        extern "C" fn visit(frame: *mut c_void, site: *mut c_void) -> c_int {
-            // SAFETY: the unwinder passes a live frame, and the pointer that it was given.
-            let (site, address) = unsafe { (&mut *site.cast::<CallSite>(), _Unwind_GetIP(frame)) };
-            site.addresses[site.length] = address;
-            site.length += 1;
-            c_int::from(site.length == FRAMES)
-        }
-        let mut site = Self::default();
-        // SAFETY: `site` outlives the walk.
-        unsafe { _Unwind_Backtrace(visit, (&raw mut site).cast()) };
-        site
-    }
-}
-
-/// The lock that the calling thread is trying to take. All of `parking_lot`'s waits make the same system call, so
-/// only the call stack tells them apart.
-pub(crate) fn contended() -> Option<Contended> {
-    static KNOWN: RwLock<BTreeMap<CallSite, Option<Contended>>> = RwLock::new(BTreeMap::new());
-    machine::natively(|| {
-        let site = CallSite::current();
-        if let Some(known) = KNOWN.read().unwrap_or_else(PoisonError::into_inner).get(&site) {
-            return *known;
-        }
-        let kind = classify(&Backtrace::force_capture().to_string());
-        KNOWN.write().unwrap_or_else(PoisonError::into_inner).insert(site, kind);
-        kind
-    })
-}
-
-fn classify(backtrace: &str) -> Option<Contended> {
-    const LOCKS: [&str; 3] =
-        ["parking_lot::raw_mutex::", "parking_lot::raw_rwlock::", "dashmap::lock::"];
-    // None of these functions calls the user's code, so a match is always the innermost wait.
-    if backtrace.contains("parking_lot_core::word_lock::") {
-        Some(Contended::Bucket)
-    } else {
-        LOCKS.iter().any(|lock| backtrace.contains(lock)).then_some(Contended::Lock)
-    }
-}
 
 thread_local! {
     static IS_REGISTERING: Cell<bool> = const { Cell::new(false) };

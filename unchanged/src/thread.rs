@@ -16,10 +16,11 @@ use holdover_engine::world::syscall::is_on_host;
 use holdover_engine::world::syscall::threads::{self, Awaits, Place, Seat};
 use libc::{c_int, pthread_attr_t, pthread_t, stack_t};
 
+use crate::contention::contended;
+use crate::futex;
 use crate::real::real;
 use crate::stand_in::stand_in;
 use crate::trap::timestamp::untrapped;
-use crate::{futex, parking};
 
 /// The thread holds still, and the world's has the turn.
 const HOLDS_STILL: u32 = 0;
@@ -265,7 +266,7 @@ fn join(thread: pthread_t, result: *mut *mut c_void) -> Option<c_int> {
 
 fn yield_turn() -> Option<c_int> {
     // The number of spins on a lock depends on other worlds, so they must not affect the schedule.
-    if threads::is_alone()? || parking::contended().is_some() {
+    if threads::is_alone()? || contended().is_some() {
         return None;
     }
     threads::wait(Awaits::Turn, None).map(|_| 0)
