@@ -172,6 +172,14 @@ fn examples_and_templates_get_their_verdicts_in_the_world() {
     }
 }
 
+/// In this run, a slow link to the authority makes each lease request fence the worker's own write.
+#[test]
+fn a_worker_that_supersedes_its_own_lease_finishes() {
+    let run = holdover_reference::sweep(Design::default()).run_seed(Seed(68_444));
+    assert!(run.finding.is_none(), "{:?}", run.finding);
+    assert_allows(&Design::default(), &run);
+}
+
 fn assert_allows(design: &Design, run: &Run) {
     let mut validation = Validation::of_run(design);
     for record in &run.records {

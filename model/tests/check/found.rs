@@ -96,6 +96,19 @@ fn two_workers_that_never_believe_each_other_go_round_for_ever() {
     assert_eq!(graph.states[back.to].outlook, Outlook::Stuck(found.violation));
 }
 
+/// Without a backoff, each new request for a lease fences the worker's own next write.
+#[test]
+fn a_repeated_lease_request_causes_no_livelock() {
+    let design = Design::default();
+    let one = Bounds { operations: 1, attempts_max: 1, is_conditional: false, ..Bounds::default() };
+    assert!(portfolio(&design).contains(&one.clone().with(Budget::Resends, 1)));
+    for fault in [Budget::Resends, Budget::Duplications] {
+        let verdict = check(&design, &[one.clone().with(fault, 1)], Options::default());
+        assert_eq!(verdict.verdict, Judgement::Safe, "{verdict}");
+        assert_eq!(verdict.bounds[0].settling, Settling::EveryFairRun);
+    }
+}
+
 #[test]
 fn a_verdict_says_of_which_runs_it_is_known_that_they_settle() {
     let one = Bounds { operations: 1, attempts_max: 1, ..Bounds::default() };

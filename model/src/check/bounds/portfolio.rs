@@ -66,6 +66,9 @@ pub fn portfolio(design: &Design) -> Vec<Bounds> {
     ];
     portfolio.extend(faults.map(|fault| one.clone().with(Retries, 1).with(fault, 1)));
     portfolio.push(one.clone().with(Retries, 1).with(Losses, 1).with(Resends, 1));
+    // A repeated request for a lease. There are few enough states to search every fair run.
+    portfolio
+        .push(Bounds { is_conditional: false, attempts_max: 1, ..one.clone() }.with(Resends, 1));
     // Who is fenced only once a successor is, or never, may still claim that a lease ends.
     let ends = one.clone().with(Expiries, 1).with(Revocations, 1);
     portfolio.push(ends.with(Misconfigurations, 1));

@@ -13,6 +13,9 @@ use crate::receipt::Receipt;
 use crate::resource::ResourceVersion;
 use crate::role::{Actor, Answer, Context, Delay, EntryView, Message, Signal};
 
+/// After this many attempts, a job that has lost its lease waits before it asks for another.
+const ATTEMPTS_BEFORE_BACKOFF: u32 = 3;
+
 /// Whether one entry of the ledger counts all tries of an intent.
 fn ledger_counts_tries(context: Context<'_>) -> bool {
     let design = context.design;
@@ -45,9 +48,25 @@ impl Worker {
 
     /// A job begins, or begins anew: with the lease if there is one.
     fn begin(&mut self, context: Context<'_>, key: IntentHash, out: &mut Out) {
-        let is_holding = self.find_lease(key);
-        let stage = if is_holding { Stage::Reading } else { Stage::Acquiring };
-        self.enter(context, key, stage, out);
+        if self.find_lease(key) {
+            self.enter(context, key, Stage::Reading, out);
+        } else {
+            self.acquire(context, key, AttemptId::default(), out);
+        }
+    }
+
+    /// Obtains a lease for the attempt that follows `after`.
+    ///
+    /// A duplicate request is granted a second lease, which fences the write under the first. If
+    /// the worker then asked again at once, that request would fence the write under the second
+    /// lease, and so on forever. The backoff lets the grant in flight arrive first.
+    fn acquire(&mut self, context: Context<'_>, key: IntentHash, after: AttemptId, out: &mut Out) {
+        match self.jobs.get(&key) {
+            Some(job) if after.0.max(job.tries) >= ATTEMPTS_BEFORE_BACKOFF => {
+                self.defer(key, Stage::Acquiring, Delay::Poll, out);
+            }
+            _ => self.enter(context, key, Stage::Acquiring, out),
+        }
     }
 
     /// Moves a job to a stage, says what has to be said there, and sets its timer.
@@ -345,11 +364,19 @@ impl Worker {
         after: AttemptId,
         out: &mut Out,
     ) {
-        let stage = if self.find_lease(key) { Stage::Marking(after) } else { Stage::Acquiring };
-        self.enter(context, key, stage, out);
+        if self.find_lease(key) {
+            self.enter(context, key, Stage::Marking(after), out);
+        } else {
+            self.acquire(context, key, after, out);
+        }
     }
 
     /// Retries an attempt whose outcome is unknown.
+    ///
+    /// The attempt limit is a bound of the model checker and not part of the design, so it must not
+    /// turn an unknown outcome into a failure. At the limit, the retry is left to the resend timer.
+    /// Resends have a budget during the search and are free during the liveness check, which keeps
+    /// the search finite and lets the job finish.
     pub(super) fn retry(
         &mut self,
         context: Context<'_>,
@@ -359,21 +386,17 @@ impl Worker {
     ) {
         let attempts = after.0.max(self.jobs[&key].tries);
         if self.attempts_max.is_some_and(|max| attempts >= max) && self.find_lease(key) {
-            self.defer(key, Stage::Marking(after), out);
+            self.defer(key, Stage::Marking(after), Delay::Resend, out);
         } else {
             self.leave(context, key, after, out);
         }
     }
 
-    /// Enters a stage, but leaves its request to the resend timer.
-    ///
-    /// The attempt limit is a bound of the model checker and not part of the design, so it must not
-    /// turn an unknown outcome into a failure. Resends have a budget during the search and are free
-    /// during the liveness check, which keeps the search finite and lets the job finish.
-    fn defer(&mut self, key: IntentHash, stage: Stage, out: &mut Out) {
+    /// Enters a stage, but sends its request only after `delay`.
+    fn defer(&mut self, key: IntentHash, stage: Stage, delay: Delay, out: &mut Out) {
         let Some(job) = self.jobs.get_mut(&key) else { return };
         job.stage = stage;
-        out.arm(Delay::Resend, Signal::JobTimeout(key, stage));
+        out.arm(delay, Signal::JobTimeout(key, stage));
     }
 
     /// The ledger does not know what the job was about.
@@ -398,7 +421,7 @@ impl Worker {
                 job.operation_id = None;
                 job.proposal = None;
                 if is_at_limit {
-                    self.defer(key, Stage::Reading, out);
+                    self.defer(key, Stage::Reading, Delay::Resend, out);
                 } else {
                     self.begin(context, key, out);
                 }
