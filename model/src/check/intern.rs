@@ -3,7 +3,7 @@
 //! Two threads may meet the same new values in another order, so the numbers differ from
 //! run to run. Nothing that is reported depends on them.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, BuildHasherDefault, Hash, Hasher};
 use std::sync::{Arc, RwLock};
 
@@ -54,6 +54,7 @@ impl Hasher for QuickHasher {
 }
 
 pub(crate) type QuickMap<K, V> = HashMap<K, V, BuildHasherDefault<QuickHasher>>;
+pub(crate) type QuickSet<T> = HashSet<T, BuildHasherDefault<QuickHasher>>;
 
 /// Gives numbers to values, and values to numbers. Shared between threads.
 #[derive(Debug)]

@@ -92,7 +92,7 @@ use lens::Lens;
 use livelock::Livelock;
 use reduction::manner::Manner;
 use rule_set::RuleSet;
-use search::{End, Found, Limits, search, search_through};
+use search::{Deadlocks, End, Found, Limits, search, search_through};
 use space::Space;
 use system::System;
 
@@ -193,13 +193,14 @@ pub(crate) fn explore(
     let Query { system, mut manner, in_question, states_max } = query;
     let bounds = system.bounds();
     let checks_livelocks = options.checks_livelocks && livelock::is_looked_for_within(bounds);
+    let checks_settling =
+        options.checks_settling && system.watched.contains(InvariantId::EveryOperationSettles);
     let limits = Limits {
         threads: options.threads.max(1),
         memory_bytes_max: options.memory_mib_max.saturating_mul(1 << 20),
         depth_max: None,
         states_max,
-        checks_settling: options.checks_settling
-            && system.watched.contains(InvariantId::EveryOperationSettles),
+        deadlocks: if checks_settling { Deadlocks::Any } else { Deadlocks::Ignored },
         checks_livelocks,
         explores_past_violations: options.explores_past_violations,
         in_question,
@@ -221,17 +222,18 @@ pub(crate) fn explore(
         manner.reductions.symmetry = false;
     };
     let counterexample = match &found.end {
-        End::Violated(path) => {
-            // The path can depend on thread scheduling, and partial-order reduction can hide a
-            // shorter one. Searching again on one thread without that reduction fixes both.
+        End::Violated(path) | End::Wedged(path) => {
+            // The path can depend on thread scheduling. Partial-order reduction can hide a shorter
+            // violation, and deferred checks an earlier deadlock. A second search fixes all three.
             let first = counterexample::follow(&space, path);
-            let reductions = Reductions { partial_order: false, ..manner.reductions };
-            let manner = Manner { reductions, ..manner };
+            let is_deadlock = matches!(found.end, End::Wedged(_));
+            let mut manner = manner;
+            manner.reductions.partial_order &= is_deadlock;
             let limits = Limits {
                 threads: 1,
                 depth_max: Some(first.steps.len()),
                 states_max: None,
-                checks_settling: false,
+                deadlocks: if is_deadlock { Deadlocks::Nearest } else { Deadlocks::Ignored },
                 checks_livelocks: false,
                 explores_past_violations: false,
                 in_question: SettingSet::default(),
@@ -240,11 +242,10 @@ pub(crate) fn explore(
             let again = Space::looked_at(system.clone(), manner, options.assumptions);
             let progress = options.progress.as_deref_mut().unwrap_or(&mut silent);
             Some(match search(&again, limits, progress).end {
-                End::Violated(path) => counterexample::follow(&again, &path),
+                End::Violated(path) | End::Wedged(path) => counterexample::follow(&again, &path),
                 _ => first,
             })
         }
-        End::Wedged(path) => Some(counterexample::follow(&space, path)),
         End::Livelocked(path, livelock) => {
             let way = counterexample::follow(&space, path);
             Some(way.and_round(Livelock::clone(livelock)))
@@ -288,6 +289,42 @@ mod tests {
         let (_, next) = meant.next().expect("it is possible");
         assert!(meant.next().is_none(), "it is possible in one way only");
         next.expect("nothing is broken").to_vec()
+    }
+
+    #[test]
+    fn deferred_checks_find_a_deadlock_wherever_checking_every_state_does() {
+        let one = Bounds { operations: 1, ..Bounds::default() };
+        let mut deadlocks_found = 0;
+        for name in ["push-before-ready", "renewal-thread", "grant-nobody-waits-for"] {
+            let design = Design::named(name).unwrap();
+            for fault in [Budget::StuckJobs, Budget::LossesForGood, Budget::Takeovers] {
+                let system = System::new(&design, &one.clone().with(fault, 1));
+                let has_deadlock = |deadlocks, depth_max| {
+                    let space = Space::new(system.clone(), Reductions::all(), Assumptions::none());
+                    let limits = Limits {
+                        threads: 1,
+                        memory_bytes_max: usize::MAX,
+                        depth_max,
+                        states_max: None,
+                        deadlocks,
+                        checks_livelocks: false,
+                        explores_past_violations: false,
+                        in_question: SettingSet::default(),
+                        stop: None,
+                    };
+                    match search(&space, limits, &mut |_| ()).end {
+                        End::Wedged(path) => Some(path.len() - 1),
+                        _ => None,
+                    }
+                };
+                let nearest = has_deadlock(Deadlocks::Nearest, None);
+                // The search also ends at that depth, before the states that it defers to.
+                let deferred = has_deadlock(Deadlocks::Any, nearest);
+                assert_eq!(deferred.is_some(), nearest.is_some(), "{name} with {fault:?}");
+                deadlocks_found += usize::from(nearest.is_some());
+            }
+        }
+        assert!(deadlocks_found > 0);
     }
 
     /// An agent reads, crashes, and begins again only later. Until then it would ignore the

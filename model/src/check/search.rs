@@ -10,6 +10,7 @@ use std::sync::{Barrier, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::check::bounds::Bounds;
+use crate::check::intern::QuickSet;
 use crate::check::lens::Lens;
 use crate::check::livelock::{self, Livelock, Settling};
 use crate::check::neighbour::exercised;
@@ -29,7 +30,7 @@ pub(crate) struct Limits<'a> {
     pub(crate) depth_max: Option<usize>,
     /// The search stops after the level at which it exceeds this many states.
     pub(crate) states_max: Option<u64>,
-    pub(crate) checks_settling: bool,
+    pub(crate) deadlocks: Deadlocks,
     /// Whether livelocks are looked for, where there are few enough states.
     pub(crate) checks_livelocks: bool,
     /// The search goes on where no invariant is broken.
@@ -38,6 +39,16 @@ pub(crate) struct Limits<'a> {
     pub(crate) in_question: SettingSet,
     /// Once this is true, the search ends.
     pub(crate) stop: Option<&'a AtomicBool>,
+}
+
+/// The deadlock detection of a search; see [`settle`](super::settle).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Deadlocks {
+    Ignored,
+    /// Finds a deadlock if there is one, and continues to look for violations.
+    Any,
+    /// Checks every state, and ends at the level of the first deadlock.
+    Nearest,
 }
 
 /// The progress of a search.
@@ -108,6 +119,15 @@ pub(crate) struct Found {
 /// States of one level, in pieces of this many words; a state is its length and its words.
 const CHUNK_WORDS: usize = 4096;
 
+fn states_in(mut chunk: &[u32]) -> impl Iterator<Item = &[u32]> {
+    std::iter::from_fn(move || {
+        let (length, words) = chunk.split_first()?;
+        let (state, rest) = words.split_at(*length as usize);
+        chunk = rest;
+        Some(state)
+    })
+}
+
 /// The other threads begin with the first level that has so many pieces: each has to find out for itself
 /// what the steps of the roles make, and in a small search that is most of the work.
 const ALONE_CHUNKS_MAX: usize = 4;
@@ -162,8 +182,7 @@ pub(crate) fn search_through(
         space,
         limits,
         visited: Visited::new(),
-        calm: limits
-            .checks_settling
+        calm: (limits.deadlocks != Deadlocks::Ignored)
             .then(|| if limits.checks_livelocks { Calm::keeping_starts() } else { Calm::new() }),
         level: Mutex::default(),
         next: Mutex::default(),
@@ -237,6 +256,7 @@ pub(crate) fn search_through(
             if is_last || is_deep {
                 if is_deep && !is_last {
                     shared.is_cut_short.store(true, Ordering::Relaxed);
+                    shared.check_frontier(lens);
                 }
                 shared.is_done.store(true, Ordering::Relaxed);
                 meet();
@@ -281,6 +301,9 @@ impl Shared<'_> {
         let mut successors = Successors::default();
         let mut fresh = Vec::with_capacity(CHUNK_WORDS);
         let mut fresh_states = 0;
+        // The states of the next level that this thread has found.
+        let mut next_level = QuickSet::default();
+        let defers = self.limits.deadlocks == Deadlocks::Any;
         loop {
             let Some(chunk) = self.level.lock().expect("no thread panics").pop() else { break };
             if self.must_stop() {
@@ -288,11 +311,9 @@ impl Shared<'_> {
             }
             let mut generated = 0;
             let mut taken = 0;
-            let mut rest = &chunk[..];
-            while let Some((length, words)) = rest.split_first() {
-                let (state, others) = words.split_at(*length as usize);
-                rest = others;
+            for state in states_in(&chunk) {
                 taken += 1;
+                let mut is_deferred = false;
                 lens.expand(state, &mut successors);
                 let parent = lens.fingerprint(state);
                 generated += successors.len() as u64;
@@ -302,7 +323,17 @@ impl Shared<'_> {
                         violating.get_or_insert(parent);
                         continue;
                     };
-                    if !self.visited.insert(lens.fingerprint(successor), parent) {
+                    let fingerprint = lens.fingerprint(successor);
+                    let is_fresh = self.visited.insert(fingerprint, parent);
+                    if defers {
+                        if is_fresh {
+                            next_level.insert(fingerprint);
+                        }
+                        is_deferred = is_deferred
+                            || (is_fresh || next_level.contains(&fingerprint))
+                                && lens.is_fault_free(state, successor);
+                    }
+                    if !is_fresh {
                         continue;
                     }
                     fresh_states += 1;
@@ -313,13 +344,11 @@ impl Shared<'_> {
                         self.hand_on(full, std::mem::take(&mut fresh_states));
                     }
                 }
-                // One wedge is enough, and to find that there is no way out takes long.
-                if let Some(calm) = &self.calm
-                    && !self.is_wedged.load(Ordering::Relaxed)
-                    && !calm.settles(lens, state)
-                {
-                    self.is_wedged.store(true, Ordering::Relaxed);
-                    self.wedged.lock().expect("no thread panics").get_or_insert(parent);
+                if let Some(calm) = &self.calm {
+                    calm.keep_start(lens, state);
+                }
+                if !is_deferred {
+                    self.check_settling(lens, state);
                 }
             }
             self.frontier_bytes.fetch_sub(chunk.capacity() * size_of::<u32>(), Ordering::Relaxed);
@@ -334,6 +363,26 @@ impl Shared<'_> {
         *asked = asked.or(lens.asked);
         let mut checked = self.checked.lock().expect("no thread panics");
         *checked = checked.or(lens.checked);
+    }
+
+    fn check_settling(&self, lens: &mut Lens<'_>, state: &[u32]) {
+        // One deadlock is enough, and proving one is slow.
+        if let Some(calm) = &self.calm
+            && !self.is_wedged.load(Ordering::Relaxed)
+            && !calm.settles(lens, state)
+        {
+            self.is_wedged.store(true, Ordering::Relaxed);
+            self.wedged.lock().expect("no thread panics").get_or_insert(lens.fingerprint(state));
+        }
+    }
+
+    /// Checks the states that a limit leaves unexpanded, because earlier states rely on them.
+    fn check_frontier(&self, lens: &mut Lens<'_>) {
+        if self.limits.deadlocks == Deadlocks::Any {
+            for chunk in &*self.level.lock().expect("no thread panics") {
+                states_in(chunk).for_each(|state| self.check_settling(lens, state));
+            }
+        }
     }
 
     /// Finds out what the steps of one thread hang on, unless the search has ended early.
@@ -368,6 +417,8 @@ impl Shared<'_> {
         let is_violated = self.violating.lock().expect("no thread panics").is_some();
         let is_over = next.is_empty()
             || self.must_stop()
+            || self.limits.deadlocks == Deadlocks::Nearest
+                && self.is_wedged.load(Ordering::Relaxed)
             || is_violated && !self.limits.explores_past_violations;
         *self.level.lock().expect("no thread panics") = next;
         is_over

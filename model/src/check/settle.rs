@@ -10,11 +10,17 @@
 //! States from which a settled one is reachable are remembered, so that a later look ends
 //! as soon as it meets one of them; and what is left in the budgets does not matter here,
 //! so that many states of the search are one state here.
+//!
+//! Most states need no run of their own. If a fault-free step leads to a state of the next search
+//! level, the first state settles whenever the second does. Levels only increase, so every such chain
+//! ends at a state that is checked.
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use crate::check::intern::QuickSet;
+use crate::check::kind::Kind;
 use crate::check::lens::Lens;
 use crate::check::successors::Successors;
 use crate::check::visited::Visited;
@@ -69,6 +75,17 @@ impl Calm {
         self.settling.bytes()
     }
 
+    /// Records a state as a start of the livelock search, if there is to be one.
+    pub(crate) fn keep_start(&self, lens: &mut Lens<'_>, state: &[u32]) {
+        if let Some(starts) = &self.starts
+            && !lens.is_settled(state)
+        {
+            let mut start = state.to_vec();
+            lens.calm_down(&mut start);
+            starts.keep(lens, &start, state);
+        }
+    }
+
     /// Whether a settled state is reachable once faults have stopped.
     pub(crate) fn settles(&self, lens: &mut Lens<'_>, state: &[u32]) -> bool {
         if lens.is_settled(state) {
@@ -76,9 +93,6 @@ impl Calm {
         }
         let mut start = state.to_vec();
         lens.calm_down(&mut start);
-        if let Some(starts) = &self.starts {
-            starts.keep(lens, &start, state);
-        }
         if self.settling.contains(lens.fingerprint(&start)) {
             return true;
         }
@@ -89,8 +103,8 @@ impl Calm {
     /// nearest first: what went wrong may be the very next step.
     fn look(&self, lens: &mut Lens<'_>, start: Vec<u32>) -> bool {
         let mut successors = Successors::default();
-        let mut tried = HashSet::new();
-        let mut seen = HashSet::from([lens.fingerprint(&start)]);
+        let mut tried = QuickSet::default();
+        let mut seen = QuickSet::from_iter([lens.fingerprint(&start)]);
         let mut open = VecDeque::from([start]);
         while let Some(state) = open.pop_front() {
             if self.run_on(lens, &state, &mut tried) {
@@ -110,7 +124,7 @@ impl Calm {
     /// One run, without looking right or left: it delivers what is under way, and lets
     /// timers fire when nothing is. Nearly always that is enough. What was tried before it
     /// avoids.
-    fn run_on(&self, lens: &mut Lens<'_>, start: &[u32], tried: &mut HashSet<u64>) -> bool {
+    fn run_on(&self, lens: &mut Lens<'_>, start: &[u32], tried: &mut QuickSet<u64>) -> bool {
         let mut successors = Successors::default();
         let mut state = start.to_vec();
         let mut run = Vec::new();
@@ -135,6 +149,16 @@ impl Calm {
             }
         }
         false
+    }
+}
+
+impl Lens<'_> {
+    /// Whether the steps from `state` to `successor` remain possible once faults have stopped: they
+    /// spend no budget, switch no component and deliver no message of a takeover.
+    pub(crate) fn is_fault_free(&mut self, state: &[u32], successor: &[u32]) -> bool {
+        let (purse, head) = (self.space.slots() + 1, self.space.head());
+        state[purse] == successor[purse]
+            && state[head..].iter().all(|letter| self.facts(*letter).kind != Kind::Supervision)
     }
 }
 

@@ -155,6 +155,7 @@ impl Space {
         let stimuli = system
             .stimuli()
             .iter()
+            .filter(|(.., budget)| system.bounds().budgets[*budget] > 0)
             .map(|(slot, signal, budget)| (*slot, signals.number(signal.clone()), *budget))
             .collect();
         let symmetry = if reductions.symmetry { Symmetry::of(&system) } else { Symmetry::none() };

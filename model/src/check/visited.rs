@@ -10,6 +10,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 const SHARDS: usize = 256;
 /// A shard grows when more than this part of it is in use.
 const LOAD_MAX: (usize, usize) = (3, 4);
+/// A smaller shard grows fourfold, to rehash rarely. A larger one grows by half, to save memory.
+const SMALL_ENTRIES_MAX: usize = 1024;
 
 /// Fingerprints of states, each with what is to be known of it: the fingerprint of a state one step
 /// before it, or nothing.
@@ -41,8 +43,10 @@ impl<T: Copy + Default> Shard<T> {
     }
 
     fn grow(&mut self) -> usize {
-        // By half only, so that little of the memory is ever empty.
-        let length = (self.entries.len() * 3 / 2).max(64);
+        let length = match self.entries.len() {
+            small @ ..SMALL_ENTRIES_MAX => (small * 4).max(16),
+            large => large * 3 / 2,
+        };
         let added = (length - self.entries.len()) * size_of::<(u64, T)>();
         let old = std::mem::replace(&mut self.entries, vec![(0, T::default()); length]);
         for entry in old.into_iter().filter(|(fingerprint, _)| *fingerprint != 0) {

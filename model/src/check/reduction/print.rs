@@ -5,6 +5,8 @@
 //! prints of the state, and the least of these is the same for all its counterparts. So no counterpart is
 //! ever made, and the search goes on from whichever it has met first.
 
+use std::ops::Range;
+
 use serde::Serialize;
 
 use crate::check::intern::mix;
@@ -18,8 +20,6 @@ pub(crate) struct Prints {
     monitors: Table,
     letters: Table,
     names: Names,
-    /// Those of the state that is looked at.
-    sums: Vec<u64>,
 }
 
 /// Prints by number: those of one value stand together, and are 0 until they are known.
@@ -27,28 +27,38 @@ pub(crate) struct Prints {
 struct Table(Vec<u64>);
 
 impl Table {
-    /// The prints of a number, of which there are so many.
-    fn of(&mut self, number: u32, count: usize, compute: impl FnOnce(&mut [u64])) -> &[u64] {
-        let start = number as usize * count;
-        if start >= self.0.len() {
-            self.0.resize((number as usize + 1).next_power_of_two() * count, 0);
+    /// Adds the prints of a number to `sums`, rotated by `turns`.
+    #[inline]
+    fn add(&mut self, number: u32, turns: u32, sums: &mut [u64], compute: impl FnOnce(&mut [u64])) {
+        let start = number as usize * sums.len();
+        let range = start..start + sums.len();
+        if self.0.get(start).is_none_or(|first| *first == 0) {
+            self.fill(range.clone(), compute);
         }
-        let prints = &mut self.0[start..start + count];
-        if prints[0] == 0 {
-            compute(prints);
+        for (sum, print) in sums.iter_mut().zip(&self.0[range]) {
+            *sum = sum.wrapping_add(print.rotate_left(turns));
         }
-        prints
+    }
+
+    #[cold]
+    fn fill(&mut self, range: Range<usize>, compute: impl FnOnce(&mut [u64])) {
+        if range.end > self.0.len() {
+            self.0.resize(2 * range.end, 0);
+        }
+        compute(&mut self.0[range]);
     }
 }
 
 impl Prints {
     /// 64 bits that stand for a state and for all its counterparts. Never 0.
     pub(crate) fn fingerprint(&mut self, space: &Space, state: &[u32]) -> u64 {
-        if space.symmetry.is_trivial() {
-            return fingerprint(state);
+        match space.symmetry.permutations().len() {
+            0 => fingerprint(state),
+            // Two and three operations are common, and faster with a constant length.
+            1 => self.least(space, state, [0; 2]),
+            5 => self.least(space, state, [0; 6]),
+            others => self.least(space, state, vec![0; others + 1]),
         }
-        let least = self.of_state(space, state).iter().min();
-        mix(*least.expect("a state has a print of its own"), 0x9e6c_63d0_876a_3f6b).max(1)
     }
 
     /// The prints of any value.
@@ -56,62 +66,33 @@ impl Prints {
         Pattern::of(&space.symmetry, &mut self.names, value).prints().collect()
     }
 
-    /// The prints of a state.
-    fn of_state(&mut self, space: &Space, state: &[u32]) -> &[u64] {
+    /// The least print of a state. `sums` has room for all of them.
+    fn least(&mut self, space: &Space, state: &[u32], mut sums: impl AsMut<[u64]>) -> u64 {
+        let (Self { components, monitors, letters, names }, sums) = (self, sums.as_mut());
         let (slots, head) = (space.slots(), space.head());
         let (monitor, purse, backup) = (state[slots], state[slots + 1], state[slots + 2]);
-        self.sums.clear();
-        self.sums
-            .resize(space.symmetry.permutations().len() + 1, mix(purse.into(), state.len() as u64));
-        // What a value is to the state is told by how far its prints are turned.
-        for component in &state[..slots] {
-            self.add_component(space, *component, 0);
+        sums.fill(mix(purse.into(), state.len() as u64));
+        // The rotation of a value's prints encodes its position in the state.
+        let live = state[..slots].iter().map(|number| (*number, 0));
+        for (number, turns) in live.chain((backup != NONE).then_some((backup, 1))) {
+            components.add(number, turns, sums, |prints| {
+                write(prints, space, names, &*space.components.value(number));
+            });
         }
-        if backup != NONE {
-            self.add_component(space, backup, 1);
-        }
-        self.add_monitor(space, monitor);
+        monitors.add(monitor, 2, sums, |prints| {
+            write(prints, space, names, &*space.monitors.value(monitor));
+        });
         let mut turns = 0;
         for (place, letter) in state.iter().enumerate().skip(head) {
             // Where messages keep their order, it counts.
             let is_next = place > head && space.rank(state[place - 1]) == space.rank(*letter);
             turns = if is_next { turns + 1 } else { 3 };
-            self.add_letter(space, *letter, turns);
+            letters.add(letter >> LINK_BITS, turns, sums, |prints| {
+                write_letter(prints, space, names, *letter);
+            });
         }
-        for sum in &mut self.sums {
-            *sum = mix(*sum, 0x2545_f491_4f6c_dd1d);
-        }
-        &self.sums
-    }
-
-    fn add_component(&mut self, space: &Space, number: u32, turns: u32) {
-        let Self { components, names, sums, .. } = self;
-        let prints = components.of(number, sums.len(), |prints| {
-            write(prints, space, names, &*space.components.value(number));
-        });
-        add(sums, prints, turns);
-    }
-
-    fn add_monitor(&mut self, space: &Space, number: u32) {
-        let Self { monitors, names, sums, .. } = self;
-        let prints = monitors.of(number, sums.len(), |prints| {
-            write(prints, space, names, &*space.monitors.value(number));
-        });
-        add(sums, prints, 2);
-    }
-
-    fn add_letter(&mut self, space: &Space, number: u32, turns: u32) {
-        let Self { letters, names, sums, .. } = self;
-        let prints = letters.of(number >> LINK_BITS, sums.len(), |prints| {
-            let letter = space.letter(number);
-            write(prints, space, names, &(&letter.message, letter.is_held_back));
-            for (exchange, print) in prints.iter_mut().enumerate() {
-                let [from, to] = [letter.from, letter.to]
-                    .map(|slot| space.symmetry.slot_after(exchange, slot.into()) as u64);
-                *print = mix(mix(*print, from), to).max(1);
-            }
-        });
-        add(sums, prints, turns);
+        let least = sums.iter().map(|sum| mix(*sum, 0x2545_f491_4f6c_dd1d)).min();
+        mix(least.expect("a state has a print of its own"), 0x9e6c_63d0_876a_3f6b).max(1)
     }
 }
 
@@ -120,9 +101,13 @@ fn write(prints: &mut [u64], space: &Space, names: &mut Names, value: &impl Seri
     prints.iter_mut().zip(pattern.prints()).for_each(|(place, print)| *place = print);
 }
 
-fn add(sums: &mut [u64], prints: &[u64], turns: u32) {
-    for (sum, print) in sums.iter_mut().zip(prints) {
-        *sum = sum.wrapping_add(print.rotate_left(turns));
+fn write_letter(prints: &mut [u64], space: &Space, names: &mut Names, number: u32) {
+    let letter = space.letter(number);
+    write(prints, space, names, &(&letter.message, letter.is_held_back));
+    for (exchange, print) in prints.iter_mut().enumerate() {
+        let [from, to] = [letter.from, letter.to]
+            .map(|slot| space.symmetry.slot_after(exchange, slot.into()) as u64);
+        *print = mix(mix(*print, from), to).max(1);
     }
 }
 

@@ -205,9 +205,15 @@ impl<'a> Explorer<'a> {
                 };
                 let query = Query { states_max: Some(AHEAD_STATES_MAX), ..query.clone() };
                 let explored = explore(query, &mut options, &mut |_| ());
-                let holds = explored.report.exhausted && explored.counterexample.is_none();
-                has_ended.fetch_or(!holds, Ordering::Relaxed);
-                Some(((*task).clone(), holds.then(|| (explored, deployment.impact()))))
+                let Explored { report, counterexample, .. } = &explored;
+                has_ended
+                    .fetch_or(!report.exhausted || counterexample.is_some(), Ordering::Relaxed);
+                // After a deadlock, the rest of the search could still find another violation.
+                let is_final = report.exhausted
+                    || counterexample.as_ref().is_some_and(|found| {
+                        found.violation.invariant != InvariantId::EveryOperationSettles
+                    });
+                Some(((*task).clone(), is_final.then(|| (explored, deployment.impact()))))
             });
         self.ahead = results.into_iter().flatten().collect();
     }
