@@ -71,7 +71,8 @@ fn missing(claims: &Claims) -> Vec<String> {
     present.windows(2).filter_map(gap).collect()
 }
 
-/// Selects the result of a shard. A checkpoint beside it is ignored: a store outage leaves one.
+/// Selects the result of a shard. A store outage leaves a checkpoint beside it, which is ignored
+/// unless it has more failures than the result.
 fn finished(
     shard: Shard,
     inputs: Vec<(String, ShardState)>,
@@ -83,22 +84,25 @@ fn finished(
             ShardState::Finished(result) => results.push((name, *result)),
             ShardState::Unfinished(checkpoint) => {
                 let progress = checkpoint.progress();
-                unfinished.push(format!(
+                let problem = format!(
                     "{name}: shard {shard} is unfinished after {} runs, of which {} failed",
                     progress.runs, progress.failures
-                ));
+                );
+                unfinished.push((progress.failures, problem));
             }
         }
     }
     let names: Vec<_> = results.iter().map(|(name, _)| name.as_str()).collect();
-    match names.len() {
-        0 => problems.extend(unfinished),
-        1 => {}
-        _ => problems.push(format!("shard {shard} is duplicated: {}", names.join(", "))),
+    if names.len() > 1 {
+        problems.push(format!("shard {shard} is duplicated: {}", names.join(", ")));
     }
-    let (name, result) = results
-        .into_iter()
-        .max_by_key(|(_, result)| (result.failures.len(), result.counts.runs))?;
+    let failed_runs = |result: &Results| result.failures.len() + result.divergences.len();
+    let selected =
+        results.into_iter().max_by_key(|(_, result)| (failed_runs(result), result.counts.runs));
+    let reported = selected.as_ref().map(|(_, result)| failed_runs(result));
+    unfinished.retain(|(failures, _)| reported.is_none_or(|reported| *failures > reported));
+    problems.extend(unfinished.into_iter().map(|(_, problem)| problem));
+    let (name, result) = selected?;
     if result.was_interrupted() {
         problems.push(format!(
             "{name}: shard {shard} was interrupted after {} runs",
@@ -148,5 +152,41 @@ fn keep_smallest(classes: &mut Vec<ClassRecord>, new: ClassRecord) {
     known.count += new.count;
     if (new.size, new.run) < (known.size, known.run) {
         *known = ClassRecord { count: known.count, ..new };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ops::ControlFlow;
+
+    use super::*;
+    use crate::sweep::Execution;
+
+    /// The checkpoint and the result of a one-shard sweep.
+    fn attempt(fails: bool) -> [ShardState; 2] {
+        let shop = crate::system("shop", move |world| {
+            world.client("buyer", move || async move { assert!(!fails, "sold out") });
+        });
+        let sweep = shop.sweep().seeds(0..2);
+        let mut execution = Execution::new(&sweep, Some(Shard::WHOLE));
+        execution.run(&mut |_| ControlFlow::Continue(()));
+        let checkpoint = execution.status().checkpoint();
+        let (_, results) = execution.finish(false);
+        [ShardState::Unfinished(checkpoint.into()), ShardState::Finished(results.into())]
+    }
+
+    #[test]
+    fn a_result_supersedes_only_a_checkpoint_without_further_failures() {
+        for (checkpoint_fails, result_fails, expected) in [
+            (false, false, None),
+            (true, true, None),
+            (true, false, Some("old: shard 1/1 is unfinished after 2 runs, of which 2 failed")),
+        ] {
+            let ([checkpoint, _], [_, result]) = (attempt(checkpoint_fails), attempt(result_fails));
+            let inputs = vec![("old".into(), checkpoint), ("new".into(), result)];
+            let mut problems = Vec::new();
+            assert!(finished(Shard::WHOLE, inputs, &mut problems).is_some());
+            assert_eq!(problems, Vec::from_iter(expected));
+        }
     }
 }
