@@ -33,7 +33,7 @@ async fn office(form: Form) {
 
 /// A minimal sweep: one server, two clients and one rule.
 #[test]
-fn everybody_has_a_seat_of_his_own() {
+fn each_buyer_gets_a_separate_seat() {
     holdover::system("theatre", |world| {
         world.host("office", || office(Form::InOneStep));
         for name in ["anna", "ben"] {
@@ -68,7 +68,7 @@ fn theatre(form: Form) -> Closure {
         }
     })
     .rule(|| {
-        Rule::new("one-each", "Nobody sits on somebody else's seat.", BTreeMap::new()).on(
+        Rule::new("one-each", "No seat is sold to two buyers.", BTreeMap::new()).on(
             |sold, Bought { name, seat }: &Bought| {
                 let first = *sold.entry(*seat).or_insert(*name);
                 holds(first == *name, || format!("{first} and {name} have seat {seat}"))

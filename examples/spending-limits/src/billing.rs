@@ -115,7 +115,7 @@ async fn change(
     }
     let card = books.cards.entry(name.clone()).or_default();
     if order.epoch.is_some_and(|epoch| epoch != card.epoch) {
-        return Err(refused("somebody else is at work on this card by now".into()));
+        return Err(refused("another worker now holds this card".into()));
     }
     card.limit = order.limit;
     let change = Change { card: name, limit: order.limit, ticket: order.ticket };

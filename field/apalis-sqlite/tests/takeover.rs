@@ -81,11 +81,11 @@ fn letters(work: Work, missed_heartbeats: usize) -> Closure {
         world.client("anna", || sleep(Duration::from_secs(15)));
     })
     .rule(|| {
-        let meaning = "Nobody begins with a letter while somebody else is at it.";
+        let meaning = "No two workers process the same letter at once.";
         Rule::new("one-at-a-time", meaning, BTreeSet::new()).on(
             |busy, event: &Letter| match event {
                 Letter::Begun { letter, by } => holds(busy.insert(*letter), || {
-                    format!("{by} begins with letter {letter}, and somebody else is at it")
+                    format!("{by} begins with letter {letter} while another worker is processing it")
                 }),
                 Letter::Written { letter, .. } => {
                     busy.remove(letter);
@@ -119,7 +119,7 @@ fn a_clock_that_is_set_forward_gives_a_job_to_two() {
 #[test]
 fn a_job_that_hangs_keeps_its_worker() {
     let letters = letters(Work::Hangs, 2).rule(|| {
-        let meaning = "Who has begun with a letter writes it, or somebody else does.";
+        let meaning = "Every letter that is started is eventually written.";
         Rule::new("written", meaning, false)
             .on(|is_written, event: &Letter| {
                 *is_written |= matches!(event, Letter::Written { .. });

@@ -98,7 +98,7 @@ fn payments(abandoned: Abandoned) -> Closure {
         }
     })
     .rule(|| {
-        let meaning = "Whoever asks again with the same key, one after the other, pays once.";
+        let meaning = "Sequential retries with the same key are charged once.";
         Rule::new("pays-once", meaning, BTreeSet::new()).on(
             |paid, Charged { payment }: &Charged| {
                 holds(paid.insert(payment.clone()), || format!("{payment} has paid twice"))

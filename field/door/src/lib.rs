@@ -1,4 +1,4 @@
-//! How clients reach what is on trial: they send a number to a host, and hear it back when it was taken.
+//! A request protocol between test clients and the crate under test. The server echoes each number that it accepts.
 
 use std::io::{Error, Result};
 use std::time::Duration;

@@ -60,11 +60,11 @@ fn letters(timeout: Duration) -> Closure {
         }
     })
     .rule(|| {
-        let meaning = "Nobody begins with a letter while somebody else is at it.";
+        let meaning = "No two workers process the same letter at once.";
         Rule::new("one-at-a-time", meaning, BTreeSet::new()).on(
             |busy, event: &Letter| match event {
                 Letter::Begun { letter } => holds(busy.insert(*letter), || {
-                    format!("letter {letter} is begun again, and whoever has begun it goes on")
+                    format!("letter {letter} is started again while the first worker is still processing it")
                 }),
                 Letter::Posted { letter } => {
                     busy.remove(letter);

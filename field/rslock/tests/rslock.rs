@@ -64,7 +64,7 @@ fn clients(how: Work, redis: Redis) -> Closure {
     })
     .environment(environment())
     .rule(|| {
-        let meaning = "Nobody gets a lock while somebody else has it and it is valid.";
+        let meaning = "No client gets a lock while another holds a valid one.";
         Rule::new("one-holder", meaning, ("", 0)).on_any(|(holder, until_ns), record| match record
             .event
             .get::<Event>()

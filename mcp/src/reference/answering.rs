@@ -92,5 +92,5 @@ impl ServerHandler for Desk {
 }
 
 fn gone() -> ErrorData {
-    ErrorData::internal_error("nobody answers here any more", None)
+    ErrorData::internal_error("the worker has stopped", None)
 }

@@ -92,7 +92,7 @@ impl System for Invoicing {
             }),
             Situation::when(
                 "late-completion",
-                "A worker completes a job that somebody else has got since, and is refused.",
+                "A worker completes a job that another worker has since claimed, and is refused.",
                 |event| matches!(event, Event::RefusedLate(_)),
             ),
         ]

@@ -1,4 +1,4 @@
-//! The engine beside madsim: the same exchanges on both, in one run, interleaved.
+//! Benchmarks the engine against madsim on the same workload, in one run, interleaved.
 //!
 //! `cd sim/benches/madsim && cargo run --release`. Cargo has to start in this folder: the cfg
 //! that makes madsim a simulator is in its `.cargo/config.toml`. For the same reason this is a
