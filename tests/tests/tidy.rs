@@ -206,10 +206,8 @@ const BANS: &[Ban] = &[
     },
 ];
 
-const EXCEPTIONS_HASH: &[(&str, &str)] = &[
-    ("model/src/check/intern.rs", "values are looked up, never iterated"),
-    ("model/src/check/settle.rs", "states are looked up, never iterated"),
-];
+const EXCEPTIONS_HASH: &[(&str, &str)] =
+    &[("model/src/check/intern.rs", "values are looked up, never iterated")];
 const EXCEPTIONS_CLOCK: &[(&str, &str)] = &[
     ("model/src/ablate/mod.rs", "measures how long an ablation takes"),
     ("model/src/check/mod.rs", "measures how long a check takes"),
