@@ -48,7 +48,12 @@ const CHECKER_ONLY: &[(&str, InvariantId, &str)] = &[
         InvariantId::UnknownStaysUnknown,
         "a duplicate of the ledger's reply must arrive just as the next attempt is being recorded",
     ),
+    ("request.replies = \"in-order-reused\"", InvariantId::ReceiptBindsIntent, LATE_REPLY),
+    ("request.replies = \"in-order-reused\"", InvariantId::UnknownStaysUnknown, LATE_REPLY),
 ];
+
+const LATE_REPLY: &str = "a second job must dispatch between the first one's timeout and its late \
+                          reply, but in simulation its read waits behind that reply";
 
 /// How many designs are asked about at once in a long run. The more, the more of them one search can
 /// decide; but there is a table after each batch.

@@ -19,19 +19,23 @@ use std::collections::VecDeque;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::check::intern::QuickSet;
+use crate::check::intern::{QuickSet, mix};
 use crate::check::kind::Kind;
 use crate::check::lens::Lens;
 use crate::check::successors::Successors;
 use crate::check::visited::Visited;
 
-/// A look that has seen this many states without finding a settled one is given up, and
-/// the state counts as wedged. The calm system has no end: an agent may ask again for
-/// ever.
+/// The systematic search for a settled state ends after this many states. The fault-free system is
+/// infinite, because an agent can retry forever.
 const STATES_MAX: usize = 20_000;
 
 /// No run is longer than this, lest it follows an agent that asks again and again.
 const STEPS_MAX: usize = 150;
+
+/// The number of random walks that must also fail before a state counts as deadlocked.
+const WALKS: u64 = 16;
+
+const WALK_STEPS_MAX: u64 = 500;
 
 /// More states from which the system is left to itself are not kept.
 const STARTS_MAX: usize = 100_000;
@@ -96,7 +100,7 @@ impl Calm {
         if self.settling.contains(lens.fingerprint(&start)) {
             return true;
         }
-        self.look(lens, start)
+        self.look(lens, start.clone()) || (0..WALKS).any(|seed| self.walk(lens, &start, seed))
     }
 
     /// Runs on from this state and, where that leads nowhere, from those around it, the
@@ -132,10 +136,7 @@ impl Calm {
             let print = lens.fingerprint(&state);
             run.push(print);
             tried.insert(print);
-            if lens.is_settled(&state) || self.settling.contains(print) {
-                for print in run {
-                    self.settling.insert(print, ());
-                }
+            if self.completes(lens, &state, &run) {
                 return true;
             }
             lens.expand_first_calm(&state, &mut successors);
@@ -149,6 +150,39 @@ impl Calm {
             }
         }
         false
+    }
+
+    /// A run that fires random timers. [`run_on`](Self::run_on) prefers the same timer each time, so
+    /// a worker that retries in vain can hide a recovery that needs several others.
+    fn walk(&self, lens: &mut Lens<'_>, start: &[u32], seed: u64) -> bool {
+        let mut successors = Successors::default();
+        let mut state = start.to_vec();
+        let mut run = Vec::new();
+        for step in 0..WALK_STEPS_MAX {
+            run.push(lens.fingerprint(&state));
+            if self.completes(lens, &state, &run) {
+                return true;
+            }
+            lens.expand_first_calm(&state, &mut successors);
+            let choices = successors.iter().filter_map(|(_, successor)| successor).zip(0..);
+            match choices.min_by_key(|(_, choice)| mix(mix(seed, step), *choice)) {
+                Some((next, _)) => state = next.to_vec(),
+                None => return false,
+            }
+        }
+        false
+    }
+
+    /// Whether `state`, the last of `run`, is known to settle. If so, records that all of `run` does.
+    fn completes(&self, lens: &mut Lens<'_>, state: &[u32], run: &[u64]) -> bool {
+        let settles =
+            lens.is_settled(state) || run.last().is_some_and(|last| self.settling.contains(*last));
+        if settles {
+            for print in run {
+                self.settling.insert(*print, ());
+            }
+        }
+        settles
     }
 }
 

@@ -137,6 +137,19 @@ fn reaching_the_attempt_limit_breaks_no_rule() {
     assert_eq!(broken(&verdicts(&keyless, &[bounds(1, 2, &[])], &[])), [AtMostOneEffect]);
 }
 
+/// One worker repeats a request that the ledger ignores, until the other takes over and finishes.
+#[test]
+fn a_recovery_that_needs_several_timers_is_no_deadlock() {
+    let stubborn = design(
+        "guarantee.definite-outcomes = false\n\
+         recovery = { on-timeout = 'retry-blindly', on-refused = 'go-on' }",
+    );
+    let within = Bounds { operations: 1, ..Bounds::default() };
+    let within = within.with(Retries, 1).with(Budget::Duplications, 1);
+    let found = verdicts(&stubborn, &[within], &[EveryOperationSettles]);
+    assert_eq!(*found.status(EveryOperationSettles), RuleStatus::Holds, "{}", found.first);
+}
+
 #[test]
 fn a_rule_without_evidence_does_not_hold() {
     let quiet = [bounds(1, 2, &[])];
