@@ -12,9 +12,10 @@ pub struct Lookout(Rc<RefCell<State>>);
 
 struct State {
     detectors: Vec<Box<dyn Detector>>,
-    /// Each detector's subscriptions, cleared once its situation is reached. They are scanned at
-    /// every observation, so they are stored apart from the detectors.
+    /// Each detector's subscriptions, cleared once its situation is reached.
     watches: Vec<Watches>,
+    /// For each kind of observation so far, the indices of the detectors that subscribe to it.
+    subscribers: Vec<(Watches, Vec<usize>)>,
     /// The union of `watches`.
     any: Watches,
     /// Whether each detector continues after its first match.
@@ -30,6 +31,7 @@ impl Lookout {
             detectors: situations.iter().map(Situation::detector).collect(),
             any: Watches::union(&watches),
             watches,
+            subscribers: Vec::new(),
             is_counted: situations.iter().map(|one| one.is_counted).collect(),
             reached: Vec::new(),
         })))
@@ -68,11 +70,18 @@ impl State {
         if !self.any.overlaps(kind) {
             return;
         }
+        let known = self.subscribers.iter().position(|(known, _)| known.overlaps(kind));
+        let index = known.unwrap_or_else(|| {
+            let places = 0..self.watches.len();
+            let subscribers = places.filter(|place| self.watches[*place].overlaps(kind));
+            self.subscribers.push((kind, subscribers.collect()));
+            self.subscribers.len() - 1
+        });
         let before = self.reached.len();
-        for (place, watches) in self.watches.iter_mut().enumerate() {
-            if watches.overlaps(kind) && self.detectors[place].sees(sight) {
+        for &place in &self.subscribers[index].1 {
+            if self.watches[place].overlaps(kind) && self.detectors[place].sees(sight) {
                 if !self.is_counted[place] {
-                    *watches = Watches::NOTHING;
+                    self.watches[place] = Watches::NOTHING;
                 }
                 self.reached.push(place);
             }
