@@ -85,7 +85,9 @@ fn letters(work: Work, missed_heartbeats: usize) -> Closure {
         Rule::new("one-at-a-time", meaning, BTreeSet::new()).on(
             |busy, event: &Letter| match event {
                 Letter::Begun { letter, by } => holds(busy.insert(*letter), || {
-                    format!("{by} begins with letter {letter} while another worker is processing it")
+                    format!(
+                        "{by} begins with letter {letter} while another worker is processing it"
+                    )
                 }),
                 Letter::Written { letter, .. } => {
                     busy.remove(letter);
