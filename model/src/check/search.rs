@@ -254,12 +254,12 @@ pub(crate) fn search_through(
             let is_deep = limits.depth_max.is_some_and(|max| depth >= max)
                 || limits.states_max.is_some_and(|max| shared.unique.load(Ordering::Relaxed) > max);
             if is_last || is_deep {
-                if is_deep && !is_last {
-                    shared.is_cut_short.store(true, Ordering::Relaxed);
-                    shared.check_frontier(lens);
-                }
+                shared.is_cut_short.fetch_or(!is_last, Ordering::Relaxed);
                 shared.is_done.store(true, Ordering::Relaxed);
                 meet();
+                if !is_last {
+                    shared.check_frontier(lens);
+                }
                 shared.examine(lens);
                 return;
             }
