@@ -1,29 +1,111 @@
-//! Ctrl-C handling: the first signal requests partial results, and the second exits.
+//! Ctrl-C and SIGTERM: the first signal requests partial results, and the second exits.
 
-use std::process;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+use std::{process, thread};
 
-use crate::Problem;
+use signal_hook::consts::{SIGINT, SIGTERM};
 
-/// The conventional exit code after SIGINT: 128 plus the signal number.
-const INTERRUPTED: i32 = 130;
+use crate::{Problem, Verdict, output};
 
-/// Installs the Ctrl-C handler and returns a flag that the first signal sets.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// `timeout` signals both a command and its process group, which is one request.
+const REPEAT_AFTER: Duration = Duration::from_millis(300);
+
+/// The time that a command has to publish its own results. A run of programs can take much longer.
+const GRACE: Duration = Duration::from_millis(2_500);
+
+/// The flag, once the handlers are installed.
+static FLAG: Mutex<Option<Arc<AtomicBool>>> = Mutex::new(None);
+
+/// Publishes the latest [`Pending`] report and exits, unless the command has taken that report.
+static FALLBACK: Mutex<Option<Box<dyn FnOnce() + Send>>> = Mutex::new(None);
+
+/// Installs the handlers of Ctrl-C and SIGTERM, and returns a flag that the first signal sets.
 ///
 /// # Errors
 ///
-/// Returns an error if the handler cannot be installed. A process can install it only once.
+/// Returns an error if a handler cannot be installed.
 pub fn flag() -> Result<Arc<AtomicBool>, Problem> {
-    let flag = Arc::new(AtomicBool::new(false));
+    let mut installed = lock(&FLAG);
+    if let Some(flag) = &*installed {
+        return Ok(Arc::clone(flag));
+    }
+    let received = Arc::new(AtomicUsize::new(0));
+    for signal in [SIGINT, SIGTERM] {
+        signal_hook::flag::register_usize(signal, Arc::clone(&received), signal.try_into()?)?;
+    }
+    let flag = Arc::clone(installed.insert(Arc::default()));
     let raised = Arc::clone(&flag);
-    ctrlc::set_handler(move || {
-        if raised.swap(true, Ordering::Relaxed) {
-            process::exit(INTERRUPTED);
-        }
-        eprintln!(
-            "\ninterrupted: printing partial results; press Ctrl-C again to exit immediately"
-        );
-    })?;
+    thread::Builder::new().name("signals".into()).spawn(move || watch(&received, &raised))?;
     Ok(flag)
+}
+
+fn watch(received: &AtomicUsize, flag: &AtomicBool) -> ! {
+    let mut first_signal = None::<Instant>;
+    loop {
+        thread::sleep(POLL_INTERVAL);
+        match (received.swap(0, Ordering::Relaxed), first_signal.map(|at| at.elapsed())) {
+            (1.., None) => {
+                first_signal = Some(Instant::now());
+                output::error("");
+                output::error(
+                    "interrupted: printing partial results; press Ctrl-C again to exit immediately",
+                );
+                flag.store(true, Ordering::Relaxed);
+            }
+            // The conventional exit code is 128 plus the signal's number.
+            (signal @ 1.., Some(elapsed)) if elapsed >= REPEAT_AFTER => {
+                process::exit(i32::try_from(128 + signal).unwrap_or(1));
+            }
+            (_, Some(elapsed)) if elapsed >= GRACE => {
+                if let Some(fallback) = lock(&FALLBACK).take() {
+                    thread::spawn(fallback);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// A report in the making. If the command is still busy some time after a signal, the report is
+/// published as it is, and the process exits.
+pub(crate) struct Pending<T>(Arc<Mutex<Option<T>>>);
+
+impl<T: Send + 'static> Pending<T> {
+    /// Replaces any earlier pending report.
+    pub(crate) fn new(
+        report: T,
+        publish: fn(T) -> Result<Verdict, Problem>,
+    ) -> Result<Self, Problem> {
+        flag()?;
+        let shared = Arc::new(Mutex::new(Some(report)));
+        // A command that returns an error drops its report.
+        let weak = Arc::downgrade(&shared);
+        *lock(&FALLBACK) = Some(Box::new(move || {
+            let Some(shared) = weak.upgrade() else { return };
+            // The lock is held until the exit, so the command prints nothing more.
+            let mut slot = lock(&shared);
+            if let Some(report) = slot.take() {
+                process::exit(crate::exit_code(publish(report)).into());
+            }
+        }));
+        Ok(Self(shared))
+    }
+
+    /// Changes the report. `change` must be quick, because it delays the publication.
+    pub(crate) fn update<R>(&self, change: impl FnOnce(&mut T) -> R) -> R {
+        change(lock(&self.0).as_mut().expect("the process exits with its report"))
+    }
+
+    /// Takes the report, for the command to publish.
+    pub(crate) fn take(self) -> T {
+        lock(&self.0).take().expect("the process exits with its report")
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -18,6 +18,7 @@
 
 pub mod accept;
 pub mod cases;
+mod draft;
 pub mod duration;
 pub mod interrupt;
 pub mod jobs;
@@ -89,7 +90,13 @@ pub fn main(system: impl Into<AnySystem>) -> ExitCode {
     let system = system.into();
     let sweep = || Sweep::try_new(system.clone()).map_err(Problem::from);
     end(match &arguments.command {
-        Command::Sweep(arguments) => sweep().and_then(|sweep| sweep::run(arguments, sweep)),
+        Command::Sweep(arguments) => arguments
+            .prepare(&system.name())
+            .and_then(|preparation| {
+                preparation.begin("observing runs without faults");
+                sweep()
+            })
+            .and_then(|sweep| sweep::run(arguments, sweep)),
         Command::Merge(arguments) => merge::run(arguments),
         Command::Replay(arguments) => {
             let of_plan = |file: &str, saved: &SavedPlan| {
@@ -123,12 +130,16 @@ fn refuse(error: &clap::Error) -> ! {
 
 /// Converts a command's result to an exit code, printing any error to standard error.
 pub fn end(result: Result<Verdict, Problem>) -> ExitCode {
+    exit_code(result).into()
+}
+
+fn exit_code(result: Result<Verdict, Problem>) -> u8 {
     match result {
-        Ok(Verdict::Holds) => ExitCode::SUCCESS,
-        Ok(Verdict::Found) => ExitCode::from(1),
+        Ok(Verdict::Holds) => 0,
+        Ok(Verdict::Found) => 1,
         Err(problem) => {
             output::error(&format!("holdover: {}", one_line(&problem.to_string())));
-            ExitCode::from(2)
+            2
         }
     }
 }

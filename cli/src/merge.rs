@@ -72,8 +72,8 @@ pub fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     let mut results =
         merge(inputs).map_err(|problems| format!("no finished shard: {}", problems.join("; ")))?;
     for mut class in std::mem::take(&mut results.classes) {
-        let file =
-            reports::save(&SavedPlan::from_toml("a shard's plan", &class.plan)?, &arguments.save)?;
+        let plan = SavedPlan::from_toml("a shard's plan", &class.plan)?;
+        let file = reports::saved_or_printed(&plan, plan.save(&arguments.save))?;
         if !arguments.reports.json {
             say(&results.class_report(&class, &reports::replay_instructions(&file), page()));
         }

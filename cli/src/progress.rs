@@ -106,15 +106,18 @@ impl Watch {
     }
 
     /// Removes the indicator.
-    ///
-    /// # Panics
-    ///
-    /// Panics if the reporting thread panicked.
     pub fn finish(self) {
+        drop(self);
+    }
+}
+
+impl Drop for Watch {
+    fn drop(&mut self) {
         self.bar.finish_and_clear();
-        if let Some(Reporter { lifeline, thread }) = self.reporter {
+        if let Some(Reporter { lifeline, thread }) = self.reporter.take() {
             drop(lifeline);
-            thread.join().expect("the reporter does not panic");
+            // The thread can only have failed to print.
+            let _ = thread.join();
         }
     }
 }

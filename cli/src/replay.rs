@@ -9,6 +9,7 @@ use holdover::report::{case, json, receipts, terminal};
 use holdover::sweep::{Corpus, Replayed, Shown, Sweep, replay};
 
 use crate::cases::CaseFiles;
+use crate::interrupt::Pending;
 use crate::picture::{self, Against, Pictures};
 use crate::progress::{Watch, found};
 pub use crate::system_of::SystemOf;
@@ -16,9 +17,12 @@ use crate::{Problem, Verdict, interrupt, near};
 
 /// Replay a saved plan or a seed, and compare its digest and verdict with the saved ones.
 ///
-/// For one plan or seed, exits with 0 if the run passes and 1 if it fails. With --all, exits with 0
-/// if every plan reproduces its saved verdict, even if a code change has made its digest stale, and
-/// 1 otherwise. Exits with 2 on invalid input.
+/// If a saved failure holds, nearby runs are tried, and the plan is reported as "still fails", "fixed"
+/// or "stale".
+///
+/// For one plan or seed, exits with 0 if the run passes, and 1 if it fails or the plan is stale. With
+/// --all, exits with 0 if every plan reproduces its saved verdict, even if a code change has altered
+/// its run, and 1 otherwise. Exits with 2 on invalid input.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples (after the program name):
@@ -32,8 +36,9 @@ pub struct Arguments {
     /// Replay every plan in the directory.
     #[arg(long)]
     all: bool,
-    /// Update stale digests in saved plans whose verdict has not changed.
-    #[arg(long, requires = "all")]
+    /// Rewrite the saved plans whose verdict has not changed: refresh their digests, anchor their
+    /// faults to sites, and save a nearby run if only that still fails.
+    #[arg(long)]
     update: bool,
     /// Print one JSON object instead of text.
     #[arg(long)]
@@ -83,6 +88,11 @@ pub fn run(
     }
     let target = target.expect("it is required without --all");
     let (of_run, shown, file) = if let Ok(seed) = target.parse() {
+        if arguments.update {
+            return Err(
+                "--update rewrites saved plans; expected a file or --all, not a seed".into()
+            );
+        }
         let sweep = sweep()?;
         announce(&format!("seed={target} system={}", sweep.system.name()));
         let shown = Shown::of_seed(&sweep, Seed(seed));
@@ -93,12 +103,14 @@ pub fn run(
             SavedPlan::load(file).map_err(|error| format!("{error}{}", near::file(file)))?;
         announce(target);
         let system = system(target, &saved).map_err(|error| error.in_file(file))?;
+        let watch = Watch::telling();
+        watch.tell("replaying the plan, and nearby runs if it holds".into());
         let shown = replay(&system, saved).map_err(|error| error.in_file(file))?;
         (system, shown, Some(Path::new(target)))
     };
     if arguments.json {
         shown.saved.program_warning().inspect(|warning| crate::note(warning));
-        let report = json::replay(&shown, file);
+        let report = json::Examined::new(json::replay(&shown, file), &shown);
         crate::say(&serde_json::to_string_pretty(&report)?);
     } else {
         crate::say(terminal::replay(&of_run, &shown, file, crate::page()).trim_end());
@@ -108,8 +120,12 @@ pub fn run(
         write_receipts(folder, &shown)?;
     }
     let replayed = [Replayed { file: file.unwrap_or(Path::new(target)).to_owned(), shown }];
-    arguments.cases.write(|| case::of_corpus(&replayed, |one| !one.has_failed()))?;
-    Ok(if replayed[0].has_failed() { Verdict::Found } else { Verdict::Holds })
+    if arguments.update && replayed[0].update(&of_run)? {
+        crate::note("plans updated: 1");
+    }
+    let holds = |one: &Replayed| !one.has_failed() && !one.shown.is_stale();
+    arguments.cases.write(|| case::of_corpus(&replayed, holds))?;
+    Ok(if holds(&replayed[0]) { Verdict::Holds } else { Verdict::Found })
 }
 
 fn write_receipts(folder: &Path, shown: &Shown) -> Result<(), Problem> {
@@ -138,32 +154,59 @@ fn replay_all(
     let of_plan = |saved: &SavedPlan| system(&folder.display().to_string(), saved);
     let (stop, watch, of) = (interrupt::flag()?, Watch::counting(), corpus.plans().len());
     watch.count("plans", 0, of as u64, String::new());
-    let mut replayed: Vec<Replayed> = Vec::new();
+    let table = Table {
+        replayed: Vec::new(),
+        plans: of,
+        json: arguments.json,
+        cases: arguments.cases.clone(),
+    };
+    let (table, mut updated) = (Pending::new(table, Table::publish)?, 0);
     for plan in corpus.one_by_one() {
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        replayed.extend(plan.replay(&of_plan)?);
-        let changed = replayed.iter().filter(|one| !one.standing().is_refound()).count();
-        watch.count("plans", replayed.len() as u64, of as u64, found(changed));
-    }
-    watch.finish();
-    let mut updated = 0;
-    if arguments.update {
-        for one in &replayed {
-            updated += usize::from(one.update(&of_plan(&one.shown.saved)?)?);
+        for one in plan.replay(&of_plan)? {
+            if arguments.update {
+                updated += usize::from(one.update(&of_plan(&one.shown.saved)?)?);
+            }
+            table.update(|Table { replayed, .. }| {
+                replayed.push(one);
+                let changed = replayed.iter().filter(|one| !one.standing().is_refound()).count();
+                watch.count("plans", replayed.len() as u64, of as u64, found(changed));
+            });
         }
     }
-    if arguments.json {
-        crate::say(&serde_json::to_string_pretty(&json::corpus(&replayed))?);
-    } else {
-        crate::say(&terminal::corpus(&replayed));
-    }
+    watch.finish();
+    let verdict = table.take().publish();
     if updated > 0 {
         crate::note(&format!("plans updated: {updated}"));
     }
-    arguments.cases.write(|| case::of_corpus(&replayed, |one| one.standing().is_refound()))?;
-    let is_whole = replayed.len() == of;
-    let is_refound = is_whole && replayed.iter().all(|one| one.standing().is_refound());
-    Ok(if is_refound { Verdict::Holds } else { Verdict::Found })
+    verdict
+}
+
+/// The report of `replay --all`.
+struct Table {
+    replayed: Vec<Replayed>,
+    /// The number of plans in the directory.
+    plans: usize,
+    json: bool,
+    cases: CaseFiles,
+}
+
+impl Table {
+    fn publish(self) -> Result<Verdict, Problem> {
+        let Self { replayed, plans, json, cases } = self;
+        if json {
+            let reports = json::corpus(&replayed).into_iter().zip(&replayed);
+            let reports: Vec<_> =
+                reports.map(|(report, one)| json::Examined::new(report, &one.shown)).collect();
+            crate::say(&serde_json::to_string_pretty(&reports)?);
+        } else {
+            crate::say(&terminal::corpus(&replayed));
+        }
+        let is_refound = |one: &Replayed| one.standing().is_refound();
+        cases.write(|| case::of_corpus(&replayed, is_refound))?;
+        let holds = replayed.len() == plans && replayed.iter().all(is_refound);
+        Ok(if holds { Verdict::Holds } else { Verdict::Found })
+    }
 }

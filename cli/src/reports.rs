@@ -5,14 +5,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use holdover::events::text::shell_word;
-use holdover::plan::SavedPlan;
+use holdover::plan::{PlanError, SavedPlan};
 use holdover::report::{case, html};
 use holdover::sweep::Results;
 
 use crate::cases::CaseFiles;
 use crate::{Problem, Verdict, picture, say};
 
-#[derive(clap::Args)]
+#[derive(clap::Args, Clone)]
 pub(crate) struct Reports {
     /// Write a self-contained HTML report with the timelines of the failures.
     #[arg(long, value_name = "FILE")]
@@ -45,9 +45,12 @@ impl Reports {
     }
 }
 
-/// Saves a plan. If that fails, the plan is printed so that it is not lost.
-pub(crate) fn save(plan: &SavedPlan, folder: &Path) -> Result<PathBuf, Problem> {
-    Ok(plan.save(folder).inspect_err(|_| eprintln!("{}", plan.to_toml()))?)
+/// Checks the result of saving a plan. If that failed, the plan is printed so that it is not lost.
+pub(crate) fn saved_or_printed(
+    plan: &SavedPlan,
+    file: Result<PathBuf, PlanError>,
+) -> Result<PathBuf, Problem> {
+    Ok(file.inspect_err(|_| eprintln!("{}", plan.to_toml()))?)
 }
 
 /// Formats a saved plan's path and its replay command.

@@ -1,18 +1,23 @@
 //! `sweep`: many simulated runs under injected faults.
 
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use holdover::report::terminal;
 use holdover::search::Shard;
 use holdover::shrink::{self, Effort};
 use holdover::situation::Situation;
-use holdover::sweep::shard::{Identity, ShardFile, ShardState};
+use holdover::sweep::shard::Identity;
 use holdover::sweep::{
-    Asked, ClassRecord, Example, Execution, Outcome, Progress, Replayed, Results, Sweep,
+    Asked, ClassRecord, EndsAt, Example, Execution, Outcome, Progress, Replayed, Results, Status,
+    Sweep,
 };
 
+use crate::draft::Draft;
+pub use crate::draft::Preparation;
+use crate::interrupt::Pending;
 use crate::jobs::Jobs;
 use crate::progress::{Watch, found};
 use crate::reports::{self, Reports};
@@ -59,6 +64,9 @@ pub struct Arguments {
     /// every one that the `situations` command lists.
     #[arg(long, value_name = "NAME|all")]
     require: Vec<String>,
+    /// Stop at the first failure, including that of a saved plan.
+    #[arg(long)]
+    fail_fast: bool,
     /// Save and print failing plans without shrinking them.
     #[arg(long)]
     no_shrink: bool,
@@ -85,8 +93,23 @@ pub struct Arguments {
 /// The number of runs of a sweep that only `--duration` limits.
 const UNLIMITED_RUNS: u64 = 1 << 48;
 
-/// Without `--seeds` or `--duration`, a sweep of programs that has failed ends after this long.
-const FAILED_PROGRAMS_BUDGET: Duration = Duration::from_secs(60);
+/// Without `--seeds` or `--duration`, a sweep of programs ends this many runs after its first failure.
+const PROGRAM_RUNS_AFTER_FAILURE: u64 = 24;
+
+/// The saved plans that a sweep has replayed, and the number of those of each other system.
+#[derive(Default)]
+struct Regressions {
+    replayed: Vec<Replayed>,
+    other_systems: BTreeMap<String, u64>,
+}
+
+impl Regressions {
+    fn add_to(&self, mut results: Results) -> Results {
+        results.add_corpus(&self.replayed);
+        results.other_systems.clone_from(&self.other_systems);
+        results
+    }
+}
 
 impl Arguments {
     /// The values of `--require`.
@@ -112,14 +135,31 @@ impl Arguments {
         Self { source: source.into(), ..self }
     }
 
+    /// Begins the work that precedes [`run`]. Drop the result before that call.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if a report or plan could not be written later.
+    pub fn prepare(&self, system: &str) -> Result<Preparation, Problem> {
+        self.start_draft(system).map(Preparation::new)
+    }
+
+    fn start_draft(&self, system: &str) -> Result<Pending<Draft>, Problem> {
+        reports::check_folder(&self.save)?;
+        self.reports.cases.check()?;
+        Draft::start(system, &self.save, &self.reports)
+    }
+
     /// Runs a sweep as it is and reports it in the requested formats, without shrinking.
     ///
     /// # Errors
     ///
     /// Returns an error if a plan or report cannot be saved.
     pub fn run_unshrunk(self, sweep: &Sweep) -> Result<Verdict, Problem> {
-        let store = self.open_store()?;
-        execute(&Self { no_shrink: true, duration: None, ..self }, sweep, store, &[])
+        let (store, draft) = (self.open_store()?, self.start_draft(&sweep.system.name())?);
+        let arguments = Self { no_shrink: true, duration: None, ..self };
+        let sweep = sweep.clone().stopped_by(interrupt::flag()?);
+        execute(&arguments, &sweep, store, &Regressions::default(), draft)
     }
 
     fn open_store(&self) -> Result<Option<Store>, String> {
@@ -156,9 +196,10 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     for name in &arguments.require {
         sweep = require(sweep, name)?;
     }
-    let store = arguments.open_store()?;
-    reports::check_folder(&arguments.save)?;
-    arguments.reports.cases.check()?;
+    if arguments.fail_fast {
+        sweep.ends_at = EndsAt::Failure;
+    }
+    let (store, draft) = (arguments.open_store()?, arguments.start_draft(&sweep.system.name())?);
     sweep = sweep.corpus(&arguments.save).stopped_by(interrupt::flag()?);
 
     // Print the header first, so that the log identifies the sweep even if the process dies.
@@ -177,106 +218,141 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     } else {
         crate::say(&headline);
     }
-    let replayed = sweep.replay_corpus_in(arguments.shard)?;
-    if !replayed.is_empty() && !arguments.reports.json {
-        crate::say(&terminal::corpus(&replayed));
+    let watch = Watch::telling();
+    watch.tell("replaying saved plans".into());
+    let regressions = Regressions {
+        other_systems: sweep.other_systems_in(arguments.shard)?,
+        replayed: sweep.replay_corpus_in(arguments.shard)?,
+    };
+    watch.finish();
+    draft.update(|draft| {
+        draft.results = regressions.add_to(Results::unstarted(&sweep.system.name()));
+        if !regressions.replayed.is_empty() && !arguments.reports.json {
+            crate::say(&terminal::corpus(&regressions.replayed));
+        }
+    });
+    // The shards of a sweep must agree on its runs.
+    let may_skip_search = arguments.fail_fast && arguments.shard().is_none();
+    if may_skip_search && regressions.replayed.iter().any(Replayed::has_failed) {
+        sweep = sweep.seeds(0..0);
     }
-    execute(arguments, &sweep, store, &replayed)
+    execute(arguments, &sweep, store, &regressions, draft)
 }
 
 fn execute(
     arguments: &Arguments,
     sweep: &Sweep,
     store: Option<Store>,
-    replayed: &[Replayed],
+    regressions: &Regressions,
+    draft: Pending<Draft>,
 ) -> Result<Verdict, Problem> {
+    let watch = Watch::telling();
+    watch.tell("preparing: building the fault matrix".into());
     let mut execution = Execution::new(sweep, arguments.shard());
+    watch.finish();
     let part = arguments.shard().map(|shard| (Identity::of(&execution, &arguments.source), shard));
     let open = |(store, (identity, shard))| Journal::open(store, identity, shard, &mut execution);
-    let mut journal = store.zip(part.clone()).map(open).transpose()?;
-    let (outcome, mut results) = run_with_progress(arguments, sweep, execution, journal.as_mut());
-    results.add_corpus(replayed);
+    let journal = store.zip(part.clone()).map(open).transpose()?;
+    let is_shard = part.is_some();
+    draft.update(|draft| (draft.part, draft.journal) = (part, journal));
+    let outcome = run_with_progress(arguments, sweep, execution, regressions, &draft);
 
     // A full disk must not keep the result from the store, so that error is returned last.
     let mut saving = Ok(());
     let Reports { html, json: prints_json, cases } = &arguments.reports;
     for example in examples(arguments, &outcome) {
-        if let Some(journal) = &mut journal {
-            journal.store_plan(&example.shown.saved);
-        }
-        let file = reports::save(&example.shown.saved, &arguments.save)
-            .map_err(|error| saving = Err(error))
-            .ok();
-        if !prints_json {
-            let instructions =
-                file.as_deref().map(reports::replay_instructions).unwrap_or_default();
-            crate::say(&terminal::example(&example, &outcome, &instructions, crate::page()));
-        }
-        let (with_story, with_trace) =
-            (part.is_some() || cases.are_wanted(), part.is_some() || html.is_some());
-        results.classes.push(ClassRecord::new(
-            sweep,
-            &example,
-            &file.unwrap_or_default(),
-            with_story,
-            with_trace,
-        ));
+        // A report costs further runs, so it is made before the draft is locked.
+        let (with_story, with_trace) = (is_shard || cases.are_wanted(), is_shard || html.is_some());
+        let mut class = ClassRecord::new(sweep, &example, Path::new(""), with_story, with_trace);
+        let report =
+            (!prints_json).then(|| terminal::example(&example, &outcome, "", crate::page()));
+        draft.update(|draft| {
+            let saved = &example.shown.saved;
+            if let Some(journal) = &mut draft.journal {
+                journal.store_plan(saved);
+            }
+            let file = reports::saved_or_printed(saved, draft.unshrunk.replace(saved))
+                .map_err(|error| saving = Err(error))
+                .ok();
+            if let Some(report) = report {
+                let instructions = file.as_deref().map(reports::replay_instructions);
+                crate::say(&format!(
+                    "{}\n{}\n",
+                    report.trim_end(),
+                    instructions.unwrap_or_default()
+                ));
+            }
+            class.file = file.map(|file| file.to_string_lossy().into_owned().into());
+            draft.results.classes.push(class);
+        });
     }
-    let shard_json = part.map(|(identity, shard)| {
-        ShardFile::new(identity, shard, ShardState::Finished(results.clone().into())).to_json()
-    });
-    let verdict = arguments
-        .reports
-        .write(&results, || shard_json.clone().unwrap_or_else(|| results.to_json()));
-    if let Some(journal) = journal {
-        journal.close(shard_json.filter(|_| !results.was_interrupted()))?;
-    }
+    let verdict = draft.take().publish();
     saving.and(verdict)
 }
 
+/// Makes the runs. The draft receives each failure as it is found, and then the results.
 fn run_with_progress(
     arguments: &Arguments,
     sweep: &Sweep,
     mut execution: Execution<'_>,
-    mut journal: Option<&mut Journal>,
-) -> (Outcome, Results) {
+    regressions: &Regressions,
+    draft: &Pending<Draft>,
+) -> Outcome {
     let (watch, total) = (Watch::counting(), execution.runs());
     let ends_early = sweep.has_programs()
         && arguments.seeds.is_none()
         && arguments.duration.is_none()
         && arguments.shard().is_none();
-    let show = |Progress { runs, failures }, elapsed: Duration| match arguments.duration {
-        Some(budget) => watch.count(
-            "seconds",
-            elapsed.min(budget).as_secs(),
-            budget.as_secs(),
-            format!("{runs} runs, {}", found(failures)),
-        ),
-        None => watch.count("runs", runs, total, found(failures)),
-    };
-    show(execution.status().progress, execution.status().elapsed);
-    let is_out_of_time = execution.run(&mut |status| {
-        show(status.progress, status.elapsed);
-        if let Some(journal) = journal.as_mut().filter(|journal| journal.is_due()) {
-            journal.checkpoint(sweep, status);
+    if ends_early {
+        execution.end_after_failure(PROGRAM_RUNS_AFTER_FAILURE);
+    }
+    let mut runs_at_stop = None;
+    let mut record = |status: &Status<'_>, is_last: bool| {
+        let Progress { runs, failures } = status.progress;
+        match arguments.duration {
+            Some(budget) => watch.count(
+                "seconds",
+                status.elapsed.min(budget).as_secs(),
+                budget.as_secs(),
+                format!("{runs} runs, {}", found(failures)),
+            ),
+            None => watch.count("runs", runs, total, found(failures)),
         }
-        let has_failed = ends_early && status.progress.failures > 0;
-        match arguments.duration.or(has_failed.then_some(FAILED_PROGRAMS_BUDGET)) {
+        // After a signal, the draft may be published before the current runs end.
+        let may_be_last = sweep.is_stopped() && runs_at_stop.replace(runs) != Some(runs);
+        let results = may_be_last.then(|| regressions.add_to(status.results()));
+        draft.update(|draft| {
+            for line in draft.unshrunk.save_new(&sweep.system, status.first_failures()) {
+                watch.note(&line);
+            }
+            if let Some(journal) = &mut draft.journal
+                && (is_last || may_be_last || journal.is_due())
+            {
+                journal.checkpoint(sweep, status);
+            }
+            if let Some(results) = results {
+                draft.results = results;
+            }
+        });
+    };
+    record(&execution.status(), false);
+    let is_out_of_time = execution.run(&mut |status| {
+        record(status, false);
+        match arguments.duration {
             Some(budget) if status.elapsed >= budget => ControlFlow::Break(()),
             _ => ControlFlow::Continue(()),
         }
     });
+    record(&execution.status(), true);
     watch.finish();
-    if is_out_of_time && ends_early {
+    let (outcome, results) = execution.finish(is_out_of_time);
+    if ends_early && is_out_of_time && outcome.runs < total {
         crate::note(
             "ending early to report the failures; use --seeds or --duration for a longer sweep",
         );
     }
-    // Shrinking can take minutes.
-    if let Some(journal) = journal {
-        journal.checkpoint(sweep, &execution.status());
-    }
-    execution.finish(is_out_of_time)
+    draft.update(|draft| draft.results = regressions.add_to(results));
+    outcome
 }
 
 fn require(sweep: Sweep, name: &str) -> Result<Sweep, Problem> {

@@ -19,7 +19,10 @@ use crate::report::{Page, annotation, explanation, html, junit, terminal};
 use crate::search::Shard;
 use crate::shrink::Effort;
 use crate::sweep::shard::{Identity, ShardFile, ShardState};
-use crate::sweep::{ClassRecord, EndsAt, Execution, Shown, Sweep, from_environment, replay_with};
+use crate::sweep::{
+    ClassRecord, EndsAt, Execution, Shown, Status, Sweep, UnshrunkPlans, from_environment,
+    replay_with,
+};
 
 /// The shrinking budget of a failing test.
 const SHRINKS_WITH: Effort = Effort { runs_max: 2_000, within: Duration::from_secs(10) };
@@ -78,8 +81,8 @@ impl Sweep {
     ///
     /// # Panics
     ///
-    /// Panics if a run fails or is nondeterministic, a required situation is not reached, or an
-    /// environment variable or saved plan is invalid.
+    /// Panics if the sweep does not [hold](crate::sweep::Outcome::holds), a saved plan still fails, or
+    /// an environment variable or saved plan is invalid.
     #[track_caller]
     pub fn assert_holds(self) {
         SWEEPS.set(SWEEPS.get() + 1);
@@ -101,18 +104,34 @@ impl Sweep {
             sweep.record(|| case::of_corpus(&replayed, |one| !one.has_failed()));
             panic!("FAILED on a saved plan\n{shown}{page}{}", replay_command(&failed.file));
         }
+        if !replayed.is_empty() {
+            println!("{}", terminal::corpus(&replayed));
+        }
+        let other_systems = sweep.other_systems_in(shard).unwrap_or_else(|error| fail(error));
         let mut execution = Execution::new(&sweep, shard);
         let identity = shard.map(|_| Identity::of(&execution, ""));
-        execution.run(&mut |_| ControlFlow::Continue(()));
+        let mut unshrunk = UnshrunkPlans::new(&sweep.plan_folder());
+        let mut save_new = |status: &Status<'_>| {
+            let lines = unshrunk.save_new(&sweep.system, status.first_failures());
+            lines.iter().for_each(|line| println!("{line}"));
+            ControlFlow::Continue(())
+        };
+        execution.run(&mut save_new);
+        let _ = save_new(&execution.status());
         let (outcome, mut results) = execution.finish(false);
         results.add_corpus(&replayed);
+        results.other_systems = other_systems;
         // A nondeterministic run cannot be shrunk.
         let mut failure = results.divergence_report().map(|report| report + "\n");
         if failure.is_none() {
             let examples = outcome.examples(Some(shrink_effort(&sweep)), &mut |_| ());
-            // A test prints one failure, but a merge reports every class.
-            for example in examples.iter().take(if shard.is_some() { usize::MAX } else { 1 }) {
-                let (file, again) = sweep.save_plan(&example.shown.saved);
+            // A test prints one failure and saves one of each finding. A merge reports every class.
+            let mut findings = BTreeSet::new();
+            for example in
+                examples.iter().filter(|one| findings.insert(&one.class.finding) || shard.is_some())
+            {
+                let saved = &example.shown.saved;
+                let (file, again) = instructions(saved, unshrunk.replace(saved));
                 let class = ClassRecord::new(&sweep, example, &file, true, shard.is_some());
                 failure.get_or_insert_with(|| {
                     format!(
@@ -184,7 +203,8 @@ impl Sweep {
         if let Some(example) =
             outcome.examples(Some(shrink_effort(&outcome.sweep)), &mut |_| ()).first()
         {
-            let (_, again) = sweep.save_plan(&example.shown.saved);
+            let saved = &example.shown.saved;
+            let (_, again) = instructions(saved, saved.save(&sweep.plan_folder()));
             println!("{}", terminal::example(example, &outcome, &again, Page::default()));
         }
         println!("{summary}");
@@ -250,7 +270,10 @@ impl Sweep {
         let shown = shown.unwrap_or_else(|error| fail(format!("{REPLAY}: {error}")));
         let told = terminal::replay(&self.system, &shown, Some(file), Page::default());
         let told = told + &self.write_timeline(&shown);
-        assert!(shown.run.finding.is_none() && shown.divergence.is_none(), "{told}");
+        assert!(
+            shown.run.finding.is_none() && shown.divergence.is_none() && !shown.is_stale(),
+            "{told}"
+        );
         println!("{told}");
     }
 
@@ -287,24 +310,26 @@ impl Sweep {
         written.unwrap_or_else(|error| panic!("{JUNIT}: {}: {error}", folder.display()));
     }
 
-    /// Saves a plan. Returns its path and the instructions for replaying it.
-    fn save_plan(&self, saved: &SavedPlan) -> (PathBuf, String) {
-        let folder =
-            self.corpus.clone().unwrap_or_else(|| cargo::target_directory().join("holdover"));
-        match saved.save(&folder) {
-            Ok(file) => {
-                let again = format!("saved as {}\n{}", file.display(), replay_command(&file));
-                (file, again)
-            }
-            // Print the plan so that it is not lost.
-            Err(error @ PlanError::File { .. }) => {
-                let plan = saved.to_toml();
-                let again =
-                    format!("not saved: {error}\nreplay with: {REPLAY}=FILE; FILE is\n{plan}");
-                (PathBuf::new(), again)
-            }
-            Err(error) => (PathBuf::new(), format!("not saved: {error}")),
+    /// The directory in which failing plans are saved.
+    fn plan_folder(&self) -> PathBuf {
+        self.corpus.clone().unwrap_or_else(|| cargo::target_directory().join("holdover"))
+    }
+}
+
+/// Returns the path of a plan that has been saved, and the instructions for replaying it.
+fn instructions(saved: &SavedPlan, file: Result<PathBuf, PlanError>) -> (PathBuf, String) {
+    match file {
+        Ok(file) => {
+            let again = format!("saved as {}\n{}", file.display(), replay_command(&file));
+            (file, again)
         }
+        // Print the plan so that it is not lost.
+        Err(error @ PlanError::File { .. }) => {
+            let plan = saved.to_toml();
+            let again = format!("not saved: {error}\nreplay with: {REPLAY}=FILE; FILE is\n{plan}");
+            (PathBuf::new(), again)
+        }
+        Err(error) => (PathBuf::new(), format!("not saved: {error}")),
     }
 }
 

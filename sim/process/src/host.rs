@@ -58,6 +58,11 @@ impl Guest for ProgramHost {
         self.closure.is_none()
     }
 
+    fn has_printed(&self) -> Option<bool> {
+        let may_print_events = self.program.mapping.is_some() && self.program.stdio_port.is_none();
+        may_print_events.then_some(!self.tail.is_empty())
+    }
+
     fn start(&mut self, kernel: &Kernel) {
         self.ready_by_ns = Some(
             kernel.clocks().monotonic_ns.saturating_add(nanoseconds(self.program.limits.startup)),

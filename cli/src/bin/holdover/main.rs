@@ -86,9 +86,21 @@ enum Command {
     Man(manual::Man),
 }
 
+/// This binary contains none of the user's code, so every panic is holdover's.
+fn own_up_to_panics() {
+    let print = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |info| {
+        print(info);
+        holdover_cli::output::error(
+            "holdover: this is a bug in holdover, not in the system under test; please report it",
+        );
+    }));
+}
+
 fn main() -> ExitCode {
     let arguments = holdover_cli::parse::<Arguments>();
     arguments.loudness.apply();
+    own_up_to_panics();
     holdover_cli::end(match arguments.command {
         Command::Check(arguments) => check::run(&arguments),
         Command::Ablate(arguments) => ablate::run(&arguments),

@@ -59,9 +59,12 @@ impl Sweep {
 
 /// Replay a saved plan or a seed, and compare its digest and verdict with the saved ones.
 ///
-/// For one plan or seed, exits with 0 if the run passes and 1 if it fails. With --all, exits with 0
-/// if every plan reproduces its saved verdict, even if a code change has made its digest stale, and
-/// 1 otherwise. Exits with 2 on invalid input.
+/// If a saved failure holds, nearby runs are tried, and the plan is reported as "still fails", "fixed"
+/// or "stale".
+///
+/// For one plan or seed, exits with 0 if the run passes, and 1 if it fails or the plan is stale. With
+/// --all, exits with 0 if every plan reproduces its saved verdict, even if a code change has altered
+/// its run, and 1 otherwise. Exits with 2 on invalid input.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:

@@ -41,6 +41,9 @@ pub enum Trigger {
         at_us: u64,
     },
     /// When a host reaches a failpoint for the `nth` time.
+    ///
+    /// In a plan, a name that starts with `site: ` stands for a request or response that the host is
+    /// about to send, such as `site: request to db: UPDATE jobs`.
     Point {
         /// The host.
         host: String,

@@ -15,6 +15,7 @@ use tracing::dispatcher::{self, DefaultGuard, Dispatch};
 
 use super::deferred::{Later, Panic};
 pub(crate) use super::engine::Core;
+use super::own_panic;
 
 /// A world, and one of its hosts.
 type Current = Option<(Rc<RefCell<Core>>, usize)>;
@@ -258,20 +259,23 @@ pub(super) fn watch_panics() {
     INSTALLED.call_once(|| {
         let previous = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
+            let mut message = describe_panic(info);
+            own_panic::record(info, message.clone());
             if !is_simulated() {
                 return previous(info);
             }
-            let panic = Panic { message: describe_panic(info), is_of_world: is_at_work() };
+            let is_of_world = is_at_work();
+            if is_of_world && own_panic::is_in_kernel(info) {
+                message = own_panic::explain(&message);
+            }
+            let panic = Panic { message, is_of_world };
             PANIC.with_borrow_mut(|first| _ = first.get_or_insert(panic));
         }));
     });
 }
 
 pub(super) fn describe_panic(info: &PanicHookInfo<'_>) -> String {
-    let payload = info.payload();
-    let message = payload.downcast_ref::<&str>().copied();
-    let message = message.or_else(|| payload.downcast_ref::<String>().map(String::as_str));
-    let message = message.unwrap_or("(a payload that is not text)");
+    let message = own_panic::message(info.payload());
     // Tokio's own words, and they do not say what to do here.
     let hint = if message.contains("IO is disabled") {
         "; this is a real socket: add `.isolated()` to the system, use holdover::net, or add \

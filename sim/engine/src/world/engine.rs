@@ -151,6 +151,8 @@ pub(crate) struct Core {
     ticks: bool,
     pub(super) steps: u64,
     pub(super) packets: u64,
+    /// Whether any host has evaluated an assertion.
+    pub(super) has_assertion: bool,
     /// At how many steps the memory is counted again.
     pub(super) memory_counted_at: u64,
     /// Kept for its allocation.
@@ -201,6 +203,7 @@ impl Core {
             ticks: false,
             steps: 0,
             packets: 0,
+            has_assertion: false,
             memory_counted_at: 0,
             egress: Vec::new(),
         }

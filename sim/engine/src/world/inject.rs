@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::engine::{Core, Happening};
 use super::queue::Last;
-use super::{UnknownHost, World, nanoseconds};
+use super::{SentPacket, UnknownHost, World, nanoseconds};
 use crate::fault::{DiskFault, Fault, PlannedFault, Trigger};
 
 impl World {
@@ -34,6 +34,19 @@ impl World {
     pub fn plan(&mut self, planned: PlannedFault) -> Result<usize, UnknownHost> {
         self.knows_hosts_of(&planned)?;
         Ok(self.core.borrow_mut().plan(planned))
+    }
+
+    /// Like [`plan`](Self::plan), for a [`Trigger::BeforePacket`] that counts only the packets that
+    /// `filter` selects. The filter also receives the packets of the opposite direction.
+    #[doc(hidden)]
+    pub fn plan_with_filter(
+        &mut self,
+        planned: PlannedFault,
+        filter: impl FnMut(&SentPacket) -> bool + 'static,
+    ) -> Result<usize, UnknownHost> {
+        let plan_index = self.plan(planned)?;
+        self.core.borrow_mut().plans.filter_packets(plan_index, Box::new(filter));
+        Ok(plan_index)
     }
 
     /// Whether every host that a planned fault names was added.

@@ -7,6 +7,7 @@ use std::any::Any;
 use std::convert::Infallible;
 use std::fmt::Debug;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use rand_chacha::ChaCha8Rng;
@@ -69,8 +70,22 @@ macro_rules! ensure {
     ($rule:expr, $holds:expr, $($explanation:tt)+) => {
         if !$holds {
             $crate::world::broken($rule, ::std::format!($($explanation)+));
+        } else {
+            $crate::world::note_assertion();
         }
     };
+}
+
+/// Records that the calling host has evaluated an assertion.
+#[doc(hidden)]
+pub fn note_assertion() {
+    // An isolated host pays a system call for each request, and has its own copy of this flag.
+    static IS_NOTED: AtomicBool = AtomicBool::new(false);
+    if !request::is_isolated() {
+        context::if_free(|core, _| core.has_assertion = true);
+    } else if !IS_NOTED.swap(true, Ordering::Relaxed) {
+        request::note_assertion();
+    }
 }
 
 /// Passes a value to the world's [watchers](super::World::watch), for example a message that has

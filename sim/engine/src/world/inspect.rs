@@ -96,6 +96,12 @@ impl World {
         self.core.borrow().steps
     }
 
+    /// Returns whether any host has evaluated an assertion.
+    #[doc(hidden)]
+    pub fn has_assertion(&self) -> bool {
+        self.core.borrow().has_assertion
+    }
+
     /// Returns the number of packets sent so far.
     pub fn packets(&self) -> u64 {
         self.core.borrow().packets

@@ -110,6 +110,8 @@ mod names;
 mod network;
 mod order;
 mod orphans;
+#[doc(hidden)]
+pub mod own_panic;
 mod polling;
 mod process;
 mod pulse;
@@ -160,11 +162,11 @@ pub(crate) use effect::StallId;
 pub use error::UnknownHost;
 pub use host::HostFacts;
 pub(crate) use host::TimerId;
-#[doc(hidden)]
-pub use inside::witness;
 pub use inside::{
     broken, emit, emit_together, fail_stop, host_name, random, restores, show, since_start,
 };
+#[doc(hidden)]
+pub use inside::{note_assertion, witness};
 pub use link::LinkProfile;
 pub use listener::heard_by;
 pub use order::Order;

@@ -120,13 +120,15 @@ impl Core {
     fn leave_for(&mut self, (from, to): (usize, usize), packet: Packet) {
         if from != to && packet.has_data() && !self.hosts[from].is_down() {
             let names = [&self.hosts[from].name, &self.hosts[to].name];
-            self.taps.report(|| Tapped::Packet(SentPacket::new(self.now_ns, names, &packet)));
+            let sent = || SentPacket::new(self.now_ns, names, &packet);
+            self.taps.report(|| Tapped::Packet(sent()));
+            let due = self.plans.at_packet((from, to), sent);
             if self.watched.overlaps(Watches::only(SightKind::Leaves)) {
                 let to = self.hosts[to].name.clone();
                 let (is_datagram, data) = (packet.can_be_lost(), packet.data());
                 see!(self, from, Leaves, to: &to, is_datagram: is_datagram, data: data);
             }
-            for plan_index in self.plans.at_packet(from, to) {
+            for plan_index in due {
                 self.strike_now(plan_index);
             }
         }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::tap::SentPacket;
 use crate::evidence::EventName;
 use crate::fault::{PlannedFault, Trigger};
 
@@ -18,7 +19,12 @@ struct Armed {
     moment: Moment,
     /// How many such moments there will be until it strikes.
     left: u64,
+    /// Restricts the packets that count.
+    filter: Option<PacketFilter>,
 }
+
+/// Receives the data packets of a link, in both directions, and selects some of them.
+pub(super) type PacketFilter = Box<dyn FnMut(&SentPacket) -> bool>;
 
 /// Something that a trigger can wait for.
 #[derive(PartialEq, Eq)]
@@ -47,9 +53,16 @@ impl Plans {
         };
         self.planned.push(planned);
         if let Some((moment, nth)) = waits_for {
-            self.armed.push(Armed { plan_index, moment, left: nth.max(1) });
+            self.armed.push(Armed { plan_index, moment, left: nth.max(1), filter: None });
         }
         plan_index
+    }
+
+    /// Restricts the packets that count for a fault with a packet trigger.
+    pub(super) fn filter_packets(&mut self, plan_index: usize, filter: PacketFilter) {
+        if let Some(armed) = self.armed.iter_mut().find(|armed| armed.plan_index == plan_index) {
+            armed.filter = Some(filter);
+        }
     }
 
     /// Whether somebody strikes it, or could have, who stands beside the world and sees it at rest.
@@ -64,28 +77,37 @@ impl Plans {
 
     /// Whose moment it is, now that a host has reached a point.
     pub(super) fn at_point(&mut self, at: usize, reached: &str) -> Vec<usize> {
-        self.count(|moment| {
+        self.count(|Armed { moment, .. }| {
             matches!(moment, Moment::Point { host, name } if *host == at && **name == *reached)
         })
     }
 
     /// Whose moment it is, now that a packet with data is about to leave.
-    pub(super) fn at_packet(&mut self, from: usize, to: usize) -> Vec<usize> {
-        self.count(|moment| *moment == Moment::Packet { from, to })
+    pub(super) fn at_packet(
+        &mut self,
+        (from, to): (usize, usize),
+        packet: impl Fn() -> SentPacket,
+    ) -> Vec<usize> {
+        self.count(|Armed { moment, filter, .. }| {
+            let is_outbound = *moment == Moment::Packet { from, to };
+            let Some(filter) = filter else { return is_outbound };
+            let is_on_link = is_outbound || *moment == Moment::Packet { from: to, to: from };
+            is_on_link && filter(&packet()) && is_outbound
+        })
     }
 
     /// Whose moment it is, now that an event was recorded.
     pub(super) fn at_event(&mut self, at: usize, emitted: &EventName) -> Vec<usize> {
-        self.count(|moment| {
+        self.count(|Armed { moment, .. }| {
             matches!(moment, Moment::Event { kind, host }
                 if kind == emitted && host.is_none_or(|host| host == at))
         })
     }
 
-    fn count(&mut self, mut is_it: impl FnMut(&Moment) -> bool) -> Vec<usize> {
+    fn count(&mut self, mut is_it: impl FnMut(&mut Armed) -> bool) -> Vec<usize> {
         let mut due = Vec::new();
         self.armed.retain_mut(|armed| {
-            if is_it(&armed.moment) {
+            if is_it(armed) {
                 armed.left -= 1;
                 if armed.left == 0 {
                     due.push(armed.plan_index);

@@ -5,9 +5,11 @@
 
 mod class;
 pub(crate) mod data;
+pub(crate) mod edit;
 mod file;
 mod format_1;
 pub(crate) mod misfit;
+pub(crate) mod notes;
 mod programs;
 mod saved;
 

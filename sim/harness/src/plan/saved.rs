@@ -10,6 +10,7 @@ use sha2::{Digest, Sha256};
 use toml::de::{DeTable, Deserializer};
 
 use crate::fault::FaultKind;
+use crate::plan::notes::Note;
 use crate::plan::{Class, Plan, PlanError, file, format_1};
 
 /// The format that this version writes.
@@ -17,9 +18,6 @@ const FORMAT: u32 = 2;
 
 /// The prefix of a workload that is embedded as JSON because TOML cannot represent it.
 const AS_JSON: &str = "json:";
-
-/// The prefix of the comment line that records a retiming.
-const RETIMED: &str = "retimed from format 1: ";
 
 /// Long enough for the message that lists every kind of fault.
 const MESSAGE_CHARS_MAX: usize = 600;
@@ -168,7 +166,7 @@ impl SavedPlan {
 
     /// Describes how a replay adjusted this format-1 plan to reproduce its finding, if it had to.
     pub fn retiming(&self) -> Option<&str> {
-        self.told.lines().last().filter(|line| self.is_migrated() && line.starts_with(RETIMED))
+        Note::Retimed.lines(&self.told).next().filter(|_| self.is_migrated())
     }
 
     /// Returns whether the plan was read from a file of an older format.
@@ -177,9 +175,15 @@ impl SavedPlan {
     }
 
     /// Replaces the plan with a retimed one, and records the `change` in the opening comment.
-    pub(crate) fn retimed(mut self, plan: Plan, change: &str) -> Self {
+    pub(crate) fn retimed(mut self, plan: Plan, change: String) -> Self {
+        Note::Retimed.write(&mut self.told, [change]);
+        self.with_plan(plan)
+    }
+
+    /// Replaces the plan and its checksum, and keeps the saved result.
+    pub(crate) fn with_plan(mut self, plan: Plan) -> Self {
         self.expected.plan_sha256 = Some(plan_hash(&plan));
-        Self { told: format!("{}\n{RETIMED}{change}", self.told), plan, ..self }
+        Self { plan, ..self }
     }
 }
 

@@ -12,7 +12,7 @@ use crate::accept::{Status, Table};
 use crate::rule::Demand;
 use crate::run::Finding;
 use crate::sweep::records::ReplayRecord;
-use crate::sweep::{ClassRecord, Example, Outcome, Replayed, Results};
+use crate::sweep::{ClassRecord, Example, Outcome, PlanStatus, Replayed, Results};
 
 /// The result of one check.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -87,13 +87,12 @@ pub fn of_sweep(
     replayed: &[Replayed],
     examples: &[(Example, PathBuf)],
 ) -> Vec<Case> {
-    let mut results = Results::of(outcome);
+    let class = |(example, file): &(Example, PathBuf)| {
+        ClassRecord::new(&outcome.sweep, example, file, true, false)
+    };
+    let mut results =
+        Results { classes: examples.iter().map(class).collect(), ..Results::of(outcome) };
     results.add_corpus(replayed);
-    results.classes.extend(
-        examples
-            .iter()
-            .map(|(example, file)| ClassRecord::new(&outcome.sweep, example, file, true, false)),
-    );
     of_results(&results)
 }
 
@@ -151,8 +150,19 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
         Came::Passed
     };
     cases.push(Case::new(group, "faults-strike", "At least one run has a fault.", came));
+    let came = if results.is_inactive() {
+        Came::failed("no host sent a packet, emitted an event or evaluated an assertion")
+    } else {
+        Came::Passed
+    };
+    cases.push(Case::new(
+        group,
+        "system-is-active",
+        "Some run has an event, traffic or an assertion.",
+        came,
+    ));
     let mut gaps = results.shard_problems.clone();
-    gaps.extend(results.was_stopped().then(|| "the sweep was interrupted".into()));
+    gaps.extend(results.was_interrupted().then(|| "the sweep was interrupted".into()));
     if !gaps.is_empty() {
         cases.push(Case::new(
             group,
@@ -166,19 +176,10 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
 
 fn rule_status(results: &Results, name: &str) -> Came {
     let Some(failure) = results.failures.iter().find(|failure| failure.finding == name) else {
-        let (prefix, unheard) = (format!("{name}: "), results.counts.unheard());
-        let mut events = results
-            .definition
-            .subscriptions
-            .iter()
-            .filter(|event| event.starts_with(&prefix))
-            .peekable();
-        let why = "the rule received no matching event";
-        return match events.peek().is_some() && events.all(|event| unheard.contains(event)) {
-            true if results.is_silent() => Came::failed(why),
-            true => Came::Skipped { why: why.to_owned() },
-            false => Came::Passed,
-        };
+        let Some(reason) = results.unchecked_reason(name) else { return Came::Passed };
+        let why = format!("not checked, because {reason}");
+        let is_required = results.unchecked_required_rules().contains(&name);
+        return if is_required { Came::failed(why) } else { Came::Skipped { why } };
     };
     let class = results.classes.iter().find(|class| class.class.finding == name);
     let text =
@@ -197,10 +198,14 @@ pub fn of_corpus(replayed: &[Replayed], is_right: impl Fn(&Replayed) -> bool) ->
 
 fn of_replay(replay: &ReplayRecord, is_right: bool) -> Case {
     let ReplayRecord { file, system, expected, description, .. } = replay;
-    let came = if is_right {
-        Came::Passed
-    } else {
-        Came::Failed { why: description.clone(), text: String::new(), file: Some(file.clone()) }
+    let came = match &replay.examination {
+        _ if !is_right => {
+            Came::Failed { why: description.clone(), text: String::new(), file: Some(file.clone()) }
+        }
+        Some(stale) if stale.status == PlanStatus::Stale => {
+            Came::Skipped { why: stale.to_string() }
+        }
+        _ => Came::Passed,
     };
     let name = file.file_stem().unwrap_or_default().to_string_lossy();
     Case::new(&format!("{system}.saved-plans"), &name, &expected.explanation, came)

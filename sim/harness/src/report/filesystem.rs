@@ -60,9 +60,15 @@ pub(super) fn needed(
             "The failure also occurs with ext4's guarantees, after a `disk.power-loss` with \
              `survivors = {survivors}`."
         ),
-        None => "This run needs a filesystem with only POSIX's guarantees; it did not fail this \
-                 way with ext4's. To assume those, use `Environment::filesystem`."
-            .into(),
+        None => format!(
+            "This run needs a filesystem with only POSIX's guarantees; it did not fail this way with \
+             ext4's. To assume those, use `{}`.",
+            if system.is_from_file() {
+                "faults.filesystem = \"ext4\""
+            } else {
+                "Environment::filesystem"
+            }
+        ),
     })
 }
 

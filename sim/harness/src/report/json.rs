@@ -15,9 +15,8 @@ use serde::Serialize;
 
 use crate::plan::Plan;
 use crate::run::Finding;
-use crate::search::Origin;
-use crate::sweep::records::{ClassRecord, DivergenceRecord};
-use crate::sweep::{Divergence, Example, Outcome, Replayed, Shown};
+use crate::sweep::records::{ClassRecord, DivergenceRecord, ReplayRecord};
+use crate::sweep::{Divergence, Examination, Example, Outcome, Replayed, Results, Shown};
 
 /// The output of `holdover sweep --json`.
 #[derive(Clone, Debug, Serialize)]
@@ -88,19 +87,7 @@ pub struct ReplayedReport<'a> {
 
 /// Builds the output of `holdover replay --all --json`.
 pub fn corpus(replayed: &[Replayed]) -> Vec<ReplayedReport<'_>> {
-    fn report(Replayed { file, shown }: &Replayed) -> ReplayedReport<'_> {
-        ReplayedReport {
-            file: file.clone(),
-            system: shown.saved.system.clone(),
-            expected: shown.saved.expected.finding.clone(),
-            found: shown.found(),
-            version: shown.saved.expected.version.clone(),
-            same_digest: shown.has_same_digest(),
-            same_verdict: shown.has_same_verdict(),
-            divergence: shown.divergence.as_ref().map(DivergenceReport::new),
-        }
-    }
-    replayed.iter().map(report).collect()
+    replayed.iter().map(|one| results::replay(&ReplayRecord::of(one), one.shown.found())).collect()
 }
 
 /// A failed run.
@@ -191,49 +178,36 @@ pub fn sweep<'a>(
     replayed: &'a [Replayed],
     examples: &[(Example, PathBuf)],
 ) -> SweepReport<'a> {
-    let failures = outcome
-        .failures
-        .iter()
-        .map(|failure| {
-            let example = examples.iter().find(|(example, _)| example.run == failure.run);
-            FailureReport {
-                finding: failure.finding.class(),
-                explanation: failure.finding.explanation(),
-                host: failure.finding.host().map(str::to_owned),
-                run: failure.run,
-                origin: failure.origin.to_string(),
-                seed: match failure.origin {
-                    Origin::Seed(seed) => Some(seed.0),
-                    _ => None,
-                },
-                digest: hex::encode(failure.digest),
-                class: example.map(|(example, _)| {
-                    ClassReport::new(&ClassRecord::of(&outcome.sweep.system, example))
-                }),
-                saved: example.map(|(_, path)| path.clone()),
-            }
-        })
-        .collect();
-    SweepReport {
-        version: env!("CARGO_PKG_VERSION"),
-        system: outcome.sweep.system.name(),
-        promised: outcome.sweep.guide.environment().to_string(),
-        seed_start: outcome.sweep.seeds.start,
-        seed_end: outcome.sweep.seeds.end,
-        mix: outcome.sweep.mix.to_string(),
-        matrix_cells: outcome.matrix_cells,
-        runs: outcome.runs,
-        seeds_drawn: outcome.seeds_drawn,
-        events: outcome.events,
-        runs_per_second: outcome.runs_per_second(),
-        failure_rate_below: outcome.failure_rate_below(),
-        corpus: corpus(replayed),
-        failures,
-        divergences: outcome.divergences.iter().map(DivergenceReport::new).collect(),
-        situations: outcome.tally.iter().map(|one| (one.name.clone(), one.runs)).collect(),
-        unreached: outcome.tally.unreached().map(str::to_owned).collect(),
-        unheard: &outcome.unheard,
-        digest: hex::encode(outcome.digest),
+    let class = |(example, file): &(Example, PathBuf)| ClassRecord {
+        file: Some(file.clone()),
+        ..ClassRecord::of(&outcome.sweep.system, example)
+    };
+    let classes = examples.iter().map(class).collect();
+    let mut results = Results { classes, ..Results::without_caveats(outcome) };
+    results.add_corpus(replayed);
+    let findings = outcome.failures.iter().map(|failure| failure.finding.class());
+    results::sweep(
+        &results,
+        findings,
+        replayed.iter().map(|one| one.shown.found()),
+        &outcome.unheard,
+    )
+}
+
+/// The report of a replay, with the keys `status`, `nearby_runs` and `reason` of its
+/// [examination](Shown::examination).
+#[derive(Clone, Debug, Serialize)]
+pub struct Examined<R> {
+    #[serde(flatten)]
+    report: R,
+    #[serde(flatten)]
+    examination: Option<Examination>,
+}
+
+impl<R> Examined<R> {
+    /// Adds the examination of `shown` to its report.
+    pub fn new(report: R, shown: &Shown) -> Self {
+        Self { report, examination: shown.examination() }
     }
 }
 

@@ -9,10 +9,9 @@ use crate::sweep::results::{Ending, Results};
 impl Results {
     /// Summarises the injected faults, the coverage, the caveats and the verdict.
     pub fn summary(&self) -> String {
-        printable(
-            &[faults(self), situations(self), notes(&self.caveats), problems(self), verdict(self)]
-                .concat(),
-        )
+        let (notes, warnings) = (notes(&self.caveats), warnings(self));
+        let parts = [faults(self), situations(self), notes, warnings, problems(self), rules(self)];
+        printable(&(parts.concat() + &verdict(self)))
     }
 }
 
@@ -111,6 +110,28 @@ pub(super) fn notes(caveats: &[String]) -> String {
     caveats.iter().map(|caveat| one_line(&format!("note: {caveat}")) + "\n").collect()
 }
 
+fn warnings(results: &Results) -> String {
+    results
+        .warnings()
+        .iter()
+        .map(|warning| one_line(&format!("warning: {warning}")) + "\n")
+        .collect()
+}
+
+/// The rules that were checked and held.
+fn rules(results: &Results) -> String {
+    if results.own_rules().is_empty() && results.holds() {
+        return "no rule was declared, so only assertions, the clients' results and the built-in checks \
+                could fail\n"
+            .into();
+    }
+    let rules = results.held_rules();
+    if rules.is_empty() {
+        return String::new();
+    }
+    format!("rules checked without a failure:\n{}", wrapped(&rules))
+}
+
 /// A line for each unusable shard, and for each saved plan that still fails.
 fn problems(results: &Results) -> String {
     let shards = results.shard_problems.iter().map(|problem| format!("INCOMPLETE: {problem}"));
@@ -132,8 +153,8 @@ fn verdict(results: &Results) -> String {
         wall.as_secs_f64()
     );
     if let Some(reason) = results.shortfall() {
-        let verdict = if results.was_stopped() { "STOPPED" } else { "FAILS" };
-        return format!("{verdict} {name}: {reason}\n{effort}; no failure");
+        let verdict = if results.was_interrupted() { "STOPPED" } else { "FAILS" };
+        return format!("{verdict} {name}: {}\n{effort}; no failure", one_line(&reason));
     }
     if let Some(shard) = results.part().filter(|_| results.holds()) {
         return format!(
@@ -141,14 +162,17 @@ fn verdict(results: &Results) -> String {
         );
     }
     if results.holds() {
-        let bound = match results.failure_rate_below() {
+        let bound = match results.meaningful_failure_rate() {
             Some(rate_below) => format!(
                 "Over {}, the failure rate under this fault profile is below {:.3}% (3/N, 95% \
                  confidence)",
                 counted(results.counts.random_runs, "random seed"),
                 100.0 * rate_below
             ),
-            None => "No run used a random seed, so the failure rate is not estimated".into(),
+            None if counts.random_runs == 0 => {
+                "No run used a random seed, so the failure rate is not estimated".into()
+            }
+            None => "Too few runs used a random seed to estimate the failure rate".into(),
         };
         let assumptions = one_line(&definition.assumptions);
         return format!("HOLDS {name}, assuming {assumptions}\n{effort}; no failure. {bound}");
@@ -163,7 +187,7 @@ fn verdict(results: &Results) -> String {
         );
     }
     if matches!(results.ending, Ending::Hung | Ending::Interrupted) {
-        let why = if results.was_stopped() { "interrupted" } else { "a run hung" };
+        let why = if results.was_interrupted() { "interrupted" } else { "a run hung" };
         let _ = writeln!(text, "INCOMPLETE: {why} after {runs} of {planned_runs} runs");
     }
     for first in results.first_failures() {

@@ -87,7 +87,9 @@ impl Results {
 
     /// Reports the first nondeterministic run, if any.
     pub fn divergence_report(&self) -> Option<String> {
-        self.divergences.first().map(|(_, first)| divergence_report(&first.explanation))
+        self.divergences
+            .first()
+            .map(|(_, first)| divergence_report(&first.explanation, self.definition.is_from_file))
     }
 }
 
@@ -151,7 +153,9 @@ pub(super) fn failure_story(system: &AnySystem, shown: &Shown, page: Page) -> St
     let mut text =
         format!("{}digest {}\n", story(system, shown, page), shown.saved.expected.digest);
     if let Some(divergence) = &shown.divergence {
-        text.push_str(&page.paragraph("", &diverges(divergence)));
+        text.push_str(
+            &page.paragraph("", &divergence_report(&divergence.to_string(), system.is_from_file())),
+        );
     }
     text
 }
@@ -176,14 +180,18 @@ fn story(system: &AnySystem, shown: &Shown, page: Page) -> String {
 
 /// Reports a nondeterministic run and its likely causes.
 pub fn diverges(divergence: &Divergence) -> String {
-    divergence_report(&divergence.to_string())
+    divergence_report(&divergence.to_string(), false)
 }
 
-fn divergence_report(divergence: &str) -> String {
+fn divergence_report(divergence: &str, is_from_file: bool) -> String {
+    let causes = if is_from_file {
+        "the processor's own random numbers or a real file that changes"
+    } else {
+        "a static, hash map order, a real clock, real randomness or a thread"
+    };
     printable(&format!(
         "DIVERGES {divergence}\nThe code under test depends on something outside the simulation, \
-         such as a static, hash map order, a real clock, real randomness or a thread. Replays are \
-         unreliable until this is fixed."
+         such as {causes}. Replays are unreliable until this is fixed."
     ))
 }
 
@@ -197,13 +205,16 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
     let Shown { saved, run, divergence } = shown;
     let mut text = story(system, shown, page);
     text += &page.lines(&notes(&system_caveats(system)));
-    let verdict = run.finding.as_ref().map_or("everything held", |finding| finding.class());
+    let held = if shown.is_stale() { "not checked" } else { "everything held" };
+    let verdict = run.finding.as_ref().map_or(held, |finding| finding.class());
     let _ = writeln!(text, "digest {}\nverdict {}", hex::encode(run.digest), one_line(verdict));
     if let Some(finding) = &run.finding {
         text.push_str(&page.paragraph("", &finding.explanation()));
     }
     if let Some(divergence) = divergence {
-        text.push_str(&page.paragraph("", &diverges(divergence)));
+        text.push_str(
+            &page.paragraph("", &divergence_report(&divergence.to_string(), system.is_from_file())),
+        );
     }
     if file.is_none() {
         return text;
@@ -222,6 +233,9 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
         text += &one_line(&format!(" (digest {}, finding {})", expected.digest, expected.finding));
     }
     text.push('\n');
+    if let Some(examination) = shown.examination() {
+        text += &page.paragraph("", &examination.to_string());
+    }
     text
 }
 
@@ -249,13 +263,17 @@ pub fn corpus(replayed: &[Replayed]) -> String {
             one_line(&one.shown.saved.expected.version),
             one.standing().as_str(),
         );
+        // The row already shows that an unchanged run fails.
+        if let Some(examination) =
+            one.shown.examination().filter(|_| one.standing() != Standing::Same)
+        {
+            let _ = writeln!(text, "  {examination}");
+        }
         if let Some(warning) = one.shown.saved.program_warning() {
             let _ = writeln!(text, "  {warning}");
         }
         if let Some(retiming) = one.shown.saved.retiming() {
             let _ = writeln!(text, "  {retiming}");
-        } else if one.shown.saved.is_migrated() && one.standing() == Standing::HoldsNow {
-            text += "  format 1 had different packet timing: only a sweep can confirm a fix\n";
         }
     }
     let count = |standing| replayed.iter().filter(|one| one.standing() == standing).count();

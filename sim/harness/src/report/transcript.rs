@@ -10,7 +10,7 @@ use crate::run::{Finding, watchdog};
 use crate::sweep::Shown;
 use crate::system::AnySystem;
 use crate::trace::output::{Output, PrintedLine};
-use crate::wire::{Capture, Labels};
+use crate::wire::{Capture, Labels, Site};
 use crate::world::FiredFault;
 
 #[derive(Default)]
@@ -28,8 +28,9 @@ impl Transcript {
         if shown.divergence.is_some() || matches!(shown.run.finding, Some(Finding::Hang { .. })) {
             return Self::default();
         }
-        let has_packet_trigger =
-            plan.faults.iter().any(|one| matches!(one.trigger, Trigger::BeforePacket { .. }));
+        let has_packet_trigger = plan.faults.iter().any(|one| {
+            matches!(one.trigger, Trigger::BeforePacket { .. }) || Site::of(&one.trigger).is_some()
+        });
         if has_packet_trigger || system.rehearse(plan).is_ok_and(|world| !world.guests().is_empty())
         {
             return Self::record(system, plan, shown.run.digest).unwrap_or_default();

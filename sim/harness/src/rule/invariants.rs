@@ -4,14 +4,15 @@ use holdover_events::design::guarantee::Guarantee;
 use holdover_events::event::{Event, EventKind};
 use holdover_events::invariant::{InvariantId, Monitor, Subject, Violation};
 
-use super::{Broken, Demand, Judge};
+use super::{Absence, Broken, Demand, Judge};
 use crate::evidence::{EVIDENCE_IS_WHOLE, Unsaid};
 use crate::world::Record;
 
 /// The built-in [invariants](holdover_events::invariant) as rules.
 ///
 /// An invariant that never receives its events cannot fail. The sweep's report lists it as not
-/// checked.
+/// checked. The sweep fails if that applies to all invariants, or to any that
+/// [`only`](Self::only) selects.
 ///
 /// ```
 /// use holdover::rule::{Invariants, Rules};
@@ -135,6 +136,10 @@ impl Judge for Invariants {
             (format!("{invariant}: {}", names.join(" or ")), was_heard)
         };
         asked.map(of_one).collect()
+    }
+
+    fn absence(&self) -> Absence {
+        if self.asked.is_some() { Absence::Fails } else { Absence::FailsIfTotal }
     }
 
     fn demands(&self) -> Vec<Demand> {

@@ -25,9 +25,11 @@
 mod fields;
 mod ground;
 mod invariants;
+mod term;
 
 use std::any::type_name;
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::pin::Pin;
 
@@ -38,6 +40,9 @@ pub use fields::fields_of;
 #[cfg(feature = "model")]
 pub(crate) use ground::fewest;
 pub use invariants::Invariants;
+pub(crate) use term::Closest;
+#[doc(hidden)]
+pub use term::Term;
 
 use crate::world::guest::IntoGuest;
 use crate::world::{Record, World};
@@ -108,11 +113,41 @@ pub trait Judge {
     /// Each subscribed event, and whether it was received.
     fn heard(&self) -> Vec<(String, bool)>;
 
+    /// The consequence for a sweep if a rule receives none of its events.
+    fn absence(&self) -> Absence {
+        Absence::IsReported
+    }
+
+    /// The names and values that the rules select, compared with a run's events.
+    fn terms(&self, _records: &[Record]) -> Vec<Term> {
+        Vec::new()
+    }
+
     /// The names and statements of the rules.
     fn demands(&self) -> Vec<Demand>;
 
     /// Restricts checking to the named rule, and returns whether this judge checks it.
     fn can_break(&mut self, rule: &str) -> bool;
+}
+
+/// The consequence for a sweep if a judge's rule receives none of its events.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(hidden)]
+#[non_exhaustive]
+pub enum Absence {
+    /// The sweep fails.
+    Fails,
+    /// The sweep fails unless another rule of the judge receives an event.
+    FailsIfTotal,
+    /// The rule is reported as not checked.
+    IsReported,
+    /// A correct system may never emit the events.
+    IsAllowed,
+}
+
+/// Whether an entry of [`Judge::heard`] belongs to a rule.
+pub(crate) fn is_subscription_of(subscription: &str, rule: &str) -> bool {
+    subscription.strip_prefix(rule).is_some_and(|rest| rest.is_empty() || rest.starts_with(": "))
 }
 
 /// The name and statement of a rule.
@@ -181,6 +216,29 @@ impl Rules {
     pub(crate) fn heard(&self) -> Vec<(String, bool)> {
         self.0.iter().flat_map(|judge| judge.heard()).collect()
     }
+
+    pub(crate) fn terms(&self, records: &[Record]) -> Vec<Term> {
+        self.0.iter().flat_map(|judge| judge.terms(records)).collect()
+    }
+
+    /// Groups of rules. A sweep must check at least one rule of each.
+    pub(crate) fn required(&self) -> Vec<Vec<String>> {
+        let mut groups = Vec::new();
+        for judge in &self.0 {
+            let names = judge.demands().into_iter().map(|demand| demand.name);
+            match judge.absence() {
+                Absence::Fails => groups.extend(names.map(|name| vec![name])),
+                Absence::FailsIfTotal => groups.push(names.collect()),
+                Absence::IsReported | Absence::IsAllowed => {}
+            }
+        }
+        groups
+    }
+
+    /// Returns `None` if no judge checks the rule.
+    pub(crate) fn absence(self, rule: &str) -> Option<Absence> {
+        self.0.into_iter().find_map(|mut judge| judge.can_break(rule).then(|| judge.absence()))
+    }
 }
 
 type Step<S> = Box<dyn Fn(&mut S, &Record) -> Option<Result<(), String>>>;
@@ -216,6 +274,9 @@ pub struct Rule<S> {
     goal: Option<Goal<S>>,
     look: Option<Look<S>>,
     program: Option<AddClient>,
+    /// The indices of the steps that select events by name.
+    named_steps: Vec<usize>,
+    allows_absent: bool,
 }
 
 impl<S: 'static> Rule<S> {
@@ -231,6 +292,8 @@ impl<S: 'static> Rule<S> {
             goal: None,
             look: None,
             program: None,
+            named_steps: Vec::new(),
+            allows_absent: false,
         }
     }
 
@@ -303,6 +366,7 @@ impl<S: 'static> Rule<S> {
                 step(state, &event)
             })
         };
+        self.named_steps.push(self.steps.len());
         self.steps.push((name.to_owned().into(), Box::new(step), false));
         self
     }
@@ -316,6 +380,15 @@ impl<S: 'static> Rule<S> {
         let step = move |state: &mut S, record: &Record| Some(step(state, record));
         self.steps.push(("any event".into(), Box::new(step), false));
         self
+    }
+
+    /// Lets a sweep pass although this rule receives no event, or only events with a similar name.
+    ///
+    /// By default, such a rule is not checked, and the sweep fails. Use this for an event that a
+    /// correct system emits rarely or never.
+    #[must_use]
+    pub fn allow_absent(self) -> Self {
+        Self { allows_absent: true, ..self }
     }
 
     /// Checks the state once, after all faults have healed and the workload has finished.
@@ -476,6 +549,24 @@ impl<S: 'static> Judge for Rule<S> {
             (format!("{}: {event}", self.name), *was_heard)
         };
         self.steps.iter().map(heard).collect()
+    }
+
+    fn absence(&self) -> Absence {
+        if self.allows_absent { Absence::IsAllowed } else { Absence::Fails }
+    }
+
+    fn terms(&self, records: &[Record]) -> Vec<Term> {
+        let term = |(name, _, was_heard): &(Cow<'_, str>, Step<S>, bool)| {
+            let mut term = Term::new(&self.name, "event", name, self.allows_absent);
+            if *was_heard {
+                term.occur();
+            } else {
+                let kinds: BTreeSet<_> = records.iter().map(|record| record.event.kind()).collect();
+                kinds.iter().for_each(|kind| term.observe(kind.as_str()));
+            }
+            term
+        };
+        self.named_steps.iter().map(|index| term(&self.steps[*index])).collect()
     }
 
     fn demands(&self) -> Vec<Demand> {

@@ -14,7 +14,9 @@
 //! # Ok::<(), holdover::plan::PlanError>(())
 //! ```
 
+mod activity;
 mod finding;
+mod own_panic;
 #[doc(hidden)]
 pub mod watchdog;
 
@@ -23,6 +25,7 @@ use std::ops::ControlFlow;
 use std::rc::Rc;
 use std::time::Duration;
 
+pub(crate) use activity::Activity;
 pub use finding::Finding;
 use serde_json::Value;
 
@@ -30,6 +33,7 @@ use crate::fault::catalogue::GRACE_US;
 use crate::plan::{Plan, PlanError};
 use crate::rule::{AddClient, Broken, Inspection, Rules};
 use crate::system::AnySystem;
+use crate::wire;
 use crate::world::{self, FiredFault, HostFacts, Moment, Record, RunEnd, World, WorldConfig};
 pub(crate) use finding::EVERYTHING_SETTLES;
 
@@ -132,6 +136,15 @@ pub fn run_with(
     plan: &Plan,
     prepare: impl FnOnce(&mut World),
 ) -> Result<Run, PlanError> {
+    run_with_activity(system, plan, prepare).map(|(run, _)| run)
+}
+
+/// Like [`run_with`], and also returns the hosts' activity.
+pub(crate) fn run_with_activity(
+    system: &AnySystem,
+    plan: &Plan,
+    prepare: impl FnOnce(&mut World),
+) -> Result<(Run, Activity), PlanError> {
     system.admits_all_but_work(plan)?;
     let config = WorldConfig {
         link: plan.link,
@@ -151,14 +164,15 @@ pub fn run_with(
     }
     for planned in &plan.faults {
         system.leaves_another(planned, &world)?;
-        world.plan(planned.clone())?;
+        wire::schedule(&mut world, planned)?;
     }
     let settles_within = settle_time(system, plan, &world);
     let mut course = Course::new(world, rules);
-    let finding = course.take(plan, settles_within, &inspections).err();
-    let Course { world, bench, settled_at, .. } = course;
+    let finding = own_panic::catch(|| course.take(plan, settles_within, &inspections)).err();
+    let Course { world, bench, settled_at, activity, .. } = course;
+    let activity = activity.unwrap_or_else(|| Activity::of(&world, &bench.rules.borrow()));
     let heard = bench.rules.borrow().heard();
-    Ok(Run {
+    let mut run = Run {
         finding,
         digest: world.digest(),
         records: world.records().to_vec(),
@@ -169,7 +183,14 @@ pub fn run_with(
         simulated: world.now(),
         steps: world.steps(),
         trace: world.trace(),
-    })
+    };
+    // Closing the hosts' descriptors runs the simulated kernel once more.
+    let teardown = own_panic::catch(|| {
+        drop(world);
+        Ok(())
+    });
+    run.finding = run.finding.or(teardown.err());
+    Ok((run, activity))
 }
 
 /// The system's own limit, or a default. The search derives the heal time from the system's timeouts.
@@ -217,6 +238,8 @@ struct Course {
     bench: Rc<Bench>,
     has_clients: bool,
     settled_at: Duration,
+    /// The activity until the final checks began.
+    activity: Option<Activity>,
 }
 
 impl Course {
@@ -229,7 +252,7 @@ impl Course {
         let observer = Rc::clone(&bench);
         world.observe(move |record| observer.observe(record));
         let has_clients = !world.busy_clients().is_empty();
-        Self { world, bench, has_clients, settled_at: Duration::ZERO }
+        Self { world, bench, has_clients, settled_at: Duration::ZERO, activity: None }
     }
 
     fn take(
@@ -278,6 +301,7 @@ impl Course {
             self.settle(deadline)?;
         }
         self.settled_at = finished_at.unwrap_or(self.settled_at);
+        self.activity = Some(Activity::of(&self.world, &self.bench.rules.borrow()));
         if self.bench.rules.borrow().want_inspection() {
             *inspections.borrow_mut() = self.bench.rules.borrow_mut().inspections();
             self.world.switch_on(INSPECTOR);

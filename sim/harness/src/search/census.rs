@@ -204,8 +204,18 @@ pub(super) fn limited(
     hang_after: Duration,
     steps_max: u64,
 ) -> Result<(Run, Census), PlanError> {
+    prepared(system, plan, hang_after, move |world| world.limit_steps(steps_max))
+}
+
+/// Like [`within`], in a world modified by `prepare`.
+pub(super) fn prepared(
+    system: &AnySystem,
+    plan: &Plan,
+    hang_after: Duration,
+    prepare: impl FnOnce(&mut World) + Send + 'static,
+) -> Result<(Run, Census), PlanError> {
     let (run, census) = watchdog::observe(system, plan, hang_after, move |world| {
-        world.limit_steps(steps_max);
+        prepare(world);
         let recorder = Recorder::attach(world);
         move || recorder.finish()
     })?;

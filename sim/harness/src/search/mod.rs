@@ -29,6 +29,7 @@ mod hold;
 mod matrix;
 mod mix;
 mod mutation;
+pub(crate) mod nearby;
 pub mod novelty;
 mod probe;
 mod profile;

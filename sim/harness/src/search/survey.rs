@@ -36,6 +36,8 @@ pub struct Survey {
     pub(super) baseline: Census,
     /// The longest timeout of unmodified code, if the faults of `observed` would not outlast it.
     timeout_us: Option<u64>,
+    /// See `Environment::longest_fault`.
+    longest_us: Option<u64>,
     /// Plans derived from the probes.
     pub(super) releases: Vec<Plan>,
     /// The moments during a program's workload.
@@ -53,11 +55,13 @@ impl Survey {
             observed,
             baseline,
             timeout_us: None,
+            longest_us: system.environment().longest_us(),
             releases: Vec::new(),
             busy_moments: Vec::new(),
             hung,
         };
-        if is_healthy && (machine::is_interposed() || !survey.baseline.guests.is_empty()) {
+        let needs_timeout = is_healthy && survey.longest_us.is_none();
+        if needs_timeout && (machine::is_interposed() || !survey.baseline.guests.is_empty()) {
             timeout_us = timeout_us.max(survey.probe(hang_after));
         }
         if survey.has_programs() {
@@ -91,9 +95,11 @@ impl Survey {
         self.baseline.has_programs()
     }
 
-    /// A duration in whole seconds that outlasts the longest timeout of unmodified code.
+    /// The configured longest fault, or else whole seconds that outlast the longest timeout of
+    /// unmodified code.
     pub(super) fn hold_us(&self) -> Option<u64> {
-        self.timeout_us.map(|us| (us + us / 2).next_multiple_of(1_000_000))
+        let derived_us = self.timeout_us.map(|us| (us + us / 2).next_multiple_of(1_000_000));
+        self.longest_us.or(derived_us)
     }
 
     pub(crate) fn profile(&self) -> Profile {

@@ -208,9 +208,12 @@ impl Observed {
     pub fn profile(&self) -> Profile {
         let usual = Profile::default();
         let longest_us = self.waits_us.last().copied().unwrap_or(0);
+        let derived_us = usual.fault_us_max.max(longest_us * 3 / 2);
+        let fault_us_max = self.system.environment().longest_us().unwrap_or(derived_us);
         Profile {
             fault_within_us: (self.lasts_us * 3 / 2).max(usual.fault_us_min),
-            fault_us_max: usual.fault_us_max.max(longest_us * 3 / 2),
+            fault_us_min: usual.fault_us_min.min(fault_us_max / 2),
+            fault_us_max,
             ..usual
         }
     }

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::fault::{PlannedFault, Trigger};
+use crate::fault::PlannedFault;
 use crate::plan::data::{Kind, places};
+use crate::plan::edit::rename_hosts;
 use crate::plan::{Plan, role_of};
 use crate::system::AnySystem;
 
@@ -74,18 +75,8 @@ impl Words {
                 *host = other;
             }
         };
-        for PlannedFault { trigger, fault } in &mut plan.faults {
-            match trigger {
-                Trigger::At { .. } | Trigger::After { .. } | Trigger::Event { host: None, .. } => {}
-                Trigger::Point { host, .. } | Trigger::Event { host: Some(host), .. } => {
-                    change(host);
-                }
-                Trigger::BeforePacket { from, to, .. } => {
-                    change(from);
-                    change(to);
-                }
-            }
-            fault.hosts_mut().into_iter().for_each(change);
+        for planned in &mut plan.faults {
+            rename_hosts(planned, &change);
         }
         for (place, _) in places(&plan.work, &self.fixed) {
             if let Some(Value::String(text)) = plan.work.pointer_mut(&place)

@@ -15,9 +15,14 @@ impl Outcome {
         if self.found_nothing()
             && (machine::is_interposed() || !is_in_process || self.sweep.has_programs())
         {
+            let setting = if self.sweep.system.is_from_file() {
+                "faults.longest"
+            } else {
+                "Environment::longest_fault"
+            };
             caveats.push(format!(
                 "random faults lasted at most {:?}. A longer lease or timeout was not tested; shorten it, or \
-                 raise `profile.fault_us_max`.",
+                 raise the limit with `{setting}`.",
                 Duration::from_micros(self.sweep.profile.fault_us_max)
             ));
         }
@@ -39,8 +44,8 @@ impl Outcome {
 }
 
 fn has_in_process_hosts(system: &AnySystem) -> bool {
-    let world = system.rehearse(&quiet(system.simplest()));
-    world.ok().is_none_or(|world| world.has_in_process_hosts())
+    let world = || system.rehearse(&quiet(system.simplest())).ok();
+    !system.is_from_file() && world().is_none_or(|world| world.has_in_process_hosts())
 }
 
 /// The caveats that apply to every run of `system`.

@@ -11,16 +11,18 @@ use sha2::{Digest, Sha256};
 
 use super::counts::Counts;
 use super::digests::RunDigests;
+use super::outcome::first_of_each_finding;
 use super::records::DivergenceRecord;
 use super::strikes::Struck;
 use super::{Divergence, EndsAt, Failure, Outcome, Progress, Strikes, Sweep, Tally};
 use crate::plan::Plan;
-use crate::run::{EVERYTHING_SETTLES, Finding, Run};
+use crate::run::{Activity, EVERYTHING_SETTLES, Finding, Run};
 use crate::search::novelty::Feature;
 use crate::search::{Mix, Origin, Release, Search, Shard};
 use crate::world::machine;
 
 /// The result of a run, buffered until it can be counted.
+#[derive(Clone)]
 pub(super) struct Summary {
     origin: Origin,
     plan: Plan,
@@ -31,6 +33,7 @@ pub(super) struct Summary {
     finding: Option<Finding>,
     /// The indices of the situations reached.
     reached: Vec<usize>,
+    activity: Activity,
     /// The coverage features, if the search uses them.
     features: Vec<Feature>,
     releases: Vec<Release>,
@@ -44,7 +47,7 @@ impl Summary {
         origin: Origin,
         plan: Plan,
         run: Run,
-        reached: Vec<usize>,
+        (reached, activity): (Vec<usize>, Activity),
         divergence: Option<Divergence>,
     ) -> Self {
         let struck = Strikes::in_run(&plan, &run);
@@ -60,6 +63,7 @@ impl Summary {
             struck,
             finding,
             reached,
+            activity,
             features,
             releases: Vec::new(),
             divergence,
@@ -68,7 +72,7 @@ impl Summary {
     }
 
     pub(super) fn hung(origin: Origin, plan: Plan, host: String, after: Duration) -> Self {
-        Self::new(origin, plan, Run::hung(host, after), Vec::new(), None)
+        Self::new(origin, plan, Run::hung(host, after), Default::default(), None)
     }
 
     pub(super) fn with_feedback(self, features: Vec<Feature>, releases: Vec<Release>) -> Self {
@@ -115,12 +119,19 @@ impl Collected {
 }
 
 /// Counts runs in the order of their indices.
+#[derive(Clone)]
 pub(super) struct Collector {
     pub(super) collected: Collected,
     shard: Shard,
     mix: Mix,
     out_of_turn: BTreeMap<u64, Summary>,
     failed_out_of_turn: usize,
+    /// The first failure of each finding to arrive, even out of turn.
+    pub(super) first_failures: Vec<Failure>,
+    /// The number of runs that count after the first failing one, if limited.
+    pub(super) runs_after_failure: Option<u64>,
+    /// The number of runs that count, once that limit applies.
+    runs_max: Option<u64>,
     // Only an `Outcome` uses these two, so a checkpoint omits them.
     digests: Sha256,
     divergences: Vec<Divergence>,
@@ -138,6 +149,9 @@ impl Collector {
             mix: sweep.mix,
             out_of_turn: BTreeMap::new(),
             failed_out_of_turn: 0,
+            first_failures: Vec::new(),
+            runs_after_failure: None,
+            runs_max: None,
             digests: Sha256::new(),
             divergences: Vec::new(),
         }
@@ -151,12 +165,40 @@ impl Collector {
         }
     }
 
+    /// Whether no further run counts. That does not depend on the order in which runs finish.
+    pub(super) fn is_full(&self) -> bool {
+        self.runs_max.is_some_and(|runs_max| self.collected.counts.runs >= runs_max)
+    }
+
+    /// Continues from a checkpoint.
+    pub(super) fn resume(&mut self, collected: Collected) {
+        self.first_failures =
+            first_of_each_finding(&collected.failures).into_iter().cloned().collect();
+        self.collected = collected;
+    }
+
     pub(super) fn add(&mut self, run: u64, summary: Summary) {
+        if let Some(finding) = &summary.finding
+            && self.first_failures.iter().all(|first| first.finding.class() != finding.class())
+        {
+            self.first_failures.push(Failure {
+                run: self.shard.run_in_sweep(self.mix, run),
+                origin: summary.origin,
+                plan: summary.plan.clone(),
+                finding: finding.clone(),
+                digest: summary.digest,
+            });
+        }
         self.failed_out_of_turn += usize::from(summary.is_failure());
         self.out_of_turn.insert(run, summary);
-        while let Some((run, summary)) = self.out_of_turn.remove_entry(&self.collected.counts.runs)
+        while !self.is_full()
+            && let Some((run, summary)) = self.out_of_turn.remove_entry(&self.collected.counts.runs)
         {
-            self.failed_out_of_turn -= usize::from(summary.is_failure());
+            if summary.is_failure() {
+                self.failed_out_of_turn -= 1;
+                self.runs_max =
+                    self.runs_max.or(self.runs_after_failure.map(|more| run + 1 + more));
+            }
             self.count(run, summary);
         }
     }
@@ -179,6 +221,7 @@ impl Collector {
         counts.runs_with_faults += u64::from(summary.was_struck);
         counts.faults.count(summary.struck, finding.is_some());
         counts.situations.count(run, origin, &summary.reached);
+        counts.situations.add_activity(summary.activity);
         self.digests.update(digest);
         if let Some(digests) = run_digests {
             digests.push(digest);
@@ -212,7 +255,9 @@ impl Collector {
         wall: Duration,
     ) -> (Outcome, Collected) {
         for (run, summary) in std::mem::take(&mut self.out_of_turn) {
-            self.count(run, summary);
+            if !self.is_full() {
+                self.count(run, summary);
+            }
         }
         let counts = &self.collected.counts;
         let outcome = Outcome {

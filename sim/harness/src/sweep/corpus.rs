@@ -1,15 +1,19 @@
 //! The regression corpus: saved plans that a sweep replays before it generates new ones.
 //!
 //! A saved plan keeps its meaning when the generator changes, but its exact run may still change
-//! with the code. Its digest is then reported as stale, and only the verdict counts.
+//! with the code. Only the verdict counts, and a failure that no longer reproduces is examined.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::{Install, IntoSweep, Shown, replay_with, save};
+use super::examination::Examiner;
+use super::shown::{replay_by, run_anchoring, save_run};
+use super::{Install, IntoSweep, Shown};
+use crate::fault::Trigger;
 use crate::plan::{PlanError, SavedPlan};
-use crate::run::watchdog;
+use crate::run::{Finding, watchdog};
 use crate::system::AnySystem;
 
 /// A function that returns the system on which a saved plan runs.
@@ -37,7 +41,7 @@ pub enum Standing {
     Same,
     /// The finding is the same, but the run differs because the code has changed.
     StaleDigest,
-    /// The plan no longer fails.
+    /// The plan no longer fails. [`Shown::examination`] tells whether it is fixed or stale.
     HoldsNow,
     /// The finding is different.
     OtherVerdict,
@@ -77,6 +81,15 @@ impl Corpus {
         self
     }
 
+    /// Counts the plans that [`of`](Self::of) leaves out, by the name of their system.
+    pub fn other_systems(&self, system: &AnySystem) -> BTreeMap<String, u64> {
+        let (own, mut counts) = (system.name(), BTreeMap::new());
+        for (_, saved) in self.plans.iter().filter(|(_, saved)| saved.system != own) {
+            *counts.entry(saved.system.clone()).or_default() += 1;
+        }
+        counts
+    }
+
     /// Like [`of`](Self::of), for the reference system under `design`.
     #[must_use]
     pub fn under<Marker>(self, design: &(impl IntoSweep<Marker> + Clone)) -> Self {
@@ -113,9 +126,20 @@ impl Corpus {
         hosts: Install,
         hang_after: Duration,
     ) -> Result<Vec<Replayed>, PlanError> {
+        self.replay_in_jobs(system, hosts, hang_after, None)
+    }
+
+    pub(super) fn replay_in_jobs(
+        self,
+        system: SystemOf<'_>,
+        hosts: Install,
+        hang_after: Duration,
+        jobs: Option<usize>,
+    ) -> Result<Vec<Replayed>, PlanError> {
         let replay = |(file, saved): (PathBuf, SavedPlan)| {
-            let shown =
-                system(&saved).and_then(|system| replay_with(&system, saved, hosts, hang_after));
+            let shown = system(&saved).and_then(|system| {
+                replay_by(&Examiner { system: &system, hosts, hang_after, jobs }, saved)
+            });
             match shown {
                 Ok(shown) => Ok(Replayed { file, shown }),
                 Err(error) => Err(error.in_file(&file)),
@@ -149,21 +173,35 @@ impl Replayed {
         self.shown.run.finding.is_some() || self.shown.divergence.is_some()
     }
 
-    /// Rewrites the file if its verdict is unchanged but its digest, format or programs are stale.
-    /// Returns whether it did.
+    /// Rewrites the file if its verdict is unchanged but its digest, format or programs are outdated,
+    /// or a fault can be anchored to a site. If only a nearby run fails, that run is saved. Returns
+    /// whether the file was rewritten.
     ///
     /// # Errors
     ///
     /// Fails if the file cannot be written.
     pub fn update(&self, system: &AnySystem) -> Result<bool, PlanError> {
         let Shown { saved, run, .. } = &self.shown;
-        let is_outdated = saved.is_migrated()
-            || !self.shown.has_same_digest()
-            || !saved.changed_programs().is_empty();
-        if !is_outdated || !self.standing().is_refound() {
+        if !self.standing().is_refound() {
             return Ok(false);
         }
-        let mut updated = save(system, &saved.plan, run.finding.as_ref(), run.digest);
+        let has_packet_numbers =
+            saved.plan.faults.iter().any(|one| matches!(one.trigger, Trigger::BeforePacket { .. }));
+        let can_run = has_packet_numbers && !matches!(run.finding, Some(Finding::Hang { .. }));
+        // The digest differs if the replay had additional hosts.
+        let plan = can_run
+            .then(|| run_anchoring(system, &saved.plan, |_, _| (), watchdog::HANG_AFTER).ok())
+            .flatten()
+            .filter(|(again, _)| again.digest == run.digest)
+            .map_or_else(|| saved.plan.clone(), |(_, anchored)| anchored);
+        let is_outdated = saved.is_migrated()
+            || !self.shown.has_same_digest()
+            || !saved.changed_programs().is_empty()
+            || plan != saved.plan;
+        if !is_outdated {
+            return Ok(false);
+        }
+        let mut updated = save_run(system, &plan, run);
         if let Some(retiming) = saved.retiming() {
             updated.told = format!("{}\n{retiming}", updated.told);
         }

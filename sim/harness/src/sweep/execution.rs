@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::collector::{Collected, Collector, Summary};
 use super::digests::RunDigests;
+use super::outcome::first_of_each_finding;
 use super::results::{Definition, Ending, Results};
-use super::{Outcome, Progress, Sweep, round, save};
+use super::{Failure, Outcome, Progress, Sweep, round, save};
 use crate::plan::SavedPlan;
 use crate::run::watchdog::HungPlan;
 use crate::search::{Learned, Origin, Search, Shard};
@@ -46,13 +47,8 @@ impl Checkpoint {
 
     /// The first failing plan of each finding, unshrunk.
     pub fn failing_plans(&self, sweep: &Sweep) -> Vec<SavedPlan> {
-        let mut findings = std::collections::BTreeSet::new();
-        let firsts = self
-            .collected
-            .failures
-            .iter()
-            .filter(|failure| findings.insert(failure.finding.class()));
-        firsts
+        first_of_each_finding(&self.collected.failures)
+            .into_iter()
             .map(|first| save(&sweep.system, &first.plan, Some(&first.finding), first.digest))
             .collect()
     }
@@ -65,7 +61,9 @@ pub struct Status<'a> {
     pub progress: Progress,
     /// The real time spent, including the time before a checkpoint.
     pub elapsed: Duration,
-    collected: &'a Collected,
+    sweep: &'a Sweep,
+    shard: Option<Shard>,
+    collector: &'a Collector,
     search: &'a Search,
     round_start: u64,
 }
@@ -75,11 +73,22 @@ impl Status<'_> {
     pub fn checkpoint(&self) -> Checkpoint {
         let Self { elapsed, round_start, .. } = *self;
         Checkpoint {
-            collected: self.collected.clone(),
+            collected: self.collector.collected.clone(),
             learned: self.search.learned.clone(),
             round_start,
             elapsed,
         }
+    }
+
+    /// The first failure of each finding, in the order in which they were found.
+    pub fn first_failures(&self) -> &[Failure] {
+        &self.collector.first_failures
+    }
+
+    /// The results of the runs that have finished.
+    pub fn results(&self) -> Results {
+        let Self { sweep, shard, collector, search, elapsed, .. } = *self;
+        conclude(sweep, shard, collector.clone(), search, elapsed, false).1
     }
 }
 
@@ -108,7 +117,12 @@ impl<'a> Execution<'a> {
 
     /// The number of runs that this execution is to make.
     pub fn runs(&self) -> u64 {
-        self.shard.unwrap_or(Shard::WHOLE).runs(self.sweep.mix, self.sweep.run_count())
+        planned_runs(self.sweep, self.shard)
+    }
+
+    /// Ends the sweep this many runs after its first failing one, as if its time had run out.
+    pub fn end_after_failure(&mut self, runs: u64) {
+        self.collector.runs_after_failure = Some(runs);
     }
 
     pub(crate) fn definition(&self) -> Definition {
@@ -118,7 +132,7 @@ impl<'a> Execution<'a> {
     /// Continues from a checkpoint of the same shard of the same sweep.
     pub fn resume(&mut self, checkpoint: Checkpoint) {
         Arc::get_mut(&mut self.search).expect("no round is running").learned = checkpoint.learned;
-        self.collector.collected = checkpoint.collected;
+        self.collector.resume(checkpoint.collected);
         self.round_start = checkpoint.round_start;
         self.resumed_after = checkpoint.elapsed;
     }
@@ -128,7 +142,9 @@ impl<'a> Execution<'a> {
         Status {
             progress: self.collector.progress(),
             elapsed: self.resumed_after + self.began.elapsed(),
-            collected: &self.collector.collected,
+            sweep: self.sweep,
+            shard: self.shard,
+            collector: &self.collector,
             search: &self.search,
             round_start: self.round_start,
         }
@@ -152,17 +168,22 @@ impl<'a> Execution<'a> {
             let runs = self.collector.progress().runs..end;
             let is_whole =
                 round::run(self.sweep, search, runs, &mut self.collector, &mut |collector| {
-                    let (progress, collected) = (collector.progress(), &collector.collected);
-                    let elapsed = self.resumed_after + self.began.elapsed();
-                    let flow =
-                        control(&Status { progress, elapsed, collected, search, round_start });
+                    let flow = control(&Status {
+                        progress: collector.progress(),
+                        elapsed: self.resumed_after + self.began.elapsed(),
+                        sweep: self.sweep,
+                        shard: self.shard,
+                        collector,
+                        search,
+                        round_start,
+                    });
                     is_cut_short |= flow.is_break();
                     flow
                 });
             if !is_whole || self.sweep.is_stopped() {
                 return false;
             }
-            if is_cut_short {
+            if is_cut_short || self.collector.is_full() {
                 return true;
             }
             let search = Arc::get_mut(&mut self.search).expect("the threads of a round have ended");
@@ -180,27 +201,42 @@ impl<'a> Execution<'a> {
     /// Returns the failures to shrink, and the results to report. `is_out_of_time` is the value of
     /// [`run`](Self::run): unlike an interrupt, a time limit is a normal end.
     pub fn finish(self, is_out_of_time: bool) -> (Outcome, Results) {
-        let (wall, planned_runs) = (self.status().elapsed, self.runs());
-        let (outcome, collected) =
-            self.collector.finish(self.sweep, self.search.matrix().cells(), wall);
-        let mut results = Results {
-            shard: self.shard,
-            planned_runs,
-            ending: if is_out_of_time && outcome.runs < planned_runs {
-                Ending::OutOfTime
-            } else {
-                Ending::of(&outcome, planned_runs)
-            },
-            counts: collected.counts,
-            divergences: collected.divergences,
-            run_digests: collected.run_digests,
-            ..Results::of(&outcome)
-        };
-        if let Some(part) = self.shard.zip(results.run_digests.as_ref()) {
-            results.digest = RunDigests::combine(&[part], self.sweep.mix);
-        } else if is_out_of_time {
-            results.definition.seeds.end = self.sweep.seeds.start + outcome.runs;
-        }
-        (outcome, results)
+        let wall = self.status().elapsed;
+        conclude(self.sweep, self.shard, self.collector, &self.search, wall, is_out_of_time)
     }
+}
+
+fn planned_runs(sweep: &Sweep, shard: Option<Shard>) -> u64 {
+    shard.unwrap_or(Shard::WHOLE).runs(sweep.mix, sweep.run_count())
+}
+
+fn conclude(
+    sweep: &Sweep,
+    shard: Option<Shard>,
+    collector: Collector,
+    search: &Search,
+    wall: Duration,
+    is_out_of_time: bool,
+) -> (Outcome, Results) {
+    let planned_runs = planned_runs(sweep, shard);
+    let (outcome, collected) = collector.finish(sweep, search.matrix().cells(), wall);
+    let mut results = Results {
+        shard,
+        planned_runs,
+        ending: if is_out_of_time && outcome.runs < planned_runs {
+            Ending::OutOfTime
+        } else {
+            Ending::of(&outcome, planned_runs)
+        },
+        counts: collected.counts,
+        divergences: collected.divergences,
+        run_digests: collected.run_digests,
+        ..Results::of(&outcome)
+    };
+    if let Some(part) = shard.zip(results.run_digests.as_ref()) {
+        results.digest = RunDigests::combine(&[part], sweep.mix);
+    } else if is_out_of_time {
+        results.definition.seeds.end = sweep.seeds.start + outcome.runs;
+    }
+    (outcome, results)
 }

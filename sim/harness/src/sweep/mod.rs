@@ -21,6 +21,7 @@ mod corpus;
 mod counts;
 mod digests;
 mod divergence;
+mod examination;
 mod example;
 mod execution;
 mod into_sweep;
@@ -35,8 +36,10 @@ pub mod shard;
 mod shown;
 mod strikes;
 mod tally;
+mod unshrunk;
+mod verdict;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::{ControlFlow, Range};
 use std::path::PathBuf;
@@ -49,6 +52,7 @@ use holdover_events::parallel;
 pub(crate) use caveats::{process_caveats, system_caveats};
 pub use corpus::{Corpus, Replayed, Standing, SystemOf};
 pub use divergence::{Difference, Divergence};
+pub use examination::{Examination, PlanStatus};
 pub use example::Example;
 #[doc(hidden)]
 pub use execution::{Checkpoint, Execution, Status};
@@ -63,10 +67,12 @@ pub use seeds::{Asked, SeedsError, parse_seeds};
 pub use shown::{Shown, replay, replay_with, save};
 pub use strikes::{Strikes, Tried};
 pub use tally::{Reached, Tally};
+#[doc(hidden)]
+pub use unshrunk::UnshrunkPlans;
 
 use crate::plan::{Plan, PlanError};
 use crate::random::Seed;
-use crate::run::{Finding, Run, run_with, watchdog};
+use crate::run::{Activity, Finding, Run, run_with_activity, watchdog};
 use crate::search::{self, Guide, Mix, Profile, Search, Survey, Swarm};
 use crate::situation::{Lookout, Situation};
 use crate::system::{AnySystem, Closure};
@@ -328,7 +334,8 @@ impl Sweep {
     }
 
     /// Whether the stop flag is set.
-    pub(crate) fn is_stopped(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_stopped(&self) -> bool {
         self.stop.as_ref().is_some_and(|stop| stop.load(Ordering::Relaxed))
     }
 
@@ -340,7 +347,8 @@ impl Sweep {
     pub fn replay_corpus(&self) -> Result<Vec<Replayed>, PlanError> {
         let Some(folder) = &self.corpus else { return Ok(Vec::new()) };
         let corpus = Corpus::load(folder)?.of(&self.system);
-        corpus.replay_with(&|_| Ok(self.system.clone()), self.hosts, self.hang_after)
+        let system = |_: &_| Ok(self.system.clone());
+        corpus.replay_in_jobs(&system, self.hosts, self.hang_after, Some(self.jobs))
     }
 
     /// Like [`replay_corpus`](Self::replay_corpus), but only the first shard replays anything.
@@ -349,11 +357,19 @@ impl Sweep {
         &self,
         shard: Option<search::Shard>,
     ) -> Result<Vec<Replayed>, PlanError> {
-        if shard.is_some_and(|shard| shard.index() > 1) {
-            Ok(Vec::new())
-        } else {
-            self.replay_corpus()
-        }
+        if is_first(shard) { self.replay_corpus() } else { Ok(Vec::new()) }
+    }
+
+    /// Counts the plans that [`replay_corpus_in`](Self::replay_corpus_in) skips, by their system.
+    #[doc(hidden)]
+    pub fn other_systems_in(
+        &self,
+        shard: Option<search::Shard>,
+    ) -> Result<BTreeMap<String, u64>, PlanError> {
+        let Some(folder) = self.corpus.as_ref().filter(|_| is_first(shard)) else {
+            return Ok(BTreeMap::new());
+        };
+        Ok(Corpus::load(folder)?.other_systems(&self.system))
     }
 
     /// Generates the plan of a random seed.
@@ -368,17 +384,21 @@ impl Sweep {
         machine::on_its_own(|| self.run_plan(&self.plan(seed), |_| ()).0)
     }
 
-    /// Runs a plan, and also returns the indices of the situations reached.
-    fn run_plan(&self, plan: &Plan, prepare: impl FnOnce(&mut World)) -> (Run, Vec<usize>) {
+    /// Runs a plan, and also returns the indices of the situations reached and the hosts' activity.
+    fn run_plan(
+        &self,
+        plan: &Plan,
+        prepare: impl FnOnce(&mut World),
+    ) -> (Run, Vec<usize>, Activity) {
         let lookout = Lookout::new(&self.situations);
-        let run = run_with(&self.system, plan, |world| {
+        let run = run_with_activity(&self.system, plan, |world| {
             prepare(world);
             (self.hosts)(world, plan);
             lookout.watch(world);
         });
-        let run =
+        let (run, activity) =
             run.unwrap_or_else(|error| panic!("the search generated an invalid plan: {error}"));
-        (run, lookout.occurrences())
+        (run, lookout.occurrences(), activity)
     }
 
     /// Runs the sweep, without replaying the corpus.
@@ -410,6 +430,10 @@ impl Sweep {
     pub fn search(&self) -> Search {
         Search::new(&self.system, &self.guide, self.profile, self.mix, self.seeds.start)
     }
+}
+
+fn is_first(shard: Option<search::Shard>) -> bool {
+    shard.is_none_or(|shard| shard.index() == 1)
 }
 
 /// Runs a system without faults to find its fault targets.

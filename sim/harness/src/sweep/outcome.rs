@@ -1,17 +1,14 @@
 //! The result of a sweep.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Divergence, Strikes, Sweep, Tally};
-use crate::fault::FaultKind;
 use crate::plan::Plan;
 use crate::run::Finding;
 use crate::search::Origin;
-
-/// In this many runs, a working test is expected to inject a fault and emit an event.
-pub(super) const MANY: u64 = 50;
 
 /// A failing run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -64,30 +61,6 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Whether the sweep passed: no run failed, every required situation was reached, and the sweep
-    /// was not [idle](Self::is_idle), [silent](Self::is_silent) or [stopped](Self::was_stopped).
-    pub fn holds(&self) -> bool {
-        self.found_nothing()
-            && self.missing().is_empty()
-            && !self.is_idle()
-            && !self.is_silent()
-            && !self.was_stopped()
-    }
-
-    /// Whether 50 or more runs injected no fault although the environment allows some. The workload
-    /// ends too early or bypasses the simulation.
-    pub fn is_idle(&self) -> bool {
-        let environment = self.sweep.guide.environment();
-        let may_go_wrong = || FaultKind::ALL.iter().any(|kind| environment.has(*kind));
-        self.struck == 0 && self.runs >= MANY && may_go_wrong()
-    }
-
-    /// Whether 50 or more runs emitted no event although rules subscribe to some. The workload ends
-    /// too early or its events do not reach the simulation.
-    pub fn is_silent(&self) -> bool {
-        self.events == 0 && self.runs >= MANY && !self.unheard.is_empty()
-    }
-
     /// Whether the sweep was [stopped](Sweep::stopped_by) before its last run.
     pub fn was_stopped(&self) -> bool {
         self.runs < self.sweep.run_count() && self.sweep.is_stopped()
@@ -108,12 +81,6 @@ impl Outcome {
         self.tally.unreached().collect()
     }
 
-    /// The names of the required situations that no run reached.
-    pub fn missing(&self) -> Vec<&str> {
-        let required = self.sweep.required.iter().map(String::as_str);
-        required.filter(|name| self.reached(name) == 0).collect()
-    }
-
     /// The throughput in real time.
     pub fn runs_per_second(&self) -> f64 {
         per_second(self.runs, self.wall)
@@ -127,14 +94,13 @@ impl Outcome {
 
     /// The first failure of each class of findings.
     pub fn first_of_each_class(&self) -> Vec<&Failure> {
-        let mut firsts: Vec<&Failure> = Vec::new();
-        for failure in &self.failures {
-            if firsts.iter().all(|first| first.finding.class() != failure.finding.class()) {
-                firsts.push(failure);
-            }
-        }
-        firsts
+        first_of_each_finding(&self.failures)
     }
+}
+
+pub(super) fn first_of_each_finding(failures: &[Failure]) -> Vec<&Failure> {
+    let mut findings = BTreeSet::new();
+    failures.iter().filter(|failure| findings.insert(failure.finding.class())).collect()
 }
 
 pub(super) fn per_second(runs: u64, wall: Duration) -> f64 {
@@ -153,40 +119,6 @@ fn as_float(count: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
-
-    use super::*;
-    use crate::rule::{Rule, holds};
-
-    #[test]
-    fn a_missing_situation_prevents_a_pass() {
-        let shop = crate::system("shop", |world| world.client("buyer", || async {}));
-        let sweep = shop.sweep().runs(5);
-        assert!(sweep.run().holds());
-        assert!(!sweep.require(["refund"]).run().holds(), "no run has a refund");
-    }
-
-    #[test]
-    fn many_runs_without_a_fault_do_not_pass() {
-        let shop = crate::system("shop", |world| world.client("buyer", || async {}));
-        let outcome = shop.sweep().runs(5).run();
-        assert!(!outcome.is_idle(), "five runs may be lucky");
-        let outcome = Outcome { runs: 1_000, struck: 0, ..outcome };
-        assert!(outcome.is_idle() && !outcome.holds(), "a thousand are not");
-    }
-
-    #[test]
-    fn many_runs_without_an_event_do_not_pass() {
-        #[derive(serde::Serialize)]
-        struct Sold(u8);
-        let shop = crate::system("shop", |world| world.client("buyer", || async {})).rule(|| {
-            Rule::new("cheap", "Nothing costs more than 5.", ())
-                .on(|(), Sold(price): &Sold| holds(*price <= 5, || format!("it costs {price}")))
-        });
-        let outcome = shop.sweep().runs(5).run();
-        assert!(!outcome.is_silent(), "five runs are too few");
-        let outcome = Outcome { runs: 1_000, struck: 500, ..outcome };
-        assert!(outcome.is_silent() && !outcome.holds(), "a thousand are enough");
-    }
 
     #[test]
     fn the_failure_rate_bound_is_three_over_n() {

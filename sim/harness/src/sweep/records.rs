@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use holdover_events::text::printable;
 use serde::{Deserialize, Serialize};
 
-use super::{Divergence, Example, Failure, Replayed};
-use crate::plan::{Class, Expected, Plan};
+use super::{Divergence, Examination, Example, Failure, Replayed};
+use crate::plan::{Class, Expected, Plan, SavedPlan};
 use crate::run::Finding;
 use crate::search::Origin;
 use crate::system::AnySystem;
@@ -67,17 +68,17 @@ pub(crate) struct ReplayRecord {
     pub(crate) has_same_digest: bool,
     pub(crate) has_failed: bool,
     pub(crate) divergence: Option<DivergenceRecord>,
+    #[serde(default)]
+    pub(crate) examination: Option<Examination>,
 }
 
 impl ReplayRecord {
     pub(crate) fn of(replayed: &Replayed) -> Self {
         let Replayed { file, shown } = replayed;
         let (expected, found) = (&shown.saved.expected, shown.found());
-        let explanation = shown
-            .run
-            .finding
-            .as_ref()
-            .map_or_else(|| "all rules held".into(), Finding::explanation);
+        let examination = shown.examination();
+        let held = || examination.as_ref().map_or("all rules held".into(), ToString::to_string);
+        let explanation = shown.run.finding.as_ref().map_or_else(held, Finding::explanation);
         let standing = replayed.standing().as_str();
         Self {
             file: file.to_string_lossy().into_owned().into(),
@@ -91,6 +92,7 @@ impl ReplayRecord {
             has_same_digest: shown.has_same_digest(),
             has_failed: replayed.has_failed(),
             divergence: shown.divergence.as_ref().map(DivergenceRecord::of),
+            examination,
         }
     }
 }
@@ -136,6 +138,31 @@ pub(crate) struct Shrinking {
 }
 
 impl ClassRecord {
+    /// Records a failure without running its plan again.
+    pub(super) fn unshrunk(
+        system: &AnySystem,
+        failure: &Failure,
+        saved: &SavedPlan,
+        file: Option<PathBuf>,
+    ) -> Self {
+        let lines: Vec<_> =
+            system.tell(&saved.plan).lines().map(|line| format!("  {line}")).collect();
+        Self {
+            class: Class::of_finding(failure.finding.class()),
+            count: 1,
+            run: failure.run,
+            origin: failure.origin,
+            expected: saved.expected.clone(),
+            size: PlanSize::of(system, &saved.plan),
+            shrinking: None,
+            workload: saved.plan.work.to_string(),
+            plan: saved.to_toml(),
+            file: file.map(|file| file.to_string_lossy().into_owned().into()),
+            story: Some(printable(&format!("plan\n{}\n\n", lines.join("\n")))),
+            trace: None,
+        }
+    }
+
     pub(crate) fn of(system: &AnySystem, example: &Example) -> Self {
         let saved = &example.shown.saved;
         Self {

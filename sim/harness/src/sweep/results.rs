@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::counts::Counts;
 use super::digests::RunDigests;
-use super::outcome::{self, MANY};
+use super::outcome;
 use super::records::{ClassRecord, DivergenceRecord, FailureRecord, ReplayRecord};
 use super::{Outcome, Replayed, Sweep};
 use crate::fault::FaultKind;
@@ -17,7 +17,7 @@ use crate::run::Finding;
 use crate::search::{Mix, Shard};
 
 /// The settings of a sweep, on which all of its shards agree.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub(crate) struct Definition {
     pub(crate) system: String,
     pub(crate) seeds: Range<u64>,
@@ -29,8 +29,11 @@ pub(crate) struct Definition {
     pub(crate) allowed_faults: Vec<FaultKind>,
     /// The name and meaning of each rule and built-in check.
     pub(crate) rules: Vec<(String, String)>,
-    /// The events that the rules need, as `rule: event`.
-    pub(crate) subscriptions: Vec<String>,
+    /// Groups of rules, of which at least one each must be checked.
+    #[serde(default)]
+    pub(crate) required_rules: Vec<Vec<String>>,
+    #[serde(default)]
+    pub(crate) is_from_file: bool,
     /// The meaning of each situation.
     pub(crate) situations: BTreeMap<String, String>,
     pub(crate) required: BTreeSet<String>,
@@ -55,7 +58,8 @@ impl Definition {
                 .filter(|kind| environment.has(*kind))
                 .collect(),
             rules: demands.map(|demand| (demand.name, demand.meaning)).collect(),
-            subscriptions: rules.heard().into_iter().map(|(event, _)| event).collect(),
+            required_rules: rules.required(),
+            is_from_file: system.is_from_file(),
             situations: sweep
                 .situations
                 .iter()
@@ -104,6 +108,9 @@ pub struct Results {
     /// Each divergence, after the index of its run.
     pub(crate) divergences: Vec<(u64, DivergenceRecord)>,
     pub(crate) corpus: Vec<ReplayRecord>,
+    /// The number of plans in the corpus that belong to each other system.
+    #[serde(default)]
+    pub other_systems: BTreeMap<String, u64>,
     /// An example of each class of failures.
     pub classes: Vec<ClassRecord>,
     pub(crate) caveats: Vec<String>,
@@ -116,11 +123,40 @@ pub struct Results {
 }
 
 impl Results {
+    /// The results of a sweep that was interrupted before its first run.
+    pub fn unstarted(system: &str) -> Self {
+        Self {
+            definition: Definition { system: system.into(), ..Definition::default() },
+            shard: None,
+            planned_runs: 0,
+            ending: Ending::Interrupted,
+            wall: Duration::ZERO,
+            counts: Counts::default(),
+            failures: Vec::new(),
+            divergences: Vec::new(),
+            corpus: Vec::new(),
+            other_systems: BTreeMap::new(),
+            classes: Vec::new(),
+            caveats: Vec::new(),
+            digest: [0; 32],
+            run_digests: None,
+            shard_problems: Vec::new(),
+        }
+    }
+
     pub(crate) fn of(outcome: &Outcome) -> Self {
+        Self { caveats: outcome.caveats(), ..Self::without_caveats(outcome) }
+    }
+
+    /// Finding the caveats builds a world.
+    pub(crate) fn without_caveats(outcome: &Outcome) -> Self {
         let planned_runs = outcome.sweep.run_count();
+        let rules =
+            outcome.sweep.system.rules(&outcome.sweep.system.simplest()).unwrap_or_default();
+        let received = rules.heard().into_iter().map(|(event, _)| (event, true));
+        let unheard = outcome.unheard.iter().map(|event| (event.clone(), false));
         Self {
             definition: Definition::of(&outcome.sweep, outcome.matrix_cells),
-            shard: None,
             planned_runs,
             ending: Ending::of(outcome, planned_runs),
             wall: outcome.wall,
@@ -131,27 +167,18 @@ impl Results {
                 events: outcome.events,
                 faults: outcome.strikes.clone(),
                 situations: outcome.tally.clone(),
-                subscriptions: outcome.unheard.iter().map(|event| (event.clone(), false)).collect(),
+                subscriptions: received.chain(unheard).collect(),
             },
             failures: outcome.failures.iter().map(FailureRecord::of).collect(),
             divergences: (0..).zip(outcome.divergences.iter().map(DivergenceRecord::of)).collect(),
-            corpus: Vec::new(),
-            classes: Vec::new(),
-            caveats: outcome.caveats(),
             digest: outcome.digest,
-            run_digests: None,
-            shard_problems: Vec::new(),
+            ..Self::unstarted("")
         }
     }
 
     /// Adds the replays of the regression corpus.
     pub fn add_corpus(&mut self, replayed: &[Replayed]) {
         self.corpus.extend(replayed.iter().map(ReplayRecord::of));
-    }
-
-    /// Whether the sweep passed. One shard of several passes without regard to coverage.
-    pub fn holds(&self) -> bool {
-        self.found_nothing() && self.shortfall().is_none()
     }
 
     /// Whether the sweep was interrupted before its last run.
@@ -166,63 +193,6 @@ impl Results {
     /// The shard, if other shards made the rest of the runs.
     pub(crate) fn part(&self) -> Option<Shard> {
         self.shard.filter(|shard| *shard != Shard::WHOLE)
-    }
-
-    /// The reason why a sweep without failures still does not pass, if any.
-    pub(crate) fn shortfall(&self) -> Option<&'static str> {
-        let (missing, unheard) = (self.missing(), self.counts.unheard());
-        let is_unchecked_rule =
-            |name: &&str| unheard.iter().any(|event| event.starts_with(&format!("{name}: ")));
-        Some(if !self.found_nothing() {
-            return None;
-        } else if !self.shard_problems.is_empty() {
-            "the shards do not form one complete sweep"
-        } else if self.was_stopped() {
-            "the sweep was interrupted before its last run"
-        } else if self.corpus.iter().any(|replay| replay.has_failed) {
-            "a saved plan still fails"
-        } else if self.is_idle() {
-            "no fault was injected in any run. The workload ends too early or does not use the \
-             simulated network, clock or disk"
-        } else if self.is_silent() {
-            "no rule received an event in any run. The workload ends too early or emits no matching \
-             events"
-        } else if missing.iter().any(is_unchecked_rule) {
-            "a rule was not checked, because it never received its event"
-        } else if !missing.is_empty() {
-            "a required situation was never reached"
-        } else {
-            return None;
-        })
-    }
-
-    /// Whether the sweep was interrupted, or ran out of time before its first fault.
-    pub(crate) fn was_stopped(&self) -> bool {
-        let has_tested_nothing =
-            self.counts.runs_with_faults == 0 && self.found_nothing() && self.part().is_none();
-        self.was_interrupted() || self.ending == Ending::OutOfTime && has_tested_nothing
-    }
-
-    fn has_many_runs(&self) -> bool {
-        self.counts.runs >= MANY && self.part().is_none()
-    }
-
-    pub(crate) fn is_idle(&self) -> bool {
-        self.counts.runs_with_faults == 0
-            && self.has_many_runs()
-            && !self.definition.allowed_faults.is_empty()
-    }
-
-    pub(crate) fn is_silent(&self) -> bool {
-        self.counts.events == 0 && self.has_many_runs() && !self.counts.unheard().is_empty()
-    }
-
-    /// The required situations that no run reached. Another shard may reach any that is defined.
-    pub(crate) fn missing(&self) -> Vec<&str> {
-        let is_missing = |name: &&str| {
-            self.counts.situations.of(name).is_none_or(|one| one.runs == 0 && self.part().is_none())
-        };
-        self.definition.required.iter().map(String::as_str).filter(is_missing).collect()
     }
 
     pub(crate) fn runs_per_second(&self) -> f64 {

@@ -6,9 +6,8 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
-
 use super::Install;
+use crate::plan::edit::change_durations;
 use crate::plan::{NOTHING, Plan, SavedPlan};
 use crate::random::{Seed, between};
 use crate::run::{Finding, watchdog};
@@ -47,7 +46,7 @@ pub(super) fn retime(
     for attempt in 1..=ATTEMPTS {
         let (plan, change) = nearby(&saved.plan, attempt);
         match reproduces(&plan) {
-            Some(true) => return saved.retimed(plan, &change),
+            Some(true) => return saved.retimed(plan, change),
             Some(false) => {}
             None => break,
         }
@@ -63,27 +62,13 @@ fn nearby(original: &Plan, attempt: u64) -> (Plan, String) {
     let mut plan = Plan { seed: Seed(original.seed.0.wrapping_add(attempt)), ..original.clone() };
     plan.link.latency_us_max = stretched(plan.link.latency_us_max, latency_percent);
     for planned in &mut plan.faults {
-        let mut fault = serde_json::json!(planned.fault);
-        stretch_durations(&mut fault, fault_percent);
-        // A signed duration may overflow, and then keeps its value.
-        if let Ok(fault) = serde_json::from_value(fault) {
-            planned.fault = fault;
-        }
+        change_durations(&mut planned.fault, &|_, us| stretched(us, fault_percent));
     }
     let change = format!(
         "seed {} (was {}), maximum latency +{latency_percent}%, fault durations +{fault_percent}%",
         plan.seed, original.seed
     );
     (plan, change)
-}
-
-fn stretch_durations(fault: &mut Value, percent: u64) {
-    for (name, value) in fault.as_object_mut().into_iter().flatten() {
-        match value.as_u64() {
-            Some(us) if name.ends_with("_us") => *value = stretched(us, percent).into(),
-            _ => stretch_durations(value, percent),
-        }
-    }
 }
 
 fn stretched(us: u64, percent: u64) -> u64 {

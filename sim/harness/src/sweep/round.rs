@@ -71,7 +71,7 @@ pub(super) fn run(
                 false
             }
         });
-        if control(collector).is_break() {
+        if control(collector).is_break() || collector.is_full() {
             shared.next.store(shared.end, Ordering::Relaxed);
         }
     }
@@ -120,14 +120,14 @@ impl Shared {
         let sweep = &self.sweep;
         let run = || {
             let mut hold = None;
-            let (run, reached) = sweep.run_plan(&plan, |world| {
+            let (run, reached, activity) = sweep.run_plan(&plan, |world| {
                 busy.begin(number, world.pulse());
                 hold = self.search.observe(origin, &plan, world);
             });
-            (run, reached, hold)
+            (run, reached, activity, hold)
         };
         let watched = || machine::on_its_own(run);
-        let (run, reached, hold) = watched();
+        let (run, reached, activity, hold) = watched();
         let releases = hold.map(|hold| hold.releases(number)).unwrap_or_default();
         let diverges = sweep.checks_determinism && !divergence::are_same(&run, &watched().0);
         let divergence = diverges.then(|| {
@@ -137,6 +137,7 @@ impl Shared {
             })
         });
         let features = if self.search.is_learning() { search::features(&run) } else { Vec::new() };
-        Summary::new(origin, plan, run, reached, divergence).with_feedback(features, releases)
+        Summary::new(origin, plan, run, (reached, activity), divergence)
+            .with_feedback(features, releases)
     }
 }

@@ -2,11 +2,14 @@
 
 use std::time::Duration;
 
+use super::examination::{self, Examination, Examiner, PlanStatus};
 use super::{Difference, Divergence, Failure, Install, Outcome, Sweep, divergence};
+use crate::plan::notes::Note;
 use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
 use crate::run::{Finding, Run, watchdog};
 use crate::system::AnySystem;
+use crate::wire::Capture;
 use crate::world::World;
 
 /// A run with everything that a report needs.
@@ -27,16 +30,21 @@ impl Shown {
         Self::of_plan(sweep, &sweep.plan(seed))
     }
 
-    /// Runs a plan twice, with the sweep's system and additional hosts.
+    /// Runs a plan twice, with the sweep's system and additional hosts. In the saved plan, a fault
+    /// before a decoded request or response is anchored to that site instead of its packet number.
     ///
     /// # Panics
     ///
     /// Panics if the plan is invalid for the system.
     pub fn of_plan(sweep: &Sweep, plan: &Plan) -> Self {
-        let (run, divergence) = run_twice(&sweep.system, plan, sweep.hosts, sweep.hang_after)
-            .expect("a plan for these hosts names no others");
-        let saved = save(&sweep.system, plan, run.finding.as_ref(), run.digest);
-        Self { saved, run, divergence }
+        let Sweep { system, hosts, hang_after, .. } = sweep;
+        let shown =
+            run_anchoring(system, plan, *hosts, *hang_after).and_then(|(first, anchored)| {
+                // The second run also confirms the anchors.
+                let (run, divergence) = repeat(first, system, &anchored, *hosts, *hang_after)?;
+                Ok(Self { saved: save_run(system, &anchored, &run), run, divergence })
+            });
+        shown.expect("a plan for these hosts names no others")
     }
 
     pub(super) fn of_failure(sweep: &Sweep, failure: &Failure) -> Self {
@@ -65,6 +73,25 @@ impl Shown {
     /// Returns whether the run's finding is the saved one.
     pub fn has_same_verdict(&self) -> bool {
         self.found() == self.saved.expected.finding
+    }
+
+    /// Returns whether a replayed failure still fails, is fixed or is stale.
+    ///
+    /// Returns `None` if the plan was saved without a failure, or if it holds and was not
+    /// [examined](replay) because it has been edited by hand.
+    pub fn examination(&self) -> Option<Examination> {
+        let as_saved = || {
+            let reason = format!("the saved run breaks `{}`", self.run.finding.as_ref()?.class());
+            Some(Examination { status: PlanStatus::StillFails, nearby_runs: 0, reason })
+        };
+        Examination::recorded_in(&self.saved)
+            .or_else(as_saved)
+            .filter(|_| self.saved.expected.finding != NOTHING)
+    }
+
+    /// Returns whether the plan no longer tests the rule that it broke.
+    pub fn is_stale(&self) -> bool {
+        self.examination().is_some_and(|examination| examination.status == PlanStatus::Stale)
     }
 
     /// Returns the name of the broken rule, another finding such as `panic`, or `none`.
@@ -100,6 +127,15 @@ pub fn save(
     saved
 }
 
+/// Like [`save`], and notes the faults that were not injected. Their sites are irrelevant to a replay.
+pub(super) fn save_run(system: &AnySystem, plan: &Plan, run: &Run) -> SavedPlan {
+    let mut saved = save(system, plan, run.finding.as_ref(), run.digest);
+    let is_injected = |index| run.faults_fired.iter().any(|fired| fired.plan_index == Some(index));
+    let unused = (0..plan.faults.len()).filter(|index| !is_injected(*index));
+    Note::NotInjected.write(&mut saved.told, unused.map(|index| (index + 1).to_string()));
+    saved
+}
+
 /// Builds the world of a finished run, unless building it may be what hung.
 fn rebuild(system: &AnySystem, plan: &Plan, finding: Option<&Finding>) -> Option<World> {
     if matches!(finding, Some(Finding::Hang { .. })) { None } else { system.rehearse(plan).ok() }
@@ -107,8 +143,9 @@ fn rebuild(system: &AnySystem, plan: &Plan, finding: Option<&Finding>) -> Option
 
 /// Replays a saved plan twice, to check that it is deterministic.
 ///
-/// A format-1 plan that misses its saved finding is tried with nearby timings; see
-/// [`SavedPlan::retiming`].
+/// If a saved failure holds, a bounded number of nearby runs is tried: at neighbouring sites, on other
+/// replicas, and with other durations and seeds. If one of them fails, it is returned in place of the
+/// saved run. See [`Shown::examination`] and, for a format-1 plan, [`SavedPlan::retiming`].
 ///
 /// # Errors
 ///
@@ -128,35 +165,83 @@ pub fn replay_with(
     hosts: Install,
     hang_after: Duration,
 ) -> Result<Shown, PlanError> {
+    replay_by(&Examiner { system, hosts, hang_after, jobs: None }, saved)
+}
+
+pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Shown, PlanError> {
+    let Examiner { system, hosts, hang_after, .. } = *examiner;
+    let run_twice = |plan: &Plan| {
+        let first = run_traced(system, plan, hosts, hang_after, None)?;
+        repeat(first, system, plan, hosts, hang_after)
+    };
     let mut saved = super::retime::retime(system, saved, hosts, hang_after);
-    let (run, divergence) = run_twice(system, &saved.plan, hosts, hang_after)?;
+    // Drops the result of an earlier replay.
+    Note::Examined.write(&mut saved.told, None);
+    let (mut run, mut divergence) = run_twice(&saved.plan)?;
     if saved.records_programs()
         && let Some(world) = rebuild(system, &saved.plan, run.finding.as_ref())
     {
         saved.compare_programs(&world);
     }
+    if divergence.is_none() && examination::is_needed(&saved, &run) {
+        let (examination, failing) = examiner.examine(&saved, &run);
+        examination.record_in(&mut saved);
+        if let Some(plan) = failing {
+            (run, divergence) = run_twice(&plan)?;
+            // The nearby run has just failed, so a pass shows that the system is nondeterministic.
+            let unexplained =
+                run.finding.is_none().then_some(Divergence { seed: plan.seed, first: None });
+            (saved, divergence) = (saved.with_plan(plan), divergence.or(unexplained));
+        }
+    }
     Ok(Shown { saved, run, divergence })
 }
 
-/// Runs a plan twice and compares the runs.
-fn run_twice(
+/// Runs a plan, and also returns it with its faults anchored to sites.
+pub(super) fn run_anchoring(
+    system: &AnySystem,
+    plan: &Plan,
+    hosts: Install,
+    hang_after: Duration,
+) -> Result<(Run, Plan), PlanError> {
+    let capture = Capture::default();
+    let run = run_traced(system, plan, hosts, hang_after, Some(capture.clone()))?;
+    let (anchors, mut anchored) = (capture.anchors(), plan.clone());
+    for index in run.faults_fired.iter().filter_map(|fired| fired.plan_index) {
+        if let Some(planned) = anchored.faults.get_mut(index) {
+            planned.trigger = anchors.anchor(&planned.trigger);
+        }
+    }
+    Ok((run, anchored))
+}
+
+fn run_traced(
+    system: &AnySystem,
+    plan: &Plan,
+    hosts: Install,
+    hang_after: Duration,
+    capture: Option<Capture>,
+) -> Result<Run, PlanError> {
+    let of_hosts = plan.clone();
+    watchdog::run(system, plan, hang_after, move |world| {
+        world.record_trace();
+        capture.inspect(|capture| capture.attach(world));
+        hosts(world, &of_hosts);
+    })
+}
+
+/// Runs a plan again, and compares that run with the `first`.
+fn repeat(
+    mut first: Run,
     system: &AnySystem,
     plan: &Plan,
     hosts: Install,
     hang_after: Duration,
 ) -> Result<(Run, Option<Divergence>), PlanError> {
-    let run = || {
-        let of_hosts = plan.clone();
-        watchdog::run(system, plan, hang_after, move |world| {
-            world.record_trace();
-            hosts(world, &of_hosts);
-        })
-    };
-    let mut first = run()?;
     if matches!(first.finding, Some(Finding::Hang { .. })) {
         return Ok((first, None));
     }
-    let second = run()?;
+    let second = run_traced(system, plan, hosts, hang_after, None)?;
     let divergence = (!divergence::are_same(&first, &second)).then(|| Divergence {
         seed: plan.seed,
         first: Difference::between(&first.trace, &second.trace),

@@ -1,7 +1,10 @@
 //! Situation coverage of a sweep.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
+use crate::run::Activity;
 use crate::search::Origin;
 use crate::situation::Situation;
 
@@ -24,6 +27,9 @@ pub struct Tally {
     occurrences: Vec<Option<u64>>,
     /// The index of the first run that reached each situation.
     first_runs: Vec<Option<u64>>,
+    /// The remaining coverage, because `Outcome` cannot gain a field. Older shards did not record it.
+    #[serde(default)]
+    activity: Option<Activity>,
 }
 
 impl Tally {
@@ -34,6 +40,7 @@ impl Tally {
             reached: situations.iter().map(unreached).collect(),
             occurrences: situations.iter().map(|one| one.is_counted.then_some(0)).collect(),
             first_runs: vec![None; situations.len()],
+            activity: Some(Activity::default()),
         }
     }
 
@@ -50,8 +57,29 @@ impl Tally {
         }
     }
 
+    pub(super) fn add_activity(&mut self, more: Activity) {
+        if let Some(activity) = &mut self.activity {
+            activity.add(more);
+        }
+    }
+
+    pub(super) fn activity(&self) -> Option<&Activity> {
+        self.activity.as_ref()
+    }
+
+    /// The required situations that are undefined or, if these are all of a sweep's runs, unreached.
+    pub(super) fn missing<'a>(
+        &self,
+        required: &'a BTreeSet<String>,
+        is_whole: bool,
+    ) -> Vec<&'a str> {
+        let is_missing = |name: &&str| self.of(name).is_none_or(|one| one.runs == 0 && is_whole);
+        required.iter().map(String::as_str).filter(is_missing).collect()
+    }
+
     /// Adds another shard's coverage of the same situations.
     pub(super) fn add(&mut self, other: &Self) {
+        self.add_activity(other.activity.clone().unwrap_or_default());
         for (total, more) in self.occurrences.iter_mut().zip(&other.occurrences) {
             *total = total.map(|total| total + more.unwrap_or(0));
         }

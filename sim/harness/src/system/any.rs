@@ -56,6 +56,7 @@ trait Erased: Send + Sync {
     fn acceptance(&self) -> Vec<Row>;
     fn settles_within(&self) -> Duration;
     fn has_settle_timeout(&self) -> bool;
+    fn is_from_file(&self) -> bool;
     fn renew(&self, work: &mut Value);
     fn about(&self) -> Option<String>;
     fn rules(&self, work: &Value) -> Result<Rules, Misfit>;
@@ -116,6 +117,10 @@ impl<S: System> Erased for S {
 
     fn has_settle_timeout(&self) -> bool {
         System::has_settle_timeout(self)
+    }
+
+    fn is_from_file(&self) -> bool {
+        System::is_from_file(self)
     }
 
     fn about(&self) -> Option<String> {
@@ -218,6 +223,11 @@ impl AnySystem {
 
     pub(crate) fn has_settle_timeout(&self) -> bool {
         self.erased.has_settle_timeout()
+    }
+
+    /// See [`System::is_from_file`].
+    pub(crate) fn is_from_file(&self) -> bool {
+        self.erased.is_from_file()
     }
 
     /// See [`System::settles_within`].

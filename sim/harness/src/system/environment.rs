@@ -5,9 +5,15 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use crate::fault::{DiskFault, Fault, FaultKind, Microseconds, PlannedFault};
-use crate::world::Filesystem;
+use crate::plan::edit::change_durations;
+use crate::world::{Filesystem, nanoseconds};
+
+/// The fields of faults that say how long a host or a link is affected.
+const DURATION_FIELDS: [&str; 4] = ["for_us", "restart_after_us", "down_us", "extra_us"];
 
 /// The fault model of a system.
 ///
@@ -35,6 +41,7 @@ pub struct Environment {
     /// Hosts whose disk may be restored from an old backup.
     restorable: BTreeSet<String>,
     filesystem: Filesystem,
+    longest_us: Option<u64>,
 }
 
 /// One assumption of a fault model.
@@ -211,6 +218,24 @@ impl Environment {
         self.filesystem
     }
 
+    /// The accepted values of [`longest_fault`](Self::longest_fault).
+    pub const LONGEST_FAULT_RANGE: RangeInclusive<Duration> =
+        Duration::from_millis(10)..=Duration::from_secs(6 * 60 * 60);
+
+    /// Sets the duration of a sweep's longest faults, in place of one that is derived from the
+    /// system's timeouts. Saved plans keep their durations.
+    ///
+    /// The value is clamped to [`LONGEST_FAULT_RANGE`](Self::LONGEST_FAULT_RANGE).
+    #[must_use]
+    pub fn longest_fault(self, longest: Duration) -> Self {
+        let (min, max) = Self::LONGEST_FAULT_RANGE.into_inner();
+        Self { longest_us: Some(nanoseconds(longest.clamp(min, max)) / 1_000), ..self }
+    }
+
+    pub(crate) fn longest_us(&self) -> Option<u64> {
+        self.longest_us
+    }
+
     fn with(mut self, promise: Promise) -> Self {
         self.promises.push(promise);
         self
@@ -302,6 +327,12 @@ impl Environment {
     /// Clamps a fault to the fault model. Returns `None` if it is excluded.
     pub(crate) fn fit(&self, planned: PlannedFault) -> Option<PlannedFault> {
         let PlannedFault { trigger, mut fault } = planned;
+        if let Some(longest_us) = self.longest_us {
+            let limit = |field: &str, us: u64| {
+                if DURATION_FIELDS.contains(&field) { us.min(longest_us) } else { us }
+            };
+            change_durations(&mut fault, &limit);
+        }
         for promise in &self.promises {
             match (promise, &mut fault) {
                 (Promise::DriftPpmMax(max), Fault::ClockDrift { ppm, .. }) => {
@@ -399,6 +430,9 @@ impl fmt::Display for Environment {
     /// Lists the assumptions on one line.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut said: Vec<_> = self.promises.iter().map(ToString::to_string).collect();
+        said.extend(
+            self.longest_us.map(|us| format!("a fault lasts at most {}", Microseconds(us))),
+        );
         if self.restorable.is_empty() {
             said.push("synced data is durable".into());
         }

@@ -253,6 +253,12 @@ pub trait System: Send + Sync + 'static {
         AnySystem::from(self).isolated()
     }
 
+    /// Whether a system file defines the system. Messages then name its keys, not Rust items.
+    #[doc(hidden)]
+    fn is_from_file(&self) -> bool {
+        false
+    }
+
     /// A proptest runner seeded from `seed`.
     #[doc(hidden)]
     fn runner(&self, seed: Seed) -> TestRunner {

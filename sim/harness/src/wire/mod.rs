@@ -3,11 +3,14 @@
 //! Connections are decoded after the run, because a request's first packet may not identify it. The
 //! protocol is recognised from the client's bytes, on any port.
 
+mod anchor;
+mod decoder;
 mod http;
 mod json_rpc;
 mod postgres;
 mod request;
 mod resp;
+mod site;
 mod sql;
 #[cfg(test)]
 mod tests;
@@ -19,7 +22,10 @@ use bytes::Bytes;
 
 use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::world::{SentPacket, Tapped, World};
+pub(crate) use anchor::{Anchors, schedule};
+use decoder::Decoder;
 pub(crate) use request::Request;
+pub(crate) use site::Site;
 
 /// The packets of a run, readable even while it hangs.
 #[derive(Clone, Default)]
@@ -38,6 +44,20 @@ impl Capture {
     pub(crate) fn labels(&self) -> Labels {
         Labels::of(&self.0.lock().expect("the lock is never poisoned"))
     }
+
+    pub(crate) fn anchors(&self) -> Anchors {
+        Anchors::of(&self.0.lock().expect("the lock is never poisoned"))
+    }
+}
+
+/// Numbers the packets of each link and direction, as `Trigger::BeforePacket` does.
+fn numbered(packets: &[SentPacket]) -> impl Iterator<Item = (u64, &SentPacket)> {
+    let mut counts = BTreeMap::new();
+    packets.iter().map(move |packet| {
+        let nth = counts.entry((&packet.from, &packet.to)).or_insert(0);
+        *nth += 1;
+        (*nth, packet)
+    })
 }
 
 /// The role of one packet.
@@ -62,13 +82,10 @@ pub(crate) struct Labels {
 
 impl Labels {
     fn of(packets: &[SentPacket]) -> Self {
-        let mut counts = BTreeMap::new();
         let mut connections = BTreeMap::<_, Vec<_>>::new();
-        for packet in packets {
-            let nth = counts.entry((&packet.from, &packet.to)).or_insert(0);
-            *nth += 1;
+        for (nth, packet) in numbered(packets) {
             if let Some(connection) = packet.connection {
-                connections.entry(connection).or_default().push((*nth, packet));
+                connections.entry(connection).or_default().push((nth, packet));
             }
         }
         let mut labels = Self::default();
@@ -85,9 +102,7 @@ impl Labels {
         );
         let stream =
             Bytes::from(sent.map(|(_, packet)| &*packet.data).collect::<Vec<_>>().concat());
-        let decoders = [http::decode, resp::decode, postgres::decode, json_rpc::decode];
-        let mut decoded = decoders.iter().map(|decode| decode(&stream));
-        let Some(requests) = decoded.find(|requests| !requests.is_empty()) else { return };
+        let requests = Decoder::default().decode(&stream);
         let decoded_bytes = requests.last().map_or(0, |(bytes, _)| bytes.end);
         let mut requests = requests.into_iter().peekable();
         let (mut offset, mut current) = (0, None);
@@ -130,14 +145,17 @@ impl Labels {
 
     /// The position of a fault, such as ``before `UPDATE jobs` ``, if a labelled packet triggers it.
     pub(crate) fn position(&self, planned: &PlannedFault) -> Option<String> {
-        let Trigger::BeforePacket { from, to, nth } = &planned.trigger else { return None };
-        let label = self.get(from, to, *nth)?;
-        let text = &label.request.text;
+        let Site { request: text, is_response, is_continuation, .. } = match &planned.trigger {
+            Trigger::BeforePacket { from, to, nth } => {
+                Site::new(from, to, self.get(from, to, *nth)?)
+            }
+            trigger => Site::of(trigger)?.0,
+        };
         let hits_packet = matches!(
             planned.fault,
             Fault::LoseRequest { .. } | Fault::LoseResponse { .. } | Fault::Late { .. }
         );
-        Some(match (label.is_response, label.is_continuation) {
+        Some(match (is_response, is_continuation) {
             (false, true) => format!("during `{text}`"),
             (true, true) => format!("during the response to `{text}`"),
             (false, false) if hits_packet => format!("at `{text}`"),
@@ -150,9 +168,12 @@ impl Labels {
     /// Describes a fault and its trigger.
     pub(crate) fn describe(&self, planned: &PlannedFault) -> String {
         let PlannedFault { trigger, fault } = planned;
-        match (self.position(planned), trigger) {
-            (Some(position), Trigger::BeforePacket { from, to, nth }) => {
+        match (self.position(planned), trigger, Site::of(trigger)) {
+            (Some(position), Trigger::BeforePacket { from, to, nth }, _) => {
                 format!("{fault} {position} (packet {nth} {from} -> {to})")
+            }
+            (Some(position), _, Some((Site { from, to, .. }, nth))) => {
+                format!("{fault} {position} (occurrence {nth} {from} -> {to})")
             }
             _ => format!("{trigger}: {fault}"),
         }

@@ -15,21 +15,28 @@ const MAJOR_VERSION: u16 = 3;
 /// Takes the place of the major version in a request for TLS, GSS encryption or cancellation.
 const NEGOTIATION: u16 = 1234;
 
-pub(super) fn decode(stream: &Bytes) -> Decoded {
+/// The state that earlier messages of a connection have set up.
+#[derive(Default)]
+pub(super) struct Session {
+    has_started: bool,
+    prepared: BTreeMap<Vec<u8>, Request>,
+}
+
+/// Decodes a stream from the start of any request on.
+pub(super) fn decode(stream: &Bytes, session: &mut Session) -> Decoded {
     let (mut rest, mut requests) = (&**stream, Decoded::new());
     let offset = |rest: &[u8]| stream.len() - rest.len();
-    loop {
+    // Startup messages have no tag, and the first byte of their length is zero.
+    while !session.has_started || rest.first() == Some(&0) {
         let start = offset(rest);
         let version = take_body(&mut rest).and_then(|mut body| body.try_get_u16().ok());
         if !matches!(version, Some(MAJOR_VERSION | NEGOTIATION)) {
             return requests;
         }
         requests.push((start..offset(rest), Request::new("connect", true)));
-        if version == Some(MAJOR_VERSION) {
-            break;
-        }
+        session.has_started = version == Some(MAJOR_VERSION);
     }
-    let mut prepared = BTreeMap::new();
+    let prepared = &mut session.prepared;
     loop {
         let start = offset(rest);
         let (Ok(tag), Some(body)) = (rest.try_get_u8(), take_body(&mut rest)) else {
@@ -42,7 +49,7 @@ pub(super) fn decode(stream: &Bytes) -> Decoded {
             b'P' => {
                 let statement = sql::request(second);
                 let request = Request::new(format!("PREPARE {}", statement.text), true);
-                prepared.insert(first, statement);
+                prepared.insert(first.to_vec(), statement);
                 Some(request)
             }
             b'B' => Some(

@@ -86,6 +86,9 @@ impl Batch {
     pub(crate) fn deliver(self, kernel: &Kernel, last_output: impl FnOnce() -> String) {
         for assertion in &self.assertions {
             kernel.show(assertion);
+            if assertion.is_reached {
+                kernel.note_assertion();
+            }
             if let Some(explanation) = assertion.violation() {
                 kernel.fail(&assertion.message, explanation);
             }

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use holdover::accept::Acceptance;
 use holdover::fault::FaultKind;
+use holdover::process::Assertion;
 use holdover::row::{Judge, Row, Verdict};
-use holdover::run::Finding;
+use holdover::run::{Finding, is_inspector};
 use holdover::situation::{Detector, Situation};
 use holdover::sweep::Sweep;
 use holdover::world::Sight;
@@ -15,6 +16,8 @@ const CELLS: u64 = 150;
 
 /// The default number of random seeds.
 const SEEDS: u64 = 100;
+
+const FAULT_EVIDENCE: &str = "Every rule holds and the workload finishes";
 
 /// Passes once a run reaches a situation. A broken rule overrides that.
 struct Reaches(Box<dyn Detector>, bool);
@@ -47,7 +50,7 @@ pub(super) fn of(sweep: Sweep) -> Acceptance {
     let all = demands.iter().cloned().chain(Finding::always_demanded());
     let all: Vec<_> = all.map(|demand| demand.name).chain(invariants).collect();
 
-    let any_run = |name: &str| Situation::new(name, "The workload runs.", || |_: &Sight<'_>| true);
+    let any_run = |name: &str| Situation::new(name, "The workload runs.", || is_activity);
     let mut rows = vec![
         row(&any_run("workload"), "Every client succeeds")
             .unless_broken(Finding::always_demanded().into_iter().map(|demand| demand.name))
@@ -67,13 +70,31 @@ pub(super) fn of(sweep: Sweep) -> Acceptance {
             row.runs.push((plan.work, plan.faults));
         }
     }
+    if by_kind.is_empty() {
+        // Random seeds may still inject a fault. Otherwise, the table must not pass.
+        let is_fault = |sight: &Sight<'_>| matches!(sight, Sight::Struck { .. });
+        let step = Situation::new("any-fault", "Inject any fault.", move || is_fault);
+        rows.push(row(&step, FAULT_EVIDENCE).unless_broken(&all).in_section("Faults"));
+    }
     rows.extend(by_kind.into_values());
     Acceptance { rows, ..Acceptance::new(sweep) }.seeds(SEEDS)
+}
+
+/// A run without an event, traffic or an assertion exercises nothing.
+fn is_activity(sight: &Sight<'_>) -> bool {
+    match *sight {
+        Sight::Event(_) => true,
+        Sight::Leaves { host, to, .. } => !is_inspector(host) && !is_inspector(to),
+        Sight::Shown { what, .. } => {
+            what.downcast_ref().is_some_and(|one: &Assertion| one.is_reached)
+        }
+        _ => false,
+    }
 }
 
 fn fault_row(kind: FaultKind) -> Row {
     let step = Situation::new(kind.name(), &format!("Inject {kind}."), move || {
         move |sight: &Sight<'_>| matches!(sight, Sight::Struck { fault, .. } if fault.kind() == kind)
     });
-    row(&step, "Every rule holds and the workload finishes").in_section("Faults")
+    row(&step, FAULT_EVIDENCE).in_section("Faults")
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use holdover::evidence::EVIDENCE_IS_WHOLE;
-use holdover::rule::{Broken, Demand, Judge, Rules};
+use holdover::rule::{Absence, Broken, Demand, Judge, Rules, Term};
 use holdover::situation::Situation;
 use holdover::world::{Record, Sight};
 
@@ -15,6 +15,7 @@ pub(super) struct EventRule {
     pub(super) events: Selector,
     pub(super) by: Vec<String>,
     pub(super) form: Form,
+    pub(super) allows_absent: bool,
 }
 
 pub(super) enum Form {
@@ -49,7 +50,8 @@ impl EventRule {
         let rule = Arc::clone(self);
         let detector = move |sight: &Sight<'_>| matches!(sight, Sight::Event(record) if rule.is_exercised_by(record));
         let meaning = format!("A program prints the event {}.", self.events.names.join(" or "));
-        self.needs_event().then(|| Situation::new(&self.name, &meaning, move || detector.clone()))
+        let is_required = self.needs_event() && !self.allows_absent;
+        is_required.then(|| Situation::new(&self.name, &meaning, move || detector.clone()))
     }
 
     /// A plain `never` rule holds precisely because its event is absent.
@@ -187,6 +189,20 @@ impl Judge for Checker {
         Vec::from_iter(
             self.rule.needs_event().then(|| (format!("{name}: {events}"), self.is_exercised)),
         )
+    }
+
+    fn absence(&self) -> Absence {
+        if self.rule.allows_absent { Absence::IsAllowed } else { Absence::Fails }
+    }
+
+    fn terms(&self, records: &[Record]) -> Vec<Term> {
+        let EventRule { name, events, form, allows_absent, .. } = &*self.rule;
+        let term = |field: &str, value: &str| Term::new(name, field, value, *allows_absent);
+        let mut terms = events.terms(records, &term);
+        if let Form::Eventually { then } = form {
+            terms.extend(then.terms(records, &term));
+        }
+        terms
     }
 
     fn demands(&self) -> Vec<Demand> {

@@ -6,7 +6,7 @@ use holdover::world;
 
 use super::error::Invalid;
 use super::names::HostNames;
-use super::schema::{Faults, Filesystem, Kind};
+use super::schema::{Faults, Filesystem, Kind, Time};
 
 pub(super) fn environment(faults: &Faults, names: &HostNames) -> Result<Environment, Invalid> {
     type Assume = fn(Environment, &str) -> Environment;
@@ -51,6 +51,15 @@ pub(super) fn environment(faults: &Faults, names: &HostNames) -> Result<Environm
     }
     if let Some(step) = faults.clock_step {
         environment = environment.clocks_are_set_by_at_most(world::nanoseconds(step.0) / 1_000);
+    }
+    if let Some(Time(longest)) = faults.longest {
+        let range = Environment::LONGEST_FAULT_RANGE;
+        if !range.contains(&longest) {
+            let (min, max_hours) = (range.start(), range.end().as_secs() / 3_600);
+            let message = format!("`longest` must be between {min:?} and {max_hours}h");
+            return Err(Invalid::at("longest", message));
+        }
+        environment = environment.longest_fault(longest);
     }
     Ok(environment.filesystem(match faults.filesystem {
         Some(Filesystem::Ext4) => world::Filesystem::Ext4,

@@ -20,7 +20,7 @@ use holdover::process::{Assertion, AssertionKind};
 use holdover::run::watchdog::HANG_AFTER;
 use holdover::situation::Situation;
 use holdover::sweep::Sweep;
-use holdover::system::AnySystem;
+use holdover::system::{AnySystem, System};
 use holdover::world::{Sight, SightKind};
 use holdover_cli::{Problem, Verdict, note};
 
@@ -45,29 +45,40 @@ pub(crate) fn sweep_inline(
     text: &str,
     arguments: holdover_cli::sweep::Arguments,
 ) -> Result<Verdict, Problem> {
-    sweep_system(ProgramSystem::inline(text)?, arguments)
+    sweep_system("mcp", &|| ProgramSystem::inline(text), arguments)
 }
 
 pub(crate) fn sweep(
     path: &Path,
     arguments: holdover_cli::sweep::Arguments,
 ) -> Result<Verdict, Problem> {
-    sweep_system(ProgramSystem::load(path)?, arguments)
+    sweep_system(&path.to_string_lossy(), &|| ProgramSystem::load(path), arguments)
 }
 
+/// `label` names the system until it has been loaded.
 fn sweep_system(
-    system: ProgramSystem,
+    label: &str,
+    load: &dyn Fn() -> Result<ProgramSystem, String>,
     arguments: holdover_cli::sweep::Arguments,
 ) -> Result<Verdict, Problem> {
-    let arguments = arguments.for_source(&system.source);
     let hang_after = arguments.hang_after()?;
+    let preparation = arguments.prepare(label)?;
+    preparation.begin("loading the system and its services");
+    let system = load()?;
+    preparation.rename(&System::name(&system));
+    let arguments = arguments.for_source(&system.source);
+    preparation.begin("running the system without faults");
     let baseline = Baseline::run(system.clone().into(), hang_after)?;
     if let Some(failure) = baseline.failure() {
+        drop(preparation);
         note(&failure);
         arguments.run_unshrunk(&baseline.sweep().hang_after(hang_after))?;
         return Ok(Verdict::Found);
     }
+    warnings(&baseline, &system).for_each(|warning| preparation.note(&warning));
+    preparation.begin("finding the system's requests and timeouts");
     let mut sweep = sweep_after(&baseline, system)?;
+    drop(preparation);
     // Only a run with faults may reach an assertion, so any name can be required.
     for name in arguments.required() {
         if name != "all" && sweep.situations.iter().all(|known| known.name() != name) {
@@ -85,20 +96,21 @@ pub(crate) fn accept(
     let baseline = Baseline::run(system.clone().into(), HANG_AFTER)?;
     if let Some(failure) = baseline.failure() {
         note(&failure);
-        let situations = holdover::system::System::situations(&system);
+        let situations = System::situations(&system);
         let table = acceptance::of(baseline.sweep().situations(situations));
         holdover_cli::accept::run_table(&arguments.without_seeds(), table)?;
         return Ok(Verdict::Found);
     }
+    warnings(&baseline, &system).for_each(|warning| note(&warning));
     holdover_cli::accept::run_table(&arguments, acceptance::of(sweep_after(&baseline, system)?))
+}
+
+fn warnings(baseline: &Baseline, system: &ProgramSystem) -> impl Iterator<Item = String> {
+    system.agents.iter().flat_map(agents::Agents::warnings).chain(baseline.warning())
 }
 
 /// Creates a sweep that fails unless every rule and `always` assertion is exercised.
 fn sweep_after(baseline: &Baseline, mut system: ProgramSystem) -> Result<Sweep, Problem> {
-    for warning in system.agents.iter().flat_map(agents::Agents::warnings).chain(baseline.warning())
-    {
-        note(&warning);
-    }
     let (rules, goals): (Vec<_>, Vec<_>) =
         baseline.assertions().partition(|assertion| assertion.kind() == AssertionKind::Rule);
     system.assertions = rules.iter().map(|rule| rule.message.clone()).collect();

@@ -98,6 +98,12 @@ fn event_rule(rule: &Rule, mapping: &mut Mapping) -> Result<Option<EventRule>, I
     if rule.command.is_none() && !rule.env.is_empty() {
         return Err(Invalid::at("env", "`env` needs a `command`"));
     }
+    if rule.command.is_some() && rule.allow_absent {
+        return Err(Invalid::at(
+            "allow-absent",
+            "`allow-absent` applies to rules over events, not to a `command`",
+        ));
+    }
     for (key, tracked) in [("monotonic", &rule.monotonic), ("maps-to-one", &rule.maps_to_one)] {
         if tracked.as_ref().is_some_and(|tracked| tracked.by.contains(&tracked.field)) {
             return Err(Invalid::at(key, "`field` is also in `by`, so the rule could never fail"));
@@ -108,6 +114,7 @@ fn event_rule(rule: &Rule, mapping: &mut Mapping) -> Result<Option<EventRule>, I
         events,
         by,
         form,
+        allows_absent: rule.allow_absent,
     }))
 }
 

@@ -167,6 +167,8 @@ pub(super) struct Faults {
     pub(super) clock_drift_ppm: Option<u32>,
     /// The largest clock step.
     pub(super) clock_step: Option<Time>,
+    /// The duration of the longest faults. By default, they outlast the longest timeout that is observed.
+    pub(super) longest: Option<Time>,
     /// The guarantees of every disk after a power loss. The default is "posix".
     pub(super) filesystem: Option<Filesystem>,
 }
@@ -206,6 +208,9 @@ pub(super) struct Rule {
     /// Environment variables of the command.
     #[serde(default)]
     pub(super) env: BTreeMap<String, Scalar>,
+    /// Lets a sweep pass although the rule's events never occur, or only with a similar spelling.
+    #[serde(default)]
+    pub(super) allow_absent: bool,
 }
 
 #[derive(Deserialize, JsonSchema)]

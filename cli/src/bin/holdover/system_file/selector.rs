@@ -1,10 +1,10 @@
 //! Selection of events by name and field values. Names match as in the audit's log reader.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use holdover::process::Mapping;
-use holdover::rule::fields_of;
+use holdover::rule::{Term, fields_of};
 use holdover::world::Record;
 use holdover_audit::decode::same_name;
 use serde_json::Value;
@@ -14,8 +14,8 @@ use super::schema::Scalar;
 /// The `event` and `where` keys of a rule.
 pub(super) struct Selector {
     pub(super) names: Vec<String>,
-    /// The built-in names under which mapped events arrive.
-    mapped_names: Vec<&'static str>,
+    /// For each name, the built-in name under which its events arrive, if it is mapped.
+    mapped_names: Vec<Option<&'static str>>,
     filter: Vec<(String, String)>,
 }
 
@@ -33,10 +33,7 @@ impl Selector {
     ) -> Self {
         Self {
             names: names.into(),
-            mapped_names: names
-                .iter()
-                .filter_map(|name| Some(mapping.event(name)?.as_str()))
-                .collect(),
+            mapped_names: names.iter().map(|name| Some(mapping.event(name)?.as_str())).collect(),
             filter: filter.iter().map(|(path, value)| (path.clone(), value.to_string())).collect(),
         }
     }
@@ -45,17 +42,45 @@ impl Selector {
         !self.filter.is_empty()
     }
 
+    fn has_name(&self, index: usize, kind: &str) -> bool {
+        self.mapped_names[index] == Some(kind) || same_name(&self.names[index], kind)
+    }
+
+    /// Returns the event if it has one of the names.
+    fn named<'a>(&self, record: &'a Record) -> Option<Event<'a>> {
+        let kind = record.event.kind();
+        let is_named = (0..self.names.len()).any(|index| self.has_name(index, kind.as_str()));
+        (is_named && is_printed(record)).then(|| Event { record, fields: fields_of(record) })
+    }
+
     /// Returns the event if it has one of the names and all fields of the filter.
     pub(super) fn candidate<'a>(&self, record: &'a Record) -> Option<Event<'a>> {
-        // The agents' `sent` and `done` would be mistaken for a program's events of those names.
-        if record.event.get::<holdover_mcp_agents::Attempt>().is_some() {
-            return None;
-        }
-        let kind = record.event.kind();
-        let is_named = self.mapped_names.contains(&kind.as_str())
-            || self.names.iter().any(|name| same_name(name, kind.as_str()));
-        let event = is_named.then(|| Event { record, fields: fields_of(record) })?;
+        let event = self.named(record)?;
         self.filter.iter().all(|(path, _)| event.get(path).is_some()).then_some(event)
+    }
+
+    /// Compares each name and each value of the filter with a run's events.
+    pub(super) fn terms(&self, records: &[Record], new: &dyn Fn(&str, &str) -> Term) -> Vec<Term> {
+        let printed = records.iter().filter(|record| is_printed(record));
+        let kinds: BTreeSet<_> = printed.map(|record| record.event.kind()).collect();
+        let names = self.names.iter().enumerate().map(|(index, name)| {
+            let mut term = new("event", name);
+            for kind in &kinds {
+                if self.has_name(index, kind.as_str()) {
+                    term.occur()
+                } else {
+                    term.observe(kind.as_str())
+                }
+            }
+            term
+        });
+        let values = self.filter.iter().map(|(path, value)| {
+            let mut term = new(path, value);
+            let found = records.iter().filter_map(|record| self.named(record)?.get(path));
+            found.for_each(|found| term.observe(&found));
+            term
+        });
+        names.chain(values).collect()
     }
 
     pub(super) fn select<'a>(&self, record: &'a Record) -> Option<Event<'a>> {
@@ -65,6 +90,11 @@ impl Selector {
             .all(|(path, value)| event.get(path).as_ref() == Some(value))
             .then_some(event)
     }
+}
+
+/// The agents' `sent` and `done` would be mistaken for a program's events of those names.
+fn is_printed(record: &Record) -> bool {
+    record.event.get::<holdover_mcp_agents::Attempt>().is_none()
 }
 
 impl fmt::Display for Selector {

@@ -194,6 +194,10 @@ impl System for ProgramSystem {
         true
     }
 
+    fn is_from_file(&self) -> bool {
+        true
+    }
+
     fn fixed(&self) -> &[&str] {
         &["system_file", "system"]
     }

@@ -141,6 +141,11 @@ impl Kernel {
         self.core.borrow_mut().show(self.host, what);
     }
 
+    /// Records that the program has evaluated an assertion.
+    pub fn note_assertion(&self) {
+        self.core.borrow_mut().has_assertion = true;
+    }
+
     /// Records events that happened together.
     pub fn emit(&self, events: Vec<Evidence>, unsaid: Option<&Arc<Unsaid>>) {
         self.core.borrow_mut().emit(self.host, events, unsaid);

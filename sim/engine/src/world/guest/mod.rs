@@ -36,6 +36,11 @@ pub trait Guest {
     /// The last output lines, as a suffix for a finding.
     fn last_output(&self) -> String;
 
+    /// Whether it has printed a line. `None` if it is not expected to print events.
+    fn has_printed(&self) -> Option<bool> {
+        None
+    }
+
     /// Whether it executes a program, rather than a copy of this process. Programs are slow to start.
     fn is_program(&self) -> bool {
         true
@@ -111,6 +116,19 @@ impl World {
     pub fn last_output(&self, name: &str) -> String {
         let guest = &self.machines[self.core.borrow().host_of(name)].guest;
         guest.as_ref().map(|guest| guest.last_output()).unwrap_or_default()
+    }
+
+    /// The programs that may print events, and whether each has printed a line.
+    #[doc(hidden)]
+    pub fn printing_hosts(&self) -> Vec<(String, bool)> {
+        let core = self.core.borrow();
+        let hosts = self.machines.iter().zip(&core.hosts);
+        hosts
+            .filter_map(|(machine, host)| {
+                let has_printed = machine.guest.as_ref()?.has_printed()?;
+                Some((host.name.to_string(), has_printed))
+            })
+            .collect()
     }
 
     /// The hosts that run outside this process.

@@ -69,8 +69,8 @@ fn summary(page: &mut String, results: &Results) {
         counted(events, "event"),
     );
     if let Some(reason) = results.shortfall() {
-        let _ = writeln!(page, "<p><strong>Reason:</strong> {reason}.</p>");
-    } else if let Some(rate) = results.failure_rate_below() {
+        let _ = writeln!(page, "<p><strong>Reason:</strong> {}.</p>", escaped(&reason));
+    } else if let Some(rate) = results.meaningful_failure_rate() {
         let _ = writeln!(
             page,
             "<p>The failure rate of random seeds under this fault profile is below {:.2}% (95% \
@@ -87,6 +87,10 @@ fn summary(page: &mut String, results: &Results) {
             "<p><strong>Runs are nondeterministic:</strong> {}</p>",
             escaped(&divergence.explanation)
         );
+    }
+    listed(page, "Rules checked without a failure", results.held_rules().into_iter());
+    for warning in results.warnings() {
+        let _ = writeln!(page, "<p><strong>Warning:</strong> {}</p>", escaped(&warning));
     }
     for caveat in &results.caveats {
         let _ = writeln!(page, "<p>note: {}</p>", escaped(caveat));

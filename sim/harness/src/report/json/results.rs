@@ -1,10 +1,11 @@
 //! The JSON report of results that may come from other machines.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use serde::Serialize;
 
-use super::{ClassReport, DivergenceReport, FailureReport, ReplayedReport, SweepReport};
+use super::{ClassReport, DivergenceReport, Examined, FailureReport, ReplayedReport, SweepReport};
 use crate::search::Origin;
 use crate::sweep::Results;
 use crate::sweep::records::{ClassRecord, FailureRecord, ReplayRecord};
@@ -17,13 +18,32 @@ struct Report<'a> {
     sweep: SweepReport<'a>,
     /// `None` for a passing shard, which does not decide the verdict.
     holds: Option<bool>,
+    /// The reason why a sweep without failures did not pass.
+    shortfall: Option<String>,
+    rules: Vec<RuleReport<'a>>,
+    warnings: Vec<String>,
     caveats: &'a [String],
+    /// The status of each entry of `corpus`.
+    saved_plans: Vec<Examined<PlanFile<'a>>>,
+    other_systems: &'a BTreeMap<String, u64>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     occurrences: BTreeMap<&'a str, u64>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     shard_problems: &'a [String],
     #[serde(flatten)]
     shard: Option<&'a dyn erased_serde::Serialize>,
+}
+
+#[derive(Serialize)]
+struct RuleReport<'a> {
+    name: &'a str,
+    status: &'static str,
+    reason: Option<String>,
+}
+
+#[derive(Serialize)]
+struct PlanFile<'a> {
+    file: &'a Path,
 }
 
 impl Results {
@@ -48,9 +68,46 @@ fn pretty(report: &dyn erased_serde::Serialize) -> String {
 }
 
 fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> String {
-    let Results { definition, counts, .. } = results;
-    let unheard = counts.unheard();
-    let sweep = SweepReport {
+    let unheard = results.counts.unheard();
+    let findings = results.failures.iter().map(|failure| failure.finding.as_str());
+    let replayed = results.corpus.iter().map(|replay| replay.found.as_str());
+    let saved_plans = results.corpus.iter().map(|replay| Examined {
+        report: PlanFile { file: &replay.file },
+        examination: replay.examination.clone(),
+    });
+    pretty(&Report {
+        sweep: sweep(results, findings, replayed, &unheard),
+        holds: Some(results.holds()).filter(|holds| !holds || results.part().is_none()),
+        shortfall: results.shortfall(),
+        rules: results.own_rules().into_iter().map(|name| rule(results, name)).collect(),
+        warnings: results.warnings(),
+        caveats: &results.caveats,
+        saved_plans: saved_plans.collect(),
+        other_systems: &results.other_systems,
+        occurrences: results.counts.situations.occurrences().collect(),
+        shard_problems: &results.shard_problems,
+        shard,
+    })
+}
+
+fn rule<'a>(results: &Results, name: &'a str) -> RuleReport<'a> {
+    let (status, reason) = match results.unchecked_reason(name) {
+        _ if results.is_broken(name) => ("broken", None),
+        None => ("holds", None),
+        reason => ("not-checked", reason),
+    };
+    RuleReport { name, status, reason }
+}
+
+/// The report borrows the findings of failures and saved plans, which may outlive `results`.
+pub(super) fn sweep<'a>(
+    results: &Results,
+    findings: impl Iterator<Item = &'a str>,
+    replayed: impl Iterator<Item = &'a str>,
+    unheard: &'a [String],
+) -> SweepReport<'a> {
+    let Results { definition, counts, corpus, failures, classes, .. } = results;
+    SweepReport {
         version: env!("CARGO_PKG_VERSION"),
         system: definition.system.clone(),
         promised: definition.assumptions.clone(),
@@ -63,8 +120,12 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
         events: counts.events,
         runs_per_second: results.runs_per_second(),
         failure_rate_below: results.failure_rate_below(),
-        corpus: results.corpus.iter().map(replay).collect(),
-        failures: results.failures.iter().map(|one| failure(one, &results.classes)).collect(),
+        corpus: corpus.iter().zip(replayed).map(|(one, found)| replay(one, found)).collect(),
+        failures: failures
+            .iter()
+            .zip(findings)
+            .map(|(one, name)| failure(one, name, classes))
+            .collect(),
         divergences: results
             .divergences
             .iter()
@@ -72,25 +133,17 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
             .collect(),
         situations: counts.situations.iter().map(|one| (one.name.clone(), one.runs)).collect(),
         unreached: counts.situations.unreached().map(str::to_owned).collect(),
-        unheard: &unheard,
+        unheard,
         digest: hex::encode(results.digest),
-    };
-    pretty(&Report {
-        sweep,
-        holds: Some(results.holds()).filter(|holds| !holds || results.part().is_none()),
-        caveats: &results.caveats,
-        occurrences: counts.situations.occurrences().collect(),
-        shard_problems: &results.shard_problems,
-        shard,
-    })
+    }
 }
 
-fn replay(record: &ReplayRecord) -> ReplayedReport<'_> {
+pub(super) fn replay<'a>(record: &ReplayRecord, found: &'a str) -> ReplayedReport<'a> {
     ReplayedReport {
         file: record.file.clone(),
         system: record.system.clone(),
         expected: record.expected.finding.clone(),
-        found: &record.found,
+        found,
         version: record.expected.version.clone(),
         same_digest: record.has_same_digest,
         same_verdict: record.found == record.expected.finding,
@@ -98,10 +151,14 @@ fn replay(record: &ReplayRecord) -> ReplayedReport<'_> {
     }
 }
 
-fn failure<'a>(record: &'a FailureRecord, classes: &[ClassRecord]) -> FailureReport<'a> {
+fn failure<'a>(
+    record: &FailureRecord,
+    finding: &'a str,
+    classes: &[ClassRecord],
+) -> FailureReport<'a> {
     let class = classes.iter().find(|class| class.run == record.run);
     FailureReport {
-        finding: &record.finding,
+        finding,
         explanation: record.explanation.clone(),
         host: record.host.clone(),
         run: record.run,

@@ -136,6 +136,7 @@ fn sum(shards: Vec<Results>) -> Option<Results> {
         whole.failures.extend(part.failures);
         whole.divergences.extend(part.divergences);
         whole.corpus.extend(part.corpus);
+        whole.other_systems.extend(part.other_systems);
         part.classes.into_iter().for_each(|class| keep_smallest(&mut whole.classes, class));
         whole
     })?;

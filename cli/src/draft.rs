@@ -1,0 +1,89 @@
+//! The report of a sweep in progress, which can be published at any moment.
+
+use std::path::Path;
+
+use holdover::search::Shard;
+use holdover::sweep::shard::{Identity, ShardFile, ShardState};
+use holdover::sweep::{Results, UnshrunkPlans};
+
+use crate::interrupt::Pending;
+use crate::progress::Watch;
+use crate::reports::{self, Reports};
+use crate::store::journal::Journal;
+use crate::{Problem, Verdict, page, say};
+
+pub(crate) struct Draft {
+    pub(crate) results: Results,
+    pub(crate) unshrunk: UnshrunkPlans,
+    pub(crate) part: Option<(Identity, Shard)>,
+    pub(crate) journal: Option<Journal>,
+    reports: Reports,
+}
+
+impl Draft {
+    /// Starts the report of a sweep that saves its plans in `folder`.
+    pub(crate) fn start(
+        system: &str,
+        folder: &Path,
+        reports: &Reports,
+    ) -> Result<Pending<Self>, Problem> {
+        let draft = Self {
+            results: Results::unstarted(system),
+            unshrunk: UnshrunkPlans::new(folder),
+            part: None,
+            journal: None,
+            reports: reports.clone(),
+        };
+        Pending::new(draft, Self::publish)
+    }
+
+    /// Prints the failures that have not been reported yet, then writes all reports.
+    pub(crate) fn publish(self) -> Result<Verdict, Problem> {
+        let Self { mut results, unshrunk, part, journal, reports } = self;
+        for class in unshrunk.into_remaining() {
+            if !reports.json {
+                let instructions = class.file.as_deref().map(reports::replay_instructions);
+                say(&results.class_report(&class, &instructions.unwrap_or_default(), page()));
+            }
+            results.classes.push(class);
+        }
+        let shard_json = part.map(|(identity, shard)| {
+            ShardFile::new(identity, shard, ShardState::Finished(results.clone().into())).to_json()
+        });
+        let verdict =
+            reports.write(&results, || shard_json.clone().unwrap_or_else(|| results.to_json()));
+        if let Some(journal) = journal {
+            journal.close(shard_json.filter(|_| !results.was_interrupted()))?;
+        }
+        verdict
+    }
+}
+
+/// The work before a sweep exists, such as starting services and probing timeouts. It shows progress,
+/// and writes the reports of an incomplete sweep if it is interrupted.
+#[non_exhaustive]
+pub struct Preparation {
+    draft: Pending<Draft>,
+    watch: Watch,
+}
+
+impl Preparation {
+    pub(crate) fn new(draft: Pending<Draft>) -> Self {
+        Self { draft, watch: Watch::telling() }
+    }
+
+    /// Shows the current step.
+    pub fn begin(&self, step: &str) {
+        self.watch.tell(format!("preparing: {step}"));
+    }
+
+    /// Sets the system's name, once it is known.
+    pub fn rename(&self, system: &str) {
+        self.draft.update(|draft| draft.results = Results::unstarted(system));
+    }
+
+    /// Prints a message above the progress indicator.
+    pub fn note(&self, line: &str) {
+        self.watch.note(line);
+    }
+}

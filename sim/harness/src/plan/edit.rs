@@ -1,0 +1,42 @@
+//! Edits that apply to every kind of fault.
+
+use serde_json::Value;
+
+use crate::fault::{FOR_EVER_US, Fault, PlannedFault, Trigger};
+use crate::wire::Site;
+
+/// Renames the hosts of a fault and its trigger.
+pub(crate) fn rename_hosts(planned: &mut PlannedFault, rename: &dyn Fn(&mut String)) {
+    let PlannedFault { trigger, fault } = planned;
+    fault.hosts_mut().into_iter().for_each(rename);
+    if let Some((mut site, nth)) = Site::of(trigger) {
+        [&mut site.from, &mut site.to].into_iter().for_each(rename);
+        *trigger = site.trigger(nth);
+        return;
+    }
+    match trigger {
+        Trigger::At { .. } | Trigger::After { .. } | Trigger::Event { host: None, .. } => {}
+        Trigger::Point { host, .. } | Trigger::Event { host: Some(host), .. } => rename(host),
+        Trigger::BeforePacket { from, to, .. } => [from, to].into_iter().for_each(rename),
+    }
+}
+
+/// Changes each finite duration of a fault. `change` also receives the name of the field.
+pub(crate) fn change_durations(fault: &mut Fault, change: &dyn Fn(&str, u64) -> u64) {
+    fn visit(fields: &mut Value, change: &dyn Fn(&str, u64) -> u64) {
+        for (name, value) in fields.as_object_mut().into_iter().flatten() {
+            match value.as_u64() {
+                Some(us) if name.ends_with("_us") && us != FOR_EVER_US => {
+                    *value = change(name, us).into();
+                }
+                _ => visit(value, change),
+            }
+        }
+    }
+    let mut fields = serde_json::json!(fault);
+    visit(&mut fields, change);
+    // A signed duration may overflow, and then keeps its value.
+    if let Ok(changed) = serde_json::from_value(fields) {
+        *fault = changed;
+    }
+}

@@ -1,0 +1,81 @@
+//! Failing plans that are saved as soon as they are found.
+//!
+//! The rest of a sweep and its shrinking can take longer than a CI job is allowed to run.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use holdover_events::text::one_line;
+
+use super::records::ClassRecord;
+use super::{Failure, save};
+use crate::plan::{PlanError, SavedPlan};
+use crate::system::AnySystem;
+
+/// The first failing plan of each finding, until a shrunk one replaces it.
+#[non_exhaustive]
+pub struct UnshrunkPlans {
+    folder: PathBuf,
+    /// The files from before the sweep, which are never removed.
+    earlier_files: BTreeSet<PathBuf>,
+    saved_count: usize,
+    remaining: Vec<ClassRecord>,
+}
+
+impl UnshrunkPlans {
+    /// Prepares to save plans in `folder`.
+    pub fn new(folder: &Path) -> Self {
+        let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+        let earlier_files = entries.map(|entry| entry.path()).collect();
+        Self { folder: folder.into(), earlier_files, saved_count: 0, remaining: Vec::new() }
+    }
+
+    /// Saves the entries of a growing list that are new, and returns a line for each.
+    pub fn save_new(&mut self, system: &AnySystem, failures: &[Failure]) -> Vec<String> {
+        let mut lines = Vec::new();
+        for failure in &failures[self.saved_count..] {
+            let saved = save(system, &failure.plan, Some(&failure.finding), failure.digest);
+            let file = saved.save(&self.folder);
+            let place = match &file {
+                Ok(file) => format!("saved as {}", file.display()),
+                Err(error) => format!("not saved: {error}"),
+            };
+            lines.push(one_line(&format!(
+                "found {} in {}; {place}",
+                failure.finding.class(),
+                failure.origin
+            )));
+            self.remaining.push(ClassRecord::unshrunk(system, failure, &saved, file.ok()));
+        }
+        self.saved_count = failures.len();
+        lines
+    }
+
+    /// Saves a final plan in place of the unshrunk one with the same finding.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the plan cannot be written. The unshrunk one then remains.
+    pub fn replace(&mut self, saved: &SavedPlan) -> Result<PathBuf, PlanError> {
+        let file = saved.save(&self.folder)?;
+        let mut same =
+            self.remaining.extract_if(.., |one| one.class.finding == saved.expected.finding);
+        let Some(unshrunk) = same.next().and_then(|record| record.file) else { return Ok(file) };
+        if unshrunk == file || self.earlier_files.contains(&unshrunk) {
+            return Ok(file);
+        }
+        // The path that was printed stays valid, unless an earlier sweep has saved the same plan.
+        if !self.earlier_files.contains(&file) && fs::rename(&file, &unshrunk).is_ok() {
+            return Ok(unshrunk);
+        }
+        // A leftover plan does no harm.
+        let _ = fs::remove_file(unshrunk);
+        Ok(file)
+    }
+
+    /// The failures that no final plan has replaced.
+    pub fn into_remaining(self) -> Vec<ClassRecord> {
+        self.remaining
+    }
+}

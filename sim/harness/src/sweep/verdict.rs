@@ -1,0 +1,248 @@
+//! The verdict of a sweep: whether it passed, and which rules it checked.
+//!
+//! A sweep without a failure passes only if it could have failed. [`Outcome`] and [`Results`] share
+//! this one definition.
+
+use super::results::{Ending, Results};
+use super::{Outcome, PlanStatus};
+use crate::rule::{Closest, is_subscription_of};
+use crate::run::Finding;
+
+/// The rule of three bounds nothing with fewer seeds.
+const BOUND_SEEDS_MIN: u64 = 4;
+
+impl Outcome {
+    /// Whether the sweep passed: no run failed, every required situation was reached, and the sweep
+    /// was not [idle](Self::is_idle), [silent](Self::is_silent) or [stopped](Self::was_stopped).
+    pub fn holds(&self) -> bool {
+        self.found_nothing() && Results::without_caveats(self).holds()
+    }
+
+    /// Whether no run injected a fault although the environment allows some. The workload ends too
+    /// early, bypasses the simulation, or has nothing to which the allowed faults apply.
+    pub fn is_idle(&self) -> bool {
+        Results::without_caveats(self).is_idle()
+    }
+
+    /// Whether the runs gave too little evidence: a rule received none of its events or evidently
+    /// misspells one, or no host emitted an event, sent a packet or evaluated an assertion.
+    pub fn is_silent(&self) -> bool {
+        let results = Results::without_caveats(self);
+        results.is_inactive() || !results.unchecked_required_rules().is_empty()
+    }
+
+    /// The names of the required situations that no run reached.
+    pub fn missing(&self) -> Vec<&str> {
+        self.tally.missing(&self.sweep.required, true)
+    }
+}
+
+impl Results {
+    /// Whether the sweep passed. One shard of several passes without regard to coverage.
+    pub fn holds(&self) -> bool {
+        self.found_nothing() && self.shortfall().is_none()
+    }
+
+    /// The reason why a sweep without failures still does not pass, if any.
+    pub(crate) fn shortfall(&self) -> Option<String> {
+        let unchecked = self.unchecked_required_rules();
+        Some(if !self.found_nothing() {
+            return None;
+        } else if !self.shard_problems.is_empty() {
+            "the shards do not form one complete sweep".into()
+        } else if self.was_interrupted() {
+            "the sweep was interrupted before its last run".into()
+        } else if self.corpus.iter().any(|replay| replay.has_failed) {
+            "a saved plan still fails".into()
+        } else if let Some(rule) = unchecked.first() {
+            let reason = self.unchecked_reason(rule).unwrap_or_default();
+            format!("the rule {rule} was not checked, because {reason}")
+        } else if self.is_inactive() {
+            "not checked, because no host sent a packet, emitted an event or evaluated an assertion \
+             in any run"
+                .into()
+        } else if self.is_idle() {
+            format!("not checked, because no fault was injected in any run. {}", self.idle_advice())
+        } else if !self.missing().is_empty() {
+            "a required situation was never reached".into()
+        } else {
+            return None;
+        })
+    }
+
+    fn idle_advice(&self) -> &'static str {
+        if self.ending == Ending::OutOfTime {
+            "The time ran out first; give the sweep a longer --duration"
+        } else if self.definition.is_from_file {
+            "The sweep is too short, or nothing that `[faults]` allows applies to this system"
+        } else {
+            "The sweep is too short, the `Environment` allows no fault that applies, or the workload \
+             ends too early or does not use the simulated network, clock or disk"
+        }
+    }
+
+    /// Whether the absence of evidence counts. A failure ends its run early, and another shard may have
+    /// the evidence.
+    pub(crate) fn decides_coverage(&self) -> bool {
+        self.found_nothing() && self.part().is_none()
+    }
+
+    /// Whether no fault was injected although the fault model allows some.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.decides_coverage()
+            && self.counts.runs_with_faults == 0
+            && !self.definition.allowed_faults.is_empty()
+    }
+
+    /// Whether no run had an event, traffic or an assertion.
+    pub(crate) fn is_inactive(&self) -> bool {
+        let has_acted = self.counts.situations.activity().is_none_or(|activity| activity.has_acted);
+        self.decides_coverage() && self.counts.events == 0 && !has_acted
+    }
+
+    /// The required situations that no run reached.
+    pub(crate) fn missing(&self) -> Vec<&str> {
+        self.counts.situations.missing(&self.definition.required, self.part().is_none())
+    }
+
+    /// The rules that were not checked, and that prevent a pass.
+    pub(crate) fn unchecked_required_rules(&self) -> Vec<&str> {
+        if !self.decides_coverage() {
+            return Vec::new();
+        }
+        let is_unchecked = |rule: &String| self.unchecked_reason(rule).is_some();
+        let groups = self.definition.required_rules.iter();
+        let unchecked = groups.filter(|group| group.iter().all(is_unchecked)).flatten();
+        let mut rules: Vec<_> = unchecked.map(String::as_str).collect();
+        // A rule that holds because its event is absent has no other requirement.
+        for (rule, ..) in self.terms() {
+            if self.misspelling(rule).is_some() && !rules.contains(&rule) {
+                rules.push(rule);
+            }
+        }
+        rules
+    }
+
+    /// The reason why a rule could not have failed, if so.
+    pub(crate) fn unchecked_reason(&self, rule: &str) -> Option<String> {
+        if let Some((term, printed)) = self.misspelling(rule) {
+            let allow = if self.definition.is_from_file {
+                "`allow-absent = true`"
+            } else {
+                "`Rule::allow_absent`"
+            };
+            return Some(format!(
+                "`{term}` never occurred but `{printed}` did. Correct the spelling, or use {allow}"
+            ));
+        }
+        let subscriptions = self.counts.subscriptions.iter();
+        let own = subscriptions.filter(|(event, _)| is_subscription_of(event, rule));
+        let has_event = own.map(|(_, was_received)| *was_received).max();
+        if has_event == Some(false) {
+            Some("it never received its event".into())
+        } else if self.counts.runs == 0 {
+            Some("no run was completed".into())
+        } else {
+            self.is_inactive().then(|| "the system did nothing".into())
+        }
+    }
+
+    /// The system's rules, with the built-in invariants that its events activated.
+    pub(crate) fn own_rules(&self) -> Vec<&str> {
+        let built_in = Finding::always_demanded();
+        let declared = self.definition.rules.iter().map(|(name, _)| name.as_str());
+        let mut rules: Vec<_> =
+            declared.filter(|name| built_in.iter().all(|check| check.name != *name)).collect();
+        // Their entries have no event, and a second one with a remark if the check is partial.
+        let activated = self.counts.subscriptions.keys().filter(|entry| !entry.contains(' '));
+        rules.extend(activated.map(String::as_str));
+        rules
+    }
+
+    /// The system's rules that were checked, and that no run broke.
+    pub(crate) fn held_rules(&self) -> Vec<&str> {
+        let mut rules = self.own_rules();
+        rules.retain(|rule| !self.is_broken(rule) && self.unchecked_reason(rule).is_none());
+        rules
+    }
+
+    /// Whether a run or a saved plan broke the rule.
+    pub(crate) fn is_broken(&self, rule: &str) -> bool {
+        self.failures_of(rule) > 0 || self.corpus.iter().any(|replay| replay.found == rule)
+    }
+
+    /// Each rule, with a name or value that it selects and the closest one that occurred.
+    fn terms(&self) -> impl Iterator<Item = (&str, &str, &Closest)> {
+        let rules = self.counts.situations.activity().into_iter().flat_map(|all| &all.terms);
+        rules.flat_map(|(rule, terms)| {
+            terms.iter().map(move |(term, closest)| (rule.as_str(), term.as_str(), closest))
+        })
+    }
+
+    /// A rule's misspelt term and its correct spelling. If some rule selects that too, both are meant.
+    fn misspelling(&self, rule: &str) -> Option<(&str, &str)> {
+        let is_selected = |text: &str| self.terms().any(|(_, term, _)| term == text);
+        self.terms().filter(|(of, ..)| *of == rule).find_map(|(_, term, closest)| match closest {
+            Closest::Misspelling(printed) if !is_selected(printed) => Some((term, &**printed)),
+            _ => None,
+        })
+    }
+
+    /// Describes the evidence that is missing, and the saved plans that tested nothing.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        if self.decides_coverage() {
+            warnings.extend(self.terms().filter_map(absent_term));
+            warnings.extend(self.silent_hosts());
+        }
+        for replay in &self.corpus {
+            let stale = replay.examination.as_ref().filter(|one| one.status == PlanStatus::Stale);
+            warnings.extend(stale.map(|stale| {
+                format!("saved plan {} is stale: {}", replay.file.display(), stale.reason)
+            }));
+        }
+        for (system, count) in &self.other_systems {
+            let plans = if *count == 1 {
+                "plan in the corpus belongs"
+            } else {
+                "plans in the corpus belong"
+            };
+            warnings.push(format!(
+                "{count} {plans} to another system, `{system}`, and did not run. If that is an earlier \
+                 name of this system, change `system` in the plan"
+            ));
+        }
+        warnings
+    }
+
+    fn silent_hosts(&self) -> Option<String> {
+        let hosts = self.counts.situations.activity()?.has_printed.iter();
+        let silent: Vec<_> = hosts
+            .filter(|(_, has_printed)| !**has_printed)
+            .map(|(host, _)| host.as_str())
+            .collect();
+        (!silent.is_empty()).then(|| {
+            format!(
+                "{} never printed a line. If events are expected, the output may be buffered or go to \
+                 a log file; print them to standard output and flush each line",
+                silent.join(", ")
+            )
+        })
+    }
+
+    /// The bound for reports, which omit one that says nothing.
+    pub(crate) fn meaningful_failure_rate(&self) -> Option<f64> {
+        self.failure_rate_below().filter(|_| self.counts.random_runs >= BOUND_SEEDS_MIN)
+    }
+}
+
+fn absent_term((rule, term, closest): (&str, &str, &Closest)) -> Option<String> {
+    let nearest = match closest {
+        Closest::Same => return None,
+        Closest::Misspelling(text) | Closest::Other { text, .. } => {
+            format!("; the nearest that did is `{text}`")
+        }
+        Closest::Nothing => String::new(),
+    };
+    Some(format!("`{term}` of the rule {rule} never occurred{nearest}"))
+}

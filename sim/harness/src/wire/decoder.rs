@@ -1,0 +1,42 @@
+//! Recognition of a connection's protocol from the bytes that its client sends.
+
+use bytes::Bytes;
+
+use super::request::Decoded;
+use super::{http, json_rpc, postgres, resp};
+
+#[derive(Clone, Copy)]
+enum Protocol {
+    Http,
+    Resp,
+    Postgres,
+    JsonRpc,
+}
+
+/// The decoder of one connection.
+#[derive(Default)]
+pub(super) struct Decoder {
+    protocol: Option<Protocol>,
+    postgres: postgres::Session,
+}
+
+impl Decoder {
+    /// Decodes the client's stream. A later call may resume at the start of any decoded request.
+    pub(super) fn decode(&mut self, stream: &Bytes) -> Decoded {
+        let all = [Protocol::Http, Protocol::Resp, Protocol::Postgres, Protocol::JsonRpc];
+        let known = self.protocol.map(|protocol| [protocol]);
+        for protocol in known.as_ref().map_or(&all[..], |known| known) {
+            let requests = match protocol {
+                Protocol::Http => http::decode(stream),
+                Protocol::Resp => resp::decode(stream),
+                Protocol::Postgres => postgres::decode(stream, &mut self.postgres),
+                Protocol::JsonRpc => json_rpc::decode(stream),
+            };
+            if !requests.is_empty() {
+                self.protocol = Some(*protocol);
+                return requests;
+            }
+        }
+        Decoded::new()
+    }
+}

@@ -1,0 +1,96 @@
+//! Sites: the distinct requests and responses that a host sends, without their values.
+//!
+//! A fault that is anchored to a site keeps its place when unrelated traffic is added. `Trigger` is
+//! exhaustive, so a site is a `Trigger::Point` with a reserved name.
+
+use std::fmt;
+
+use sha2::{Digest as _, Sha256};
+
+use super::Label;
+use crate::fault::Trigger;
+
+const PREFIX: &str = "site: ";
+const REST: &str = "rest of ";
+const SHAPE: &str = " #";
+const SHAPE_BYTES: usize = 3;
+
+/// A kind of packet from one host to another.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Site {
+    pub(crate) from: String,
+    pub(crate) to: String,
+    /// The label of the request, such as `UPDATE jobs`.
+    pub(crate) request: String,
+    /// A hash that tells apart statements with one label. `None` matches all of them.
+    pub(crate) shape: Option<String>,
+    pub(crate) is_response: bool,
+    pub(crate) is_continuation: bool,
+}
+
+impl Site {
+    pub(super) fn new(from: &str, to: &str, label: &Label) -> Self {
+        Self {
+            from: from.into(),
+            to: to.into(),
+            request: label.request.text.clone(),
+            shape: Some(hex::encode(&Sha256::digest(&label.request.shape)[..SHAPE_BYTES])),
+            is_response: label.is_response,
+            is_continuation: label.is_continuation,
+        }
+    }
+
+    /// Returns the site and occurrence of a trigger, if it is anchored.
+    pub(crate) fn of(trigger: &Trigger) -> Option<(Self, u64)> {
+        let Trigger::Point { host, name, nth } = trigger else { return None };
+        let name = name.strip_prefix(PREFIX)?;
+        let rest = name.strip_prefix(REST);
+        let (direction, name) = rest.unwrap_or(name).split_once(" to ")?;
+        let is_response = match direction {
+            "request" => false,
+            "response" => true,
+            _ => return None,
+        };
+        let (to, name) = name.split_once(": ")?;
+        let is_hash = |text: &str| hex::decode(text).is_ok_and(|hash| hash.len() == SHAPE_BYTES);
+        let (request, shape) = match name.rsplit_once(SHAPE) {
+            Some((request, shape)) if is_hash(shape) => (request, Some(shape.to_owned())),
+            _ => (name, None),
+        };
+        let (from, to, request) = (host.clone(), to.into(), request.into());
+        let is_continuation = rest.is_some();
+        Some((Self { from, to, request, shape, is_response, is_continuation }, *nth))
+    }
+
+    /// The trigger for an occurrence of this site.
+    pub(crate) fn trigger(&self, nth: u64) -> Trigger {
+        let rest = if self.is_continuation { REST } else { "" };
+        let direction = if self.is_response { "response" } else { "request" };
+        let mut name = format!("{PREFIX}{rest}{direction} to {}: {}", self.to, self.request);
+        if let Some(shape) = &self.shape {
+            name.extend([SHAPE, shape]);
+        }
+        Trigger::Point { host: self.from.clone(), name, nth }
+    }
+
+    /// Whether both are the same part of requests with one label, on any hosts.
+    pub(crate) fn has_label_of(&self, other: &Self) -> bool {
+        (&self.request, self.is_response, self.is_continuation)
+            == (&other.request, other.is_response, other.is_continuation)
+    }
+
+    /// Whether a packet at the site `sent` is an occurrence of this one.
+    pub(crate) fn includes(&self, sent: &Self) -> bool {
+        (&self.from, &self.to) == (&sent.from, &sent.to)
+            && self.has_label_of(sent)
+            && (self.shape.is_none() || self.shape == sent.shape)
+    }
+}
+
+impl fmt::Display for Site {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { from, to, request, .. } = self;
+        let response = if self.is_response { "the response to " } else { "" };
+        write!(f, "{response}`{request}` from {from} to {to}")
+    }
+}
