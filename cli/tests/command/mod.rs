@@ -19,6 +19,7 @@ mod runs;
 mod shards;
 mod system_files;
 mod usage;
+mod verdicts;
 
 use std::path::Path;
 use std::process::{Command, Output};

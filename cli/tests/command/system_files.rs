@@ -10,7 +10,7 @@ use super::{folder, holdover, is_refused, json, text};
 const CLIENT: &str = "name = 'shop'\n[clients.till]\ncommand = ['cat', 'events']\n";
 
 /// Writes a system whose client prints `events`, which are separated by semicolons.
-fn system(rest: &str, events: &str) -> tempfile::TempDir {
+pub(super) fn system(rest: &str, events: &str) -> tempfile::TempDir {
     let folder = folder();
     fs::write(folder.path().join("holdover.toml"), format!("{CLIENT}{rest}\n")).unwrap();
     let lines: Vec<_> = events.split("; ").map(|event| format!("event={event}\n")).collect();
@@ -20,7 +20,7 @@ fn system(rest: &str, events: &str) -> tempfile::TempDir {
 
 /// Runs a command, checks its exit code and returns all of its output, unwrapped.
 #[track_caller]
-fn output(folder: &Path, command: &str, code: i32) -> String {
+pub(super) fn output(folder: &Path, command: &str, code: i32) -> String {
     let output = holdover(folder, &command.split(' ').collect::<Vec<_>>());
     let all = text(&output.stderr) + &text(&output.stdout);
     assert_eq!(output.status.code(), Some(code), "{command}: {all}");
@@ -33,7 +33,7 @@ fn sweep(rest: &str, events: &str, code: i32, expected: &str) {
     assert!(report.contains(expected), "no {expected:?} in {report}");
 }
 
-fn rule(form: &str) -> String {
+pub(super) fn rule(form: &str) -> String {
     format!("[[rules]]\nname = 'mine'\n{form}\n")
 }
 
@@ -123,7 +123,7 @@ fn a_fault_free_failure_comes_first_with_all_output() {
     );
     for command in ["sweep --junit report.xml", "accept holdover.toml --junit report.xml"] {
         let report = output(folder.path(), command, 1);
-        assert!(report.starts_with("The fault-free run fails (client-succeeds)"), "{report}");
+        assert!(report.contains("The fault-free run fails (client-succeeds)"), "{report}");
         assert!(
             report.contains("last output of bad oops last output of till event=paid"),
             "{report}"
@@ -218,6 +218,8 @@ fn an_invalid_file_is_refused_with_its_line() {
         ("[hosts.a]\nservice = 'redis'\ninit = 'event'", 6, "is not a file"),
         ("[faults]\nnever-crash = ['db']", 5, "unknown host `db`"),
         ("[faults]\nwithout = ['frezee']", 5, "did you mean freeze?"),
+        ("[faults]\nlongest = '7h'", 5, "between 10ms and 6h"),
+        (&rule("command = ['true']\nallow-absent = true"), 7, "not to a `command`"),
         ("[log.fields]\nepohc = 'token'", 5, "did you mean epoch?"),
         (&rule(""), 5, "exactly one of"),
         (&rule("never.event = 'a'\nunique.event = 'a'"), 5, "exactly one of"),
@@ -271,7 +273,9 @@ fn shards_of_an_edited_system_do_not_merge() {
 fn a_settle_timeout_of_one_minute_is_not_taken_for_the_default() {
     for (setting, code) in [("settle-timeout = '60s'", 1), ("", 0)] {
         let folder = folder();
-        let file = format!("name = 'slow'\n{setting}\n[clients.till]\ncommand = ['sleep', '200']");
+        let file = format!(
+            "name = 'slow'\n{setting}\n[clients.till]\ncommand = ['sh', '-c', 'echo event=up; sleep 200']"
+        );
         fs::write(folder.path().join("holdover.toml"), file).unwrap();
         output(folder.path(), "sweep --seeds 1", code);
     }

@@ -12,6 +12,7 @@ use crate::accept::{Status, Table};
 use crate::rule::Demand;
 use crate::run::Finding;
 use crate::sweep::records::ReplayRecord;
+use crate::sweep::verdict::INACTIVE;
 use crate::sweep::{ClassRecord, Example, Outcome, PlanStatus, Replayed, Results};
 
 /// The result of one check.
@@ -150,11 +151,7 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
         Came::Passed
     };
     cases.push(Case::new(group, "faults-strike", "At least one run has a fault.", came));
-    let came = if results.is_inactive() {
-        Came::failed("no host sent a packet, emitted an event or evaluated an assertion")
-    } else {
-        Came::Passed
-    };
+    let came = if results.is_inactive() { Came::failed(INACTIVE) } else { Came::Passed };
     cases.push(Case::new(
         group,
         "system-is-active",

@@ -90,6 +90,14 @@ impl Matrix {
         }
     }
 
+    /// Moves the first cell with a fault to the front, so that even the shortest sweep injects one.
+    fn start_with_fault(&mut self) {
+        let first = self.singles.iter().position(|single| matches!(single, Single::Fault { .. }));
+        if let Some(first) = first {
+            self.singles[..=first].rotate_right(1);
+        }
+    }
+
     /// The number of cells with exactly this many faults.
     pub fn cells_with(&self, faults: usize) -> u64 {
         let quiet = |single: &&Single| matches!(single, Single::Quiet(_));

@@ -37,7 +37,7 @@ mod shown;
 mod strikes;
 mod tally;
 mod unshrunk;
-mod verdict;
+pub(crate) mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -11,6 +11,9 @@ use crate::run::Finding;
 /// The rule of three bounds nothing with fewer seeds.
 const BOUND_SEEDS_MIN: u64 = 4;
 
+pub(crate) const INACTIVE: &str =
+    "no host sent a packet, emitted an event or evaluated an assertion";
+
 impl Outcome {
     /// Whether the sweep passed: no run failed, every required situation was reached, and the sweep
     /// was not [idle](Self::is_idle), [silent](Self::is_silent) or [stopped](Self::was_stopped).
@@ -58,9 +61,7 @@ impl Results {
             let reason = self.unchecked_reason(rule).unwrap_or_default();
             format!("the rule {rule} was not checked, because {reason}")
         } else if self.is_inactive() {
-            "not checked, because no host sent a packet, emitted an event or evaluated an assertion \
-             in any run"
-                .into()
+            format!("not checked, because {INACTIVE}")
         } else if self.is_idle() {
             format!("not checked, because no fault was injected in any run. {}", self.idle_advice())
         } else if !self.missing().is_empty() {
@@ -143,7 +144,7 @@ impl Results {
         } else if self.counts.runs == 0 {
             Some("no run was completed".into())
         } else {
-            self.is_inactive().then(|| "the system did nothing".into())
+            self.is_inactive().then(|| INACTIVE.into())
         }
     }
 

@@ -134,3 +134,70 @@ fn corrupted_streams_give_short_printable_labels() {
         }
     }
 }
+
+/// The anchored trigger of each packet that a worker sends. Empty parts are the server's responses.
+fn anchors(parts: &[&[u8]]) -> Vec<String> {
+    let address = ([10, 0, 0, 1], 80).into();
+    let packet = |data: &&[u8]| {
+        let is_from_client = !data.is_empty();
+        let (from, to) = if is_from_client { ("worker", "db") } else { ("db", "worker") };
+        let (connection, data) = (Some((address, address, 0)), Bytes::copy_from_slice(data));
+        SentPacket { at_ns: 0, from: from.into(), to: to.into(), connection, is_from_client, data }
+    };
+    let packets: Vec<_> = parts.iter().map(packet).collect();
+    let anchors = Anchors::of(&packets);
+    let anchor = |(nth, packet): (u64, &SentPacket)| {
+        let (from, to) = (packet.from.to_string(), packet.to.to_string());
+        match anchors.anchor(&Trigger::BeforePacket { from, to, nth }) {
+            Trigger::Point { name, nth, .. } => format!("{} {nth}", &name["site: ".len()..]),
+            _ => "-".into(),
+        }
+    };
+    numbered(&packets).map(anchor).collect()
+}
+
+#[test]
+fn a_site_counts_only_its_own_occurrences() {
+    let query = |sql: &str| message(b'Q', &format!("{sql}\0"));
+    let (poll, set) = (query("SELECT * FROM jobs WHERE id = 1"), query("SET x = 1"));
+    let again = query("SELECT * FROM jobs WHERE id = 2");
+    let expected = [
+        "request to db: connect 1",
+        "request to db: connect 2",
+        "request to db: SELECT jobs 1",
+        "response to worker: SELECT jobs 1",
+        "rest of response to worker: SELECT jobs 1",
+        "request to db: SET 1",
+        "request to db: SELECT jobs 2",
+    ];
+    assert_eq!(anchors(&[TLS_REQUEST, STARTUP, &poll, b"", b"", &set, &again]), expected);
+}
+
+#[test]
+fn statements_with_one_label_get_different_sites() {
+    let update = |column: &str| message(b'Q', &format!("UPDATE jobs SET {column} = 1\0"));
+    let found = anchors(&[STARTUP, &update("lease"), &update("done"), &update("lease")]);
+    let [lease, done, again] = [1, 2, 3].map(|index| found[index].rsplit_once(' ').unwrap());
+    assert!(lease.0.starts_with("request to db: UPDATE jobs #") && lease.0 != done.0, "{found:?}");
+    assert_eq!([lease.1, done.1, again.1], ["1", "1", "2"]);
+    assert_eq!(lease.0, again.0);
+}
+
+#[test]
+fn a_site_depends_only_on_earlier_bytes() {
+    let head = format!("POST /mcp HTTP/1.1\r\ncontent-length: {}\r\n\r\n", CALL.len());
+    let expected = [
+        "request to db: POST /mcp 1",
+        "rest of request to db: tools/call pay 1",
+        "response to worker: tools/call pay 1",
+    ];
+    assert_eq!(anchors(&[head.as_bytes(), CALL.as_bytes(), b""]), expected);
+    let (start, end) = TRANSACTION.split_at(5);
+    assert_eq!(anchors(&[start, end]), ["-", "request to db: MULTI; DEL; EXEC 1"]);
+}
+
+#[test]
+fn undecoded_traffic_keeps_its_packet_number() {
+    assert_eq!(anchors(&[b"\x01\x02", b""]), ["-", "-"]);
+    assert_eq!(anchors(&[TLS_REQUEST, b"\x16\x03\x01\0\0", b""])[1..], ["-", "-"]);
+}

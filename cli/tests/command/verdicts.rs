@@ -1,0 +1,225 @@
+//! The verdict of a system file says what was checked, and no failure is lost.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use super::system_files::{output, rule, system};
+use super::{folder, holdover, json};
+
+#[track_caller]
+fn sweep(rest: &str, events: &str, code: i32, expected: &[&str]) -> String {
+    let report = output(system(rest, events).path(), "sweep --seeds 3", code);
+    for part in expected {
+        assert!(report.contains(part), "no {part:?} in {report}");
+    }
+    report
+}
+
+fn plans(folder: &Path) -> Vec<String> {
+    let files = fs::read_dir(folder.join("seeds")).unwrap();
+    files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap()).collect()
+}
+
+#[test]
+fn an_idle_system_does_not_pass() {
+    let folder = folder();
+    let file = format!(
+        "name = 'idle'\n[clients.c]\ncommand = ['sleep', '1']\n{}",
+        rule("command = ['true']")
+    );
+    fs::write(folder.path().join("holdover.toml"), file).unwrap();
+    assert!(output(folder.path(), "sweep --seeds 3", 1).contains("no host sent a packet"));
+    output(folder.path(), "accept --seeds 2", 1);
+}
+
+#[test]
+fn a_fault_model_that_does_not_apply_does_not_pass() {
+    let rest = "[faults]\nonly = ['disk.tear', 'lose-response']";
+    sweep(rest, "paid", 1, &["no fault was injected", "`[faults]`"]);
+    output(system(rest, "paid").path(), "accept --seeds 2", 1);
+}
+
+#[test]
+fn the_verdict_lists_its_rules() {
+    sweep("", "paid", 0, &["no rule was declared"]);
+    let rare = "[[rules]]\nname = 'rare'\nunique.event = 'refunded'\nallow-absent = true";
+    let rules = rule("unique.event = 'paid'") + rare;
+    sweep(&rules, "paid", 0, &["rules checked without a failure: mine HOLDS", "rare: refunded"]);
+    let report =
+        json(&holdover(system(&rules, "paid").path(), &["sweep", "--seeds", "2", "--json"]));
+    let status = |index: usize| {
+        (report["rules"][index]["name"].as_str(), report["rules"][index]["status"].as_str())
+    };
+    assert_eq!(
+        [status(0), status(1)],
+        [(Some("mine"), Some("holds")), (Some("rare"), Some("not-checked"))]
+    );
+}
+
+#[test]
+fn an_evident_misspelling_fails() {
+    for (form, written, printed) in [
+        ("unique.event = ['paid', 'refudned']", "event=refudned", "event=refunded"),
+        ("never.event = 'refundd'", "event=refundd", "event=refunded"),
+        ("never = { event = 'paid', where.state = 'Settled' }", "state=Settled", "state=settled"),
+        (
+            "eventually = { event = 'paid', then = ['refunded', 'clsoed'] }",
+            "event=clsoed",
+            "event=closed",
+        ),
+    ] {
+        let events = "paid state=settled; refunded; closed";
+        sweep(
+            &rule(form),
+            events,
+            1,
+            &[&format!("`{written}` never occurred but `{printed}` did")],
+        );
+        sweep(&rule(&format!("{form}\nallow-absent = true")), events, 0, &[written, printed]);
+    }
+}
+
+#[test]
+fn a_rare_event_or_value_is_only_named() {
+    let rules = rule("never = { event = ['paid', 'repaid'], where.status = 500 }");
+    let expected = [
+        "`event=repaid` of the rule mine never occurred; the nearest that did is `event=paid`",
+        "`status=500` of the rule mine never occurred; the nearest that did is `status=200`",
+    ];
+    sweep(&rules, "paid status=200", 0, &expected);
+    // A similar name is no mistake if a rule selects it too.
+    sweep(&rule("unique.event = ['refused', 'reused']"), "reused", 0, &["HOLDS"]);
+}
+
+#[test]
+fn a_silent_host_is_named() {
+    let buffered =
+        "[hosts.worker]\ncommand = ['sh', '-c', '(echo event=up; sleep 9999) | sed s/x/x/']";
+    let report = sweep(buffered, "paid", 0, &["warning: worker never printed a line", "buffered"]);
+    assert!(!report.contains("till never printed"), "{report}");
+}
+
+#[test]
+fn messages_name_the_keys_of_the_file() {
+    let report =
+        sweep("[faults]\nlongest = '10m'", "paid", 0, &["at most 600s", "`faults.longest`"]);
+    assert!(
+        !report.contains("::") && !report.contains("static") && !report.contains('%'),
+        "{report}"
+    );
+}
+
+#[test]
+fn a_finished_duration_is_not_an_interrupt() {
+    let folder = system("[faults]\nonly = ['disk.tear']", "paid");
+    let report = output(folder.path(), "sweep --duration 1ms", 1);
+    assert!(!report.contains("interrupt") && !report.contains("STOPPED"), "{report}");
+}
+
+/// The worker repeats its event after each restart.
+fn restarting(script: &str) -> tempfile::TempDir {
+    let rest = format!(
+        "[clients.wait]\ncommand = ['sleep', '1']\n[hosts.worker]\ncommand = ['sh', 'worker.sh']\n\
+         [faults]\nonly = ['kill']\n{}",
+        rule("unique.event = 'started'")
+    );
+    let folder = system(&rest, "paid");
+    fs::write(folder.path().join("worker.sh"), script).unwrap();
+    folder
+}
+
+const WORKER: &str = "echo event=started; exec sleep 9999";
+
+#[test]
+fn a_default_sweep_ends_a_fixed_number_of_runs_after_its_first_failure() {
+    for jobs in ["1", "3"] {
+        let folder = restarting(WORKER);
+        let report =
+            json(&holdover(folder.path(), &["sweep", "--json", "--no-shrink", "-j", jobs]));
+        assert_eq!(report["runs"], report["failures"][0]["run"].as_u64().unwrap() + 25);
+        assert_eq!(plans(folder.path()).len(), 1);
+    }
+}
+
+#[test]
+fn fail_fast_stops_at_a_new_or_a_saved_failure() {
+    let folder = restarting(WORKER);
+    let sweep = || json(&holdover(folder.path(), &["sweep", "--json", "--fail-fast", "-j1"]));
+    let first = sweep();
+    assert_eq!(first["runs"], first["failures"][0]["run"].as_u64().unwrap() + 1);
+    let second = sweep();
+    assert_eq!((&second["runs"], &second["holds"]), (&0.into(), &false.into()));
+    assert_eq!(second["saved_plans"][0]["status"], "still-fails");
+}
+
+#[test]
+fn a_saved_plan_is_fixed_stale_or_of_another_system() {
+    let folder = restarting(WORKER);
+    let path = folder.path();
+    output(path, "sweep --fail-fast", 1);
+    let plan = fs::read_dir(path.join("seeds")).unwrap().next().unwrap().unwrap().path();
+    let replay = format!("replay {}", plan.display());
+    fs::write(
+        path.join("worker.sh"),
+        "[ -e up ] || { : > up; echo event=started; }; exec sleep 9999",
+    )
+    .unwrap();
+    assert!(
+        output(path, &replay, 0)
+            .contains("fixed: the fault was injected at its site, and 32 nearby runs hold")
+    );
+    fs::write(path.join("worker.sh"), "exec sleep 9999").unwrap();
+    assert!(output(path, &replay, 1).contains("stale: the rule receives no event"));
+    let file = fs::read_to_string(path.join("holdover.toml")).unwrap();
+    fs::write(path.join("holdover.toml"), file.replace("'shop'", "'store'")).unwrap();
+    assert!(
+        output(path, "sweep --seeds 1", 1)
+            .contains("1 plan in the corpus belongs to another system, `shop`")
+    );
+}
+
+/// Sends a signal once the sweep has printed a line that starts with `after`. Returns its exit code.
+fn signalled(folder: &Path, signal: &str, after: &str) -> Option<i32> {
+    let mut sweep = Command::new(env!("CARGO_BIN_EXE_holdover"))
+        .args(["sweep", "--seeds", "9999", "--junit", "report.xml", "--html", "report.html"])
+        .current_dir(folder)
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut lines = BufReader::new(sweep.stderr.take().unwrap()).lines().map(Result::unwrap);
+    assert!(lines.any(|line| line.starts_with(after)), "it never printed {after:?}");
+    assert!(
+        Command::new("kill").args([signal, &sweep.id().to_string()]).status().unwrap().success()
+    );
+    lines.for_each(drop);
+    sweep.wait().unwrap().code()
+}
+
+#[test]
+fn a_failure_survives_any_signal() {
+    for (signal, code) in [("-TERM", Some(1)), ("-INT", Some(1)), ("-KILL", None)] {
+        let folder = restarting(WORKER);
+        assert_eq!(signalled(folder.path(), signal, "found mine in "), code);
+        assert!(plans(folder.path()).concat().contains("finding = \"mine\""));
+        for report in code.iter().flat_map(|_| ["report.xml", "report.html"]) {
+            assert!(fs::read_to_string(folder.path().join(report)).unwrap().contains("mine"));
+        }
+    }
+}
+
+#[test]
+fn a_signal_does_not_wait_for_a_run() {
+    // Without the signal, the fault-free run would last until its limit of an hour.
+    let folder = system("limits.computation = '1h'", "paid");
+    let file = fs::read_to_string(folder.path().join("holdover.toml")).unwrap();
+    let endless = file.replace("['cat', 'events']", "['awk', 'BEGIN { for (;;) i++ }']");
+    fs::write(folder.path().join("holdover.toml"), endless).unwrap();
+    assert_eq!(signalled(folder.path(), "-TERM", "preparing: running the system"), Some(1));
+    let report = fs::read_to_string(folder.path().join("report.xml")).unwrap();
+    assert!(report.contains("the sweep was interrupted"), "{report}");
+}

@@ -1,0 +1,184 @@
+//! A sweep passes only if it could have failed, at any size.
+
+use std::time::Duration;
+
+use holdover::events::invariant::InvariantId;
+use holdover::fault::FaultKind;
+use holdover::report::terminal;
+use holdover::rule::{Invariants, Rule};
+use holdover::sweep::{Outcome, Sweep};
+use holdover::system::{Closure, Environment};
+use holdover::time::sleep;
+use holdover::world::guest::{Guest, IntoGuest, Kernel};
+use serde_json::Value;
+
+#[derive(Debug, serde::Serialize)]
+struct Recharged;
+
+#[derive(Debug, serde::Serialize)]
+struct Refunded;
+
+fn shop(act: fn()) -> Closure {
+    holdover::system("shop", move |world| {
+        world.client("buyer", move || async move {
+            act();
+            sleep(Duration::from_secs(1)).await;
+        });
+    })
+}
+
+fn busy_shop() -> Closure {
+    shop(|| holdover::emit(Recharged))
+}
+
+fn rule() -> Rule<()> {
+    Rule::new("mine", "Nothing is wrong.", ())
+}
+
+/// Checks the verdict of a short and a long sweep.
+#[track_caller]
+fn verdict(system: Closure, holds: bool, expected: &str) -> Outcome {
+    let sweep = system.sweep();
+    let [_, long] = [6, 60].map(|runs| {
+        let outcome = sweep.clone().runs(runs).run();
+        let summary = terminal::summary(&outcome);
+        assert_eq!((outcome.holds(), summary.contains("HOLDS shop")), (holds, holds), "{summary}");
+        assert!(summary.contains(expected), "no {expected:?} in {summary}");
+        outcome
+    });
+    long
+}
+
+#[test]
+fn a_rule_needs_an_event_of_its_own_type() {
+    let unused = || rule().on(|(), Refunded| Ok(()));
+    assert!(verdict(busy_shop().rule(unused), false, "the rule mine was not checked").is_silent());
+    verdict(busy_shop().rule(move || unused().allow_absent()), true, "mine: Refunded");
+    let used = move || unused().on(|(), Recharged| Ok(()));
+    verdict(busy_shop().rule(used), true, "rules checked without a failure:\n  mine\n");
+}
+
+#[test]
+fn invariants_need_built_in_events() {
+    let all = || Invariants::claiming(holdover::events::design::guarantee::Guarantee::default());
+    verdict(busy_shop().rule(all), false, "was not checked");
+    let one = move || all().only(&[InvariantId::NoStaleEffect]);
+    verdict(busy_shop().rule(one), false, "the rule no-stale-effect was not checked");
+}
+
+#[test]
+fn a_fault_model_must_apply() {
+    let only = |kind| Environment::default().only([kind]);
+    let idle =
+        verdict(busy_shop().environment(only(FaultKind::Tear)), false, "no fault was injected");
+    assert!(idle.is_idle());
+    verdict(busy_shop().environment(only(FaultKind::Freeze)), true, "no rule was declared");
+}
+
+#[test]
+fn the_first_run_has_a_fault() {
+    assert!(busy_shop().sweep().runs(1).run().holds());
+}
+
+#[test]
+fn a_system_must_do_something() {
+    verdict(
+        shop(|| ()),
+        false,
+        "no host sent a packet, emitted an event or evaluated an assertion",
+    );
+    verdict(
+        shop(|| holdover::ensure!("named", holdover::world::host_name().is_some(), "no name")),
+        true,
+        "HOLDS",
+    );
+}
+
+#[test]
+fn a_misspelt_event_fails_and_a_rare_one_is_named() {
+    let named = |name: &'static str| {
+        move || rule().on_any(|(), _| Ok(())).on_event(name, |(), _: &Value| Ok(()))
+    };
+    let misspelt = "`event=rechraged` never occurred but `event=recharged` did";
+    verdict(busy_shop().rule(named("rechraged")), false, misspelt);
+    let rare = "`event=charged` of the rule mine never occurred; the nearest that did is `event=recharged`";
+    verdict(busy_shop().rule(named("charged")), true, rare);
+}
+
+#[test]
+fn a_required_situation_must_be_reached() {
+    let outcome = busy_shop().sweep().runs(5).require(["refund"]).run();
+    assert!(!outcome.holds() && outcome.missing() == ["refund"]);
+}
+
+#[test]
+fn a_bound_of_one_is_omitted() {
+    let summary = |seeds| terminal::summary(&busy_shop().sweep().seeds(seeds).run());
+    assert!(summary(0..3).contains("Too few runs used a random seed"));
+    assert!(summary(0..6).contains("below 50.000%"));
+}
+
+#[test]
+fn the_longest_fault_can_be_raised_and_lowered() {
+    for longest_us in [20_000, 600_000_000] {
+        let environment = Environment::default().only([FaultKind::Freeze]);
+        let system =
+            busy_shop().environment(environment.longest_fault(Duration::from_micros(longest_us)));
+        let search = system.sweep().search();
+        let faults = (0..200).flat_map(|run| search.plan(run).1.faults);
+        let durations = faults.filter_map(|planned| match planned.fault {
+            holdover::fault::Fault::Freeze { for_us, .. } => Some(for_us),
+            _ => None,
+        });
+        assert_eq!(durations.max(), Some(longest_us));
+    }
+}
+
+/// Fails as the supervisor does when its tracer thread has panicked.
+struct BrokenSupervisor;
+
+impl Guest for BrokenSupervisor {
+    fn dependencies(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn start(&mut self, _: &Kernel) {}
+
+    fn run(&mut self, _: &Kernel) {
+        std::panic::resume_unwind(Box::new("invalid key"));
+    }
+
+    fn stop(&mut self, _: bool) {}
+
+    fn last_output(&self) -> String {
+        String::new()
+    }
+}
+
+impl IntoGuest<Self> for BrokenSupervisor {
+    fn into_guest(self) -> Box<dyn Guest> {
+        Box::new(self)
+    }
+}
+
+#[test]
+fn a_panic_of_holdover_is_saved_as_its_own_bug() {
+    let folder = tempfile::tempdir().unwrap();
+    let system = holdover::system("shop", |world| world.program_client("buyer", BrokenSupervisor));
+    let sweep = Sweep::new(system).runs(2).corpus(folder.path());
+    let test = std::panic::AssertUnwindSafe(|| sweep.assert_holds());
+    let report = *std::panic::catch_unwind(test).unwrap_err().downcast::<String>().unwrap();
+    let report = report.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(
+        report.contains("holdover panicked: invalid key. This is a bug in holdover"),
+        "{report}"
+    );
+    let corpus = holdover::sweep::Corpus::load(folder.path()).unwrap();
+    assert_eq!(corpus.plans()[0].1.expected.finding, "holdover-bug");
+}
+
+#[test]
+#[should_panic = "a mistake in the rule"]
+fn a_panic_of_a_rule_is_not_blamed_on_holdover() {
+    let _ = busy_shop().rule(|| rule().at_end(|()| panic!("a mistake in the rule"))).sweep();
+}
