@@ -13,9 +13,9 @@ spec:
       # An evicted pod resumes from its checkpoint.
       - action: Ignore
         onPodConditions: [{ type: DisruptionTarget, status: "True" }]
-      # A finding or invalid input would only repeat.
+      # A finding would only repeat. Exit code 2 is retried, because it includes an outage of the store.
       - action: FailIndex
-        onExitCodes: { operator: In, values: [1, 2] }
+        onExitCodes: { operator: In, values: [1] }
   template:
     spec:
       restartPolicy: Never
@@ -41,6 +41,7 @@ spec:
             requests: { cpu: "2", memory: 2Gi }
             limits: { memory: 4Gi }
           # Each program host creates namespaces and mounts a /proc. In-process hosts need none of this.
+          # Nodes with Ubuntu 24.04 or later also need the sysctl kernel.apparmor_restrict_unprivileged_userns=0.
           securityContext:
             seccompProfile: { type: Unconfined }
             appArmorProfile: { type: Unconfined }

@@ -3,6 +3,7 @@
 #[cfg(any(feature = "s3", feature = "gcs", feature = "azure"))]
 mod cloud;
 pub(crate) mod journal;
+mod patience;
 mod uploader;
 
 use std::error::Error;
@@ -12,9 +13,11 @@ use std::sync::Arc;
 use futures_util::{StreamExt, stream};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
-use object_store::{ObjectStore, ObjectStoreExt};
+use object_store::{ObjectStore, ObjectStoreExt, PutMode};
 use tokio::runtime::Runtime;
 use url::Url;
+
+use patience::{Interrupt, Patience};
 
 const ACCEPTED: &str = "expected a directory, or a file://, s3://, gs:// or az:// URL";
 
@@ -26,7 +29,17 @@ pub(crate) struct Store {
     pub(crate) location: String,
     backend: Arc<dyn ObjectStore>,
     prefix: Path,
-    runtime: Runtime,
+    patience: Patience,
+    /// Taken on drop.
+    runtime: Option<Runtime>,
+}
+
+/// The state of an object, as far as the store reveals it.
+enum Lookup {
+    Found(Vec<u8>),
+    Absent,
+    /// S3 also denies the read of a missing object, unless the caller may list the bucket.
+    Denied(String),
 }
 
 impl Store {
@@ -42,7 +55,18 @@ impl Store {
             .enable_all()
             .build()
             .map_err(|error| format!("--store: {error}"))?;
-        Ok(Self { location: location.trim_end_matches('/').into(), backend, prefix, runtime })
+        let (location, patience) = (location.trim_end_matches('/').into(), Patience::default());
+        Ok(Self { location, backend, prefix, patience, runtime: Some(runtime) })
+    }
+
+    /// The signal that limits the wait for all later requests.
+    pub(crate) fn interrupt(&self) -> Interrupt {
+        self.patience.interrupt.clone()
+    }
+
+    fn block_on<T>(&self, request: impl Future<Output = T>) -> Result<T, String> {
+        let runtime = self.runtime.as_ref().expect("the store has not been dropped");
+        runtime.block_on(self.patience.wait_for(request))
     }
 
     fn path(&self, name: &str) -> Path {
@@ -52,16 +76,35 @@ impl Store {
     /// Replaces an object atomically.
     fn write(&self, name: &str, contents: &str) -> Result<(), String> {
         let written =
-            self.runtime.block_on(self.backend.put(&self.path(name), contents.to_owned().into()));
+            self.block_on(self.backend.put(&self.path(name), contents.to_owned().into()))?;
         written.map(drop).map_err(|error| describe(&error))
     }
 
-    /// Returns `None` if the object does not exist.
-    fn read(&self, name: &str) -> Result<Option<Vec<u8>>, String> {
-        match self.runtime.block_on(self.fetch(&self.path(name))) {
-            Err(object_store::Error::NotFound { .. }) => Ok(None),
-            fetched => fetched.map(Some).map_err(|error| describe(&error)),
+    /// Writes a new object. Returns `false`, and changes nothing, if the name is taken.
+    fn create(&self, name: &str, contents: &str) -> Result<bool, String> {
+        let (path, payload) = (self.path(name), contents.to_owned().into());
+        match self.block_on(self.backend.put_opts(&path, payload, PutMode::Create.into()))? {
+            Err(object_store::Error::AlreadyExists { .. }) => Ok(false),
+            written => written.map(|_| true).map_err(|error| describe(&error)),
         }
+    }
+
+    fn read(&self, name: &str) -> Result<Lookup, String> {
+        match self.block_on(self.fetch(&self.path(name)))? {
+            Ok(bytes) => Ok(Lookup::Found(bytes)),
+            Err(object_store::Error::NotFound { .. }) => Ok(Lookup::Absent),
+            Err(error @ object_store::Error::PermissionDenied { .. }) => {
+                Ok(Lookup::Denied(describe(&error)))
+            }
+            Err(error) => Err(describe(&error)),
+        }
+    }
+
+    /// Returns the names of the objects at the top level.
+    fn names(&self) -> Result<Vec<String>, String> {
+        let listing = self.block_on(self.backend.list_with_delimiter(Some(&self.prefix)))?;
+        let objects = listing.map_err(|error| describe(&error))?.objects;
+        Ok(objects.iter().filter_map(|object| Some(object.location.filename()?.into())).collect())
     }
 
     async fn fetch(&self, path: &Path) -> object_store::Result<Vec<u8>> {
@@ -73,7 +116,7 @@ impl Store {
         &self,
         parse: impl Fn(String, Result<Vec<u8>, String>) -> T,
     ) -> Result<Vec<T>, String> {
-        self.runtime.block_on(async {
+        self.block_on(async {
             let listing = self
                 .backend
                 .list_with_delimiter(Some(&self.prefix))
@@ -90,7 +133,16 @@ impl Store {
                 )
             });
             Ok(stream::iter(reads).buffer_unordered(CONCURRENT_READS).collect().await)
-        })
+        })?
+    }
+}
+
+impl Drop for Store {
+    fn drop(&mut self) {
+        // Dropping the runtime would wait for an abandoned call to a file system that hangs.
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
+        }
     }
 }
 

@@ -13,7 +13,14 @@ type Object = (String, String);
 
 pub(super) struct Uploader {
     queue: Sender<Object>,
-    thread: JoinHandle<Result<(), String>>,
+    thread: JoinHandle<Result<Option<Stranded>, String>>,
+}
+
+/// Objects that the store never accepted, and that are in the fallback directory.
+pub(super) struct Stranded {
+    pub(super) store: String,
+    pub(super) cause: String,
+    pub(super) fallback: String,
 }
 
 impl Uploader {
@@ -29,13 +36,17 @@ impl Uploader {
     }
 
     /// Waits for all writes. Fails if an object could be written to neither place.
-    pub(super) fn finish(self) -> Result<(), String> {
+    pub(super) fn finish(self) -> Result<Option<Stranded>, String> {
         drop(self.queue);
         self.thread.join().unwrap_or_else(|_| Err("--store: the client panicked".into()))
     }
 }
 
-fn upload(objects: &Receiver<Object>, store: &Store, fallback: &Store) -> Result<(), String> {
+fn upload(
+    objects: &Receiver<Object>,
+    store: &Store,
+    fallback: &Store,
+) -> Result<Option<Stranded>, String> {
     let (remote, local) = (&store.location, &fallback.location);
     // Plans sort before the shard's file, so a stored result always has its plans.
     let mut pending = BTreeMap::new();
@@ -53,14 +64,11 @@ fn upload(objects: &Receiver<Object>, store: &Store, fallback: &Store) -> Result
             _ => {}
         }
     }
-    let Some(cause) = outage else { return Ok(()) };
+    let Some(cause) = outage else { return Ok(None) };
     kept.map_err(|error| {
         format!("--store: cannot write to {remote} ({cause}) or to {local} ({error})")
     })?;
-    output::error(&format!(
-        "warning: the results are not in {remote}; they stay on the local disk in {local}, which `merge` accepts"
-    ));
-    Ok(())
+    Ok(Some(Stranded { store: remote.clone(), cause, fallback: local.clone() }))
 }
 
 fn flush(

@@ -207,14 +207,82 @@ fn a_store_holds_one_sweep() {
     assert_eq!(json(&run(folder.path(), "merge store/../store --json", 0))["runs"], 2);
 }
 
+/// Asserts that a sweep is refused before its first run, and returns the error.
+#[track_caller]
+fn refusal(folder: &Path, flags: &str) -> String {
+    let output = run(folder, &format!("sweep --seeds 0..4 --json {flags}"), 2);
+    assert!(output.stdout.is_empty() && !folder.join("holdover-results").exists());
+    text(&output.stderr)
+}
+
 #[test]
-fn results_stay_local_if_the_store_cannot_be_written() {
+fn a_shard_does_not_start_if_its_store_cannot_be_written() {
     let folder = folder();
     fs::write(folder.path().join("file"), "").unwrap();
-    let warnings =
-        text(&run(folder.path(), "sweep --quiet --seeds 0..4 --store file/store", 0).stderr);
-    let local = warnings.split_once("on the local disk in ").unwrap().1.split(',').next().unwrap();
-    assert_eq!(json(&run(folder.path(), &format!("merge {local} --json"), 0))["runs"], 4);
+    let error = refusal(folder.path(), "--quiet --store file/store");
+    assert!(error.contains("cannot write to file/store (not a directory)"), "{error}");
+    // This one can be read, and not even root can write to it.
+    if cfg!(target_os = "linux") {
+        assert!(refusal(folder.path(), "--store /proc/store").contains("write to /proc/store ("));
+    }
+}
+
+#[test]
+fn a_result_that_misses_the_store_is_an_error_and_stays_local() {
+    let folder = folder();
+    // The store accepts the first checkpoint, and nothing once a plan is waiting.
+    fs::create_dir(folder.path().join("store")).unwrap();
+    fs::write(folder.path().join("store/plans"), "").unwrap();
+    let sweep = "sweep --design key-after-effect --seeds 2 --no-shrink --quiet --store store";
+    let error = text(&run(folder.path(), sweep, 2).stderr);
+    assert!(error.contains("the result did not reach store ("), "{error}");
+    is_refused(folder.path(), &["merge", "store"], &["unfinished"]);
+    let local = error.split_once("on the local disk in ").unwrap().1.split(',').next().unwrap();
+    assert_eq!(json(&run(folder.path(), &format!("merge store {local} --json"), 1))["runs"], 2);
+}
+
+#[test]
+#[cfg(unix)]
+fn a_file_that_cannot_be_read_is_not_replaced() {
+    let folder = folder();
+    let file = folder.path().join("shard-1-of-1.json");
+    fs::write(&file, r#"{"shard_format": 99}"#).unwrap();
+    assert!(refusal(folder.path(), "--store .").contains("it has format 99"));
+    assert!(fs::read_to_string(&file).unwrap().contains("99}"));
+
+    fs::remove_file(&file).unwrap();
+    std::os::unix::fs::symlink(&file, &file).unwrap();
+    assert!(refusal(folder.path(), "--store .").contains("not started"));
+    assert!(file.is_symlink());
+}
+
+#[test]
+#[cfg(unix)]
+fn the_slurm_recipe_repeats_single_shards() {
+    let folder = folder();
+    let directory = Path::new(env!("CARGO_BIN_EXE_holdover")).parent().unwrap();
+    let submit = |[id, first, last]: [u32; 3], count: &str, flags: &str, code| {
+        let array = [("ID", id), ("MIN", first), ("MAX", last), ("COUNT", last - first + 1)];
+        let output = Command::new("/bin/bash")
+            .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/slurm/sweep.sbatch"))
+            .args(format!("--seeds 0..4 --store store {flags}").split_whitespace())
+            .env_clear()
+            .env("PATH", directory)
+            .envs([("SLURM_CPUS_PER_TASK", "1"), ("HOLDOVER_SHARD_COUNT", count)])
+            .envs(array.map(|(name, id)| (format!("SLURM_ARRAY_TASK_{name}"), id.to_string())))
+            .current_dir(&folder)
+            .output()
+            .unwrap();
+        assert_eq!(output.status.code(), Some(code), "{}", text(&output.stderr));
+        text(&output.stderr)
+    };
+    submit([2, 1, 3], "", "", 0);
+    assert!(submit([3, 3, 3], "", "", 2).contains("set HOLDOVER_SHARD_COUNT"));
+    assert!(submit([1, 1, 1], "", "", 2).contains("--shard I/3"));
+    assert!(submit([1, 1, 16], "", "--shard 1/3", 2).contains("--array=1"));
+    submit([3, 3, 3], "3", "", 0);
+    submit([1, 1, 1], "", "--shard=1/3", 0);
+    assert_eq!(json(&run(folder.path(), "merge store --json", 0))["runs"], 4);
 }
 
 #[test]
