@@ -13,6 +13,7 @@ mod interrupts;
 mod mcp;
 mod pictures;
 mod released;
+mod released_programs;
 mod repairs;
 mod rollouts;
 mod runs;

@@ -1,4 +1,4 @@
-//! Files written by earlier releases still open, and released JSON keys are still printed.
+//! Files written by earlier releases still open, and released flags and JSON keys still exist.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,11 +16,11 @@ use super::{folder, holdover, json as json_of, text};
 /// A plan that misses its race on the current TCP model unless it is retimed.
 const NARROW_RACE: &str = "seeds/caller-dated-lease-no-stale-effect-11.toml";
 
-fn sample(name: &str) -> PathBuf {
+pub(super) fn sample(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(name)
 }
 
-fn read(path: impl AsRef<Path>) -> String {
+pub(super) fn read(path: impl AsRef<Path>) -> String {
     fs::read_to_string(path).unwrap()
 }
 
@@ -34,7 +34,7 @@ fn first_release() -> tempfile::TempDir {
 }
 
 /// Asserts that `new` has every value of `old`. It may have additional keys.
-fn assert_keeps(new: &Value, old: &Value, path: &str) {
+pub(super) fn assert_keeps(new: &Value, old: &Value, path: &str) {
     match (new, old) {
         (_, Value::Object(old)) => {
             for (key, old) in old {
@@ -192,7 +192,19 @@ fn a_format_1_trace_loses_nothing() {
 }
 
 #[test]
-fn released_json_keys_are_printed() {
+fn a_mapping_file_keeps_its_meaning() {
+    let arguments = ["audit", "--map-file", "mapping.toml", "app.jsonl", "--json"];
+    let output = holdover(&sample("81bfbd7/mapping"), &arguments);
+    assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
+    let report = json_of(&output);
+    assert_eq!(report["events"], json!({ "effect-committed": 3, "lease-granted": 2 }));
+    assert_eq!(report["broken"], json!({ "no-stale-effect": 1 }));
+    assert_eq!(report["findings"][0]["subject"]["operations"], json!(["j3"]));
+    assert_eq!(report["unknown_count"], 0);
+}
+
+/// Runs each command of a list in `folder`, and asserts that it prints the keys that follow it.
+pub(super) fn assert_prints_keys(folder: &Path, list: &str) {
     fn has(value: &Value, path: &[&str]) -> bool {
         match (value, path) {
             (_, []) => true,
@@ -200,16 +212,53 @@ fn released_json_keys_are_printed() {
             (_, [key, rest @ ..]) => value.get(key).is_some_and(|value| has(value, rest)),
         }
     }
-    let folder = folder();
-    for entry in read(sample("json-keys.txt")).split("\n\n") {
+    for entry in read(sample(list)).split("\n\n") {
         let (command, keys) = entry.split_once('\n').unwrap();
-        let arguments: Vec<_> = command.split(' ').chain(["--json"]).collect();
-        let report = json_of(&holdover(folder.path(), &arguments));
+        let mut arguments: Vec<_> = command.split(' ').collect();
+        arguments.insert(1, "--json");
+        let report = json_of(&holdover(folder, &arguments));
         for key in keys.split_whitespace() {
             assert!(has(&report, &key.split('.').collect::<Vec<_>>()), "{command}: no {key}");
         }
     }
+}
+
+#[test]
+fn released_json_keys_are_printed() {
+    assert_prints_keys(folder().path(), "json-keys.txt");
     assert_eq!(json!(holdover::zoo::Simulated::default())["not_in_the_world"], json!({}));
+}
+
+#[test]
+fn released_flags_are_accepted() {
+    let folder = folder();
+    for entry in read(sample("81bfbd7/flags.txt")).split("\n\n") {
+        let (command, flags) = entry.split_once('\n').unwrap();
+        let help = holdover(folder.path(), &[command, "-h"]);
+        assert!(help.status.success(), "{command}: {}", text(&help.stderr));
+        let help = text(&help.stdout);
+        for flag in flags.split_whitespace() {
+            let (name, takes_value) = (flag.trim_end_matches('='), flag.ends_with('='));
+            // A line starts with `-j, --jobs <N>` or the like.
+            let mut usages = help.lines().filter_map(|line| line.trim().split("  ").next());
+            let is_listed = usages.any(|usage| {
+                usage.starts_with('-')
+                    && usage.split([' ', ',']).any(|word| word == name)
+                    && usage.contains('<') == takes_value
+            });
+            if is_listed {
+                continue;
+            }
+            // The flag may have become a hidden alias.
+            let given = if takes_value { format!("{name}=1") } else { name.into() };
+            let output = holdover(folder.path(), &[command, &given, "--help"]);
+            let error = text(&output.stderr);
+            assert!(
+                output.status.success() || error.contains("invalid value"),
+                "{command} {flag}: {error}"
+            );
+        }
+    }
 }
 
 #[test]

@@ -1,0 +1,1 @@
+CREATE TABLE prices AS SELECT 5 AS cents;
