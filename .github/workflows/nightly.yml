@@ -1,0 +1,26 @@
+name: Nightly
+on:
+  schedule: [{ cron: "0 3 * * *" }]
+  workflow_dispatch:
+permissions:
+  contents: read
+
+jobs:
+  suite:
+    runs-on: ubuntu-24.04
+    strategy:
+      fail-fast: false
+      matrix:
+        # ci.yml runs `release` and `slurm` for every change.
+        suite: [wheel, field, long, user]
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with: { node-version: "20" }
+      - run: rustup component add clippy rustfmt
+      - run: git config --global --add safe.directory '*'
+      - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
+      - run: .ci/nightly ${{ matrix.suite }}
