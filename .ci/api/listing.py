@@ -15,8 +15,8 @@ SEPARATOR = " | "
 ALIAS = "same as "
 REQUIRED = "required"
 
-# Stable code cannot name these.
-UNSTABLE_TRAITS = {"Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin"}
+# Callers cannot depend on these: all but `Drop` are unstable.
+IGNORED_TRAITS = {"Drop", "Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin"}
 
 Fact = tuple[str, str]
 
@@ -53,7 +53,7 @@ class Lister:
 
     def __init__(self, workspace: Workspace, released: set[Fact]) -> None:
         self.workspace = workspace
-        self.described = {subject for subject, fact in released if not fact.startswith(ALIAS)}
+        self.described = {subject for subject, fact in released if fact != "mod" and not fact.startswith(ALIAS)}
         self.paths: dict[Item, list[str]] = defaultdict(list)
         for path, item in workspace.public_paths():
             self.paths[item].append(path)
@@ -171,7 +171,7 @@ class Lister:
 
     def _impl(self, crate: str, impl: Json, listed: set[Item]) -> Iterator[Fact]:
         trait, generics = impl["trait"], impl["generics"]
-        if impl["blanket_impl"] or impl["is_negative"] or (trait and trait["path"].split("::")[-1] in UNSTABLE_TRAITS):
+        if impl["blanket_impl"] or impl["is_negative"] or (trait and trait["path"].split("::")[-1] in IGNORED_TRAITS):
             return
         named = [self.workspace.resolve(crate, one) for one in references([impl["for"], trait])]
         published = [item for item in named if self.workspace.is_published(item)]
