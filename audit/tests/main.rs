@@ -2,6 +2,7 @@
 
 mod evidence;
 mod formats;
+mod literals;
 mod read;
 
 use holdover_audit::decode::Mapping;

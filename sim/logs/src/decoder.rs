@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::document::{Document, Framed};
 use crate::envelope::{Decoded, Unwrapper};
 use crate::fragments::{Fragment, Fragments};
+use crate::literal::{self, Ready};
 use crate::mapping::Mapping;
 use crate::problem::{LINE_BYTES_MAX, Problem};
 use crate::resemblance::resembles_receipt;
@@ -26,6 +27,8 @@ struct State {
     is_in_list: bool,
     fragments: Fragments,
     table: Option<Box<Table>>,
+    /// `None` unless the decoder reads the maps of programming languages.
+    literals: Option<literal::Lines>,
 }
 
 /// Only this many lines at the start of a stream may be the header of an unknown table.
@@ -37,19 +40,34 @@ impl Decoder {
         Self { mapping: mapping.into(), ..Self::default() }
     }
 
+    /// Also reads events that a program printed as maps of its language, such as Python's
+    /// `{'event': 'charged'}`, and reports those that are malformed.
+    #[must_use]
+    pub fn with_literals(mut self) -> Self {
+        self.state.literals = Some(literal::Lines::default());
+        self
+    }
+
     /// Decodes the next line, and calls `emit` for each result that the line completes.
     pub fn push_line(&mut self, line: &[u8], mut emit: impl FnMut(Decoded<'_>)) {
         self.lines += 1;
+        let (mapping, reads_literals) = (&*self.mapping, self.state.literals.is_some());
         self.state.bytes(
             line,
-            &mut Unwrapper { mapping: &self.mapping, emit: &mut emit, line: self.lines },
+            &mut Unwrapper { mapping, emit: &mut emit, line: self.lines, reads_literals },
         );
     }
 
     /// Ends the stream, and reports any record that is still incomplete.
     pub fn finish(&mut self, mut emit: impl FnMut(Decoded<'_>)) {
-        let out = &mut Unwrapper { mapping: &self.mapping, emit: &mut emit, line: self.lines };
-        let State { document, is_in_list, mut fragments, table } = std::mem::take(&mut self.state);
+        let mut literals = self.state.literals.take();
+        let (mapping, reads_literals) = (&*self.mapping, literals.is_some());
+        let out = &mut Unwrapper { mapping, emit: &mut emit, line: self.lines, reads_literals };
+        if let Some(literals) = &mut literals {
+            literals.finish(mapping, &mut |number, ready| self.state.ready(number, &ready, out));
+        }
+        let State { document, is_in_list, mut fragments, table, .. } =
+            std::mem::replace(&mut self.state, State { literals, ..State::default() });
         let document = document.map(|document| document.first_line);
         let row = table.and_then(|table| table.open_row).map(|(line, _)| line);
         if let Some(line) = document.or(row).or(is_in_list.then_some(self.lines)) {
@@ -76,6 +94,7 @@ impl Decoder {
         self.state.document.is_none()
             && self.state.table.is_none()
             && !self.state.is_in_list
+            && self.state.literals.is_none()
             && self.mapping.is_empty()
     }
 }
@@ -94,8 +113,12 @@ impl State {
             Err(error) => {
                 // Replacement characters could make two names equal, so no event is taken.
                 let mut is_receipt = false;
-                let emit = &mut |decoded: Decoded<'_>| is_receipt |= decoded.is_receipt();
-                let probe = &mut Unwrapper { mapping: out.mapping, emit, line: out.line };
+                let reads_literals = out.reads_literals;
+                let emit = &mut |decoded: Decoded<'_>| {
+                    let is_event = matches!(decoded, Decoded::Record(one) if one.event().is_some());
+                    is_receipt |= decoded.is_receipt() || reads_literals && is_event;
+                };
+                let probe = &mut Unwrapper { emit, ..*out };
                 self.text(&String::from_utf8_lossy(&line[zeros..]), probe);
                 if is_receipt || self.document.is_some() {
                     out.report(Problem::NoText(error.valid_up_to() + 1));
@@ -112,7 +135,25 @@ impl State {
         let text = text.trim_start_matches('\u{feff}').trim_end_matches(['\n', '\r']);
         for line in text.split('\r') {
             out.line = number;
-            self.line(line, out);
+            // The decoder frames the rest of a JSON document itself.
+            let is_framed = self.document.is_some();
+            if let Some(mut literals) = self.literals.take_if(|_| !is_framed) {
+                let mapping = out.mapping;
+                literals.push(number, line, mapping, &mut |number, ready| {
+                    self.ready(number, &ready, out)
+                });
+                self.literals = Some(literals);
+            } else {
+                self.line(line, out);
+            }
+        }
+    }
+
+    fn ready(&mut self, number: u64, ready: &Ready<'_>, out: &mut Unwrapper<'_>) {
+        out.line = number;
+        match ready {
+            Ready::Line(line) => self.line(line, out),
+            Ready::Unreadable => out.report(literal::unreadable()),
         }
     }
 
@@ -225,11 +266,12 @@ fn row(table: &mut Table, line: &str, out: &mut Unwrapper<'_>) {
     };
     // A row that does not fit the header must not hide a receipt.
     let mut is_accounted_for = false;
+    let (mapping, number, reads_literals) = (out.mapping, out.line, out.reads_literals);
     let emit = &mut |decoded: Decoded<'_>| {
         is_accounted_for |= decoded.is_receipt();
         (out.emit)(decoded);
     };
-    Unwrapper { mapping: out.mapping, emit, line: out.line }.value(&row, "");
+    Unwrapper { mapping, emit, line: number, reads_literals }.value(&row, "");
     if !is_accounted_for && resembles_receipt(line, out.mapping) {
         out.text_line(line);
     }

@@ -1,5 +1,6 @@
 //! Recursive unwrapping of envelopes, down to the records that an application logged.
 
+use crate::literal::{self, Rewritten};
 use crate::mapping::Mapping;
 use crate::names::Role;
 use crate::node::{Member, Node};
@@ -57,6 +58,8 @@ pub(crate) struct Unwrapper<'a> {
     pub(crate) mapping: &'a Mapping,
     pub(crate) emit: &'a mut dyn FnMut(Decoded<'_>),
     pub(crate) line: u64,
+    /// Whether a string within a record may hold a map of a programming language.
+    pub(crate) reads_literals: bool,
 }
 
 /// The text of a multi-line document, for finding the line of each object in it.
@@ -103,6 +106,19 @@ impl Unwrapper<'_> {
         let context = Context { depth: context.depth + 1, ..context };
         match node {
             Node::Null | Node::Flag(_) | Node::Number(_) | Node::Decimal(_) => Found::Nothing,
+            Node::Text(text) if self.reads_literals && context.envelope.is_some() => {
+                match literal::rewrite(text, self.mapping) {
+                    Rewritten::Changed(text) => self.string(&text, context),
+                    // Loggers shorten the payloads that they quote in attributes.
+                    Rewritten::Unreadable | Rewritten::Incomplete { is_event: true }
+                        if !context.is_attribute =>
+                    {
+                        self.report(literal::unreadable());
+                        Found::Receipt
+                    }
+                    _ => self.string(text, context),
+                }
+            }
             Node::Text(text) => self.string(text, context),
             Node::Object(members) => self.object(members, context, index),
             Node::Array(items) => {

@@ -34,6 +34,7 @@ mod envelope;
 mod fragments;
 #[doc(hidden)]
 pub mod lenient;
+mod literal;
 #[doc(hidden)]
 pub mod logged;
 mod mapping;
