@@ -2,6 +2,7 @@
 
 mod checkpoints;
 mod command;
+mod crash_loops;
 mod hostile;
 mod program_events;
 mod program_search;

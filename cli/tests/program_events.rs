@@ -53,6 +53,20 @@ fn a_rule_receives_events_by_name() {
 }
 
 #[test]
+fn a_rule_receives_events_that_are_printed_as_maps() {
+    for template in [
+        "{'event': 'charged', 'cents': $}",
+        "INFO:root:{'cents': $,\n 'event': 'charged'}",
+        "{\n  event: 'charged',\n  cents: $\n}",
+        r#"{:event=>"charged", :cents=>$}"#,
+        "map[cents:$ event:charged]",
+    ] {
+        assert_eq!(finding(&[&template.replace('$', "-5")], positive), "positive: -5");
+        assert_eq!(finding(&[&template.replace('$', "5")], positive), "");
+    }
+}
+
+#[test]
 fn fields_keep_their_types() {
     let line =
         r#"{"event":"wrote","type":"dispatched","fencing_token":3,"rate":0.5,"tags":["7",null]}"#;
@@ -87,6 +101,7 @@ fn an_unreadable_event_is_a_finding() {
         "{'event': 'effect-committed', 'operation_id': 'a', 'epoch': 1}",
         r#"{"event":"charged","cents":NaN}"#,
         r#"{"event":"charged","cents":"#,
+        "{'event': 'charged', 'cents': 5,",
     ] {
         assert!(finding(&[line], Rules::none).starts_with("evidence-is-whole"), "{line}");
     }

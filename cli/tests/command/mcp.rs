@@ -3,7 +3,8 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use super::{folder, holdover, is_refused, json, text};
 
@@ -12,6 +13,10 @@ const SERVER: &str = r#"
 [ -p /dev/stdin ] && [ -p /dev/stdout ] || exit
 [ "$1" = banner ] && echo 'Listening on stdio'
 [ "$1" = dies ] && echo 'API_KEY is not set' >&2 && exit 1
+if [ "$1" = leaks ]; then
+  printf 'using %s' "${API_KEY%-*}" >&2 && printf '%s\n' "-${API_KEY##*-}" >&2
+  echo '{"event":"using '"$API_KEY"'","key":"'"$API_KEY"'","debug":'"$DEBUG"'}' >&2
+fi
 while read -r line; do
   id=${line#*\"id\":} order=${line#*\"order\":} paid=
   order=${order%%\}*}
@@ -21,6 +26,8 @@ while read -r line; do
     *tools/list*) result='{"tools":[{"name":"pay","inputSchema":{"properties":{"order":{"type":"string"}},"required":["order"]}},{"name":"list","inputSchema":{}}]}' ;;
     *'"list"'*) result='{"structuredContent":{"orders":['${paid#,}']}}' ;;
     refuses*'"pay"'*) result='{"isError":true,"content":[{"type":"text","text":"no such order"}]}' ;;
+    leaks*'"pay"'*) result='{"structuredContent":{"order":"'$API_KEY'"}}' ;;
+    tells*'"pay"'*) result='{"isError":true,"content":[{"type":"text","text":"'$API_KEY'"}]}' ;;
     mute*'"pay"'*) result='{"content":[]}' ;;
     *'"pay"'*)
       case $1$paid in once*"$order"*) ;; *) printf ',%s' "$order" >>paid ;; esac
@@ -147,5 +154,104 @@ fn mistakes_are_explained() {
             format!("name = 'a'\n[hosts.shop]\ncommand = ['true']\n[clients.agent]\n{client}\n");
         fs::write(folder.path().join("holdover.toml"), file).unwrap();
         is_refused(folder.path(), &["sweep"], &["holdover.toml:5", error]);
+    }
+}
+
+const SECRET: &str = "not-a-REAL-key";
+
+fn only_plan(folder: &Path) -> PathBuf {
+    fs::read_dir(folder.join("seeds")).unwrap().next().unwrap().unwrap().path()
+}
+
+/// Runs a command with `API_KEY` in its environment, and returns its output, which has no secret.
+#[track_caller]
+fn run_with_key(folder: &Path, command: &str, code: i32) -> String {
+    let mut holdover = Command::new(env!("CARGO_BIN_EXE_holdover"));
+    let output =
+        holdover.args(words(command)).current_dir(folder).env("API_KEY", SECRET).output().unwrap();
+    let all = text(&output.stderr) + &text(&output.stdout);
+    assert_eq!(output.status.code(), Some(code), "{command}: {all}");
+    assert!(!all.contains("REAL"), "{command}: {all}");
+    all
+}
+
+#[track_caller]
+fn assert_no_secret_in(directory: &Path) {
+    for path in fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()) {
+        if path.is_dir() {
+            assert_no_secret_in(&path);
+        } else {
+            assert!(!fs::read_to_string(&path).unwrap().contains("a-REAL"), "{}", path.display());
+        }
+    }
+}
+
+#[test]
+fn a_secret_is_in_no_output_and_replay_takes_it_again() {
+    let folder = with_server();
+    let folder = folder.path();
+    let sweep = |flags: &str| {
+        let server = format!("--env DEBUG=1 --tool pay --seeds 1 -- sh shop.sh leaks {SECRET}");
+        run_with_key(folder, &format!("mcp {flags} {server}"), 1)
+    };
+    let report = sweep(&format!("--env API_KEY={SECRET} --html a.html --junit a.xml"));
+    assert!(
+        report.contains("has order \"<env:API_KEY>\"") && report.contains("debug=1"),
+        "{report}"
+    );
+    sweep("--env API_KEY --json --shard 1/1 --store store");
+
+    let replay = format!("replay {} --env DEBUG=1", only_plan(folder).display());
+    expect(folder, &replay, 2, &["API_KEY is not set"]);
+    expect(folder, &format!("{replay} --env API_KEY={SECRET}"), 1, &["same digest, same verdict"]);
+    run_with_key(folder, &format!("{replay} --html b.html --trace b.json --perfetto c.json"), 1);
+    assert!(fs::read_to_string(folder.join("b.json")).unwrap().contains("using <env:API_KEY>"));
+    assert_no_secret_in(folder);
+}
+
+#[test]
+fn errors_and_printed_systems_have_no_secret() {
+    let folder = with_server();
+    for (flags, code, expected) in [
+        ("--tool pay --seeds 1", 1, "without faults: <env:API_KEY>"),
+        ("--effects pay", 2, "`pay`: <env:API_KEY>"),
+        ("--env UNSET_VARIABLE", 2, "UNSET_VARIABLE is not set"),
+        ("--env DEBUG=1 --print-system", 0, "DEBUG = \"1\""),
+    ] {
+        let command = format!("mcp --env API_KEY {flags} -- sh shop.sh tells");
+        let output = run_with_key(folder.path(), &command, code);
+        assert!(output.contains(expected), "{command}: {output}");
+    }
+}
+
+#[test]
+fn masking_changes_no_verdict() {
+    let folder = with_server();
+    // These values are part of the protocol, of a call's unique string and of a fixed argument.
+    let flags = "--env A=jsonrpc --env B=agent-1 --env C=agent-2 --env API_KEY --effects list";
+    let command =
+        format!("mcp {flags} --argument order={SECRET}-{{call}} --seeds 1 -- sh shop.sh once");
+    assert!(run_with_key(folder.path(), &command, 0).contains("own-answer 1, done-once 1"));
+}
+
+#[test]
+fn rules_compare_the_values_of_a_system_file_and_reports_mask_them() {
+    for (second, code) in [("$API_KEY", 0), ("$DB_PASSWORD", 1)] {
+        let folder = folder();
+        let file = format!(
+            "name = 'a'
+             [clients.till]
+             command = ['sh', '-c', 'echo event=used key=$DB_PASSWORD; echo event=used key={second}']
+             env = {{ DB_PASSWORD = 'another-REAL-key' }}
+             secrets = ['API_KEY']
+             [[rules]]
+             name = 'once'
+             unique = {{ event = 'used', by = 'key' }}
+             [faults]
+             only = ['freeze']"
+        );
+        fs::write(folder.path().join("holdover.toml"), file).unwrap();
+        let report = run_with_key(folder.path(), "sweep --seeds 1", code);
+        assert_eq!(report.contains("key=<env:DB_PASSWORD>"), code == 1, "{report}");
     }
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use holdover::emit;
 use holdover::time::{sleep, timeout};
+use holdover::world::masked;
 use serde_json::{Value, json};
 
 use crate::call::{Attempt, Call, Fields, ResponseText};
@@ -240,7 +241,7 @@ impl Agent {
             self.reconnect().await;
             match self.attempt(&call).await {
                 Ok(response) => {
-                    return response.list().ok_or_else(|| format!("`{tool}` must return a JSON array, or an object with one array; found {:.200}", response.text));
+                    return response.list().ok_or_else(|| format!("`{tool}` must return a JSON array, or an object with one array; found {:.200}", masked(&response.text)));
                 }
                 Err(RequestError::Refused(_, why)) => {
                     problem = why;

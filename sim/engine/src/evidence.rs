@@ -16,6 +16,7 @@
 //! assert_eq!(charged.map(|charged| charged.cents).sum::<u64>(), 4_200);
 //! ```
 
+mod secret;
 mod transfer;
 
 use std::any::Any;
@@ -27,6 +28,8 @@ use holdover_events::event::line::Field;
 use holdover_events::event::{Event, EventKind};
 use serde::{Deserialize, Serialize, Serializer};
 
+#[doc(hidden)]
+pub use secret::Secrets;
 pub(crate) use transfer::Decoders;
 use transfer::{Encoded, Transferred};
 
@@ -82,6 +85,23 @@ impl fmt::Debug for Printed {
     }
 }
 
+/// The display form of an event that contains a secret.
+#[derive(Serialize)]
+#[serde(transparent)]
+struct Masked {
+    #[serde(skip)]
+    original: Evidence,
+    #[serde(skip)]
+    text: String,
+    data: serde_json::Value,
+}
+
+impl fmt::Debug for Masked {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
 impl Evidence {
     /// Creates an event from a name and fields, as a program prints them.
     pub fn named(name: &str, fields: serde_json::Map<String, serde_json::Value>) -> Self {
@@ -134,7 +154,31 @@ impl Evidence {
             Self::Known(event) => event,
             Self::Own(own) => own.event.as_any(),
         };
-        event.downcast_ref().or_else(|| event.downcast_ref::<Transferred>()?.get())
+        event
+            .downcast_ref()
+            .or_else(|| event.downcast_ref::<Transferred>()?.get())
+            .or_else(|| event.downcast_ref::<Masked>()?.original.get())
+    }
+
+    /// Removes secrets from the event's text and serialized form.
+    #[doc(hidden)]
+    pub fn mask(&mut self, secrets: &Secrets) {
+        if secrets.is_empty() {
+            return;
+        }
+        let (plain_text, plain_data) =
+            (self.to_string(), serde_json::to_value(&*self).unwrap_or_default());
+        let (text, data) = (secrets.mask(&plain_text).into_owned(), secrets.mask_json(&plain_data));
+        if text == plain_text && data == plain_data {
+            return;
+        }
+        *self = self.known().and_then(|event| secrets.mask_data(event)).map_or_else(
+            || {
+                let event = Arc::new(Masked { original: self.clone(), text, data });
+                Self::Own(OwnEvent { kind: self.kind(), event })
+            },
+            Self::Known,
+        );
     }
 
     /// Returns the event if it is a built-in one.

@@ -201,6 +201,7 @@ impl ProgramHost {
     fn print(&mut self, kernel: &Kernel, lines: &[(usize, Vec<u8>)]) {
         for (stream, line) in lines {
             let text = String::from_utf8_lossy(line);
+            let text = kernel.mask(&text);
             if self.tail.len() == TAIL_LINES {
                 self.tail.pop_front();
             }
@@ -208,13 +209,13 @@ impl ProgramHost {
             kernel.show(&OutputLine::new(text.into_owned(), *stream == 1));
         }
         if let Some(events) = &mut self.events {
-            events.read(lines).deliver(kernel, || self.last_output());
+            events.read(kernel, lines).deliver(kernel, || self.last_output());
         }
     }
 
     fn exit(&mut self, kernel: &Kernel, status: ExitStatus) {
         if let Some(events) = self.events.as_mut().filter(|_| status.success()) {
-            events.finish().deliver(kernel, || self.last_output());
+            events.finish(kernel).deliver(kernel, || self.last_output());
         }
         if self.closure.is_some()
             && matches!(status.signal(), Some(libc::SIGSEGV | libc::SIGBUS | libc::SIGILL))

@@ -1,9 +1,11 @@
 //! `mcp`: a sweep of one MCP server, as a shorthand for a system file.
 
+use std::collections::BTreeMap;
 use std::num::{NonZeroU8, NonZeroU16};
 use std::path::Path;
 
-use holdover_cli::{Problem, Verdict, duration, say, sweep};
+use holdover::evidence::Secrets;
+use holdover_cli::{Problem, Verdict, duration, note, say, sweep};
 use serde_json::{Map, Value, json};
 
 use crate::system_file;
@@ -42,9 +44,10 @@ pub(crate) struct Arguments {
     /// Exempt a response field from `own-answer`. Repeatable.
     #[arg(long, value_name = "FIELD")]
     answers_differ_in: Vec<String>,
-    /// Set an environment variable of the server. Repeatable.
-    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
-    env: Vec<(String, String)>,
+    /// Set an environment variable of the server, or pass one on. Plans store only its name, and
+    /// reports mask its value. Repeatable.
+    #[arg(long, value_name = "NAME[=VALUE]")]
+    env: Vec<String>,
     /// The maximum number of concurrent agents. Over stdio, each has its own server process.
     #[arg(long, value_name = "N", default_value = "2")]
     agents: NonZeroU8,
@@ -64,43 +67,75 @@ pub(crate) struct Arguments {
     sweep: sweep::Arguments,
 }
 
-fn assignment(text: &str) -> Result<(String, String), &'static str> {
+pub(crate) fn assignment(text: &str) -> Result<(String, String), &'static str> {
     text.split_once('=')
         .map(|(name, value)| (name.into(), value.into()))
         .ok_or("expected NAME=VALUE")
 }
 
 pub(crate) fn run(arguments: Arguments) -> Result<Verdict, Problem> {
-    let text = toml::to_string(&arguments.system()).map_err(|error| {
+    let (system, given) = (arguments.system(), arguments.values());
+    let text = toml::to_string(&system).map_err(|error| {
         format!("--argument: the value has no TOML form, such as null: {error}")
     })?;
     if arguments.print_system {
         say(text.trim_end());
+        if system["hosts"]["server"].get("secrets").is_some() {
+            note("note: export each variable in `secrets` before a sweep, or move it to `env`");
+        }
         return Ok(Verdict::Holds);
     }
-    system_file::sweep_inline(&text, arguments.sweep)
+    system_file::sweep_inline(&text, &given, arguments.sweep)
 }
 
 impl Arguments {
+    /// Each variable of `--env`, with its value if it has one here or in the environment.
+    fn variables(&self) -> BTreeMap<String, Option<String>> {
+        let variable = |text: &String| match assignment(text) {
+            Ok((name, value)) => (name, Some(value)),
+            Err(_) => (text.clone(), std::env::var(text).ok()),
+        };
+        self.env.iter().map(variable).collect()
+    }
+
+    fn values(&self) -> Vec<(String, String)> {
+        self.variables().into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+    }
+
+    fn server(&self) -> Value {
+        let mut command = json!(self.command);
+        system_file::conceal(&mut command, &self.values());
+        command[0] = json!(self.command[0]);
+        // A printed file keeps a setting such as `DEBUG=1`, which could not be masked anyway.
+        let is_setting = |(name, value): &(String, String)| {
+            self.print_system
+                && self.env.contains(&format!("{name}={value}"))
+                && !Secrets::can_mask(name, value)
+        };
+        let env: BTreeMap<_, _> = self.values().into_iter().filter(is_setting).collect();
+        let names = self.variables().into_keys().filter(|name| !env.contains_key(name));
+        without_unset(json!({ "command": command, "env": env, "secrets": Vec::from_iter(names) }))
+    }
+
     fn system(&self) -> Value {
         let fixed = self.argument.iter().map(|(name, text)| {
             (name.clone(), serde_json::from_str(text).unwrap_or_else(|_| json!(text)))
         });
+        let mut fixed = Value::Object(fixed.collect::<Map<_, _>>());
+        system_file::conceal(&mut fixed, &self.values());
         let mcp = json!({
             "stdio": self.port.is_none().then_some("server"),
             "url": self.port.map(|port| format!("http://server:{port}/{}", self.path.trim_start_matches('/'))),
             "effects": self.effects,
             "tools": self.tool,
-            "arguments": fixed.collect::<Map<_, _>>(),
+            "arguments": fixed,
             "answers-differ-in": self.answers_differ_in,
             "timeout": self.timeout,
             "allow-stray-output": self.allow_stray_output.then_some(true),
         });
-        let server =
-            json!({ "command": self.command, "env": self.env.iter().cloned().collect::<Value>() });
         json!({
             "name": self.name.clone().unwrap_or_else(|| self.default_name()),
-            "hosts": { "server": without_unset(server) },
+            "hosts": { "server": self.server() },
             "clients": { "agent": { "replicas": self.agents, "mcp": without_unset(mcp) } },
         })
     }

@@ -78,6 +78,10 @@ pub(crate) struct Replay {
     /// System file to run a seed with, or to use in place of the one that a saved plan names.
     #[arg(long, value_name = "FILE", conflicts_with = "design")]
     system: Option<PathBuf>,
+    /// The value of a variable that the plan or system file only names [default: from the
+    /// environment]. Repeatable.
+    #[arg(long, value_name = "NAME=VALUE", value_parser = crate::mcp::assignment)]
+    env: Vec<(String, String)>,
 }
 
 impl Replay {
@@ -88,7 +92,7 @@ impl Replay {
             );
         }
         let sweep = || match chosen_file(self.system.as_deref(), self.design.as_deref()) {
-            Some(file) => Ok(holdover::sweep::Sweep::try_new(system_file::load(file)?)?),
+            Some(file) => Ok(holdover::sweep::Sweep::try_new(system_file::load(file, &self.env)?)?),
             None => reference(self.design.as_deref()),
         };
         replay::run(&self.arguments, &sweep, &|plan_path, saved| self.system_of(plan_path, saved))
@@ -100,7 +104,8 @@ impl Replay {
             error: std::io::Error::other(problem),
         };
         if let (None, Some(text)) = (&self.system, saved.plan.work["system"].as_str()) {
-            return system_file::load_inline(text).map_err(|problem| failed(problem.to_string()));
+            return system_file::load_inline(text, &self.env)
+                .map_err(|problem| failed(problem.to_string()));
         }
         let file = match (&self.system, saved.plan.work["system_file"].as_str()) {
             (Some(file), _) => file.clone(),
@@ -109,7 +114,8 @@ impl Replay {
                 failed(format!("its system file {recorded} was not found; pass --system FILE"))
             })?,
         };
-        let system = system_file::load(&file).map_err(|problem| failed(problem.to_string()))?;
+        let system =
+            system_file::load(&file, &self.env).map_err(|problem| failed(problem.to_string()))?;
         if self.system.is_none() {
             system.is_of(plan_path, saved)?;
         }

@@ -178,6 +178,6 @@ async fn forward(
     }
     Err(RequestError::Unanswered(format!(
         "HTTP {status} without a response: {:.200}",
-        String::from_utf8_lossy(&unread)
+        holdover::world::masked(&String::from_utf8_lossy(&unread))
     )))
 }

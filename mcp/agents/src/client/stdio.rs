@@ -43,8 +43,8 @@ impl Channel {
                 return Ok(message);
             }
             if !self.allows_stray_output && !line.trim_ascii().is_empty() {
-                let (host, line) =
-                    (&self.host, String::from_utf8_lossy(&line[..line.len().min(200)]));
+                let line = holdover::world::masked(&String::from_utf8_lossy(&line));
+                let (host, line) = (&self.host, format!("{line:.200}"));
                 holdover::world::broken(
                     PROTOCOL_OUTPUT,
                     format!(

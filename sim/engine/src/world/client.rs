@@ -193,6 +193,9 @@ impl Host {
 impl Core {
     pub(super) fn host_fails(&mut self, host: usize, error: &str) {
         if self.hosts[host].lifecycle.policy.is_some() {
+            if !self.hosts[host].is_down() {
+                self.hosts[host].lifecycle.main_error = Some(error.into());
+            }
             self.exit(host, 1);
         } else {
             self.task_fails(

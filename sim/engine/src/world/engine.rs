@@ -23,7 +23,7 @@ use super::sight::{Watcher, Watches};
 use super::tap::Taps;
 use super::watch::Plans;
 use super::{RunEnd, WorldConfig, interposer};
-use crate::evidence::Decoders;
+use crate::evidence::{Decoders, Secrets};
 use crate::kernel::packet::Packet;
 use crate::kernel::socket::SocketId;
 use crate::random::Seed;
@@ -133,6 +133,7 @@ pub(crate) struct Core {
     /// What any of them wants to see.
     pub(super) watched: Watches,
     pub(super) taps: Taps,
+    pub(super) secrets: Secrets,
     /// An observer has seen enough.
     pub(super) stopped: bool,
     /// What code on a host says does not hold.
@@ -190,6 +191,7 @@ impl Core {
             watchers: Vec::new(),
             watched: Watches::NOTHING,
             taps: Taps::default(),
+            secrets: Secrets::default(),
             stopped: false,
             broken: None,
             panic: None,

@@ -13,7 +13,7 @@ use super::clock::MachineClock;
 use super::disk::Disk;
 use super::polling::ClockPolling;
 use super::process::ProcessView;
-use super::restart::RestartPolicy;
+use super::restart::{FailedExit, RestartPolicy};
 use super::threads::Seat;
 use crate::evidence::{Evidence, Unsaid};
 use crate::fault::ExecutionUnit;
@@ -163,6 +163,7 @@ impl Host {
         static PROCESSES: AtomicU64 = AtomicU64::new(0);
         self.boots += 1;
         self.lifecycle.started_ns = now_ns;
+        self.lifecycle.main_error = None;
         if std::mem::take(&mut self.lifecycle.has_rebooted) {
             self.clock.reboot(now_ns);
         }
@@ -211,6 +212,10 @@ pub(super) struct Lifecycle {
     pub(super) restart_ns: Option<u64>,
     /// The delay of the policy's previous restart.
     pub(super) restart_delay: Duration,
+    /// A server's consecutive failed exits.
+    pub(super) failed_exits: Vec<FailedExit>,
+    /// The error of the main task, until the exit that it causes.
+    pub(super) main_error: Option<String>,
     /// The status of an exit in the rest of a poll that a freeze interrupted.
     pub(super) exit_at_thaw: Option<i32>,
     pub(super) sigterm: Sigterm,

@@ -78,7 +78,9 @@ impl World {
     /// Returns the moments recorded since [`record_trace`](Self::record_trace).
     pub fn trace(&self) -> Vec<Moment> {
         let core = self.core.borrow();
-        core.digest.trace_of(|host| core.hosts[host].name.clone())
+        let mut moments = core.digest.trace_of(|host| core.hosts[host].name.clone());
+        self.mask_trace(&mut moments);
+        moments
     }
 
     /// Returns every event so far, in order.

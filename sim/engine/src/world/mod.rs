@@ -91,6 +91,7 @@ mod disk;
 mod effect;
 mod engine;
 mod error;
+mod failed_exits;
 #[doc(hidden)]
 pub mod guest;
 mod hooks;
@@ -106,6 +107,7 @@ mod link;
 mod listener;
 mod logged;
 pub mod machine;
+mod masking;
 mod names;
 mod network;
 mod order;
@@ -158,6 +160,8 @@ pub use disk::{SYNC, WRITE};
 pub use effect::SigtermHandled;
 pub(crate) use effect::StallId;
 pub use error::UnknownHost;
+#[doc(hidden)]
+pub use failed_exits::FailingServer;
 pub use host::HostFacts;
 pub(crate) use host::TimerId;
 #[doc(hidden)]
@@ -167,9 +171,13 @@ pub use inside::{
 };
 pub use link::LinkProfile;
 pub use listener::heard_by;
+#[doc(hidden)]
+pub use masking::masked;
 pub use order::Order;
 pub use pulse::Pulse;
 pub use record::{FiredFault, Record};
+#[doc(hidden)]
+pub use restart::FailedExit;
 pub use restart::RestartPolicy;
 pub use shutdown::{exit, sigterm};
 #[doc(hidden)]
@@ -206,6 +214,7 @@ pub struct World {
     core: Rc<RefCell<Core>>,
     lives: Option<Lives>,
     isolator: Option<isolation::Isolator>,
+    masks_trace: bool,
 }
 
 /// What a host runs each time it boots, and what runs there now.
@@ -238,6 +247,7 @@ impl World {
             core: Rc::new(RefCell::new(core)),
             lives: None,
             isolator: None,
+            masks_trace: true,
         }
     }
 }

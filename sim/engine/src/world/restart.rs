@@ -70,3 +70,15 @@ impl RestartPolicy {
         previous.saturating_mul(2).clamp(self.delay, self.delay_max)
     }
 }
+
+/// A process that ended with a nonzero status and was due to be restarted.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct FailedExit {
+    pub at: Duration,
+    pub ran_for: Duration,
+    pub status: i32,
+    /// The error that the main task of a Rust host returned.
+    pub error: Option<String>,
+}

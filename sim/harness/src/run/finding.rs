@@ -3,7 +3,7 @@
 use holdover_events::invariant::Subject;
 use serde_json::Value;
 
-use crate::evidence::EVIDENCE_IS_WHOLE;
+use crate::evidence::{EVIDENCE_IS_WHOLE, Secrets};
 use crate::rule::{Broken, Demand};
 use crate::system::AnySystem;
 use crate::world::CLIENT_SUCCEEDS;
@@ -56,7 +56,10 @@ impl Finding {
             ("panic", "No task panics."),
             (CLIENT_SUCCEEDS, "No client returns an error."),
             (EVIDENCE_IS_WHOLE, "Every built-in event has its required fields."),
-            (EVERYTHING_SETTLES, "Every client finishes after all faults have healed."),
+            (
+                EVERYTHING_SETTLES,
+                "Every client finishes, and no server keeps failing, after all faults have healed.",
+            ),
             ("stuck", "Tasks do not loop indefinitely without simulated time advancing."),
             ("hang", "All code returns or yields."),
             ("out-of-steps", "A run finishes within the step limit."),
@@ -71,6 +74,19 @@ impl Finding {
         let mut demands = system.rules(work).unwrap_or_default().demands();
         demands.extend(Self::always_demanded());
         demands
+    }
+
+    pub(super) fn masked(mut self, secrets: &Secrets) -> Self {
+        match &mut self {
+            _ if secrets.is_empty() => {}
+            Self::Broken(Broken { explanation, subject, .. }) => {
+                *explanation = secrets.mask(explanation).into_owned();
+                *subject = secrets.mask_data(subject).unwrap_or_default();
+            }
+            Self::Panic { message, .. } => *message = secrets.mask(message).into_owned(),
+            _ => {}
+        }
+        self
     }
 
     /// The name of the broken rule or built-in check, such as `panic`.

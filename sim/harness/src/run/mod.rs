@@ -14,6 +14,7 @@
 //! # Ok::<(), holdover::plan::PlanError>(())
 //! ```
 
+mod crash_loop;
 mod finding;
 #[doc(hidden)]
 pub mod watchdog;
@@ -158,10 +159,14 @@ pub fn run_with(
     let finding = course.take(plan, settles_within, &inspections).err();
     let Course { world, bench, settled_at, .. } = course;
     let heard = bench.rules.borrow().heard();
+    let (secrets, mut records) = (world.secrets(), world.records().to_vec());
+    for record in &mut records {
+        record.event.mask(&secrets);
+    }
     Ok(Run {
-        finding,
+        finding: finding.map(|finding| finding.masked(&secrets)),
         digest: world.digest(),
-        records: world.records().to_vec(),
+        records,
         faults_fired: world.faults_fired(),
         heard,
         hosts: world.hosts(),
@@ -265,7 +270,8 @@ impl Course {
                 world.run_until_true(deadline, |world| !world.has_lingering_faults())
             })?;
         }
-        let deadline = self.world.now().saturating_add(settles_within);
+        let healed_at = self.world.now();
+        let deadline = healed_at.saturating_add(settles_within);
         self.settle(deadline)?;
         let programs = self.bench.rules.borrow_mut().final_programs();
         let watch_for = if programs.is_empty() { WATCH_FOR } else { RECOVER_FOR };
@@ -286,7 +292,12 @@ impl Course {
             self.has_ended(settles_within)?;
         }
         self.bench.rules.borrow_mut().end().map_err(Finding::Broken)?;
-        self.run_final_programs(programs, settles_within)
+        self.run_final_programs(programs, settles_within)?;
+        // Rules that have ended must receive no more events.
+        let rules = self.bench.rules.take();
+        let end = crash_loop::watch(&mut self.world, healed_at, settles_within);
+        self.bench.rules.replace(rules);
+        self.part(|_| end)
     }
 
     fn run_final_programs(

@@ -75,8 +75,17 @@ impl Journal {
         let notes = std::mem::take(&mut *self.notes.lock().expect("the lock is never poisoned"));
         let output = std::mem::take(&mut *self.output.lock().expect("the lock is never poisoned"));
         let mut lines = output.into_lines().into_iter().peekable();
-        let (mut merged, mut events) = (Vec::new(), 0);
-        for (at_ns, note) in notes {
+        let (mut merged, mut events, secrets) = (Vec::new(), 0, self.capture.secrets());
+        for (at_ns, mut note) in notes {
+            match &mut note {
+                Note::Event(record) => record.event.mask(&secrets),
+                Note::Log { text, spans, .. } => {
+                    for text in spans.iter_mut().chain([text]) {
+                        *text = secrets.mask(text).into_owned();
+                    }
+                }
+                _ => {}
+            }
             let is_earlier =
                 |line: &PrintedLine| (line.at_ns, line.after_events) <= (at_ns, events);
             merged.extend(std::iter::from_fn(|| lines.next_if(is_earlier)).map(log));

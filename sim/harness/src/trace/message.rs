@@ -13,6 +13,7 @@ use super::excerpt::shortened;
 use super::fault_span::{Effect, Strike};
 use super::identity::Finder;
 use super::journal::Note;
+use crate::evidence::Secrets;
 use crate::fault::Fault;
 use crate::run::Run;
 use crate::wire::{Label, Labels};
@@ -103,7 +104,12 @@ pub(super) struct Draft {
 }
 
 /// Matches the payloads sent with the packets delivered.
-pub(super) fn drafts(notes: &[(u64, Note)], run: &Run, labels: &Labels) -> Vec<Draft> {
+pub(super) fn drafts(
+    notes: &[(u64, Note)],
+    run: &Run,
+    labels: &Labels,
+    secrets: &Secrets,
+) -> Vec<Draft> {
     let mut arrivals: BTreeMap<(&str, &str, *const u8, usize), Vec<u64>> = BTreeMap::new();
     for moment in &run.trace {
         if let (What::Packet { to, payload, .. }, Some(from)) = (&moment.what, &moment.host) {
@@ -145,6 +151,8 @@ pub(super) fn drafts(notes: &[(u64, Note)], run: &Run, labels: &Labels) -> Vec<D
     }
     name(&mut drafts, notes);
     drafts.sort_by_key(|draft| draft.note);
+    secrets
+        .mask_streams(drafts.iter_mut().map(|draft| ((&draft.from, &draft.to), &mut draft.data)));
     drafts
 }
 

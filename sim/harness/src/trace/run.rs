@@ -37,7 +37,7 @@ impl Trace {
         let journal = Journal::default();
         let kept = journal.clone();
         let run = watchdog::run(system, plan, hang_after, move |world| {
-            world.record_trace();
+            world.record_unmasked_trace();
             kept.keep(world);
             log::listen(kept);
             prepare(world);
@@ -49,7 +49,7 @@ impl Trace {
         let (notes, labels) = (journal.notes(), journal.capture.labels());
         let last_ns = notes.last().map_or(0, |(at_ns, _)| *at_ns);
         let ends_ns = nanoseconds(run.simulated).max(last_ns);
-        let drafts = drafts(&notes, run, &labels);
+        let drafts = drafts(&notes, run, &labels, &journal.capture.secrets());
         let order = Order::new(&notes, &drafts);
         let end = Place { at: ends_ns, order: order.0.len() as u64 };
         let notes: Vec<_> = notes

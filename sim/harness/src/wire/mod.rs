@@ -17,17 +17,22 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 
+use crate::evidence::Secrets;
 use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::world::{SentPacket, Tapped, World};
 pub(crate) use request::Request;
 
 /// The packets of a run, readable even while it hangs.
 #[derive(Clone, Default)]
-pub(crate) struct Capture(Arc<Mutex<Vec<SentPacket>>>);
+pub(crate) struct Capture {
+    packets: Arc<Mutex<Vec<SentPacket>>>,
+    secrets: Arc<Mutex<Secrets>>,
+}
 
 impl Capture {
     pub(crate) fn attach(&self, world: &mut World) {
-        let packets = Arc::clone(&self.0);
+        *self.secrets.lock().expect("the lock is never poisoned") = world.secrets();
+        let packets = Arc::clone(&self.packets);
         world.tap(move |tapped| {
             if let Tapped::Packet(packet) = tapped {
                 packets.lock().expect("the lock is never poisoned").push(packet.clone());
@@ -36,7 +41,14 @@ impl Capture {
     }
 
     pub(crate) fn labels(&self) -> Labels {
-        Labels::of(&self.0.lock().expect("the lock is never poisoned"))
+        let mut packets = self.packets.lock().expect("the lock is never poisoned").clone();
+        let requests = packets.iter_mut().filter(|packet| packet.is_from_client);
+        self.secrets().mask_streams(requests.map(|packet| (packet.connection, &mut packet.data)));
+        Labels::of(&packets)
+    }
+
+    pub(crate) fn secrets(&self) -> Secrets {
+        self.secrets.lock().expect("the lock is never poisoned").clone()
     }
 }
 

@@ -17,6 +17,7 @@ type Event = (Evidence, Option<Arc<Unsaid>>);
 pub(crate) struct EventReader {
     /// For standard output and standard error.
     decoders: [Decoder; 2],
+    mapping: Arc<Mapping>,
 }
 
 /// The contents of some lines.
@@ -30,11 +31,12 @@ pub(crate) struct Batch {
 
 impl EventReader {
     pub(crate) fn new(mapping: &Arc<Mapping>) -> Self {
-        Self { decoders: std::array::from_fn(|_| Decoder::new(Arc::clone(mapping))) }
+        let decoders = std::array::from_fn(|_| Decoder::new(Arc::clone(mapping)).with_literals());
+        Self { decoders, mapping: Arc::clone(mapping) }
     }
 
     /// Reads lines, each with the index of its stream.
-    pub(crate) fn read(&mut self, lines: &[(usize, Vec<u8>)]) -> Batch {
+    pub(crate) fn read(&mut self, kernel: &Kernel, lines: &[(usize, Vec<u8>)]) -> Batch {
         let mut batch = Batch::default();
         for (stream, line) in lines {
             let (line, assertion) = assertion::split_off(line);
@@ -42,34 +44,32 @@ impl EventReader {
                 Ok(assertion) => batch.assertions.extend(assertion),
                 Err(error) => batch.refuse(format!("invalid Antithesis assertion: {error}")),
             }
-            let events_before = batch.events.len();
-            self.decoders[*stream].push_line(line, |decoded| batch.add(decoded));
-            if batch.events.len() == events_before
-                && let Some(error) = malformed_event(line)
-            {
-                batch.refuse(format!("an event is not valid JSON: {error}"));
-            }
+            self.decoders[*stream]
+                .push_line(line, |decoded| batch.add(decoded, kernel, &self.mapping));
         }
         batch
     }
 
     /// Reports a record that a program left incomplete although it exited normally.
-    pub(crate) fn finish(&mut self) -> Batch {
+    pub(crate) fn finish(&mut self, kernel: &Kernel) -> Batch {
         let mut batch = Batch::default();
         for decoder in &mut self.decoders {
-            decoder.finish(|decoded| batch.add(decoded));
+            decoder.finish(|decoded| batch.add(decoded, kernel, &self.mapping));
         }
         batch
     }
 }
 
 impl Batch {
-    fn add(&mut self, decoded: Decoded<'_>) {
+    fn add(&mut self, decoded: Decoded<'_>, kernel: &Kernel, mapping: &Mapping) {
         match decoded {
-            Decoded::Record(record) => match event_of(record) {
+            Decoded::Record(record) => match event_of(record, kernel, mapping) {
                 Ok(event) => self.events.extend(event),
                 Err(problem) => self.refuse(problem),
             },
+            Decoded::Unread(_, Problem::Unreadable(reason)) => {
+                self.refuse(format!("cannot read a line of output: {reason}"));
+            }
             // Zeros mean lost data in a file, but not in a pipe.
             Decoded::Unread(_, problem) if !matches!(problem, Problem::Zeros(_)) => {
                 self.refuse(format!("cannot read a line of output: {problem}"));
@@ -103,11 +103,17 @@ impl Batch {
     }
 }
 
-fn event_of(record: &Record<'_>) -> Result<Option<Event>, String> {
+fn event_of(
+    record: &Record<'_>,
+    kernel: &Kernel,
+    mapping: &Mapping,
+) -> Result<Option<Event>, String> {
     if let Some(name) = record.custom_event() {
         let mut fields = record.to_json();
         fields.remove("event");
-        return Ok(Some((Evidence::named(name, fields), None)));
+        // Some loggers put the whole message under `event`, and plans name events in their triggers.
+        let name = if mapping.ignores(name) { name.into() } else { kernel.mask(name) };
+        return Ok(Some((Evidence::named(&name, fields), None)));
     }
     let Some(fields) = record.fields() else { return Ok(None) };
     let Read { event, lacks } = read_event(&fields).map_err(|error| {
@@ -116,13 +122,4 @@ fn event_of(record: &Record<'_>) -> Result<Option<Event>, String> {
     let unsaid = (!lacks.is_empty())
         .then(|| Arc::new(Unsaid { fields: lacks, source: "the program's output".into() }));
     Ok(Some((Evidence::Known(event), unsaid)))
-}
-
-/// Detects an event that the decoder takes for prose, such as one with Python's `NaN`.
-fn malformed_event(line: &[u8]) -> Option<serde_json::Error> {
-    const KEY: &[u8] = b"\"event\"";
-    let is_event = line.starts_with(b"{\"") && line.windows(KEY.len()).any(|bytes| bytes == KEY);
-    let error = is_event.then(|| serde_json::from_slice::<serde_json::Value>(line).err())??;
-    // The object may continue on the next line.
-    (!error.is_eof()).then_some(error)
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover::events::text::one_line;
+use holdover::proptest::strategy::{BoxedStrategy, Strategy as _};
 use holdover::situation::Situation;
 use holdover::world::World;
 use holdover_mcp_agents::{Call, EffectSource, Listing, Options, Transport, Workload};
@@ -12,6 +13,7 @@ use super::error::Invalid;
 use super::hosts::Group;
 use super::names::HostNames;
 use super::schema::{Host, Limits, Mcp, SystemFile};
+use super::secrets::{Variables, change_strings};
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -22,6 +24,7 @@ const STDIO_PORT: u16 = 1023;
 pub(super) struct Agents {
     pub(super) hosts: Vec<String>,
     pub(super) workload: Arc<Workload>,
+    variables: Variables,
 }
 
 impl Agents {
@@ -29,6 +32,7 @@ impl Agents {
     pub(super) fn new(
         file: &SystemFile,
         names: &HostNames,
+        variables: &Variables,
         groups: &mut [Group],
     ) -> Result<Option<Self>, Invalid> {
         let mut tables = file
@@ -49,10 +53,14 @@ impl Agents {
         options.after.extend(
             names.expand("after", &host.after).map_err(locate)?.into_iter().map(str::to_owned),
         );
+        for value in options.arguments.values_mut() {
+            change_strings(value, &|text| variables.reveal(text));
+        }
 
         let (hosts, groups) = (names.replicas(name).to_vec(), groups.to_vec());
-        let absent = hosts.clone();
+        let (absent, secrets) = (hosts.clone(), variables.clone());
         let install = move |world: &mut World| {
+            secrets.add_to(world);
             for group in &groups[..] {
                 group.add_to(world);
             }
@@ -73,12 +81,35 @@ impl Agents {
         let workload = listing.and_then(|listing| Workload::new(options, listing, install));
         Ok(Some(Self {
             hosts,
-            workload: workload.map_err(|problem| locate(Invalid::at("mcp", problem)))?,
+            workload: workload
+                .map_err(|problem| locate(Invalid::at("mcp", variables.mask(&problem))))?,
+            variables: variables.clone(),
         }))
+    }
+
+    /// Generates calls for a plan. A fixed argument or a tool's schema may contain a secret.
+    pub(super) fn calls(&self) -> BoxedStrategy<Vec<Vec<Call>>> {
+        let (calls, variables) = (self.workload.calls(self.hosts.len()), self.variables.clone());
+        calls
+            .prop_map(move |calls| change_arguments(calls, &|text| variables.conceal(text)))
+            .boxed()
+    }
+
+    pub(super) fn simplest(&self) -> Vec<Vec<Call>> {
+        change_arguments(self.workload.simplest(), &|text| self.variables.conceal(text))
+    }
+
+    pub(super) fn admit(&self, calls: &[Vec<Call>]) -> Result<(), String> {
+        self.workload.admit(&self.revealed(calls)).map_err(|problem| self.variables.mask(&problem))
+    }
+
+    fn revealed(&self, calls: &[Vec<Call>]) -> Vec<Vec<Call>> {
+        change_arguments(calls.into(), &|text| self.variables.reveal(text))
     }
 
     /// Adds idle agents too, because other hosts may wait for them.
     pub(super) fn add_to(&self, world: &mut World, calls: &[Vec<Call>]) {
+        let calls = self.revealed(calls);
         for (index, host) in self.hosts.iter().enumerate() {
             self.workload.add_agent(
                 world,
@@ -102,11 +133,19 @@ impl Agents {
 
     pub(super) fn warnings(&self) -> Vec<String> {
         let refusals = self.workload.refusals().map(|(tool, why)| {
+            let why = self.variables.mask(why);
             one_line(&format!("warning: {tool} refused a call without faults: {why:.300}. Fix its arguments (--argument) or select other tools (--tool)."))
         });
         let unchecked = "warning: done-once is not checked, so duplicate effects go unnoticed. Name a tool that lists the effects (--effects, or `effects` in a system file).";
         refusals.chain((!self.workload.has_effect_source()).then(|| unchecked.into())).collect()
     }
+}
+
+fn change_arguments(mut calls: Vec<Vec<Call>>, change: &impl Fn(&str) -> String) -> Vec<Vec<Call>> {
+    for value in calls.iter_mut().flatten().flat_map(|call| call.arguments.0.values_mut()) {
+        change_strings(value, change);
+    }
+    calls
 }
 
 fn reject_program_keys(host: &Host) -> Result<(), Invalid> {
@@ -117,6 +156,7 @@ fn reject_program_keys(host: &Host) -> Result<(), Invalid> {
         ("init", host.init.is_some()),
         ("settings", !host.settings.is_empty()),
         ("env", !host.env.is_empty()),
+        ("secrets", !host.secrets.is_empty()),
         ("ready", host.ready.is_some()),
         ("restart", host.restart.is_some()),
         ("limits", host.limits != Limits::default()),

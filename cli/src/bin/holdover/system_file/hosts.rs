@@ -9,12 +9,14 @@ use holdover_cli::near;
 use super::error::Invalid;
 use super::names::HostNames;
 use super::schema::{self, Command, Host, Ready, Restart, Service};
+use super::secrets::Variables;
 
 /// The settings that all programs of a file share.
 pub(super) struct Context<'a> {
     pub(super) directory: &'a Path,
     pub(super) mapping: &'a Mapping,
     pub(super) names: &'a HostNames,
+    pub(super) variables: &'a Variables,
 }
 
 /// The replicas of one host or client.
@@ -97,10 +99,11 @@ impl Context<'_> {
 
     fn command(&self, command: &Command, upgrade: Option<&Command>) -> Result<Program, Invalid> {
         let (executable, arguments) = split("command", command)?;
-        let mut program = Program::new(executable).args(arguments);
+        let reveal = |word: &String| self.variables.reveal(word);
+        let mut program = Program::new(executable).args(arguments.iter().map(reveal));
         if let Some(upgrade) = upgrade {
             let (executable, arguments) = split("upgrade", upgrade)?;
-            program = program.upgrade(executable, arguments);
+            program = program.upgrade(executable, arguments.iter().map(reveal));
         }
         Ok(program.current_dir(self.directory).mapping(self.mapping.clone()))
     }
@@ -138,6 +141,11 @@ impl Context<'_> {
                 let message = "a variable needs a name without `=`, and must not contain NUL";
                 return Err(Invalid::at(name, message).within("env"));
             }
+            program = program.env(name, value);
+        }
+        for name in host.secrets.iter() {
+            let value =
+                self.variables.value(name).map_err(|error| Invalid::at("secrets", error))?;
             program = program.env(name, value);
         }
         program =

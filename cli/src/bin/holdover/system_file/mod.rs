@@ -11,6 +11,7 @@ mod invariants;
 mod names;
 mod rules;
 mod schema;
+mod secrets;
 mod selector;
 mod system;
 
@@ -25,6 +26,7 @@ use holdover::world::{Sight, SightKind};
 use holdover_cli::{Problem, Verdict, note};
 
 use baseline::Baseline;
+pub(crate) use secrets::conceal;
 use system::ProgramSystem;
 
 #[allow(clippy::unnecessary_wraps, reason = "it fails on other platforms")]
@@ -32,27 +34,28 @@ pub(crate) fn json_schema() -> Result<String, Problem> {
     Ok(schema::json_schema())
 }
 
-pub(crate) fn load(path: &Path) -> Result<AnySystem, Problem> {
-    Ok(ProgramSystem::load(path)?.into())
+pub(crate) fn load(path: &Path, given: &[(String, String)]) -> Result<AnySystem, Problem> {
+    Ok(ProgramSystem::load(path, given)?.into())
 }
 
 /// Loads the text of a system file that `holdover mcp` has generated.
-pub(crate) fn load_inline(text: &str) -> Result<AnySystem, Problem> {
-    Ok(ProgramSystem::inline(text)?.into())
+pub(crate) fn load_inline(text: &str, given: &[(String, String)]) -> Result<AnySystem, Problem> {
+    Ok(ProgramSystem::inline(text, given)?.into())
 }
 
 pub(crate) fn sweep_inline(
     text: &str,
+    given: &[(String, String)],
     arguments: holdover_cli::sweep::Arguments,
 ) -> Result<Verdict, Problem> {
-    sweep_system(ProgramSystem::inline(text)?, arguments)
+    sweep_system(ProgramSystem::inline(text, given)?, arguments)
 }
 
 pub(crate) fn sweep(
     path: &Path,
     arguments: holdover_cli::sweep::Arguments,
 ) -> Result<Verdict, Problem> {
-    sweep_system(ProgramSystem::load(path)?, arguments)
+    sweep_system(ProgramSystem::load(path, &[])?, arguments)
 }
 
 fn sweep_system(
@@ -81,7 +84,7 @@ pub(crate) fn accept(
     path: &Path,
     arguments: holdover_cli::accept::Arguments,
 ) -> Result<Verdict, Problem> {
-    let system = ProgramSystem::load(path)?;
+    let system = ProgramSystem::load(path, &[])?;
     let baseline = Baseline::run(system.clone().into(), HANG_AFTER)?;
     if let Some(failure) = baseline.failure() {
         note(&failure);

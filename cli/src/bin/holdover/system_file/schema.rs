@@ -62,6 +62,9 @@ pub(super) struct Host {
     /// Environment variables.
     #[serde(default)]
     pub(super) env: BTreeMap<String, Scalar>,
+    /// Variables whose values come from holdover's environment and are masked in reports.
+    #[serde(default)]
+    pub(super) secrets: Names,
     /// Hosts that must be ready, and clients that must have finished, before the first start.
     #[serde(default)]
     pub(super) after: Names,

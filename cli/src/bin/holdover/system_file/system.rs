@@ -21,6 +21,7 @@ use super::invariants::AuditedInvariants;
 use super::names::HostNames;
 use super::rules::CommandRule;
 use super::schema::SystemFile;
+use super::secrets::Variables;
 use super::{faults, rules};
 
 /// Outlasts a 60-second lease and the retry after it.
@@ -29,9 +30,10 @@ const SETTLE_TIMEOUT: Duration = Duration::from_secs(300);
 #[derive(Clone)]
 pub(super) struct ProgramSystem {
     name: String,
-    /// The text of the file.
+    /// The text of the file and the values of its secrets, which identify a sweep.
     pub(super) source: Arc<str>,
     work: Work,
+    variables: Variables,
     groups: Arc<[Group]>,
     pub(super) agents: Option<Agents>,
     environment: Environment,
@@ -59,17 +61,17 @@ pub(super) struct Work {
 
 impl ProgramSystem {
     /// Reads and validates a system file, and prepares its services.
-    pub(super) fn load(path: &Path) -> Result<Self, String> {
+    pub(super) fn load(path: &Path, given: &[(String, String)]) -> Result<Self, String> {
         let text = crate::text_file::read(path)?;
         let file =
             toml::from_str(&text).map_err(|error| error::describe_syntax(path, &text, &error))?;
-        Self::new(path, &text, &file).map_err(|error| error.describe(path, &text))
+        Self::new(path, &text, &file, given).map_err(|error| error.describe(path, &text))
     }
 
     /// Loads a generated file, whose programs start in the current directory.
-    pub(super) fn inline(text: &str) -> Result<Self, String> {
+    pub(super) fn inline(text: &str, given: &[(String, String)]) -> Result<Self, String> {
         let file = toml::from_str(text).map_err(|error| error.message().to_owned())?;
-        let system = Self::new(Path::new(""), text, &file).map_err(|error| error.message)?;
+        let system = Self::new(Path::new(""), text, &file, given).map_err(|error| error.message)?;
         Ok(Self { work: Work { system: Some(text.into()), ..Work::default() }, ..system })
     }
 
@@ -79,7 +81,12 @@ impl ProgramSystem {
         self.agents.iter().flat_map(|agents| agents.situations(rules > 0)).collect()
     }
 
-    fn new(path: &Path, source: &str, file: &SystemFile) -> Result<Self, Invalid> {
+    fn new(
+        path: &Path,
+        source: &str,
+        file: &SystemFile,
+        given: &[(String, String)],
+    ) -> Result<Self, Invalid> {
         if file.name.trim().is_empty() {
             return Err(Invalid::at("name", "`name` must not be empty"));
         }
@@ -97,7 +104,9 @@ impl ProgramSystem {
         }
         let directory =
             path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."));
-        let context = Context { directory, mapping: &mapping, names: &names };
+        let variables = Variables::given(given).resolve(file)?;
+        let context =
+            Context { directory, mapping: &mapping, names: &names, variables: &variables };
         let command_rules =
             rules::commands(&file.rules, &context).map_err(|error| error.within("rules"))?;
         let groups = file.host_tables().filter(|(.., host)| host.mcp.is_none()).map(
@@ -107,16 +116,17 @@ impl ProgramSystem {
             },
         );
         let mut groups = groups.collect::<Result<Vec<_>, _>>()?;
-        let agents = Agents::new(file, &names, &mut groups)?;
+        let agents = Agents::new(file, &names, &variables, &mut groups)?;
         // A relative path also works in another checkout.
         let relative = std::env::current_dir().ok().and_then(|here| path.strip_prefix(here).ok());
         Ok(Self {
             name: file.name.clone(),
-            source: source.into(),
+            source: (source.to_owned() + &variables.identity()).into(),
             work: Work {
                 system_file: Some(relative.unwrap_or(path).to_string_lossy().into_owned().into()),
                 ..Work::default()
             },
+            variables,
             groups: groups.into(),
             agents,
             environment,
@@ -138,15 +148,12 @@ impl System for ProgramSystem {
 
     fn work(&self) -> impl Strategy<Value = Work> {
         let work = self.work.clone();
-        let calls = self.agents.as_ref().map_or_else(
-            || Just(Vec::new()).boxed(),
-            |agents| agents.workload.calls(agents.hosts.len()),
-        );
+        let calls = self.agents.as_ref().map_or_else(|| Just(Vec::new()).boxed(), Agents::calls);
         calls.prop_map(move |calls| Work { calls, ..work.clone() })
     }
 
     fn simplest(&self) -> Work {
-        let calls = self.agents.iter().flat_map(|agents| agents.workload.simplest()).collect();
+        let calls = self.agents.iter().flat_map(Agents::simplest).collect();
         Work { calls, ..self.work.clone() }
     }
 
@@ -155,10 +162,11 @@ impl System for ProgramSystem {
         if work.calls.iter().take(agents.hosts.len()).all(Vec::is_empty) {
             return Err("the agents make no calls".into());
         }
-        agents.workload.admit(&work.calls)
+        agents.admit(&work.calls)
     }
 
     fn build(&self, world: &mut World, work: &Work) {
+        self.variables.add_to(world);
         self.groups.iter().for_each(|group| group.add_to(world));
         if let Some(agents) = &self.agents {
             agents.add_to(world, &work.calls);
@@ -192,6 +200,13 @@ impl System for ProgramSystem {
 
     fn has_settle_timeout(&self) -> bool {
         true
+    }
+
+    /// The text in a released plan contains the values of `--env`, which reports would repeat.
+    fn renew(&self, work: &mut Work) {
+        if work.system.is_some() {
+            *work = Work { calls: std::mem::take(&mut work.calls), ..self.work.clone() };
+        }
     }
 
     fn fixed(&self) -> &[&str] {

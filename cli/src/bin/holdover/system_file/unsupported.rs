@@ -11,15 +11,21 @@ pub(crate) fn json_schema() -> Result<String, Problem> {
     Err(UNSUPPORTED.into())
 }
 
-pub(crate) fn load(_: &Path) -> Result<AnySystem, Problem> {
+pub(crate) fn conceal(_: &mut serde_json::Value, _: &[(String, String)]) {}
+
+pub(crate) fn load(_: &Path, _: &[(String, String)]) -> Result<AnySystem, Problem> {
     Err(UNSUPPORTED.into())
 }
 
-pub(crate) fn load_inline(_: &str) -> Result<AnySystem, Problem> {
+pub(crate) fn load_inline(_: &str, _: &[(String, String)]) -> Result<AnySystem, Problem> {
     Err(UNSUPPORTED.into())
 }
 
-pub(crate) fn sweep_inline(_: &str, _: holdover_cli::sweep::Arguments) -> Result<Verdict, Problem> {
+pub(crate) fn sweep_inline(
+    _: &str,
+    _: &[(String, String)],
+    _: holdover_cli::sweep::Arguments,
+) -> Result<Verdict, Problem> {
     Err(UNSUPPORTED.into())
 }
 

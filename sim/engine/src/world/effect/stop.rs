@@ -7,6 +7,7 @@ use crate::fault::{FOR_EVER_US, Fault};
 use crate::kernel::packet::{Packet, Payload, Signal};
 use crate::world::host::{GracePeriod, Workload};
 use crate::world::nanoseconds;
+use crate::world::restart::FailedExit;
 
 /// Threads that wait for `SIGTERM` sleep on this address, which no real futex can have.
 pub(in crate::world) const SIGTERM_ADDRESS: usize = 1;
@@ -195,9 +196,16 @@ impl Core {
         }
         self.kill(host);
         let policy = policy.unwrap_or_default();
+        let is_server = self.hosts[host].client.is_none();
+        let lifecycle = &mut self.hosts[host].lifecycle;
+        let ran_for = Duration::from_nanos(self.now_ns - lifecycle.started_ns);
+        if is_server && status != 0 && policy.restarts(status) {
+            let (at, error) = (Duration::from_nanos(self.now_ns), lifecycle.main_error.take());
+            lifecycle.failed_exits.push(FailedExit { at, ran_for, status, error });
+        } else {
+            lifecycle.failed_exits.clear();
+        }
         if policy.restarts(status) {
-            let lifecycle = &mut self.hosts[host].lifecycle;
-            let ran_for = Duration::from_nanos(self.now_ns - lifecycle.started_ns);
             lifecycle.restart_delay = policy.next_delay(lifecycle.restart_delay, ran_for);
             let at_ns = self.now_ns.saturating_add(nanoseconds(lifecycle.restart_delay));
             lifecycle.restart_ns = Some(at_ns);

@@ -1,6 +1,7 @@
 //! A guest's handle on its simulated machine.
 
 use std::any::Any;
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::net::IpAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -134,6 +135,11 @@ impl Kernel {
     pub fn note_timeout(&self, for_ns: u64) {
         let core = &mut *self.core.borrow_mut();
         see!(core, self.host, Waits, for_ns: for_ns);
+    }
+
+    /// Replaces the world's [secrets](crate::world::World::secret) in text that is only displayed.
+    pub fn mask<'a>(&self, text: &'a str) -> Cow<'a, str> {
+        self.core.borrow().secrets.mask(text)
     }
 
     /// Passes a value to watchers.

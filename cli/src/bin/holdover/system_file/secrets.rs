@@ -1,0 +1,133 @@
+//! Variables whose values stay out of system files, saved plans and reports.
+
+use std::collections::BTreeMap;
+use std::env::{self, VarError};
+
+use holdover::evidence::Secrets;
+use holdover::world::World;
+use serde_json::Value;
+
+use super::error::Invalid;
+use super::schema::SystemFile;
+
+/// A shorter value in a file's `env` is more likely a name than a credential.
+const FILE_CHARS_MIN: usize = 8;
+
+/// The values of a file's `secrets`, and the credentials in its `env` tables.
+#[derive(Clone, Default)]
+pub(super) struct Variables {
+    secrets: BTreeMap<String, String>,
+    credentials: Vec<(String, String)>,
+}
+
+impl Variables {
+    /// Values from the command line, which take precedence over the environment.
+    pub(super) fn given(values: &[(String, String)]) -> Self {
+        Self { secrets: values.iter().cloned().collect(), credentials: Vec::new() }
+    }
+
+    /// Finds the value of each secret that a file names.
+    pub(super) fn resolve(&self, file: &SystemFile) -> Result<Self, Invalid> {
+        let mut resolved = Self::default();
+        for (section, host_name, host) in file.host_tables() {
+            for name in host.secrets.iter() {
+                let locate =
+                    |message| Invalid::at("secrets", message).within(host_name).within(section);
+                if host.env.contains_key(name) {
+                    return Err(locate(format!("{name} is in both `env` and `secrets`; keep one")));
+                }
+                resolved.secrets.insert(name.clone(), self.value(name).map_err(locate)?);
+            }
+        }
+        let of_hosts = file.host_tables().flat_map(|(.., host)| &host.env);
+        for (name, value) in of_hosts.chain(file.rules.iter().flat_map(|rule| &rule.env)) {
+            let value = value.to_string();
+            let whole = Secrets::is_credential(name).then_some(value.as_str());
+            let credential = whole.or_else(|| Secrets::password_in(&value));
+            let credential = credential.filter(|text| text.chars().count() >= FILE_CHARS_MIN);
+            resolved.credentials.extend(credential.map(|text| (name.clone(), text.into())));
+        }
+        Ok(resolved)
+    }
+
+    /// Returns a variable's value, from the command line or else from the environment.
+    pub(super) fn value(&self, name: &str) -> Result<String, String> {
+        if name.is_empty() || name.contains(['=', '\0']) {
+            return Err("expected the name of a variable, without `=` or a value".into());
+        }
+        self.secrets.get(name).cloned().map_or_else(|| env::var(name), Ok).map_err(|error| match error {
+            VarError::NotPresent => format!(
+                "the variable {name} is not set; export it, or pass --env {name}=VALUE to `mcp` or `replay`"
+            ),
+            VarError::NotUnicode(_) => format!("the value of the variable {name} is not UTF-8"),
+        })
+    }
+
+    fn all(&self) -> impl Iterator<Item = (&String, &String)> {
+        self.secrets.iter().chain(self.credentials.iter().map(|(name, value)| (name, value)))
+    }
+
+    pub(super) fn add_to(&self, world: &mut World) {
+        self.all().for_each(|(name, value)| world.secret(name, value));
+    }
+
+    /// Masks a message that was made outside a run.
+    pub(super) fn mask(&self, text: &str) -> String {
+        let mut secrets = Secrets::default();
+        self.all().for_each(|(name, value)| secrets.add(name, value));
+        secrets.mask(text).into_owned()
+    }
+
+    /// The text that distinguishes two sweeps of one file. Only a hash of it is stored.
+    pub(super) fn identity(&self) -> String {
+        self.secrets.iter().flat_map(|(name, value)| ["\0", name, "=", value]).collect()
+    }
+
+    /// Replaces each secret with its marker, in text that is stored and read again.
+    pub(super) fn conceal(&self, text: &str) -> String {
+        let secrets = self.secrets.iter().filter(|(name, value)| Secrets::can_mask(name, value));
+        substitute(text, secrets.map(|(name, value)| (value.clone(), Secrets::marker(name))))
+    }
+
+    /// Reverses [`conceal`](Self::conceal).
+    pub(super) fn reveal(&self, text: &str) -> String {
+        substitute(
+            text,
+            self.secrets.iter().map(|(name, value)| (Secrets::marker(name), value.clone())),
+        )
+    }
+}
+
+/// Replaces the longest match at each position, and never searches a replacement.
+fn substitute(mut text: &str, replacements: impl Iterator<Item = (String, String)>) -> String {
+    let (replacements, mut result) = (Vec::from_iter(replacements), String::new());
+    loop {
+        let matches =
+            replacements.iter().filter_map(|(old, new)| Some((text.find(old)?, old, new)));
+        let Some((start, old, new)) =
+            matches.min_by_key(|(start, old, _)| (*start, usize::MAX - old.len()))
+        else {
+            return result + text;
+        };
+        result.extend([&text[..start], new]);
+        text = &text[start + old.len()..];
+    }
+}
+
+/// Applies `change` to every string in a JSON value.
+pub(super) fn change_strings(value: &mut Value, change: &impl Fn(&str) -> String) {
+    match value {
+        Value::String(text) => *text = change(text),
+        Value::Array(items) => items.iter_mut().for_each(|item| change_strings(item, change)),
+        Value::Object(fields) => {
+            fields.values_mut().for_each(|field| change_strings(field, change))
+        }
+        _ => {}
+    }
+}
+
+/// Replaces the values of `--env` with markers in part of a generated system file.
+pub(crate) fn conceal(value: &mut Value, given: &[(String, String)]) {
+    let variables = Variables::given(given);
+    change_strings(value, &|text| variables.conceal(text));
+}

@@ -1,0 +1,62 @@
+//! A world's secrets, and the masking of its recorded moments.
+
+use super::{Moment, What, World, context};
+use crate::evidence::Secrets;
+
+impl World {
+    /// Masks the value of an environment variable in everything that is reported or saved.
+    ///
+    /// Findings, events and programs' output show `<env:NAME>` instead, and packets show asterisks.
+    /// Rules and hosts see the real value, except in the name of an event that a program prints and
+    /// its log mapping does not list. A value below six characters is not masked, unless it has at
+    /// least three and `name` suggests a credential. Call this while building the system.
+    ///
+    /// ```
+    /// let shop = holdover::system("shop", |world| {
+    ///     world.secret("API_KEY", "not-a-real-key");
+    ///     world.client("buyer", || async { Err("not-a-real-key has expired") });
+    /// });
+    /// let finding = shop.sweep().first_failure().unwrap().finding;
+    /// assert!(finding.explanation().ends_with("<env:API_KEY> has expired"));
+    /// ```
+    pub fn secret(&mut self, name: &str, value: &str) {
+        self.core.borrow_mut().secrets.add(name, value);
+    }
+
+    /// Returns the secrets, for masking what watchers and taps have seen.
+    #[doc(hidden)]
+    pub fn secrets(&self) -> Secrets {
+        self.core.borrow().secrets.clone()
+    }
+
+    /// Like [`record_trace`](Self::record_trace), for a caller that identifies payloads by their
+    /// addresses and masks them itself.
+    #[doc(hidden)]
+    pub fn record_unmasked_trace(&mut self) {
+        self.record_trace();
+        self.masks_trace = false;
+    }
+
+    pub(super) fn mask_trace(&self, moments: &mut [Moment]) {
+        let secrets = &self.core.borrow().secrets;
+        if secrets.is_empty() || !self.masks_trace {
+            return;
+        }
+        for moment in &mut *moments {
+            if let What::Event(event) = &mut moment.what {
+                event.mask(secrets);
+            }
+        }
+        secrets.mask_streams(moments.iter_mut().filter_map(|Moment { host, what, .. }| {
+            let What::Packet { to, payload, .. } = what else { return None };
+            Some(((&*host, &*to), payload))
+        }));
+    }
+}
+
+/// Masks the calling host's text before it is shortened, which could cut a secret in two.
+#[doc(hidden)]
+pub fn masked(text: &str) -> String {
+    context::with_current(|core, _| core.secrets.mask(text).into_owned())
+        .unwrap_or_else(|| text.into())
+}
