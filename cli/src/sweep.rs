@@ -162,8 +162,11 @@ impl Arguments {
         execute(&arguments, &sweep, store, &Regressions::default(), draft)
     }
 
-    fn open_store(&self) -> Result<Option<Store>, String> {
-        self.store.as_deref().map(Store::open).transpose()
+    fn open_store(&self) -> Result<Option<Store>, Problem> {
+        let Some(location) = &self.store else { return Ok(None) };
+        let store = Store::open(location)?;
+        store.interrupt().follow(&interrupt::flag()?);
+        Ok(Some(store))
     }
 
     fn shard(&self) -> Option<Shard> {

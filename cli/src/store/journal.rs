@@ -77,9 +77,6 @@ impl Journal {
     }
 
     pub(crate) fn checkpoint(&mut self, sweep: &Sweep, status: &Status<'_>) {
-        if let Some(flag) = &sweep.stop {
-            self.interrupt.follow(flag);
-        }
         let checkpoint = status.checkpoint();
         checkpoint.failing_plans(sweep).iter().for_each(|plan| self.store_plan(plan));
         let file = unfinished(&self.identity, self.shard, checkpoint);

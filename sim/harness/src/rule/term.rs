@@ -4,6 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::evidence::Secrets;
+
 /// The most characters of a value that are compared and reported.
 const CHARS_MAX: usize = 80;
 
@@ -16,11 +18,11 @@ const REPLACED_CHARS_MIN: usize = 8;
 #[derive(Clone, Debug)]
 #[doc(hidden)]
 pub struct Term {
-    pub(crate) rule: String,
+    rule: String,
     field: String,
     expected: String,
     may_be_absent: bool,
-    pub(crate) closest: Closest,
+    closest: Closest,
 }
 
 /// The closest value to a term that occurred, as `field=value`. The least is the closest.
@@ -50,8 +52,8 @@ impl Term {
         if self.closest == Closest::Same || value == self.expected {
             return self.occur();
         }
-        let value = format!("{value:.CHARS_MAX$}");
         let text = format!("{}={value}", self.field);
+        let value = format!("{value:.CHARS_MAX$}");
         let found = if !self.may_be_absent && is_misspelling(&self.expected, &value) {
             Closest::Misspelling(text)
         } else {
@@ -60,8 +62,13 @@ impl Term {
         self.closest = found.min(self.closest.clone());
     }
 
-    pub(crate) fn text(&self) -> String {
-        format!("{}={}", self.field, self.expected)
+    /// Returns the rule, the term as `field=value`, and the closest value, in the form for reports.
+    pub(crate) fn into_masked(mut self, secrets: &Secrets) -> (String, String, Closest) {
+        let shown = |text: &str| format!("{:.CHARS_MAX$}", secrets.mask(text));
+        if let Closest::Misspelling(text) | Closest::Other { text, .. } = &mut self.closest {
+            *text = shown(text);
+        }
+        (self.rule, shown(&format!("{}={}", self.field, self.expected)), self.closest)
     }
 }
 

@@ -32,8 +32,8 @@ impl Activity {
             terms: BTreeMap::new(),
         };
         for term in rules.terms(&world.records()) {
-            let text = term.text();
-            activity.add_term(term.rule, text, term.closest);
+            let (rule, term, closest) = term.into_masked(&world.secrets());
+            activity.add_term(rule, term, closest);
         }
         activity
     }

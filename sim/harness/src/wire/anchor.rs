@@ -11,6 +11,7 @@ use bytes::Bytes;
 
 use super::decoder::Decoder;
 use super::{Label, PacketId, Request, Site};
+use crate::evidence::Secrets;
 use crate::fault::{PlannedFault, Trigger};
 use crate::world::{SentPacket, UnknownHost, World};
 
@@ -85,10 +86,13 @@ pub(crate) fn schedule(world: &mut World, planned: &PlannedFault) -> Result<usiz
 pub(crate) struct Anchors(BTreeMap<PacketId, Site>);
 
 impl Anchors {
-    pub(super) fn of(packets: &[SentPacket]) -> Self {
+    /// A site is left out if its label contains a secret, because plans are committed.
+    pub(super) fn of(packets: &[SentPacket], secrets: &Secrets) -> Self {
         let mut tracker = Tracker::default();
         let site = |(nth, packet): (u64, &SentPacket)| {
-            Some(((packet.from.clone(), packet.to.clone(), nth), tracker.site(packet)?))
+            let site =
+                tracker.site(packet).filter(|site| !may_show_secret(&site.request, secrets))?;
+            Some(((packet.from.clone(), packet.to.clone(), nth), site))
         };
         Self(super::numbered(packets).filter_map(site).collect())
     }
@@ -119,4 +123,9 @@ impl Anchors {
         let anchored = site.trigger(occurrence);
         (Site::of(&anchored) == Some((site, occurrence))).then_some(anchored)
     }
+}
+
+/// A label that was shortened may end in the start of a secret.
+fn may_show_secret(label: &str, secrets: &Secrets) -> bool {
+    !secrets.is_empty() && (label.ends_with("...") || secrets.mask(label) != label)
 }

@@ -145,7 +145,7 @@ fn anchors(parts: &[&[u8]]) -> Vec<String> {
         SentPacket { at_ns: 0, from: from.into(), to: to.into(), connection, is_from_client, data }
     };
     let packets: Vec<_> = parts.iter().map(packet).collect();
-    let anchors = Anchors::of(&packets);
+    let anchors = Anchors::of(&packets, &Secrets::default());
     let anchor = |(nth, packet): (u64, &SentPacket)| {
         let (from, to) = (packet.from.to_string(), packet.to.to_string());
         match anchors.anchor(&Trigger::BeforePacket { from, to, nth }) {
