@@ -221,6 +221,7 @@ mod tests {
         result: Option<&str>,
     ) -> Result<(), String> {
         let stop = Arc::new(AtomicBool::new(is_stopped));
+        remote.interrupt().follow(&stop);
         let sweep = Sweep::new(Design::default()).runs(1).stopped_by(stop);
         let execution = Execution::new(&sweep, Some(Shard::WHOLE));
         let mut journal = Journal {

@@ -75,7 +75,9 @@ impl Sweep {
     /// * `HOLDOVER_VERBOSE=1` prints the search parameters.
     ///
     /// ```
-    /// let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
+    /// let shop = holdover::system("shop", |world| {
+    ///     world.client("buyer", || async { holdover::emit("order") });
+    /// });
     /// shop.sweep().runs(10).assert_holds();
     /// ```
     ///

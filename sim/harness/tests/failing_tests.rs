@@ -31,7 +31,8 @@ mod fixture {
     #[test]
     #[ignore = "fixture"]
     fn fails_in_its_second_sweep() {
-        let bank = system("bank", |world| world.client("teller", || async {}));
+        let bank =
+            system("bank", |world| world.client("teller", || async { holdover::emit("open") }));
         bank.sweep().runs(3).assert_holds();
         closed().corpus("anna's $plans").assert_holds();
     }

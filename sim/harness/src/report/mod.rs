@@ -3,7 +3,9 @@
 //! ```
 //! use holdover::report::{json, terminal};
 //!
-//! # let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
+//! # let shop = holdover::system("shop", |world| {
+//! #     world.client("buyer", || async { holdover::emit("order") });
+//! # });
 //! let outcome = shop.sweep().runs(5).run();
 //! assert!(terminal::summary(&outcome).contains("HOLDS shop"));
 //! assert!(json::sweep(&outcome, &[], &[]).failures.is_empty());

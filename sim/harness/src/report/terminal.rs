@@ -305,7 +305,10 @@ mod tests {
     fn every_verdict_has_its_caveats() {
         for result in [Ok(()), Err("sold out")] {
             let shop = crate::system("shop", move |world| {
-                world.client("buyer", move || async move { result });
+                world.client("buyer", move || async move {
+                    holdover_engine::emit("order");
+                    result
+                });
             });
             let outcome = shop.sweep().runs(1).run();
             assert_eq!(outcome.holds(), result.is_ok());

@@ -91,7 +91,7 @@ impl Matrix {
     }
 
     /// Moves the first cell with a fault to the front, so that even the shortest sweep injects one.
-    fn start_with_fault(&mut self) {
+    pub(super) fn start_with_fault(&mut self) {
         let first = self.singles.iter().position(|single| matches!(single, Single::Fault { .. }));
         if let Some(first) = first {
             self.singles[..=first].rotate_right(1);

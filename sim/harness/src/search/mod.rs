@@ -285,11 +285,15 @@ impl Search {
         hang_after: Duration,
     ) -> (Self, Option<HungPlan>) {
         let (targets, environment) = (guide.targets(), guide.environment());
-        let (matrix, hung) = if mix.matrix > 0 {
+        let (mut matrix, hung) = if mix.matrix > 0 {
             guide.matrix_within(hang_after)
         } else {
             (Matrix::default(), None)
         };
+        // A system that fails without any fault should be reported that way.
+        if guide.survey().is_none_or(|survey| survey.baseline.has_passed) {
+            matrix.start_with_fault();
+        }
         let releases = guide.survey().map_or(&[][..], |survey| &survey.releases);
         let search = Self {
             swarm: Swarm { system: system.clone(), targets, environment },

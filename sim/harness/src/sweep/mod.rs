@@ -7,8 +7,9 @@
 //!
 //! let walk = holdover::system("walk", |world| {
 //!     world.client("walker", || async {
-//!         for _ in 0..10 {
+//!         for step in 0..10 {
 //!             holdover::point("before-step").await;
+//!             holdover::emit(step);
 //!         }
 //!     });
 //! });
@@ -87,7 +88,9 @@ const PROGRAM_RUNS: u64 = 300;
 /// the [`Outcome`] instead.
 ///
 /// ```
-/// let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
+/// let shop = holdover::system("shop", |world| {
+///     world.client("buyer", || async { holdover::emit("order") });
+/// });
 /// let sweep = shop.sweep().runs(5).check_determinism();
 /// let outcome = sweep.run();
 /// assert!(outcome.holds());

@@ -86,9 +86,6 @@ impl Observed {
                 .collect(),
             stages,
         );
-        if census.has_passed {
-            matrix.start_with_fault();
-        }
         if make.programs().is_some() {
             matrix.singles_per_pair = PROGRAM_SINGLES_PER_PAIR;
         }
