@@ -8,7 +8,8 @@ use holdover_engine::world::machine;
 use holdover_engine::world::syscall::threads::{self, Awaits, Waited};
 use holdover_engine::world::syscall::{self, Answer};
 use libc::{
-    EDEADLK, EINPROGRESS, POLLIN, POLLOUT, SO_RCVTIMEO, SO_SNDTIMEO, SOL_SOCKET, c_int, c_short,
+    EALREADY, EDEADLK, EINPROGRESS, POLLIN, POLLOUT, SO_RCVTIMEO, SO_SNDTIMEO, SOL_SOCKET, c_int,
+    c_short,
 };
 
 /// What a call waits for.
@@ -43,6 +44,11 @@ pub(crate) fn deadline(time: Option<Duration>) -> Option<Duration> {
     Some(machine::monotonic()?.saturating_add(time?))
 }
 
+/// Whether a `connect` has yet to finish.
+pub(crate) fn is_connecting(error: &io::Error) -> bool {
+    matches!(error.raw_os_error(), Some(EINPROGRESS | EALREADY))
+}
+
 /// Calls again and again until the call has not to wait, if it may wait at all.
 pub(crate) fn patiently<T>(
     name: &str,
@@ -51,9 +57,8 @@ pub(crate) fn patiently<T>(
     is_impatient: bool,
     mut call: impl FnMut() -> Answer<T>,
 ) -> Answer<T> {
-    let has_to_wait = |error: &io::Error| {
-        error.kind() == ErrorKind::WouldBlock || error.raw_os_error() == Some(EINPROGRESS)
-    };
+    let has_to_wait =
+        |error: &io::Error| error.kind() == ErrorKind::WouldBlock || is_connecting(error);
     let mut until = None;
     loop {
         let answer = call()?;

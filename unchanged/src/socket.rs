@@ -7,15 +7,15 @@ use std::io::{self, IoSlice, IoSliceMut};
 use std::ptr::{null, null_mut};
 
 use holdover_engine::world::machine;
-use holdover_engine::world::syscall::{self, Address, Answer, Ended, Family, Kind};
+use holdover_engine::world::syscall::{self, Address, Answer, Arrived, Ended, Family, Kind};
 use libc::{
-    AF_INET, AF_INET6, AF_UNIX, EAFNOSUPPORT, EPROTONOSUPPORT, MSG_DONTWAIT, MSG_PEEK, MSG_TRUNC,
-    MSG_WAITALL, SHUT_RD, SHUT_WR, SOCK_DGRAM, SOCK_NONBLOCK, SOCK_SEQPACKET, SOCK_STREAM, c_int,
-    msghdr, size_t, sockaddr, socklen_t, ssize_t,
+    AF_INET, AF_INET6, AF_UNIX, EAFNOSUPPORT, EAGAIN, EINVAL, EPROTONOSUPPORT, MSG_DONTWAIT,
+    MSG_PEEK, MSG_TRUNC, MSG_WAITALL, SHUT_RD, SHUT_RDWR, SHUT_WR, SOCK_DGRAM, SOCK_NONBLOCK,
+    SOCK_SEQPACKET, SOCK_STREAM, c_int, msghdr, size_t, sockaddr, socklen_t, ssize_t,
 };
 
 use crate::address;
-use crate::block::{Awaited, patiently};
+use crate::block::{Awaited, is_connecting, patiently};
 use crate::call::{done, given, input, inputs, length, output, outputs};
 use crate::stand_in::{about, fails, stand_in};
 use transfer::finish_receive;
@@ -88,17 +88,14 @@ unsafe fn with_address(
 }
 
 fn connect_to(descriptor: c_int, address: &Address) -> Answer<()> {
-    let mut has_asked = false;
+    let mut is_in_progress = false;
     patiently("connect", descriptor, Awaited::Write, false, || {
-        if !std::mem::replace(&mut has_asked, true) {
-            return syscall::connect(descriptor, address);
+        if is_in_progress {
+            return syscall::finish_connect(descriptor);
         }
-        // It is there, or it has come to nothing.
-        Some(match syscall::take_error(descriptor)? {
-            Ok(0) => Ok(()),
-            Ok(code) => Err(io::Error::from_raw_os_error(code)),
-            Err(error) => Err(error),
-        })
+        let result = syscall::connect(descriptor, address)?;
+        is_in_progress = matches!(&result, Err(error) if is_connecting(error));
+        Some(result)
     })
 }
 
@@ -128,7 +125,8 @@ fn end(descriptor: c_int, how: c_int) -> Option<c_int> {
     let ended = match how {
         SHUT_RD => Ended::Reads,
         SHUT_WR => Ended::Writes,
-        _ => Ended::Both,
+        SHUT_RDWR => Ended::Both,
+        _ => return about(descriptor, || fails(EINVAL)),
     };
     about(descriptor, || done(syscall::shutdown(descriptor, ended)))
 }
@@ -196,7 +194,16 @@ unsafe fn receive_from(
     about(descriptor, || {
         let is_impatient = flags & MSG_DONTWAIT != 0;
         let answer = patiently("recv", descriptor, Awaited::Read, is_impatient, || {
-            syscall::receive(descriptor, buffers, flags & MSG_PEEK != 0)
+            Some(match syscall::receive(descriptor, buffers, flags & MSG_PEEK != 0)? {
+                // A datagram socket that was shut down ends only a read that would wait.
+                Ok(Arrived { source: None, .. })
+                    if is_impatient
+                        && matches!(syscall::kind(descriptor)?, Ok((Kind::Datagram, _))) =>
+                {
+                    Err(io::Error::from_raw_os_error(EAGAIN))
+                }
+                result => result,
+            })
         });
         let received = answer.map(|answer| {
             answer.map(|arrived| {

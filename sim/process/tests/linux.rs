@@ -5,7 +5,7 @@ use std::process::Command;
 use crate::support::{PYTHON, Scene, compile_c, require};
 
 #[track_caller]
-fn assert_conforms(command: &mut Command) {
+pub(crate) fn assert_conforms(command: &mut Command) {
     let directory = tempfile::tempdir().unwrap();
     let simulated = Scene::of((&*command.current_dir(directory.path())).into()).lines();
     let real = command.output().unwrap();

@@ -8,4 +8,5 @@ mod failures;
 mod faults;
 mod linux;
 mod runtimes;
+mod sockets;
 mod support;

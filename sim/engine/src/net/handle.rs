@@ -106,7 +106,7 @@ impl Handle {
             let is = sockets.ready(id);
             let mut ready = Ready::EMPTY;
             match direction {
-                Direction::Read if is.to_read => {
+                Direction::Read if is.to_read || is.has_failed => {
                     ready |= Ready::READABLE;
                     if is.peer_has_ended {
                         ready |= Ready::READ_CLOSED;

@@ -175,7 +175,7 @@ impl Core {
                 Later::Write { descriptor } => {
                     let host = host_of(descriptor);
                     // The world knows by itself when the runtime of a host was woken.
-                    if !self.hosts[host].threads.is_alone() {
+                    if self.hosts.get(host).is_some_and(|host| !host.threads.is_alone()) {
                         // What is closed wakes nobody.
                         let _ = self.write(host, descriptor, &[IoSlice::new(&1_u64.to_ne_bytes())]);
                     }

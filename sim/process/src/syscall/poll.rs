@@ -72,8 +72,9 @@ pub(crate) fn poll_now<'a>(
 fn epoll(call: &mut Call<'_>, mask_address: u64) -> Outcome {
     let [descriptor, address, capacity, ..] = call.arguments;
     let instance = call.borrow(descriptor)?;
-    let count = if call.pending_signals().is_some() {
-        call.execute(libc::SYS_epoll_wait, &[descriptor, address, capacity, 0])?
+    let mut events = if call.pending_signals().is_some() {
+        let count = call.execute(libc::SYS_epoll_wait, &[descriptor, address, capacity, 0])?;
+        call.memory.read_array(address, count as usize)?
     } else {
         let capacity = (capacity as i32).clamp(0, DESCRIPTORS_MAX as i32);
         let mut events = Vec::with_capacity(capacity as usize);
@@ -87,11 +88,12 @@ fn epoll(call: &mut Call<'_>, mask_address: u64) -> Outcome {
             ))?;
             events.set_len(count as usize);
         }
-        call.memory.write_array(address, &events)?;
-        events.len() as u64
+        events
     };
-    if count > 0 {
-        return Ok(Step::Return(count));
+    call.machine.stand_ins.correct(&instance, &mut events);
+    call.memory.write_array(address, &events)?;
+    if !events.is_empty() {
+        return Ok(Step::Return(events.len() as u64));
     }
     call.watch(instance, PollFlags::POLLIN);
     call.block_unrestartably(SUCCESS, mask_address)

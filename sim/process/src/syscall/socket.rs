@@ -25,7 +25,9 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
         | libc::SYS_getsockname
         | libc::SYS_getpeername => {
             call.descriptor(call.arguments[0]).and_then(|descriptor| match descriptor.kind {
-                Kind::Socket { socket, .. } => on_simulated(call, descriptor, socket),
+                Kind::Socket { stand_in, socket } => {
+                    on_simulated(call, descriptor, stand_in, socket)
+                }
                 Kind::Channel => on_real(call, descriptor),
                 _ => Err(Errno::ENOTSOCK),
             })
@@ -38,6 +40,7 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
 pub(super) fn mirror(call: &mut Call<'_>, descriptor: &Descriptor) {
     if let Kind::Socket { stand_in, socket } = descriptor.kind {
         let events = readiness(call.kernel, socket);
+        call.machine.stand_ins.record(stand_in, events);
         call.machine.stand_ins.lower(stand_in, events, &descriptor.file);
         call.machine.stand_ins.raise(stand_in, events & PollFlags::POLLOUT);
         call.machine.synchronize(call.kernel);
@@ -77,10 +80,15 @@ fn hand_over(call: &mut Call<'_>, socket: i32, flags: u64) -> Outcome {
     Ok(Step::Return(created?.0))
 }
 
-fn on_simulated(call: &mut Call<'_>, descriptor: Descriptor, socket: i32) -> Outcome {
+fn on_simulated(
+    call: &mut Call<'_>,
+    descriptor: Descriptor,
+    stand_in: u64,
+    socket: i32,
+) -> Outcome {
     // A port is free as soon as the program has closed its socket.
     call.machine.synchronize(call.kernel);
-    let outcome = operate(call, socket);
+    let outcome = operate(call, stand_in, socket);
     mirror(call, &descriptor);
     match (outcome, call.number) {
         (Err(Errno::EAGAIN), libc::SYS_accept | libc::SYS_accept4) => {
@@ -95,14 +103,14 @@ fn on_simulated(call: &mut Call<'_>, descriptor: Descriptor, socket: i32) -> Out
     }
 }
 
-fn operate(call: &mut Call<'_>, socket: i32) -> Outcome {
+fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {
     let ([_, second, third, flags, ..], kernel, memory) =
         (call.arguments, call.kernel, call.memory);
     match call.number {
         libc::SYS_bind => {
             let local = address::read(memory, second, third)?;
             ask(kernel, || simulated::bind(socket, &local))?;
-            if ask(kernel, || simulated::kind(socket))?.0 == simulated::Kind::Datagram {
+            if !is_stream(call, socket) {
                 announce_port(call, socket)?;
             }
         }
@@ -115,17 +123,19 @@ fn operate(call: &mut Call<'_>, socket: i32) -> Outcome {
         libc::SYS_connect if memory.read::<u16>(second)? == libc::AF_UNSPEC as u16 => {
             ask(kernel, || simulated::disconnect(socket))?;
         }
-        libc::SYS_connect if call.thread.wait.progress == 0 => {
+        libc::SYS_connect if call.thread.wait.progress > 0 => {
+            ask(kernel, || simulated::finish_connect(socket))?;
+        }
+        // The stand-in could not mirror another connection.
+        libc::SYS_connect
+            if call.machine.stand_ins.is_hung_up(stand_in) && is_stream(call, socket) =>
+        {
+            return Err(Errno::EISCONN);
+        }
+        libc::SYS_connect => {
             let peer = address::read(memory, second, third)?;
             ask(kernel, || simulated::connect(socket, &peer))?;
         }
-        libc::SYS_connect if !readiness(kernel, socket).contains(PollFlags::POLLOUT) => {
-            return Err(Errno::EINPROGRESS);
-        }
-        libc::SYS_connect => match ask(kernel, || simulated::take_error(socket))? {
-            0 => {}
-            code => return Err(Errno::from_raw(code)),
-        },
         libc::SYS_accept | libc::SYS_accept4 => {
             let (accepted, peer) = ask(kernel, || simulated::accept(socket, true))?;
             address::write(memory, Some(&peer), second, third)?;
@@ -155,6 +165,10 @@ fn operate(call: &mut Call<'_>, socket: i32) -> Outcome {
         )?,
     }
     SUCCESS
+}
+
+pub(super) fn is_stream(call: &Call<'_>, socket: i32) -> bool {
+    matches!(ask(call.kernel, || simulated::kind(socket)), Ok((simulated::Kind::Stream, _)))
 }
 
 fn announce_port(call: &mut Call<'_>, socket: i32) -> nix::Result<()> {

@@ -3,7 +3,7 @@
 use std::io::{IoSlice, IoSliceMut};
 
 use holdover_engine::world::guest::LOOPBACK_NS;
-use holdover_engine::world::syscall::{self as simulated, Address};
+use holdover_engine::world::syscall::{self as simulated, Address, Arrived};
 use nix::errno::Errno;
 use nix::poll::PollFlags;
 use nix::sys::uio::pread;
@@ -13,6 +13,7 @@ use super::call::{Call, Descriptor, Effect, Kind, Outcome, Step, has};
 use super::{address, channel, file, socket, system, time};
 use crate::failure::Failure;
 use crate::machine::engine::ask;
+use crate::machine::stand_in::{PEER_CLOSED, readiness};
 use crate::tracee::Buffers;
 
 /// The most that is copied at once between a program and a socket.
@@ -215,7 +216,10 @@ fn send_bytes(
         // On Linux the data has arrived when the call returns.
         call.thread.latency_ns = LOOPBACK_NS;
     }
-    if result == Err(Errno::EPIPE) && !has(flags, libc::MSG_NOSIGNAL) {
+    if result == Err(Errno::EPIPE)
+        && !has(flags, libc::MSG_NOSIGNAL)
+        && socket::is_stream(call, socket)
+    {
         call.execute(libc::SYS_tkill, &[call.thread.visible_id as u64, libc::SIGPIPE as u64])?;
         call.thread.may_have_signal = true;
     }
@@ -242,6 +246,13 @@ fn receive(call: &mut Call<'_>, descriptor: Descriptor, socket: i32, request: &R
         socket::mirror(call, &descriptor);
         let arrived = match result {
             Ok(arrived) => arrived,
+            // A datagram socket that was shut down ends only a read that would wait.
+            Err(Errno::EAGAIN)
+                if readiness(call.kernel, socket).contains(PEER_CLOSED)
+                    && channel::is_blocking(&descriptor.file, *flags) =>
+            {
+                Arrived { length: 0, sent_length: 0, source: None }
+            }
             Err(Errno::EAGAIN) => {
                 break channel::await_ready(call, descriptor.file, PollFlags::POLLIN, *flags);
             }

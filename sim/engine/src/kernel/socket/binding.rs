@@ -4,10 +4,10 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use libc::{
-    EADDRINUSE, EADDRNOTAVAIL, EAFNOSUPPORT, EINVAL, SO_REUSEADDR, SO_REUSEPORT, SOL_SOCKET,
+    EADDRINUSE, EADDRNOTAVAIL, EAFNOSUPPORT, EBADF, EINVAL, SO_REUSEADDR, SO_REUSEPORT, SOL_SOCKET,
 };
 
-use super::{Family, Kind, Socket, SocketId, Sockets, What, canonical, error, local};
+use super::{Ends, Family, Kind, Socket, SocketId, Sockets, What, canonical, error};
 
 impl Sockets {
     /// `bind`. Port 0 is any that is free.
@@ -27,11 +27,61 @@ impl Sockets {
             0 => self.free_port(kind).ok_or_else(|| error(EADDRINUSE))?,
             port => port,
         };
-        let others = self.bound.get(&(kind, port)).into_iter().flatten();
-        if others.into_iter().any(|other| self.excludes(*other, id, ip)) {
+        let local = SocketAddr::new(ip, port);
+        self.check_unclaimed(id, local)?;
+        self.get(id)?.bound_as = Some(local);
+        self.take_port(id, local)
+    }
+
+    /// Binds an unbound socket. A bound one may have shared its port, which a listener must not.
+    pub(super) fn bind_for_listening(&mut self, id: SocketId) -> io::Result<()> {
+        let socket = self.get(id)?;
+        let any = SocketAddr::new(socket.family.nobody(), 0);
+        match socket.local {
+            Some(local) => self.check_unclaimed(id, local),
+            None => self.bind(id, any),
+        }
+    }
+
+    /// Gives up the port and the source address that `connect` has selected.
+    pub(super) fn restore_binding(&mut self, id: SocketId) {
+        let Some(bound_as) = self.all.get(id).map(|socket| socket.bound_as) else { return };
+        if bound_as.is_none() {
+            self.release_port(id);
+        }
+        if let Some(socket) = self.all.get_mut(id) {
+            socket.local = bound_as;
+        }
+    }
+
+    /// Fails if another socket keeps this one from an address.
+    fn check_unclaimed(&self, id: SocketId, local: SocketAddr) -> io::Result<()> {
+        let socket = self.all.get(id).ok_or_else(|| error(EBADF))?;
+        let mut others =
+            self.holders(socket.kind(), local.port()).filter(|(other, _)| *other != id);
+        if others.any(|(_, other)| other.excludes(socket, local.ip())) {
             return Err(error(EADDRINUSE));
         }
-        self.take_port(id, SocketAddr::new(ip, port))
+        Ok(())
+    }
+
+    /// The sockets that are bound to a port, and the connections that were accepted on it.
+    fn holders(&self, kind: Kind, port: u16) -> impl Iterator<Item = (SocketId, &Socket)> {
+        let lowest = Ipv4Addr::UNSPECIFIED.into();
+        let first = Ends { own_port: port, peer_port: 0, own: lowest, peer: lowest };
+        let connections = self
+            .connections
+            .range(first..)
+            .take_while(move |(ends, _)| kind == Kind::Stream && ends.own_port == port)
+            .filter_map(|(_, id)| Some((*id, self.all.get(*id)?)))
+            .filter(|(_, socket)| matches!(&socket.what, What::Stream(stream) if stream.holds_address()));
+        self.bound_at(kind, port).chain(connections)
+    }
+
+    /// The sockets that are bound to a port, oldest first.
+    fn bound_at(&self, kind: Kind, port: u16) -> impl Iterator<Item = (SocketId, &Socket)> + Clone {
+        let bound = self.bound.get(&(kind, port)).into_iter().flatten();
+        bound.filter_map(|id| Some((*id, self.all.get(*id)?)))
     }
 
     /// `connect` to `AF_UNSPEC`: a datagram socket forgets its peer and its source address.
@@ -40,8 +90,11 @@ impl Sockets {
         if socket.kind() != Kind::Datagram {
             return Err(error(EAFNOSUPPORT));
         }
+        if socket.family == Family::Unix {
+            return self.disconnect_local(id);
+        }
         if let (Some(_), Some(local)) = (socket.peer.take(), &mut socket.local) {
-            local.set_ip(socket.family.nobody());
+            local.set_ip(socket.bound_as.map_or(socket.family.nobody(), |bound_as| bound_as.ip()));
         }
         Ok(())
     }
@@ -49,24 +102,6 @@ impl Sockets {
     /// Whether an address is one of this machine.
     pub(crate) fn is_own(&self, ip: IpAddr) -> bool {
         ip.is_loopback() || self.addresses.contains(&ip)
-    }
-
-    /// Whether a socket that has a port keeps another from the same port at this address.
-    fn excludes(&self, other: SocketId, id: SocketId, ip: IpAddr) -> bool {
-        let (other, socket) = (&self.all[other], &self.all[id]);
-        let Some(theirs) = other.local.map(|local| local.ip()) else { return false };
-        // Where both could be meant, if there is such an address.
-        let contested: &[IpAddr] = match (theirs.is_unspecified(), ip.is_unspecified()) {
-            (true, true) => &[Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()],
-            (true, false) => &[ip],
-            (false, _) => &[theirs],
-        };
-        let meet = |at: &IpAddr| other.takes_at(theirs, *at) && socket.takes_at(ip, *at);
-        let both =
-            |option| [other, socket].iter().all(|socket| socket.options.is_on(SOL_SOCKET, option));
-        let share =
-            both(SO_REUSEPORT) || both(SO_REUSEADDR) && !matches!(other.what, What::Listener(_));
-        contested.iter().any(meet) && !share
     }
 
     fn take_port(&mut self, id: SocketId, local: SocketAddr) -> io::Result<()> {
@@ -77,11 +112,13 @@ impl Sockets {
         Ok(())
     }
 
-    pub(super) fn release_port(&mut self, id: SocketId, socket: &Socket, port: u16) {
-        if let Some(bound) = self.bound.get_mut(&(socket.kind(), port)) {
+    pub(super) fn release_port(&mut self, id: SocketId) {
+        let Some(socket) = self.all.get(id) else { return };
+        let Some(key) = socket.local.map(|local| (socket.kind(), local.port())) else { return };
+        if let Some(bound) = self.bound.get_mut(&key) {
             bound.retain(|other| *other != id);
             if bound.is_empty() {
-                self.bound.remove(&(socket.kind(), port));
+                self.bound.remove(&key);
             }
         }
     }
@@ -91,7 +128,7 @@ impl Sockets {
         for _ in Self::FIRST_EPHEMERAL..=u16::MAX {
             let port = self.next_port;
             self.next_port = port.checked_add(1).unwrap_or(Self::FIRST_EPHEMERAL);
-            if !self.bound.contains_key(&(kind, port)) {
+            if self.holders(kind, port).next().is_none() {
                 return Some(port);
             }
         }
@@ -134,34 +171,50 @@ impl Sockets {
         &self,
         kind: Kind,
         target: SocketAddr,
-    ) -> impl Iterator<Item = SocketId> + '_ {
-        let bound = self.bound.get(&(kind, target.port())).into_iter().flatten().copied();
-        let is_at = move |id: &SocketId, names: bool| {
-            let socket = &self.all[*id];
+    ) -> impl Iterator<Item = (SocketId, &Socket)> {
+        let bound = self.bound_at(kind, target.port());
+        let is_at = move |socket: &Socket, names: bool| {
             socket.local.is_some_and(|local| {
                 local.ip().is_unspecified() != names && socket.takes_at(local.ip(), target.ip())
             })
         };
         bound
             .clone()
-            .filter(move |id| is_at(id, true))
-            .chain(bound.filter(move |id| is_at(id, false)))
+            .filter(move |(_, socket)| is_at(socket, true))
+            .chain(bound.filter(move |(_, socket)| is_at(socket, false)))
     }
 }
 
 impl Socket {
     pub(super) fn kind(&self) -> Kind {
-        match self.what {
+        match &self.what {
+            What::Local(local) => local.kind,
             What::Datagrams(_) => Kind::Datagram,
             What::Unconnected | What::Listener(_) | What::Stream(_) => Kind::Stream,
         }
     }
 
+    /// Whether this socket keeps `socket` from its port at the address `ip`.
+    fn excludes(&self, socket: &Self, ip: IpAddr) -> bool {
+        let Some(theirs) = self.local.map(|local| local.ip()) else { return false };
+        // Where both could be meant, if there is such an address.
+        let contested: &[IpAddr] = match (theirs.is_unspecified(), ip.is_unspecified()) {
+            (true, true) => &[Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()],
+            (true, false) => &[ip],
+            (false, _) => &[theirs],
+        };
+        let meet = |at: &IpAddr| self.takes_at(theirs, *at) && socket.takes_at(ip, *at);
+        let both =
+            |option| [self, socket].iter().all(|socket| socket.options.is_on(SOL_SOCKET, option));
+        let share =
+            both(SO_REUSEPORT) || both(SO_REUSEADDR) && !matches!(self.what, What::Listener(_));
+        contested.iter().any(meet) && !share
+    }
+
     /// Whether it can have to do with an address of this family.
     fn takes_family(&self, ip: IpAddr) -> bool {
         match self.family {
-            Family::Unix => ip == local::HERE,
-            _ if ip == local::HERE => false,
+            Family::Unix => false,
             Family::V4 => ip.is_ipv4(),
             Family::V6 => ip.is_ipv6() || !self.options.is_v6_only(),
         }
@@ -196,9 +249,8 @@ impl Family {
     /// The address that stands for none in particular.
     pub(super) fn nobody(self) -> IpAddr {
         match self {
-            Self::V4 => Ipv4Addr::UNSPECIFIED.into(),
+            Self::V4 | Self::Unix => Ipv4Addr::UNSPECIFIED.into(),
             Self::V6 => Ipv6Addr::UNSPECIFIED.into(),
-            Self::Unix => local::HERE,
         }
     }
 }

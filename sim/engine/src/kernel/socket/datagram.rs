@@ -5,10 +5,10 @@ use std::io::{self, IoSlice, IoSliceMut};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use bytes::Bytes;
-use libc::{EACCES, EAGAIN, ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE};
+use libc::{EACCES, EAGAIN, ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, ENOTCONN, EPIPE};
 
-use super::stream::fill;
-use super::{Direction, Kind, SocketId, Sockets, What, error};
+use super::buffer::{fill, gather};
+use super::{Direction, Ended, Kind, Ready, Shutdown, Socket, SocketId, Sockets, What, error};
 use crate::kernel::packet::{Packet, Payload};
 
 /// What fits into one packet of IPv4.
@@ -20,11 +20,12 @@ pub(super) struct Datagrams {
     waiting: VecDeque<(SocketAddr, Bytes)>,
     /// The groups that it has joined.
     groups: Vec<IpAddr>,
+    shutdown: Shutdown,
 }
 
 impl Datagrams {
-    pub(super) fn is_empty(&self) -> bool {
-        self.waiting.is_empty()
+    pub(super) fn ready(&self) -> Ready {
+        self.shutdown.ready(!self.waiting.is_empty())
     }
 
     pub(super) fn next_length(&self) -> usize {
@@ -49,6 +50,17 @@ impl Sockets {
         let socket = self.get(id)?;
         (socket.local, socket.peer) = (Some(local), Some(target));
         Ok(())
+    }
+
+    /// `shutdown`. On Linux it takes effect even if it fails because the socket has no peer.
+    pub(super) fn end_datagrams(&mut self, id: SocketId, ended: Ended) -> io::Result<()> {
+        let socket = self.get(id)?;
+        if let What::Datagrams(datagrams) = &mut socket.what {
+            datagrams.shutdown.add(ended);
+        }
+        let result = socket.peer.map(drop).ok_or_else(|| error(ENOTCONN));
+        self.tell(id, &[Direction::Read, Direction::Write]);
+        result
     }
 
     /// `sendto`, or `send` to whom it is connected.
@@ -77,12 +89,11 @@ impl Sockets {
         if length > LENGTH_MAX {
             return Err(error(EMSGSIZE));
         }
-        let mut bytes = Vec::with_capacity(length);
-        for buffer in buffers {
-            bytes.extend_from_slice(buffer);
+        if matches!(&socket.what, What::Datagrams(datagrams) if datagrams.shutdown.writes) {
+            return Err(error(EPIPE));
         }
         let source = self.bind_towards(id, target)?;
-        let payload = Payload::Datagram(bytes.into());
+        let payload = Payload::Datagram(gather(buffers, length));
         self.outgoing.push(Packet { source, target, payload });
         Ok(length)
     }
@@ -158,22 +169,26 @@ impl Sockets {
         }
     }
 
-    /// The one that gets what was sent to one address: whoever is connected to the sender before others.
+    /// The receiver of a unicast datagram. Linux prefers a socket that is connected to the sender,
+    /// then one that is bound to the exact address, then the one that was bound last.
     fn taker(&self, source: SocketAddr, target: SocketAddr) -> Option<SocketId> {
         let takers = self.bound_to(Kind::Datagram, target);
-        let takers = takers.filter(|id| self.all[*id].peer.is_none_or(|peer| peer == source));
-        takers.min_by_key(|id| self.all[*id].peer.is_none())
+        let takers = takers.filter(|(_, socket)| socket.peer.is_none_or(|peer| peer == source));
+        let best = takers.max_by_key(|(_, socket)| {
+            (socket.peer.is_some(), socket.local.is_some_and(|local| local.ip() == target.ip()))
+        });
+        best.map(|(id, _)| id)
     }
 
     /// Those that get what was sent to many.
     fn listening_to(&self, target: SocketAddr) -> Vec<SocketId> {
-        let listens = |id: &SocketId| match &self.all[*id].what {
+        let listens = |(_, socket): &(SocketId, &Socket)| match &socket.what {
             What::Datagrams(datagrams) => {
                 !target.ip().is_multicast() || datagrams.groups.contains(&target.ip())
             }
             _ => false,
         };
-        self.bound_to(Kind::Datagram, target).filter(listens).collect()
+        self.bound_to(Kind::Datagram, target).filter(listens).map(|(id, _)| id).collect()
     }
 
     /// Whether this machine gets what this sender has sent to a group: not if it is its own, and does not
@@ -183,13 +198,13 @@ impl Sockets {
             return true;
         }
         let sender = self.bound_to(Kind::Datagram, source).next();
-        sender.is_none_or(|id| self.all[id].options.hears_itself(target.is_ipv4()))
+        sender.is_none_or(|(_, socket)| socket.options.hears_itself(target.is_ipv4()))
     }
 
     /// What was sent from here has found nobody. Only who is connected is told.
     pub(super) fn deliver_unreachable(&mut self, packet: &Packet) {
         let Some(id) = self.taker(packet.source, packet.target) else { return };
-        let socket = self.all.get_mut(id).expect("it was just found");
+        let Some(socket) = self.all.get_mut(id) else { return };
         if socket.peer == Some(packet.source) {
             socket.error = Some(ECONNREFUSED);
             self.tell(id, &[Direction::Read, Direction::Write]);

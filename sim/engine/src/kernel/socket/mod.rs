@@ -9,9 +9,14 @@
 //! ends of both directions, resets, and a writer that is held back by a reader.
 //!
 //! * [`timeout`]: giving up on a silent peer.
-//! * [`stream`]: connections. [`datagram`]: messages. [`binding`]: who is at which address.
+//! * [`stream`]: connections. [`datagram`]: messages. [`binding`]: addresses and ports.
+//! * [`local`]: Unix sockets.
+//!
+//! A [`SocketId`] can outlive its socket, because sending or failing may remove a closed one. Every
+//! lookup must therefore allow for a missing socket.
 
 mod binding;
+mod buffer;
 mod datagram;
 mod local;
 mod option;
@@ -33,6 +38,7 @@ use smallvec::SmallVec;
 
 use self::datagram::Datagrams;
 pub(crate) use self::datagram::Received;
+use self::local::Local;
 use self::option::Options;
 pub use self::stream::Ended;
 use self::stream::{Listener, Stream};
@@ -93,7 +99,7 @@ pub(crate) struct Sockets {
     bound: BTreeMap<(Kind, u16), SmallVec<[SocketId; 1]>>,
     connections: BTreeMap<Ends, SocketId>,
     /// The names of Unix sockets.
-    names: Vec<local::Name>,
+    names: BTreeMap<local::Name, SocketId>,
     next_port: u16,
     next_connection: u32,
     /// Connections with data, or an end, that have not left.
@@ -127,6 +133,8 @@ struct Socket {
     family: Family,
     /// Its own address, once it has one.
     local: Option<SocketAddr>,
+    /// The address that it was bound to explicitly, which outlasts a failed `connect`.
+    bound_as: Option<SocketAddr>,
     /// To whom it is connected.
     peer: Option<SocketAddr>,
     options: Options,
@@ -149,6 +157,32 @@ enum What {
     Listener(Listener),
     Stream(Stream),
     Datagrams(Datagrams),
+    Local(Local),
+}
+
+/// The directions that `shutdown` has ended, on a socket other than TCP's.
+#[derive(Clone, Copy, Default, Debug)]
+struct Shutdown {
+    reads: bool,
+    writes: bool,
+}
+
+impl Shutdown {
+    fn add(&mut self, ended: Ended) {
+        self.reads |= ended != Ended::Writes;
+        self.writes |= ended != Ended::Reads;
+    }
+
+    /// The readiness of a writable socket in this state.
+    fn ready(self, has_input: bool) -> Ready {
+        Ready {
+            to_read: has_input || self.reads,
+            to_write: true,
+            peer_has_ended: self.reads,
+            is_over: self.reads && self.writes,
+            has_failed: false,
+        }
+    }
 }
 
 /// What somebody waits for.
@@ -162,11 +196,11 @@ pub(crate) enum Direction {
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of `poll`")]
 pub(crate) struct Ready {
-    /// A read gives data, an end or an error; or a connection can be accepted.
+    /// A read gives data or an end; or a connection can be accepted.
     pub(crate) to_read: bool,
     /// A write takes data, or gives an error; or a connection is there that was asked for.
     pub(crate) to_write: bool,
-    /// The other end has sent its last.
+    /// The peer, or a `shutdown`, has ended the incoming direction.
     pub(crate) peer_has_ended: bool,
     /// Both directions have ended.
     pub(crate) is_over: bool,
@@ -185,7 +219,7 @@ impl Sockets {
             all: SlotMap::default(),
             bound: BTreeMap::new(),
             connections: BTreeMap::new(),
-            names: Vec::new(),
+            names: BTreeMap::new(),
             next_port: Self::FIRST_EPHEMERAL,
             next_connection: 0,
             unsent: Vec::new(),
@@ -215,6 +249,7 @@ impl Sockets {
     /// `socket`.
     pub(crate) fn open(&mut self, kind: Kind, family: Family) -> SocketId {
         let what = match kind {
+            _ if family == Family::Unix => What::Local(Local::new(kind)),
             Kind::Stream => What::Unconnected,
             Kind::Datagram => What::Datagrams(Datagrams::default()),
         };
@@ -232,7 +267,11 @@ impl Sockets {
         (socket.readers, socket.writers) = Default::default();
         match &socket.what {
             What::Stream(_) => self.close_stream(id),
-            What::Listener(_) => self.close_listener(id),
+            What::Listener(_) => {
+                self.stop_listening(id);
+                self.remove(id);
+            }
+            What::Local(_) => self.close_local(id, true),
             What::Unconnected | What::Datagrams(_) => self.remove(id),
         }
     }
@@ -248,8 +287,9 @@ impl Sockets {
         // Listeners go first, because they reset the connections that were never accepted.
         // The ids themselves depend on the order in which an earlier process was dropped.
         ids.sort_by_key(|id| {
-            let Socket { what, local, peer, .. } = &self.all[*id];
-            (!matches!(what, What::Listener(_)), *local, *peer)
+            self.all.get(*id).map(|Socket { what, local, peer, .. }| {
+                (!matches!(what, What::Listener(_)), *local, *peer)
+            })
         });
         for id in ids {
             self.close(id);
@@ -258,13 +298,14 @@ impl Sockets {
 
     /// Nothing is left of it.
     fn remove(&mut self, id: SocketId) {
-        let Some(socket) = self.all.remove(id) else { return };
-        let Some(local) = socket.local else { return };
-        if socket.family == Family::Unix {
-            self.names.retain(|name| name.socket != id);
-        }
-        self.release_port(id, &socket, local.port());
-        if let (What::Stream(_), Some(peer)) = (&socket.what, socket.peer)
+        self.forget_ends(id);
+        self.release_port(id);
+        self.all.remove(id);
+    }
+
+    /// Frees the pair of addresses of a connection, unless a newer connection has taken it.
+    fn forget_ends(&mut self, id: SocketId) {
+        if let Some(&Socket { local: Some(local), peer: Some(peer), .. }) = self.all.get(id)
             && let Entry::Occupied(known) = self.connections.entry(Ends::new(local, peer))
             && *known.get() == id
         {
@@ -286,7 +327,7 @@ impl Sockets {
     }
 
     pub(crate) fn is_listening(&mut self, id: SocketId) -> io::Result<bool> {
-        Ok(matches!(self.get(id)?.what, What::Listener(_)))
+        Ok(self.get(id)?.is_listening())
     }
 
     /// `getsockname`: what is not bound has the address of nobody.
@@ -300,9 +341,9 @@ impl Sockets {
     pub(crate) fn peer_address(&mut self, id: SocketId) -> io::Result<SocketAddr> {
         let socket = self.get(id)?;
         let is_open = match &socket.what {
-            What::Stream(stream) => stream.is_open(),
+            What::Stream(stream) => stream.has_peer(),
             What::Datagrams(_) => true,
-            What::Unconnected | What::Listener(_) => false,
+            What::Unconnected | What::Listener(_) | What::Local(_) => false,
         };
         let peer = socket.peer.filter(|_| is_open).ok_or_else(|| error(ENOTCONN))?;
         Ok(socket.shown(peer))
@@ -311,20 +352,16 @@ impl Sockets {
     /// What can be done without waiting.
     pub(crate) fn ready(&self, id: SocketId) -> Ready {
         let Some(socket) = self.all.get(id) else { return Ready::default() };
-        let mut ready = match &socket.what {
+        let ready = match &socket.what {
             What::Unconnected => Ready { to_write: true, is_over: true, ..Ready::default() },
             What::Listener(listener) => {
                 Ready { to_read: listener.has_connections(), ..Ready::default() }
             }
             What::Stream(stream) => stream.ready(&self.capacity),
-            What::Datagrams(datagrams) => {
-                Ready { to_read: !datagrams.is_empty(), to_write: true, ..Ready::default() }
-            }
+            What::Datagrams(datagrams) => datagrams.ready(),
+            What::Local(local) => self.local_ready(local),
         };
-        if socket.error.is_some() {
-            ready = Ready { to_read: true, to_write: true, has_failed: true, ..ready };
-        }
-        ready
+        Ready { has_failed: socket.error.is_some(), ..ready }
     }
 
     /// Wakes somebody when it is worth another try.
@@ -396,6 +433,7 @@ impl Socket {
         Self {
             family,
             local: None,
+            bound_as: None,
             peer: None,
             options: Options::default(),
             what,
@@ -403,6 +441,13 @@ impl Socket {
             watched_as: None,
             readers: Waiting::new(),
             writers: Waiting::new(),
+        }
+    }
+
+    fn is_listening(&self) -> bool {
+        match &self.what {
+            What::Local(local) => local.is_listening(),
+            what => matches!(what, What::Listener(_)),
         }
     }
 

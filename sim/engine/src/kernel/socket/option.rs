@@ -130,7 +130,7 @@ fn stored_value(level: i32, name: i32, value: i32) -> io::Result<i32> {
 }
 
 impl Socket {
-    pub(super) fn is_tcp(&self) -> bool {
+    fn is_tcp(&self) -> bool {
         self.kind() == Kind::Stream && self.family != Family::Unix
     }
 
@@ -180,7 +180,7 @@ impl Sockets {
         }
         Ok(match (level, name) {
             (SOL_SOCKET, SO_ERROR) => socket.error.take().unwrap_or(0),
-            (SOL_SOCKET, SO_ACCEPTCONN) => matches!(socket.what, What::Listener(_)).into(),
+            (SOL_SOCKET, SO_ACCEPTCONN) => socket.is_listening().into(),
             (SOL_SOCKET, SO_TYPE) => match socket.kind() {
                 Kind::Stream => SOCK_STREAM,
                 Kind::Datagram => SOCK_DGRAM,
@@ -203,6 +203,7 @@ impl Sockets {
         match &self.get(id)?.what {
             What::Listener(_) => Err(error(EINVAL)),
             What::Datagrams(datagrams) => Ok(datagrams.next_length()),
+            What::Local(local) => local.readable_bytes(),
             What::Unconnected | What::Stream(_) => Ok(self.received(id)),
         }
     }

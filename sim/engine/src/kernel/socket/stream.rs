@@ -1,5 +1,6 @@
 //! Connections: bytes in both directions, in order, until each direction has ended.
 
+mod listener;
 mod timer;
 
 use std::collections::VecDeque;
@@ -8,40 +9,19 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use bytes::Bytes;
 use libc::{
-    EAGAIN, EALREADY, ECONNREFUSED, ECONNRESET, EHOSTUNREACH, EINPROGRESS, EINVAL, EISCONN,
-    ENOTCONN, EOPNOTSUPP, EPIPE, ETIMEDOUT,
+    EADDRNOTAVAIL, EAGAIN, EALREADY, ECONNABORTED, ECONNREFUSED, ECONNRESET, EHOSTUNREACH,
+    EINPROGRESS, EINVAL, EISCONN, ENOTCONN, EPIPE, ETIMEDOUT,
 };
 
+pub(super) use self::listener::Listener;
+use super::buffer::{fill, take};
 use super::timeout::Timeouts;
-use super::{Capacity, Direction, Ends, Kind, Ready, Socket, SocketId, Sockets, What, error};
+use super::{Capacity, Direction, Ends, Ready, Socket, SocketId, Sockets, What, error};
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 
 /// How many bytes one segment carries over a network, and within a machine.
 const SEGMENT_BYTES: usize = 1_460;
 const LOCAL_SEGMENT_BYTES: usize = 65_483;
-
-/// Where connections arrive.
-#[derive(Debug)]
-pub(super) struct Listener {
-    /// How many wait to be accepted; who comes then is answered later.
-    backlog: usize,
-    /// In the order in which they were there.
-    connected: VecDeque<SocketId>,
-    /// How many have been answered and have not confirmed yet.
-    opening: usize,
-    /// Those that ask for a connection while there is no room.
-    asking: VecDeque<Packet>,
-}
-
-impl Listener {
-    pub(super) fn has_connections(&self) -> bool {
-        !self.connected.is_empty()
-    }
-
-    fn has_room(&self) -> bool {
-        self.connected.len() + self.opening < self.backlog
-    }
-}
 
 /// One end of a connection.
 #[expect(clippy::struct_excessive_bools, reason = "they have nothing to do with each other")]
@@ -50,6 +30,7 @@ pub(super) struct Stream {
     connection: u32,
     is_opener: bool,
     phase: Phase,
+    connect_result: ConnectResult,
     /// What has arrived and was not read.
     received: VecDeque<Bytes>,
     /// What was written and has not left.
@@ -81,6 +62,16 @@ enum Phase {
     Over,
 }
 
+/// On Linux, the result of a `connect` is returned by the next `connect` on the same socket.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum ConnectResult {
+    Pending,
+    /// Success was returned, or the socket was accepted.
+    Returned,
+    /// The socket was shut down after it had failed, and cannot connect again.
+    Discarded,
+}
+
 /// Which directions of a connection end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Ended {
@@ -98,6 +89,11 @@ impl Stream {
             connection,
             is_opener,
             phase,
+            connect_result: if is_opener {
+                ConnectResult::Pending
+            } else {
+                ConnectResult::Returned
+            },
             received: VecDeque::new(),
             written: Vec::new(),
             under_way: 0,
@@ -111,26 +107,34 @@ impl Stream {
         }
     }
 
-    /// One that needs no asking, because both ends are here.
-    pub(super) fn connected(connection: u32, is_opener: bool) -> Self {
-        Self::new(connection, is_opener, Phase::Open)
-    }
-
     pub(super) fn is_open(&self) -> bool {
         self.phase == Phase::Open
+    }
+
+    /// Whether both ends have sent their `FIN`. Linux then treats the socket as closed.
+    fn has_ended(&self) -> bool {
+        self.peer_has_ended && self.end_was_sent
+    }
+
+    pub(super) fn has_peer(&self) -> bool {
+        self.is_open() && !self.has_ended()
+    }
+
+    /// Whether the connection keeps other sockets from its address. A closed one does not, because
+    /// neither `TIME_WAIT` nor the timeout of `FIN_WAIT2` is simulated.
+    pub(super) fn holds_address(&self) -> bool {
+        !self.is_abandoned && !self.has_ended()
     }
 
     pub(super) fn ready(&self, capacity: &Capacity) -> Ready {
         let is_over = self.phase == Phase::Over;
         let has_room = self.is_open() && self.under_way < capacity.stream_bytes;
+        let reads_ended = self.peer_has_ended || self.reads_ended || is_over;
         Ready {
-            to_read: !self.received.is_empty()
-                || self.peer_has_ended
-                || self.reads_ended
-                || is_over,
+            to_read: !self.received.is_empty() || reads_ended,
             to_write: has_room || self.writes_ended || is_over,
-            peer_has_ended: self.peer_has_ended || is_over,
-            is_over: is_over || self.peer_has_ended && self.writes_ended,
+            peer_has_ended: reads_ended,
+            is_over: is_over || reads_ended && self.writes_ended,
             has_failed: false,
         }
     }
@@ -153,14 +157,20 @@ impl Sockets {
         match &socket.what {
             What::Datagrams(_) => return self.connect_datagrams(id, target),
             What::Unconnected => {}
-            What::Stream(Stream { phase: Phase::Opening, .. }) => return Err(error(EALREADY)),
-            What::Stream(stream) if stream.is_open() => return Err(error(EISCONN)),
-            What::Stream(_) | What::Listener(_) => return Err(error(EINVAL)),
+            What::Stream(_) => return self.finish_connect(id),
+            What::Listener(_) | What::Local(_) => return Err(error(EISCONN)),
         }
         let source = self.bind_towards(id, target)?;
-        let connection = self.connection_number();
+        if let Some(earlier) = self.connections.get(&Ends::new(source, target)).copied() {
+            if self.stream(earlier).is_some_and(|stream| stream.holds_address()) {
+                return Err(error(EADDRNOTAVAIL));
+            }
+            self.supersede(earlier);
+        }
+        let connection = self.next_connection;
+        self.next_connection = connection.wrapping_add(1);
         let socket = self.get(id)?;
-        (socket.local, socket.peer) = (Some(source), Some(target));
+        (socket.local, socket.peer, socket.error) = (Some(source), Some(target), None);
         socket.what = What::Stream(Stream::new(connection, true, Phase::Opening));
         self.connections.insert(Ends::new(source, target), id);
         self.signal(id, Signal::Open);
@@ -168,45 +178,50 @@ impl Sockets {
         Err(error(EINPROGRESS))
     }
 
-    /// One that tells a new connection from all before it.
-    pub(super) fn connection_number(&mut self) -> u32 {
-        let connection = self.next_connection;
-        self.next_connection = connection.wrapping_add(1);
-        connection
-    }
-
-    /// `listen`.
-    pub(crate) fn listen(&mut self, id: SocketId, backlog: usize) -> io::Result<()> {
-        if self.get(id)?.local.is_none() {
-            let nobody = SocketAddr::new(self.get(id)?.family.nobody(), 0);
-            self.bind(id, nobody)?;
-        }
-        let backlog = backlog.max(1);
-        match &mut self.get(id)?.what {
-            What::Listener(listener) => listener.backlog = backlog,
-            what @ What::Unconnected => {
-                *what = What::Listener(Listener {
-                    backlog,
-                    connected: VecDeque::new(),
-                    opening: 0,
-                    asking: VecDeque::new(),
-                });
+    /// The result of an earlier `connect`. After a failure, the socket can connect again.
+    pub(crate) fn finish_connect(&mut self, id: SocketId) -> io::Result<()> {
+        let socket = self.get(id)?;
+        if let What::Stream(stream) = &mut socket.what {
+            match stream.connect_result {
+                ConnectResult::Returned => return Err(error(EISCONN)),
+                ConnectResult::Discarded => return Err(error(EINVAL)),
+                ConnectResult::Pending if stream.phase == Phase::Opening => {
+                    return Err(error(EALREADY));
+                }
+                ConnectResult::Pending if stream.has_peer() => {
+                    stream.connect_result = ConnectResult::Returned;
+                    return Ok(());
+                }
+                ConnectResult::Pending => self.make_unconnected(id),
             }
-            What::Stream(_) => return Err(error(EINVAL)),
-            What::Datagrams(_) => return Err(error(EOPNOTSUPP)),
         }
-        Ok(())
+        Err(self.take_error(id)?.unwrap_or_else(|| error(ECONNABORTED)))
     }
 
-    /// `accept`: the next connection, and whose it is.
-    pub(crate) fn accept(&mut self, id: SocketId) -> io::Result<(SocketId, SocketAddr)> {
-        let What::Listener(listener) = &mut self.get(id)?.what else { return Err(error(EINVAL)) };
-        let accepted = listener.connected.pop_front().ok_or_else(|| error(EAGAIN))?;
-        self.grant_next(id);
-        let socket = self.get(accepted)?;
-        let peer = socket.peer.expect("whoever is accepted has somebody at the other end");
-        let peer = socket.shown(peer);
-        Ok((accepted, peer))
+    /// Returns a socket to its state before `connect`.
+    fn make_unconnected(&mut self, id: SocketId) {
+        self.forget_ends(id);
+        let Some(socket) = self.all.get_mut(id) else { return };
+        (socket.what, socket.peer) = (What::Unconnected, None);
+        self.restore_binding(id);
+        self.tell(id, &[Direction::Read, Direction::Write]);
+    }
+
+    /// Makes way for a new connection between the same addresses.
+    fn supersede(&mut self, id: SocketId) {
+        if self.stream(id).is_some_and(|stream| stream.has_ended() && !stream.is_abandoned) {
+            self.forget_ends(id);
+        } else {
+            self.fail(id, ECONNRESET);
+        }
+    }
+
+    /// The connection of a socket, unless the socket has none or is gone.
+    fn stream(&mut self, id: SocketId) -> Option<&mut Stream> {
+        match &mut self.all.get_mut(id)?.what {
+            What::Stream(stream) => Some(stream),
+            _ => None,
+        }
     }
 
     /// How many bytes a connection has received that were not read.
@@ -226,17 +241,19 @@ impl Sockets {
     ) -> io::Result<usize> {
         let capacity = self.capacity.stream_bytes;
         let socket = self.get(id)?;
-        let What::Stream(stream) = &mut socket.what else { return Err(error(ENOTCONN)) };
+        let What::Stream(stream) = &mut socket.what else {
+            return Err(error(socket.error.take().unwrap_or(ENOTCONN)));
+        };
         if buffers.iter().all(|buffer| buffer.is_empty()) {
             return Ok(0);
         }
         if stream.received.is_empty() {
-            if stream.peer_has_ended || stream.reads_ended {
+            if stream.peer_has_ended {
                 return Ok(0);
             }
             return match socket.error.take() {
                 Some(code) => Err(error(code)),
-                None if stream.phase == Phase::Over => Ok(0),
+                None if stream.phase == Phase::Over || stream.reads_ended => Ok(0),
                 None => Err(error(EAGAIN)),
             };
         }
@@ -259,11 +276,10 @@ impl Sockets {
         let capacity = self.capacity.stream_bytes;
         let Self { now_ns, has_short_writes, .. } = *self;
         let socket = self.get(id)?;
-        let is_short = has_short_writes && socket.is_tcp();
-        let What::Stream(stream) = &mut socket.what else { return Err(error(ENOTCONN)) };
         if let Some(code) = socket.error.take() {
             return Err(error(code));
         }
+        let What::Stream(stream) = &mut socket.what else { return Err(error(EPIPE)) };
         if stream.writes_ended || stream.phase == Phase::Over {
             return Err(error(EPIPE));
         }
@@ -273,7 +289,7 @@ impl Sockets {
         if !stream.is_open() || room == 0 && wanted > 0 {
             return Err(error(EAGAIN));
         }
-        let length = room.min(if is_short { wanted.div_ceil(2) } else { wanted });
+        let length = room.min(if has_short_writes { wanted.div_ceil(2) } else { wanted });
         if stream.written.is_empty() {
             // What leaves with the first write has no more room than it needs, and so is not copied.
             stream.written.reserve_exact(length);
@@ -298,8 +314,29 @@ impl Sockets {
 
     /// `shutdown`.
     pub(crate) fn end(&mut self, id: SocketId, ended: Ended) -> io::Result<()> {
-        let What::Stream(stream) = &mut self.get(id)?.what else { return Err(error(ENOTCONN)) };
-        if !stream.is_open() || stream.peer_has_ended && stream.end_was_sent {
+        let socket = self.get(id)?;
+        let stream = match &mut socket.what {
+            What::Stream(stream) => stream,
+            What::Unconnected => return Err(error(ENOTCONN)),
+            What::Datagrams(_) => return self.end_datagrams(id, ended),
+            What::Local(_) => return self.end_local(id, ended),
+            What::Listener(_) => {
+                if ended != Ended::Writes {
+                    self.stop_listening(id);
+                }
+                return Ok(());
+            }
+        };
+        if stream.phase == Phase::Opening {
+            socket.error = Some(ECONNRESET);
+            self.make_unconnected(id);
+            return Ok(());
+        }
+        if stream.connect_result == ConnectResult::Pending {
+            stream.connect_result =
+                if stream.has_peer() { ConnectResult::Returned } else { ConnectResult::Discarded };
+        }
+        if !stream.has_peer() {
             return Err(error(ENOTCONN));
         }
         stream.reads_ended |= ended != Ended::Writes;
@@ -311,15 +348,16 @@ impl Sockets {
 
     /// `close` of a connection.
     pub(super) fn close_stream(&mut self, id: SocketId) {
-        let socket = self.all.get_mut(id).expect("it is about to be closed");
+        let Some(socket) = self.all.get_mut(id) else { return };
         let is_cut_short = socket.options.ends_at_once();
         let What::Stream(stream) = &mut socket.what else { return };
         stream.is_abandoned = true;
         if !stream.is_open() {
             return self.remove(id);
         }
-        // Who has not read everything says so with a reset, as RFC 2525 (2.17) asks for.
-        if !stream.received.is_empty() || is_cut_short {
+        // Unread data causes a reset (RFC 2525, 2.17), unless both directions have ended already.
+        let has_ended = stream.peer_has_ended && stream.writes_ended;
+        if (!stream.received.is_empty() || is_cut_short) && !has_ended {
             self.send_written(id);
             self.signal(id, Signal::Reset);
             return self.remove(id);
@@ -328,26 +366,11 @@ impl Sockets {
         self.has_written(id);
     }
 
-    /// `close` of a listener: whoever was not accepted has nobody to talk to.
-    pub(super) fn close_listener(&mut self, id: SocketId) {
-        let What::Listener(listener) = &mut self.all.get_mut(id).expect("it is there").what else {
-            return;
-        };
-        let (connected, asking) =
-            (std::mem::take(&mut listener.connected), std::mem::take(&mut listener.asking));
-        for connection in connected {
-            self.signal(connection, Signal::Reset);
-            self.remove(connection);
-        }
-        self.outgoing.extend(asking.iter().filter_map(|packet| packet.refusal(Signal::Reset)));
-        self.remove(id);
-    }
-
     /// The connections with other machines, as (own end, other end, which, whether it was opened here).
     pub(crate) fn open_connections(
         &self,
     ) -> impl Iterator<Item = (SocketAddr, SocketAddr, u32, bool)> + '_ {
-        self.connections.values().filter_map(|id| match &self.all[*id] {
+        self.connections.values().filter_map(|id| match self.all.get(*id)? {
             Socket { local: Some(local), peer: Some(peer), what: What::Stream(stream), .. }
                 if stream.is_open() =>
             {
@@ -361,6 +384,7 @@ impl Sockets {
     pub(crate) fn connection_count(&self) -> usize {
         let is_had = |socket: &&Socket| match &socket.what {
             What::Stream(stream) => stream.is_open() && !stream.is_abandoned,
+            What::Local(local) => local.is_connected_stream(),
             _ => false,
         };
         self.all.values().filter(is_had).count()
@@ -391,7 +415,7 @@ impl Sockets {
         let is_told = !stream.written.is_empty();
         let mut written = Bytes::from(std::mem::take(&mut stream.written));
         stream.end_was_sent |= ends;
-        let is_done = stream.is_abandoned && stream.peer_has_ended && stream.end_was_sent;
+        let is_done = stream.is_abandoned && stream.has_ended();
         while !written.is_empty() {
             let bytes = written.split_to(written.len().min(at_most));
             let is_last = ends && written.is_empty();
@@ -407,7 +431,7 @@ impl Sockets {
 
     /// Sends something over a connection.
     fn signal(&mut self, id: SocketId, signal: Signal) {
-        let socket = &mut self.all[id];
+        let Some(socket) = self.all.get_mut(id) else { return };
         let (Some(source), Some(target), What::Stream(stream)) =
             (socket.local, socket.peer, &mut socket.what)
         else {
@@ -422,21 +446,17 @@ impl Sockets {
     pub(super) fn deliver_segment(&mut self, packet: Packet) {
         let Payload::Segment(segment) = &packet.payload else { return };
         let known = self.connections.get(&Ends::new(packet.target, packet.source)).copied();
-        let known = known.map(|id| {
-            let What::Stream(stream) = &self.all[id].what else {
-                unreachable!("only connections are known by both ends")
-            };
-            (
-                id,
-                stream.connection == segment.connection
-                    && stream.is_opener != segment.is_from_opener,
-            )
+        let known = known.and_then(|id| {
+            let stream = self.stream(id)?;
+            let is_same = stream.connection == segment.connection
+                && stream.is_opener != segment.is_from_opener;
+            Some((id, is_same))
         });
         match (known, &segment.signal) {
             (Some((id, true)), _) => self.hear(id, packet),
             (Some((id, false)), Signal::Open) => {
                 // Its opener knows nothing any more of the one that was there before.
-                self.fail(id, ECONNRESET);
+                self.supersede(id);
                 self.grant(packet);
             }
             (None, Signal::Open) => self.grant(packet),
@@ -445,39 +465,13 @@ impl Sockets {
         }
     }
 
-    /// Somebody asks for a connection.
-    fn grant(&mut self, packet: Packet) {
-        let listens = |id: &SocketId| matches!(self.all[*id].what, What::Listener(_));
-        let Some(id) = self.bound_to(Kind::Stream, packet.target).find(listens) else {
-            return self.outgoing.extend(packet.refusal(Signal::Reset));
-        };
-        let socket = self.all.get_mut(id).expect("it was just found");
-        let (family, options) = (socket.family, socket.options.clone());
-        let What::Listener(listener) = &mut socket.what else { return };
-        if !listener.has_room() {
-            return listener.asking.push_back(packet);
-        }
-        listener.opening += 1;
-        let Payload::Segment(segment) = packet.payload else { return };
-        let (local, peer) = (packet.target, packet.source);
-        let what = What::Stream(Stream::new(segment.connection, false, Phase::Granted(id)));
-        let granted = self.all.insert(Socket {
-            local: Some(local),
-            peer: Some(peer),
-            options,
-            ..Socket::new(family, what)
-        });
-        self.connections.insert(Ends::new(local, peer), granted);
-        self.signal(granted, Signal::Accept);
-    }
-
     /// Something arrives over a connection.
     fn hear(&mut self, id: SocketId, packet: Packet) {
-        let socket = self.all.get_mut(id).expect("it is known by both ends");
-        let What::Stream(stream) = &mut socket.what else { return };
-        if stream.is_open() && stream.is_abandoned && packet.has_data() {
+        let Some(Socket { what: What::Stream(stream), .. }) = self.all.get_mut(id) else { return };
+        let refuses_data = stream.is_abandoned || stream.reads_ended && stream.writes_ended;
+        if stream.is_open() && refuses_data && packet.has_data() {
             self.outgoing.extend(packet.refusal(Signal::Reset));
-            return self.remove(id);
+            return self.fail(id, ECONNRESET);
         }
         let Payload::Segment(Segment { signal, .. }) = packet.payload else { return };
         stream.timeouts.note_activity(self.now_ns);
@@ -498,7 +492,7 @@ impl Sockets {
                     stream.received.push_back(bytes);
                 }
                 stream.peer_has_ended |= is_last;
-                if stream.is_abandoned && stream.peer_has_ended && stream.end_was_sent {
+                if stream.is_abandoned && stream.has_ended() {
                     return self.remove(id);
                 }
                 self.tell(id, &[Direction::Read]);
@@ -520,26 +514,13 @@ impl Sockets {
         }
     }
 
-    /// A listener has one more to accept.
-    fn has_opened(&mut self, listener: SocketId, id: SocketId) {
-        let what = self.all.get_mut(listener).map(|socket| &mut socket.what);
-        if let Some(What::Listener(listening)) = what {
-            listening.opening -= 1;
-            listening.connected.push_back(id);
-            self.tell(listener, &[Direction::Read]);
-        } else {
-            self.signal(id, Signal::Reset);
-            self.remove(id);
-        }
-    }
-
     /// A connection is over, and not as it should be.
     fn fail(&mut self, id: SocketId, code: i32) {
-        let socket = self.all.get_mut(id).expect("it is known by both ends");
+        let Some(socket) = self.all.get_mut(id) else { return };
         let What::Stream(stream) = &mut socket.what else { return };
         if let Phase::Granted(listener) = stream.phase {
             self.remove(id);
-            return self.is_not_opening(listener);
+            return self.has_not_opened(listener, id);
         }
         if stream.is_abandoned {
             return self.remove(id);
@@ -547,67 +528,7 @@ impl Sockets {
         stream.phase = Phase::Over;
         stream.written.clear();
         socket.error = Some(code);
-        if let (Some(local), Some(peer)) = (socket.local, socket.peer) {
-            // Another one can have these ends now.
-            self.connections.remove(&Ends::new(local, peer));
-        }
+        self.forget_ends(id);
         self.tell(id, &[Direction::Read, Direction::Write]);
-    }
-
-    /// A connection that was granted has come to nothing.
-    fn is_not_opening(&mut self, listener: SocketId) {
-        let socket = self.all.get_mut(listener);
-        if let Some(What::Listener(listening)) = socket.map(|socket| &mut socket.what) {
-            listening.opening -= 1;
-            self.grant_next(listener);
-        }
-    }
-
-    /// A listener has room again for who has been asking.
-    fn grant_next(&mut self, listener: SocketId) {
-        let socket = self.all.get_mut(listener);
-        if let Some(What::Listener(listening)) = socket.map(|socket| &mut socket.what)
-            && listening.has_room()
-            && let Some(asking) = listening.asking.pop_front()
-        {
-            self.deliver_segment(asking);
-        }
-    }
-}
-
-/// Copies as many bytes as there are, and room for.
-pub(super) fn fill<'a>(
-    buffers: &mut [IoSliceMut<'_>],
-    pieces: impl Iterator<Item = &'a Bytes>,
-) -> usize {
-    let mut length = 0;
-    let mut buffers = buffers.iter_mut();
-    let mut room: &mut [u8] = &mut [];
-    for piece in pieces {
-        let mut piece = &piece[..];
-        while !piece.is_empty() {
-            while room.is_empty() {
-                let Some(next) = buffers.next() else { return length };
-                room = next;
-            }
-            let size = room.len().min(piece.len());
-            let (here, rest) = std::mem::take(&mut room).split_at_mut(size);
-            here.copy_from_slice(&piece[..size]);
-            (room, piece) = (rest, &piece[size..]);
-            length += size;
-        }
-    }
-    length
-}
-
-/// Takes so many bytes away from the front.
-fn take(pieces: &mut VecDeque<Bytes>, mut length: usize) {
-    while length > 0 {
-        let Some(first) = pieces.front_mut() else { return };
-        if first.len() > length {
-            return drop(first.split_to(length));
-        }
-        length -= first.len();
-        pieces.pop_front();
     }
 }

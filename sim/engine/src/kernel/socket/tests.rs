@@ -80,7 +80,7 @@ fn receive(sockets: &mut Sockets, id: SocketId) -> io::Result<Vec<u8>> {
 #[test]
 fn whoever_finds_no_room_is_let_in_when_there_is() {
     let mut machines = machines();
-    let listener = machines.listener(1);
+    let listener = machines.listener(0);
     let waiting = [(); 3].map(|()| machines.connect());
     machines.settle();
     let is_there = |machines: &Machines, id| machines.0[0].ready(id).to_write;
@@ -213,18 +213,9 @@ fn a_path_is_an_address_within_a_machine() {
     machine.bind_path(listener, b"/run/shop", Some(7)).unwrap();
     machine.listen(listener, 1).unwrap();
     let client = machine.open(Kind::Stream, Family::Unix);
-    let address = machine.at_path(client, b"/run/shop", Some(7)).unwrap();
-    assert_eq!(code(machine.connect(client, address)), Some(EINPROGRESS));
-    let mut packets = Vec::new();
-    machine.take_outgoing(&mut packets);
-    assert_eq!(packets.len(), 1);
-    assert_eq!(machine.path_of(packets[0].target), Some(&b"/run/shop"[..]));
+    assert_eq!(machine.at_path(client, b"/run/shop", Some(7)).unwrap(), listener);
+    machine.connect_local(client, listener).unwrap();
+    assert_eq!(machine.peer_path(client).unwrap(), b"/run/shop");
     machine.close(listener);
     assert_eq!(code(machine.at_path(client, b"/run/shop", Some(7))), Some(ECONNREFUSED));
-
-    let (one, other) = machine.pair(Kind::Stream).unwrap();
-    send(&mut machine, one, b"hello").unwrap();
-    machine.take_outgoing(&mut packets);
-    machine.deliver(packets.pop().unwrap());
-    assert_eq!(receive(&mut machine, other).unwrap(), b"hello");
 }

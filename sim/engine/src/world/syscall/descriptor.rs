@@ -4,7 +4,7 @@ use std::io::{self, IoSlice, IoSliceMut};
 
 use libc::{EAGAIN, EINVAL};
 
-use super::{Answer, ask};
+use super::{Answer, ask, is_simulated};
 use crate::kernel::descriptor::{Open, host_of};
 use crate::kernel::error;
 use crate::world::context;
@@ -21,7 +21,8 @@ pub fn read(descriptor: i32, buffers: &mut [IoSliceMut<'_>]) -> Answer<usize> {
 pub fn write(descriptor: i32, buffers: &[IoSlice<'_>]) -> Answer<usize> {
     let answer = ask(|core, host| {
         // Hosts that have a channel in common wake each other's runtimes.
-        if host_of(descriptor) != host {
+        let owner = is_simulated(descriptor).then(|| host_of(descriptor));
+        if owner.is_some_and(|owner| owner != host && owner < core.hosts.len()) {
             core.later.push(Later::Write { descriptor });
             return Ok(buffers.iter().map(|buffer| buffer.len()).sum());
         }
@@ -122,7 +123,7 @@ impl Core {
         }
     }
 
-    fn close(&mut self, host: usize, descriptor: i32) -> io::Result<()> {
+    pub(super) fn close(&mut self, host: usize, descriptor: i32) -> io::Result<()> {
         let Some((place, what)) = self.hosts[host].descriptors.close(descriptor)? else {
             return Ok(()); // Another number stands for the same.
         };

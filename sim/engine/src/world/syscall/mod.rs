@@ -21,9 +21,9 @@ pub(super) use poll::is_any_ready;
 pub use poll::{Control, Event, control_poll, events_of, has_events, poll_instance, take_events};
 pub use socket::{
     Address, Arrived, Ended, Family, Kind, Resolution, accept, bind, connect, disconnect,
-    host_name, is_listening, kind, linger, listen, local_address, lookup, option, peer_address,
-    readable_bytes, receive, resolve, send, set_linger, set_member, set_option, shutdown, socket,
-    socket_pair, take_error,
+    finish_connect, host_name, is_listening, kind, linger, listen, local_address, lookup, option,
+    peer_address, readable_bytes, receive, resolve, send, set_linger, set_member, set_option,
+    shutdown, socket, socket_pair, take_error,
 };
 
 /// What a call gives back, if it is answered here.

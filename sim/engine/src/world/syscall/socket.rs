@@ -4,13 +4,16 @@ use std::io::{self, IoSlice, IoSliceMut};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use libc::{EADDRINUSE, ECONNREFUSED, EEXIST, ENOTSOCK};
+use libc::{
+    EADDRINUSE, EAFNOSUPPORT, EAGAIN, EALREADY, ECONNREFUSED, EEXIST, EINPROGRESS, EINVAL, EISCONN,
+    ENOTSOCK,
+};
 
 use super::{Answer, ask};
 use crate::kernel::descriptor::Open;
 use crate::kernel::error;
 pub use crate::kernel::socket::{Ended, Family, Kind};
-use crate::kernel::socket::{SocketId, Sockets};
+use crate::kernel::socket::{Received, SocketId, Sockets};
 use crate::world::engine::Core;
 pub use crate::world::names::Resolution;
 
@@ -46,10 +49,10 @@ pub fn socket(kind: Kind, family: Family, is_nonblocking: bool) -> Answer<i32> {
 pub fn socket_pair(kind: Kind, is_nonblocking: bool) -> Answer<[i32; 2]> {
     ask(|core, host| {
         let (one, other) = core.sockets(host).pair(kind)?;
-        Ok([
-            core.name_socket(host, one, is_nonblocking)?,
-            core.name_socket(host, other, is_nonblocking)?,
-        ])
+        match [one, other].map(|id| core.name_socket(host, id, is_nonblocking)) {
+            [Ok(one), Err(failure)] => core.close(host, one).and(Err(failure)),
+            [one, other] => Ok([one?, other?]),
+        }
     })
 }
 
@@ -68,11 +71,25 @@ pub fn listen(descriptor: i32, backlog: usize) -> Answer<()> {
 
 /// `connect`.
 pub fn connect(descriptor: i32, address: &Address) -> Answer<()> {
-    ask(|core, host| {
-        core.hosts[host].has_dialled_loopback |=
-            matches!(address, Address::Network(peer) if peer.ip().is_loopback());
-        let target = core.socket_target(host, descriptor, address)?;
-        core.with_socket(host, descriptor, |sockets, id| sockets.connect(id, target))
+    ask(|core, host| match address {
+        Address::Network(peer) => {
+            core.hosts[host].has_dialled_loopback |= peer.ip().is_loopback();
+            core.with_socket(host, descriptor, |sockets, id| sockets.connect(id, *peer))
+        }
+        Address::Path(path) => {
+            let target = core.socket_at_path(host, descriptor, path)?;
+            core.with_socket(host, descriptor, |sockets, id| sockets.connect_local(id, target))
+        }
+    })
+}
+
+/// Ends a blocking `connect` that returned `EINPROGRESS`. Fails with `EINPROGRESS` until the result is known.
+pub fn finish_connect(descriptor: i32) -> Answer<()> {
+    with(descriptor, |sockets, id| match sockets.finish_connect(id) {
+        Err(failure) if failure.raw_os_error() == Some(EALREADY) => Err(error(EINPROGRESS)),
+        // Another thread has seen the connection succeed, and shut it down or connected again.
+        Err(failure) if failure.raw_os_error() == Some(EISCONN) => Ok(()),
+        result => result,
     })
 }
 
@@ -85,8 +102,19 @@ pub fn disconnect(descriptor: i32) -> Answer<()> {
 pub fn accept(descriptor: i32, is_nonblocking: bool) -> Answer<(i32, Address)> {
     ask(|core, host| {
         let id = core.socket_of(host, descriptor)?;
-        let (accepted, peer) = core.sockets(host).accept(id)?;
-        let peer = Address::shown(core.sockets(host), accepted, peer)?;
+        let is_blocking = core.is_blocking(host, descriptor)?;
+        let sockets = core.sockets(host);
+        let (accepted, peer) = if sockets.family(id)? == Family::Unix {
+            let accepted = match sockets.accept_local(id) {
+                Err(failure) if is_blocking && waits_in_vain(sockets, id, &failure) => {
+                    Err(error(EINVAL))
+                }
+                accepted => accepted,
+            }?;
+            (accepted, Address::Path(sockets.peer_path(accepted)?))
+        } else {
+            sockets.accept(id).map(|(accepted, peer)| (accepted, Address::Network(peer)))?
+        };
         Ok((core.name_socket(host, accepted, is_nonblocking)?, peer))
     })
 }
@@ -112,17 +140,17 @@ pub fn shutdown(descriptor: i32, ended: Ended) -> Answer<()> {
 
 /// `getsockname`.
 pub fn local_address(descriptor: i32) -> Answer<Address> {
-    with(descriptor, |sockets, id| {
-        let local = sockets.local_address(id)?;
-        Address::shown(sockets, id, local)
+    with(descriptor, |sockets, id| match sockets.family(id)? {
+        Family::Unix => sockets.local_path(id).map(Address::Path),
+        Family::V4 | Family::V6 => sockets.local_address(id).map(Address::Network),
     })
 }
 
 /// `getpeername`.
 pub fn peer_address(descriptor: i32) -> Answer<Address> {
-    with(descriptor, |sockets, id| {
-        let peer = sockets.peer_address(id)?;
-        Address::shown(sockets, id, peer)
+    with(descriptor, |sockets, id| match sockets.family(id)? {
+        Family::Unix => sockets.peer_path(id).map(Address::Path),
+        Family::V4 | Family::V6 => sockets.peer_address(id).map(Address::Network),
     })
 }
 
@@ -201,14 +229,10 @@ fn is_file(path: &[u8]) -> bool {
     path.first().is_some_and(|first| *first != 0)
 }
 
-impl Address {
-    /// An address as who has this socket knows it.
-    fn shown(sockets: &mut Sockets, id: SocketId, address: SocketAddr) -> io::Result<Self> {
-        Ok(match sockets.family(id)? {
-            Family::Unix => Self::Path(sockets.path_of(address).unwrap_or_default().to_vec()),
-            Family::V4 | Family::V6 => Self::Network(address),
-        })
-    }
+/// Whether a read would wait on a socket that was shut down. Linux then ends a blocking call, but
+/// still fails a non-blocking one with `EAGAIN`.
+fn waits_in_vain(sockets: &Sockets, id: SocketId, failure: &io::Error) -> bool {
+    failure.raw_os_error() == Some(EAGAIN) && sockets.ready(id).peer_has_ended
 }
 
 impl Core {
@@ -217,6 +241,10 @@ impl Core {
             Open::Socket(id) => Ok(id),
             _ => Err(error(ENOTSOCK)),
         }
+    }
+
+    fn is_blocking(&mut self, host: usize, descriptor: i32) -> io::Result<bool> {
+        Ok(!self.hosts[host].descriptors.get(descriptor)?.is_nonblocking)
     }
 
     fn bind_path(&mut self, host: usize, descriptor: i32, path: &[u8]) -> io::Result<()> {
@@ -228,17 +256,13 @@ impl Core {
         self.with_socket(host, descriptor, |sockets, id| sockets.bind_path(id, path, file))
     }
 
-    /// The network address to which a socket sends in order to reach `address`.
-    fn socket_target(
+    /// The Unix socket that `descriptor` reaches at a path.
+    fn socket_at_path(
         &mut self,
         host: usize,
         descriptor: i32,
-        address: &Address,
-    ) -> io::Result<SocketAddr> {
-        let path = match address {
-            Address::Network(address) => return Ok(*address),
-            Address::Path(path) => path,
-        };
+        path: &[u8],
+    ) -> io::Result<SocketId> {
         let id = self.socket_of(host, descriptor)?;
         let find = || self.socket_file(host, path)?.ok_or_else(|| error(ECONNREFUSED));
         let file = is_file(path).then(find).transpose()?;
@@ -264,12 +288,23 @@ impl Core {
         buffers: &[IoSlice<'_>],
         target: Option<&Address>,
     ) -> io::Result<usize> {
-        let target = target.map(|target| self.socket_target(host, descriptor, target));
+        let at_path = target.map(|target| match target {
+            Address::Path(path) => self.socket_at_path(host, descriptor, path),
+            Address::Network(_) => Err(error(EINVAL)),
+        });
         self.with_socket(host, descriptor, |sockets, id| {
-            if sockets.kind(id)? == Kind::Stream {
-                return sockets.send(id, buffers);
+            match (sockets.family(id)?, sockets.kind(id)?, target) {
+                (Family::Unix, Kind::Stream, _) => sockets.send_local(id, buffers),
+                (Family::Unix, Kind::Datagram, _) => {
+                    sockets.send_local_datagram(id, buffers, at_path)
+                }
+                (_, Kind::Stream, _) => sockets.send(id, buffers),
+                (_, Kind::Datagram, None) => sockets.send_datagram(id, buffers, None),
+                (_, Kind::Datagram, Some(Address::Network(target))) => {
+                    sockets.send_datagram(id, buffers, Some(*target))
+                }
+                (_, Kind::Datagram, Some(Address::Path(_))) => Err(error(EAFNOSUPPORT)),
             }
-            sockets.send_datagram(id, buffers, target.transpose()?)
         })
     }
 
@@ -278,16 +313,37 @@ impl Core {
         host: usize,
         descriptor: i32,
         buffers: &mut [IoSliceMut<'_>],
-        takes_nothing: bool,
+        peeks: bool,
     ) -> io::Result<Arrived> {
+        let is_blocking = self.is_blocking(host, descriptor)?;
+        let of_stream = |length| Arrived { length, sent_length: length, source: None };
         self.with_socket(host, descriptor, |sockets, id| {
-            if sockets.kind(id)? == Kind::Stream {
-                let length = sockets.receive(id, buffers, takes_nothing)?;
-                return Ok(Arrived { length, sent_length: length, source: None });
+            let arrived = match (sockets.family(id)?, sockets.kind(id)?) {
+                (Family::Unix, Kind::Stream) => {
+                    sockets.receive_local(id, buffers, peeks).map(of_stream)
+                }
+                (_, Kind::Stream) => sockets.receive(id, buffers, peeks).map(of_stream),
+                (Family::Unix, Kind::Datagram) => sockets
+                    .receive_local_datagram(id, buffers, peeks)
+                    .map(|(length, sent_length, path)| Arrived {
+                        length,
+                        sent_length,
+                        source: Some(Address::Path(path)),
+                    }),
+                (_, Kind::Datagram) => sockets.receive_datagram(id, buffers, peeks).map(
+                    |Received { length, sent_length, source }| Arrived {
+                        length,
+                        sent_length,
+                        source: Some(Address::Network(source)),
+                    },
+                ),
+            };
+            match arrived {
+                Err(failure) if is_blocking && waits_in_vain(sockets, id, &failure) => {
+                    Ok(of_stream(0))
+                }
+                arrived => arrived,
             }
-            let received = sockets.receive_datagram(id, buffers, takes_nothing)?;
-            let source = Some(Address::shown(sockets, id, received.source)?);
-            Ok(Arrived { length: received.length, sent_length: received.sent_length, source })
         })
     }
 

@@ -5,18 +5,12 @@ use libc::ETIMEDOUT;
 use super::{Phase, Stream};
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 use crate::kernel::socket::timeout::Expiry;
-use crate::kernel::socket::{Ends, Family, Socket, SocketId, Sockets, What};
+use crate::kernel::socket::{Ends, Socket, SocketId, Sockets, What};
 
 impl Sockets {
     /// Requests a timer if the connection's next deadline precedes the scheduled one.
     pub(in crate::kernel::socket) fn arm_timer(&mut self, id: SocketId) {
-        let Some(Socket {
-            what: What::Stream(stream),
-            options,
-            family: Family::V4 | Family::V6,
-            ..
-        }) = self.all.get_mut(id)
-        else {
+        let Some(Socket { what: What::Stream(stream), options, .. }) = self.all.get_mut(id) else {
             return;
         };
         let deadline_ns = match stream.phase {
@@ -76,11 +70,12 @@ impl Sockets {
     /// Records whether a segment that this machine sent was acknowledged.
     pub(crate) fn note_acknowledgement(&mut self, sent: &Packet, is_acknowledged: bool) {
         let Some(id) = self.sender_of(sent) else { return };
-        let What::Stream(stream) = &mut self.all[id].what else { return };
+        let now_ns = self.now_ns;
+        let Some(stream) = self.stream(id) else { return };
         let since_ns = &mut stream.timeouts.unacknowledged_since_ns;
         if since_ns.is_some() == is_acknowledged {
-            *since_ns = (!is_acknowledged).then_some(self.now_ns);
-            stream.timeouts.note_activity(self.now_ns);
+            *since_ns = (!is_acknowledged).then_some(now_ns);
+            stream.timeouts.note_activity(now_ns);
             self.arm_timer(id);
         }
     }
@@ -88,7 +83,7 @@ impl Sockets {
     /// The socket at the sending end of a segment's connection, if it still exists.
     pub(crate) fn sender_of(&self, sent: &Packet) -> Option<SocketId> {
         let id = *self.connections.get(&Ends::new(sent.source, sent.target))?;
-        match (&self.all[id].what, &sent.payload) {
+        match (&self.all.get(id)?.what, &sent.payload) {
             (What::Stream(stream), Payload::Segment(segment))
                 if stream.connection == segment.connection =>
             {
@@ -102,6 +97,6 @@ impl Sockets {
 impl Stream {
     /// Whether both directions have ended, with nothing left to retransmit.
     fn is_finished(&self) -> bool {
-        self.peer_has_ended && self.end_was_sent && self.timeouts.unacknowledged_since_ns.is_none()
+        self.has_ended() && self.timeouts.unacknowledged_since_ns.is_none()
     }
 }
