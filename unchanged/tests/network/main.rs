@@ -2,8 +2,10 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
+mod blocking;
 mod names;
 mod options;
+mod sequences;
 mod streams;
 mod sweeps;
 mod timeouts;
