@@ -104,7 +104,8 @@ fn simulate(
                 };
                 on_sides(&Run::start);
                 let mut clock = tokio::time::interval(pause);
-                while let Some(index) = (|| next.lock().unwrap().next())() {
+                let next_index = || next.lock().unwrap().next();
+                while let Some(index) = next_index() {
                     let (step, on_caller) = (steps[index], on_sides.clone());
                     let perform = move || on_caller(&|run, side| run.perform(index, step, side));
                     clock.tick().await;
