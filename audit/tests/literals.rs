@@ -8,7 +8,7 @@ fn decode_with(mut decoder: Decoder, text: &[u8]) -> Vec<Value> {
     let mut results = Vec::new();
     let mut add = |decoded: Decoded<'_>| match decoded {
         Decoded::Record(record) if record.event().is_some() => {
-            results.push(record.to_json().into())
+            results.push(record.to_json().into());
         }
         Decoded::Unread(..) => results.push("unread".into()),
         _ => {}
@@ -43,7 +43,7 @@ const EVENTS: &[&str] = &[
     "[\n  { event: 'charged', order: 7 }\n]",
     "{\n  event: 'charged',\n  err: Error: it's late, again\n      at f (/a.js:1:2) {\n    code: 'E'\n  },\n  order: 7\n}",
     "Map(2) { 'event' => 'charged', 'order' => 7 }",
-    r#"I, [2026-01-01T00:00:00 #7]  INFO -- : {:event=>:charged, :by=>#<A @b=1, @c=2>, :order=>7}"#,
+    r"I, [2026-01-01T00:00:00 #7]  INFO -- : {:event=>:charged, :by=>#<A @b=1, @c=2>, :order=>7}",
     r#"{"event" => "charged", "order" => 7}"#,
     r#"{event: "charged", order: 7}"#,
     "2026/01/01 00:00:00 map[at:2026-01-01 00:00:00 +0000 UTC event:charged note:a, b, c order:7]",
@@ -124,7 +124,7 @@ fn other_output_is_not_an_event() {
         r#"{"message": "request", "payload": "{'event': 'charged', 'ord"}"#,
     ] {
         let events = decode(format!("{text}\nINFO     {{'event': 'next'}}"));
-        assert_eq!(Vec::from_iter(events.iter().map(|one| &one["event"])), ["next"], "{text}");
+        assert_eq!(events.iter().map(|one| &one["event"]).collect::<Vec<_>>(), ["next"], "{text}");
     }
 }
 

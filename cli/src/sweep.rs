@@ -34,6 +34,7 @@ Examples (after the program name):
   sweep --seeds 13..14               run exactly one seed
   sweep --shard 2/8 --store results  run one eighth, with checkpoints
   sweep --quiet --junit results.xml  write results for CI")]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent flag")]
 pub struct Arguments {
     /// Number of runs (N), or an exact range of seeds (A..B) [default: 1000, or 300 for programs]
     #[arg(long, value_name = "N|A..B")]

@@ -115,7 +115,9 @@ impl Sweep {
         let mut unshrunk = UnshrunkPlans::new(&sweep.plan_folder());
         let mut save_new = |status: &Status<'_>| {
             let lines = unshrunk.save_new(&sweep.system, status.first_failures());
-            lines.iter().for_each(|line| println!("{line}"));
+            for line in lines {
+                println!("{line}");
+            }
             ControlFlow::Continue(())
         };
         execution.run(&mut save_new);

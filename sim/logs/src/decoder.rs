@@ -140,7 +140,7 @@ impl State {
             if let Some(mut literals) = self.literals.take_if(|_| !is_framed) {
                 let mapping = out.mapping;
                 literals.push(number, line, mapping, &mut |number, ready| {
-                    self.ready(number, &ready, out)
+                    self.ready(number, &ready, out);
                 });
                 self.literals = Some(literals);
             } else {

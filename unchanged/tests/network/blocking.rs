@@ -104,9 +104,9 @@ fn a_slow_unix_reader_loses_nothing() {
         released_by(receive, || numbers().for_each(|number| _ = sender.send(&number).unwrap()));
 
         let (mut writer, mut reader) = UnixStream::pair().unwrap();
-        let (sent, mut received) = (b"0123456".repeat(1 << 20), Vec::new());
-        let send = || writer.write_all(&sent).and_then(|()| writer.shutdown(Shutdown::Write));
-        released_by(|| _ = reader.read_to_end(&mut received).unwrap(), send).unwrap();
-        assert!(received == sent);
+        let (input, mut output) = (b"0123456".repeat(1 << 20), Vec::new());
+        let send = || writer.write_all(&input).and_then(|()| writer.shutdown(Shutdown::Write));
+        released_by(|| _ = reader.read_to_end(&mut output).unwrap(), send).unwrap();
+        assert!(output == input);
     });
 }

@@ -114,7 +114,9 @@ impl Arguments {
         };
         let env: BTreeMap<_, _> = self.values().into_iter().filter(is_setting).collect();
         let names = self.variables().into_keys().filter(|name| !env.contains_key(name));
-        without_unset(json!({ "command": command, "env": env, "secrets": Vec::from_iter(names) }))
+        without_unset(
+            json!({ "command": command, "env": env, "secrets": names.collect::<Vec<_>>() }),
+        )
     }
 
     fn system(&self) -> Value {

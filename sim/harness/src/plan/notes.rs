@@ -44,9 +44,9 @@ impl Note {
     /// Replaces the notes of this kind. Each must be a single line.
     pub(crate) fn write(self, comment: &mut String, notes: impl IntoIterator<Item = String>) {
         let first_note = description_lines(comment);
-        let kept = comment.lines().enumerate().filter_map(|(index, line)| {
-            (index < first_note || !line.starts_with(self.prefix())).then(|| line.to_owned())
-        });
+        let is_kept =
+            |(index, line): &(usize, &str)| *index < first_note || !line.starts_with(self.prefix());
+        let kept = comment.lines().enumerate().filter(is_kept).map(|(_, line)| line.to_owned());
         let added = notes.into_iter().map(|note| format!("{}{note}", self.prefix()));
         *comment = kept.chain(added).collect::<Vec<_>>().join("\n");
     }

@@ -39,12 +39,13 @@ impl Transcript {
     }
 
     fn record(system: &AnySystem, plan: &Plan, digest: [u8; 32]) -> Option<Self> {
-        let observed = watchdog::observe(system, plan, watchdog::HANG_AFTER, |world| {
+        let faults = plan.faults.clone();
+        let observed = watchdog::observe(system, plan, watchdog::HANG_AFTER, move |world| {
             let (capture, output) = (Capture::default(), Rc::new(RefCell::new(Output::default())));
             capture.attach(world);
             let watcher = Rc::clone(&output);
             world.watch(move |sight| watcher.borrow_mut().observe(sight));
-            move || (capture.labels(), output.take().into_lines())
+            move || (capture.labels_for(&faults), output.take().into_lines())
         });
         let (labels, output) = observed.ok().filter(|(run, _)| run.digest == digest)?.1?;
         let positions = plan.faults.iter().map(|planned| labels.position(planned)).collect();

@@ -562,7 +562,9 @@ impl<S: 'static> Judge for Rule<S> {
                 term.occur();
             } else {
                 let kinds: BTreeSet<_> = records.iter().map(|record| record.event.kind()).collect();
-                kinds.iter().for_each(|kind| term.observe(kind.as_str()));
+                for kind in kinds {
+                    term.observe(kind.as_str());
+                }
             }
             term
         };

@@ -46,7 +46,7 @@ impl Trace {
     }
 
     fn from_run(system: &AnySystem, plan: &Plan, run: &Run, journal: &Journal) -> Self {
-        let (notes, labels) = (journal.notes(), journal.capture.labels());
+        let (notes, labels) = (journal.notes(), journal.capture.labels_for(&plan.faults));
         let last_ns = notes.last().map_or(0, |(at_ns, _)| *at_ns);
         let ends_ns = nanoseconds(run.simulated).max(last_ns);
         let drafts = drafts(&notes, run, &labels, &journal.capture.secrets());

@@ -108,6 +108,15 @@ impl Anchors {
         self.0.get(&(from.as_str().into(), to.as_str().into(), *nth))
     }
 
+    /// The number of the packet that is the `nth` occurrence of a site.
+    pub(super) fn packet_number(&self, site: &Site, nth: u64) -> Option<u64> {
+        let occurrences = self.0.iter().filter(|(_, sent)| site.includes(sent));
+        (1..)
+            .zip(occurrences)
+            .find(|(count, _)| *count == nth)
+            .map(|(_, ((.., number), _))| *number)
+    }
+
     fn site_trigger(&self, trigger: &Trigger) -> Option<Trigger> {
         let (exact, Trigger::BeforePacket { nth, .. }) = (self.site(trigger)?, trigger) else {
             return None;

@@ -15,6 +15,7 @@ mod sql;
 #[cfg(test)]
 mod tests;
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
@@ -57,6 +58,17 @@ impl Capture {
         self.secrets.lock().expect("the lock is never poisoned").clone()
     }
 
+    /// Like [`labels`](Self::labels), and also finds the packets at which anchored faults were injected.
+    pub(crate) fn labels_for(&self, faults: &[PlannedFault]) -> Labels {
+        let (mut labels, anchors) = (self.labels(), LazyCell::new(|| self.anchors()));
+        let packet = |PlannedFault { trigger, .. }: &PlannedFault| {
+            let (site, nth) = Site::of(trigger)?;
+            Some((trigger.clone(), anchors.packet_number(&site, nth)?))
+        };
+        labels.anchored = faults.iter().filter_map(packet).collect();
+        labels
+    }
+
     pub(crate) fn anchors(&self) -> Anchors {
         Anchors::of(&self.packets.lock().expect("the lock is never poisoned"), &self.secrets())
     }
@@ -90,6 +102,8 @@ type PacketId = (Arc<str>, Arc<str>, u64);
 pub(crate) struct Labels {
     decoded: BTreeMap<PacketId, Label>,
     from_clients: BTreeSet<PacketId>,
+    /// The packet number of each trigger that names a site.
+    anchored: BTreeMap<Trigger, u64>,
 }
 
 impl Labels {
@@ -185,7 +199,11 @@ impl Labels {
                 format!("{fault} {position} (packet {nth} {from} -> {to})")
             }
             (Some(position), _, Some((Site { from, to, .. }, nth))) => {
-                format!("{fault} {position} (occurrence {nth} {from} -> {to})")
+                let (unit, nth) = self
+                    .anchored
+                    .get(trigger)
+                    .map_or(("occurrence", nth), |packet| ("packet", *packet));
+                format!("{fault} {position} ({unit} {nth} {from} -> {to})")
             }
             _ => format!("{trigger}: {fault}"),
         }

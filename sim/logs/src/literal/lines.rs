@@ -122,7 +122,7 @@ fn deliver(first_line: u64, text: &str, rewritten: Rewritten, sink: Sink<'_>) {
             if serde_json::from_str::<serde::de::IgnoredAny>(text)
                 .is_err_and(|error| error.is_eof()) =>
         {
-            lines(text)
+            lines(text);
         }
         Rewritten::Incomplete { .. } | Rewritten::Unreadable => sink(first_line, Ready::Unreadable),
     }

@@ -48,13 +48,21 @@ fn check<S: Strategy>(cases: u32, inputs: &S, property: impl Fn(S::Value) -> Tes
 fn run_here(script: &Script, setting: Setting, pause: Duration) -> Vec<String> {
     let mut run = Run::new(script, setting, false);
     let sides = [0, 1];
-    sides.into_iter().for_each(|side| run.start(side));
-    for (index, step) in script.steps.iter().enumerate() {
-        sides.into_iter().for_each(|side| run.perform(index, *step, side));
-        thread::sleep(pause);
-        sides.into_iter().for_each(|side| run.observe(index, side));
+    for side in sides {
+        run.start(side);
     }
-    sides.into_iter().for_each(|side| run.finish(side));
+    for (index, step) in script.steps.iter().enumerate() {
+        for side in sides {
+            run.perform(index, *step, side);
+        }
+        thread::sleep(pause);
+        for side in sides {
+            run.observe(index, side);
+        }
+    }
+    for side in sides {
+        run.finish(side);
+    }
     run.transcript()
 }
 
@@ -100,7 +108,9 @@ fn simulate(
             let (run, steps, next) = (Arc::clone(&run), steps.clone(), Arc::clone(&next));
             async move {
                 let on_sides = move |action: &dyn Fn(&mut Run, usize)| {
-                    sides.iter().for_each(|side| action(&mut run.lock().unwrap(), *side));
+                    for side in sides {
+                        action(&mut run.lock().unwrap(), *side);
+                    }
                 };
                 on_sides(&Run::start);
                 let mut clock = tokio::time::interval(pause);

@@ -100,7 +100,7 @@ impl Variables {
 
 /// Replaces the longest match at each position, and never searches a replacement.
 fn substitute(mut text: &str, replacements: impl Iterator<Item = (String, String)>) -> String {
-    let (replacements, mut result) = (Vec::from_iter(replacements), String::new());
+    let (replacements, mut result) = (replacements.collect::<Vec<_>>(), String::new());
     loop {
         let matches =
             replacements.iter().filter_map(|(old, new)| Some((text.find(old)?, old, new)));
@@ -120,7 +120,7 @@ pub(super) fn change_strings(value: &mut Value, change: &impl Fn(&str) -> String
         Value::String(text) => *text = change(text),
         Value::Array(items) => items.iter_mut().for_each(|item| change_strings(item, change)),
         Value::Object(fields) => {
-            fields.values_mut().for_each(|field| change_strings(field, change))
+            fields.values_mut().for_each(|field| change_strings(field, change));
         }
         _ => {}
     }

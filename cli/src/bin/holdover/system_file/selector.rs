@@ -67,9 +67,9 @@ impl Selector {
             let mut term = new("event", name);
             for kind in &kinds {
                 if self.has_name(index, kind.as_str()) {
-                    term.occur()
+                    term.occur();
                 } else {
-                    term.observe(kind.as_str())
+                    term.observe(kind.as_str());
                 }
             }
             term

@@ -28,7 +28,7 @@ pub(super) fn of_fault(
     let saved = Saved { planned, site: site.as_ref(), census, anchors };
     let targets: Vec<_> = census.moments.iter().filter(|one| saved.can_move_to(one)).collect();
     let position = saved.position(&targets).unwrap_or(0);
-    let mut places = Vec::from_iter(0..targets.len());
+    let mut places: Vec<_> = (0..targets.len()).collect();
     places.sort_by_key(|place| place.abs_diff(position));
     let nearest: Vec<_> = places.into_iter().map(|place| targets[place]).collect();
 
