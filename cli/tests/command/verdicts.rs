@@ -114,6 +114,15 @@ fn messages_name_the_keys_of_the_file() {
 }
 
 #[test]
+fn other_reports_do_not_mention_rust_either() {
+    let folder = system("", "paid");
+    assert!(!output(folder.path(), "accept --seeds 1", 0).contains("statics"));
+    output(folder.path(), "replay 0 --html run.html", 0);
+    assert!(!fs::read_to_string(folder.path().join("run.html")).unwrap().contains("statics"));
+    sweep("limits.output-bytes = 3", "paid", 1, &["raise the limit `limits.output-bytes`"]);
+}
+
+#[test]
 fn a_finished_duration_is_not_an_interrupt() {
     let folder = system("[faults]\nonly = ['disk.tear']", "paid");
     let report = output(folder.path(), "sweep --duration 1ms", 1);

@@ -6,28 +6,39 @@ pub(crate) const SEE_DOCTOR: &str = "; run `holdover doctor` to check this machi
 #[derive(Debug)]
 pub(crate) struct Failure {
     pub(crate) rule: &'static str,
-    pub(crate) explanation: String,
+    explanation: String,
+    /// The field of `Limits` that the program exceeded.
+    limit: Option<&'static str>,
 }
 
 impl Failure {
     pub(crate) const STARTS: &str = "host-starts";
 
+    pub(crate) fn new(rule: &'static str, explanation: String) -> Self {
+        Self { rule, explanation, limit: None }
+    }
+
     pub(crate) fn cannot_start(explanation: String) -> Self {
-        Self { rule: Self::STARTS, explanation }
+        Self::new(Self::STARTS, explanation)
     }
 
     pub(crate) fn unsupported(feature: &str) -> Self {
-        let explanation = format!("the program uses {feature}, which is not simulated");
-        Self { rule: "all-is-simulated", explanation }
+        Self::new("all-is-simulated", format!("the program uses {feature}, which is not simulated"))
     }
 
-    pub(crate) fn over_limit(behavior: &str, limit: &str) -> Self {
-        let explanation =
-            format!("the program {behavior}; if that is intended, raise the limit `{limit}`");
-        Self { rule: "within-limits", explanation }
+    pub(crate) fn over_limit(behavior: &str, limit: &'static str) -> Self {
+        Self { limit: Some(limit), ..Self::new("within-limits", format!("the program {behavior}")) }
     }
 
     pub(crate) fn spins(explanation: String) -> Self {
-        Self { rule: "program-yields", explanation }
+        Self::new("program-yields", explanation)
+    }
+
+    /// The explanation, for the author of a system file or of Rust code.
+    pub(crate) fn explain(self, is_from_file: bool) -> String {
+        let Some(limit) = self.limit else { return self.explanation };
+        let limit =
+            if is_from_file { format!("limits.{}", limit.replace('_', "-")) } else { limit.into() };
+        format!("{}; if that is intended, raise the limit `{limit}`", self.explanation)
     }
 }

@@ -229,7 +229,7 @@ impl ProgramHost {
                 "the process crashed ({status}); the usual causes are a stack overflow, and a captured \
                  reference into a static, which starts anew on an isolated host"
             );
-            return self.fail(kernel, Failure { rule: "host-succeeds", explanation });
+            return self.fail(kernel, Failure::new("host-succeeds", explanation));
         }
         let code = status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0));
         self.failed_exits = if status.success() { 0 } else { self.failed_exits + 1 };
@@ -242,13 +242,14 @@ impl ProgramHost {
             {
                 let explanation =
                     format!("the program fails ({status}) although no fault was injected");
-                return self.fail(kernel, Failure { rule: "host-succeeds", explanation });
+                return self.fail(kernel, Failure::new("host-succeeds", explanation));
             }
         }
         kernel.exit(code, &self.last_output());
     }
 
-    fn fail(&mut self, kernel: &Kernel, Failure { rule, mut explanation }: Failure) {
+    fn fail(&mut self, kernel: &Kernel, failure: Failure) {
+        let (rule, mut explanation) = (failure.rule, failure.explain(self.program.is_from_file));
         if rule == Failure::STARTS {
             explanation =
                 format!("cannot start `{}`: {explanation}", self.program.arguments[0].display());

@@ -53,6 +53,7 @@ pub struct Program {
     pub(crate) limits: Limits,
     /// `None` if the output holds no events.
     pub(crate) mapping: Option<Arc<Mapping>>,
+    pub(crate) is_from_file: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -122,6 +123,7 @@ impl Program {
             stop_signal: libc::SIGTERM,
             limits: Limits::default(),
             mapping: Some(Arc::default()),
+            is_from_file: false,
         }
     }
 
@@ -214,6 +216,12 @@ impl Program {
     /// Replaces the default limits.
     pub fn limits(self, limits: Limits) -> Self {
         Self { limits, ..self }
+    }
+
+    /// Makes findings name the keys of a system file instead of Rust fields.
+    #[doc(hidden)]
+    pub fn defined_by_file(self) -> Self {
+        Self { is_from_file: true, ..self }
     }
 
     /// The hashes of the executable and of each argument that is a file, by file name.

@@ -18,6 +18,20 @@ pub struct FailingServer<'a> {
 }
 
 impl World {
+    /// Lets the delay between the restarts of each program grow to at least `max`.
+    #[doc(hidden)]
+    pub fn back_off_programs(&mut self, max: Duration) {
+        for name in self.programs() {
+            let core = &mut *self.core.borrow_mut();
+            let host = core.host_of(&name);
+            let state = &mut core.hosts[host];
+            if state.client.is_none() {
+                let policy = state.lifecycle.policy.unwrap_or_default();
+                state.lifecycle.policy = Some(policy.backing_off_to(max));
+            }
+        }
+    }
+
     /// Passes each failing server to `inspect`, and collects the results.
     #[doc(hidden)]
     pub fn failing_servers<T>(&self, inspect: impl Fn(FailingServer<'_>) -> Option<T>) -> Vec<T> {

@@ -59,6 +59,11 @@ impl RestartPolicy {
         Self { delay, delay_max: max.max(delay), ..self }
     }
 
+    /// Lets the delay grow to at least `max`.
+    pub(super) fn backing_off_to(self, max: Duration) -> Self {
+        Self { delay_max: self.delay_max.max(max), ..self }
+    }
+
     pub(super) fn restarts(&self, status: i32) -> bool {
         if status == 0 { self.after_success } else { self.after_failure }
     }

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::summary::notes;
 use crate::accept::{Evidence, Judged, Status, Table};
-use crate::sweep::{process_caveats, system_caveats};
+use crate::sweep::system_caveats;
 
 /// The paths of saved example plans, by row name.
 pub type Saved = BTreeMap<String, PathBuf>;
@@ -81,7 +81,7 @@ pub fn terminal(table: &Table, saved: &Saved) -> String {
         let _ =
             writeln!(text, "use `replay` to rerun a seed, and --save DIR to save the planned runs");
     }
-    text += &notes(&process_caveats());
+    text += &notes(&system_caveats(&table.acceptance.sweep.system));
     if table.left_out > 0 {
         let _ = writeln!(text, "INCOMPLETE: stopped early; {} runs were skipped", table.left_out);
     }

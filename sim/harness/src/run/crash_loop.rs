@@ -15,6 +15,9 @@ const RECOVERED_AFTER: Duration = Duration::from_secs(60);
 /// Fewer consecutive failures are not a loop.
 const EXITS_MIN: u32 = 5;
 
+/// Each restart of a program costs a boot, so its delay grows to this share of the settle timeout.
+const RESTARTS_PER_TIMEOUT: u32 = 30;
+
 /// The interval at which the servers are examined.
 const STEP: Duration = Duration::from_millis(250);
 
@@ -70,6 +73,7 @@ pub(super) fn watch(world: &mut World, healed_at: Duration, settles_within: Dura
     {
         return RunEnd::Deadline;
     }
+    world.back_off_programs(settles_within / RESTARTS_PER_TIMEOUT);
     let deadline =
         world.now().saturating_add(settles_within).saturating_add(EXITS_MIN * RECOVERED_AFTER);
     let mut end = RunEnd::Deadline;

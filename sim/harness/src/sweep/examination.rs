@@ -20,6 +20,7 @@ use crate::run::{Finding, Run, watchdog};
 use crate::search::nearby::{Nearby, Neighbourhood};
 use crate::system::AnySystem;
 use crate::wire::Site;
+use crate::world::own_panic::HOLDOVER_BUG;
 
 /// The most nearby runs: with programs, with isolated hosts, and in-process.
 const PROGRAM_RUNS: usize = 32;
@@ -200,6 +201,7 @@ impl<'a> Reach<'a> {
         let Expected { finding, explanation, .. } = &self.saved.expected;
         // An assertion on a host is not declared anywhere. Its explanation starts with the host.
         let is_undeclared = explanation.starts_with("on ")
+            || finding == HOLDOVER_BUG
             || Finding::always_demanded().iter().any(|demand| demand.name == *finding);
         match system.rules(&self.saved.plan.work).ok()?.absence(finding) {
             None => (!is_undeclared).then(|| "the system has no rule of that name".into()),

@@ -94,7 +94,7 @@ impl Context<'_> {
             (None, Some(service)) => self.service(service, host),
             _ => Err(Invalid::at("command", "expected either `command` or `service`")),
         };
-        self.configure(program?, host)
+        self.configure(program?.defined_by_file(), host)
     }
 
     fn command(&self, command: &Command, upgrade: Option<&Command>) -> Result<Program, Invalid> {

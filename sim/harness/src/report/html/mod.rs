@@ -24,6 +24,7 @@ use holdover_events::text::file_stem;
 use serde::Serialize;
 
 use super::markup::escaped;
+use crate::plan::Plan;
 use crate::sweep::process_caveats;
 use crate::trace::{Place, Trace};
 pub use sweep::{of_results, sweep};
@@ -82,11 +83,19 @@ pub fn side_by_side(one: (&str, &Trace), other: (&str, &Trace)) -> String {
     page(one.1, &[run(one, first), run(other, second)])
 }
 
+/// A trace does not record how its system was defined, but a system file's workload names the file
+/// or contains its text.
+fn is_of_system_file(plan: &Plan) -> bool {
+    let defines_system = |text: &str| text.contains("[clients.");
+    plan.work["system_file"].is_string() || plan.work["system"].as_str().is_some_and(defines_system)
+}
+
 fn page(about: &Trace, runs: &[Run<'_>]) -> String {
     let found = about.found.as_ref().map_or("holds", |found| found.rule.as_str());
     let title = escaped(&format!("{}: {found}", about.system));
     // Counterexamples and audited logs have no plan, and were not simulated.
-    let caveats = if about.plan.is_some() { process_caveats() } else { Vec::new() };
+    let may_have_rust_hosts = about.plan.as_ref().is_some_and(|plan| !is_of_system_file(plan));
+    let caveats = if may_have_rust_hosts { process_caveats() } else { Vec::new() };
     let data = serde_json::to_string(&Data { runs, caveats }).expect("a trace is plain data");
     // JSON reads this escape as `<`, but it cannot close the script element.
     let data = data.replace('<', "\\u003c");
