@@ -232,3 +232,11 @@ fn a_signal_does_not_wait_for_a_run() {
     let report = fs::read_to_string(folder.path().join("report.xml")).unwrap();
     assert!(report.contains("the sweep was interrupted"), "{report}");
 }
+
+#[test]
+fn the_cpu_time_of_programs_is_reported() {
+    let busy = "[clients.busy]\ncommand = ['awk', 'BEGIN { while (i < 5e6) i++ }']";
+    let report = output(system(busy, "paid").path(), "sweep --seeds 2", 0);
+    let programs_s = report.split("of which ").nth(1).and_then(|rest| rest.split(' ').next());
+    assert!(programs_s.is_some_and(|time| time.parse::<f64>().unwrap() > 0.0), "{report}");
+}

@@ -11,6 +11,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 mod affinity;
+mod cpu_time;
 mod doctor;
 mod events;
 mod export;
@@ -28,6 +29,7 @@ mod syscall;
 mod tracee;
 mod tracer;
 
+pub use cpu_time::CpuTime;
 pub use doctor::{Diagnosis, check_machine};
 pub use events::{Assertion, AssertionKind};
 pub use holdover_engine::world::guest::OutputLine;

@@ -25,6 +25,7 @@
 
 pub mod census;
 mod faults;
+mod first_run;
 mod hold;
 mod matrix;
 mod mix;
@@ -61,6 +62,8 @@ use mix::Slot;
 use novelty::Feature;
 use releases::{RecordedHold, Releases};
 
+#[doc(hidden)]
+pub use first_run::FirstRun;
 pub use matrix::{Candidate, Matrix, Use};
 pub use mix::{Mix, MixError};
 pub use profile::{Profile, Style};

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::census::{Census, Moment};
+use super::first_run::FirstRun;
 use super::probe::Prober;
 use super::profile::Profile;
 use super::targets::{Observed, WAIT_US_MAX};
@@ -46,8 +47,12 @@ pub struct Survey {
 }
 
 impl Survey {
-    pub(crate) fn of(system: &AnySystem, hang_after: Duration) -> Result<Self, PlanError> {
-        let (observed, mut censuses, hung) = Observed::within(system, hang_after)?;
+    pub(crate) fn of(
+        system: &AnySystem,
+        hang_after: Duration,
+        first: Option<FirstRun>,
+    ) -> Result<Self, PlanError> {
+        let (observed, mut censuses, hung) = Observed::within(system, hang_after, first)?;
         let mut timeout_us = censuses.iter().filter_map(longest_wait_us).max();
         let is_healthy = censuses.iter().all(|census| census.has_passed);
         let baseline = censuses.swap_remove(0);

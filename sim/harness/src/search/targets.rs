@@ -4,7 +4,10 @@
 
 use std::time::Duration;
 
+use serde_json::Value;
+
 use super::census::{self, Census, Moment};
+use super::first_run::{FirstRun, PROGRAM_WORKLOAD_US};
 use super::ways::Ways;
 use super::{Profile, quiet};
 use crate::evidence::EventName;
@@ -77,9 +80,6 @@ const DRAWN: u64 = 3;
 /// Longer waits are treated as infinite rather than as timeouts.
 pub(super) const WAIT_US_MAX: u64 = 120_000_000;
 
-/// The least time observed if a client is a program, which may exit before its jobs have started.
-const PROGRAM_WORKLOAD_US: u64 = 60_000_000;
-
 impl Observed {
     /// Observes a few fault-free runs of a system.
     ///
@@ -87,13 +87,14 @@ impl Observed {
     ///
     /// Fails if the system has no client or rejects its own workload.
     pub fn new(system: &AnySystem) -> Result<Self, PlanError> {
-        Self::within(system, HANG_AFTER).map(|(observed, ..)| observed)
+        Self::within(system, HANG_AFTER, None).map(|(observed, ..)| observed)
     }
 
     /// Like [`new`](Self::new), and also returns the runs, simplest first, and any plan that hung.
     pub(super) fn within(
         system: &AnySystem,
         hang_after: Duration,
+        mut first: Option<FirstRun>,
     ) -> Result<(Self, Vec<Census>, Option<HungPlan>), PlanError> {
         let mut hung = None;
         let drawn = (0..DRAWN).map(|seed| system.draw(Seed(seed)));
@@ -110,14 +111,8 @@ impl Observed {
             if work == simplest && censuses.first().is_some_and(Census::has_programs) {
                 continue;
             }
-            let mut plan = quiet(work);
-            let (mut run, mut census) = census::within(system, &plan, hang_after)?;
-            let has_program_client = !census.programs.is_disjoint(&census.clients);
-            if has_program_client && census.has_passed && census.simulated_us < PROGRAM_WORKLOAD_US
-            {
-                plan.heal_at_us = PROGRAM_WORKLOAD_US;
-                (run, census) = census::within(system, &plan, hang_after)?;
-            }
+            let FirstRun { plan, run, census } =
+                first.take().map_or_else(|| run_quietly(system, work, hang_after), Ok)?;
             observed.add(&run, &census);
             censuses.push(census);
             looks.push(run.hosts.iter().map(|host| host.name.clone()).collect::<Vec<_>>());
@@ -217,6 +212,22 @@ impl Observed {
             ..usual
         }
     }
+}
+
+/// Runs a workload without faults, and again for longer if a client is a program.
+fn run_quietly(
+    system: &AnySystem,
+    work: Value,
+    hang_after: Duration,
+) -> Result<FirstRun, PlanError> {
+    let mut plan = quiet(work);
+    let (mut run, mut census) = census::within(system, &plan, hang_after)?;
+    let has_program_client = !census.programs.is_disjoint(&census.clients);
+    if has_program_client && census.has_passed && census.simulated_us < PROGRAM_WORKLOAD_US {
+        plan.heal_at_us = PROGRAM_WORKLOAD_US;
+        (run, census) = census::within(system, &plan, hang_after)?;
+    }
+    Ok(FirstRun { plan, run, census })
 }
 
 fn note<T: PartialEq>(known: &mut Vec<T>, one: T) {

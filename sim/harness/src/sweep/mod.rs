@@ -74,7 +74,7 @@ pub use unshrunk::UnshrunkPlans;
 use crate::plan::{Plan, PlanError};
 use crate::random::Seed;
 use crate::run::{Activity, Finding, Run, run_with_activity, watchdog};
-use crate::search::{self, Guide, Mix, Profile, Search, Survey, Swarm};
+use crate::search::{self, FirstRun, Guide, Mix, Profile, Search, Survey, Swarm};
 use crate::situation::{Lookout, Situation};
 use crate::system::{AnySystem, Closure};
 use crate::world::{World, machine};
@@ -183,8 +183,13 @@ impl Sweep {
     ///
     /// Fails if the system has no client or rejects a workload from its own strategy.
     pub fn try_new(system: impl Into<AnySystem>) -> Result<Self, PlanError> {
-        let system = system.into();
-        let (guide, profile) = observe(&system, watchdog::HANG_AFTER)?;
+        Self::try_after(system.into(), None)
+    }
+
+    /// Like [`try_new`](Self::try_new), with a fault-free run that has already been made.
+    #[doc(hidden)]
+    pub fn try_after(system: AnySystem, first: Option<FirstRun>) -> Result<Self, PlanError> {
+        let (guide, profile) = observe(&system, watchdog::HANG_AFTER, first)?;
         let sweep = Self::guided(system, guide, profile);
         Ok(if sweep.has_programs() { sweep.runs(PROGRAM_RUNS).mix(Mix::PROGRAMS) } else { sweep })
     }
@@ -285,7 +290,7 @@ impl Sweep {
     pub fn hang_after(self, hang_after: Duration) -> Self {
         // The fault-free runs were made under the default limit, and may only have been slow.
         if self.guide.hung().is_some_and(|hung| hung.after < hang_after)
-            && let Ok((guide, profile)) = observe(&self.system, hang_after)
+            && let Ok((guide, profile)) = observe(&self.system, hang_after, None)
         {
             return Self { guide, profile, hang_after, ..self };
         }
@@ -443,8 +448,9 @@ fn is_first(shard: Option<search::Shard>) -> bool {
 fn observe(
     system: &AnySystem,
     hang_after: Duration,
+    first: Option<FirstRun>,
 ) -> Result<(Arc<dyn Guide>, Profile), PlanError> {
-    let survey = Survey::of(system, hang_after)?;
+    let survey = Survey::of(system, hang_after, first)?;
     let profile = survey.profile();
     Ok((Arc::new(survey), profile))
 }

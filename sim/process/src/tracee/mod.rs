@@ -5,6 +5,7 @@
 mod memory;
 mod status;
 
+use std::cell::Cell;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::ExitStatus;
 
@@ -13,11 +14,14 @@ use nix::errno::Errno;
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 
+use crate::cpu_time;
 pub(crate) use memory::{Buffers, Memory};
 pub(crate) use status::{Status, mappings, signal_bit};
 
 /// The length of the `syscall` instruction.
 const SYSCALL_BYTES: u64 = 2;
+
+const OWN_TRACEES: i32 = libc::__WALL | libc::__WNOTHREAD;
 
 /// Why a thread has stopped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -46,11 +50,27 @@ pub(crate) enum Resume {
 
 /// Waits for a stop of `thread`, or of any of the calling thread's tracees.
 pub(crate) fn wait(thread: Option<Pid>) -> nix::Result<(Pid, Stop)> {
+    let (kind, id) = thread.map_or((libc::P_ALL, 0), |thread| (libc::P_PID, thread.as_raw()));
+    let flags = libc::WEXITED | libc::WNOWAIT | OWN_TRACEES;
+    // SAFETY: the structure is valid when zeroed and for writes, and `waitid` fills in the thread's id.
+    let (id, code) = unsafe {
+        let mut info: libc::siginfo_t = std::mem::zeroed();
+        Errno::result(libc::waitid(kind, id as libc::id_t, &raw mut info, flags))?;
+        (Pid::from_raw(info.si_pid()), info.si_code)
+    };
+    // Reaping a process removes its clock.
+    if matches!(code, libc::CLD_EXITED | libc::CLD_KILLED | libc::CLD_DUMPED) {
+        cpu_time::count(id);
+    }
+    wait_uncounted(Some(id))
+}
+
+/// Like [`wait`], with one system call less, but the CPU time of a process that ends is lost.
+fn wait_uncounted(thread: Option<Pid>) -> nix::Result<(Pid, Stop)> {
     let mut status = 0;
-    let flags = libc::__WALL | libc::__WNOTHREAD;
     // SAFETY: `status` is valid for writes.
     let id = Errno::result(unsafe {
-        libc::waitpid(thread.map_or(-1, Pid::as_raw), &raw mut status, flags)
+        libc::waitpid(thread.map_or(-1, Pid::as_raw), &raw mut status, OWN_TRACEES)
     })?;
     let stop = match status >> 16 {
         _ if !libc::WIFSTOPPED(status) => Stop::Exited(ExitStatus::from_raw(status)),
@@ -82,6 +102,8 @@ pub(crate) struct Tracee {
     pub(crate) registers: user_regs_struct,
     /// Whether the thread is still before its call, rather than at the end of a substitute.
     is_at_entry: bool,
+    /// Whether the thread was last resumed to exit, or with a signal that may end it.
+    may_end: Cell<bool>,
     /// Stops of other threads that were reported while this one ran.
     pub(crate) side_effects: Vec<(Pid, Stop)>,
     pub(crate) exit: Option<ExitStatus>,
@@ -91,7 +113,14 @@ impl Tracee {
     pub(crate) fn new(id: Pid) -> Self {
         // SAFETY: the structure consists of integers.
         let registers = unsafe { std::mem::zeroed() };
-        Self { id, registers, is_at_entry: false, side_effects: Vec::new(), exit: None }
+        Self {
+            id,
+            registers,
+            is_at_entry: false,
+            may_end: Cell::new(false),
+            side_effects: Vec::new(),
+            exit: None,
+        }
     }
 
     pub(crate) fn memory(&self) -> Memory {
@@ -113,6 +142,8 @@ impl Tracee {
     }
 
     pub(crate) fn resume(&self, how: Resume, signal: i32) {
+        self.may_end
+            .set(signal != 0 || matches!(self.number(), libc::SYS_exit | libc::SYS_exit_group));
         // SAFETY: these requests take no pointer. If the thread was killed, the next wait says so.
         unsafe { libc::ptrace(how as u32, self.id.as_raw(), 0_usize, signal as usize) };
     }
@@ -121,7 +152,7 @@ impl Tracee {
     pub(crate) fn wait(&mut self) -> nix::Result<Stop> {
         loop {
             // A process's first thread is not reported dead until the others have been reaped.
-            let (id, stop) = wait(None)?;
+            let (id, stop) = if self.may_end.get() { wait(None) } else { wait_uncounted(None) }?;
             match stop {
                 // `execve` gives the thread the id of its process.
                 Stop::Executed => self.id = id,

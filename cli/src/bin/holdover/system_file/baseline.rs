@@ -9,8 +9,7 @@ use std::time::Duration;
 use holdover::events::text::one_line;
 use holdover::plan::{Plan, PlanError};
 use holdover::process::Assertion;
-use holdover::run::{Run, watchdog};
-use holdover::search::{Guide, Matrix, Mix, Profile, Targets, quiet};
+use holdover::search::{FirstRun, Guide, Matrix, Mix, Profile, Targets};
 use holdover::sweep::Sweep;
 use holdover::system::{AnySystem, Environment};
 use holdover::world::Sight;
@@ -21,16 +20,9 @@ use holdover_mcp_agents::{DONE_ONCE, OWN_ANSWER};
 const TAIL_LINES: usize = 20;
 const LINE_CHARS_MAX: usize = 300;
 
-/// The least duration of the run. A client may exit long before its jobs have been processed.
-const LASTS_US: u64 = 60_000_000;
-
-fn plan(system: &AnySystem) -> Plan {
-    Plan { heal_at_us: LASTS_US, ..quiet(system.simplest()) }
-}
-
 pub(super) struct Baseline {
     system: AnySystem,
-    run: Run,
+    pub(super) first: FirstRun,
     seen: Seen,
 }
 
@@ -59,13 +51,13 @@ impl Baseline {
     pub(super) fn run(system: AnySystem, hang_after: Duration) -> Result<Self, PlanError> {
         let seen = Arc::new(Mutex::new(Seen::default()));
         let watcher = Arc::clone(&seen);
-        let run = watchdog::run(&system, &plan(&system), hang_after, |world| {
+        let first = FirstRun::of(&system, hang_after, |world| {
             world.watch(move |sight| {
                 watcher.lock().unwrap_or_else(PoisonError::into_inner).add(sight);
             });
         })?;
         let seen = std::mem::take(&mut *seen.lock().unwrap_or_else(PoisonError::into_inner));
-        Ok(Self { system, run, seen })
+        Ok(Self { system, first, seen })
     }
 
     pub(super) fn assertions(&self) -> impl Iterator<Item = &Assertion> {
@@ -74,7 +66,7 @@ impl Baseline {
 
     /// Describes the failure with every host's last output, if the run failed.
     pub(super) fn failure(&self) -> Option<String> {
-        let rule = one_line(self.run.finding.as_ref()?.class());
+        let rule = one_line(self.first.run.finding.as_ref()?.class());
         let mut text = format!("The fault-free run fails ({rule}), so no fault was injected.\n");
         for (host, lines) in &self.seen.output {
             let _ = writeln!(text, "\nlast output of {host}");
@@ -88,14 +80,14 @@ impl Baseline {
     /// Warns of rules without events, so that a typo does not cost a whole sweep.
     pub(super) fn warning(&self) -> Option<String> {
         let unheard =
-            self.run.heard.iter().filter(|(rule, is_heard)| !is_heard && rule.contains(": "));
+            self.first.run.heard.iter().filter(|(rule, is_heard)| !is_heard && rule.contains(": "));
         // The agents have warnings of their own.
         let unheard = unheard.filter(|(rule, _)| {
             ![OWN_ANSWER, DONE_ONCE].iter().any(|name| rule.starts_with(&format!("{name}: ")))
         });
         let unheard: Vec<_> = unheard.map(|(rule, _)| rule.as_str()).collect();
         let kinds: BTreeSet<_> =
-            self.run.records.iter().map(|record| record.event.kind().to_string()).collect();
+            self.first.run.records.iter().map(|record| record.event.kind().to_string()).collect();
         let printed = if kinds.is_empty() {
             "none; an event is a JSON line with an \"event\" key".into()
         } else {
@@ -111,7 +103,7 @@ impl Baseline {
 
     /// A sweep of only this run, for the usual reports.
     pub(super) fn sweep(&self) -> Sweep {
-        let guide = Arc::new(OnePlan(plan(&self.system)));
+        let guide = Arc::new(OnePlan(self.first.plan.clone()));
         let sweep = Sweep::guided(self.system.clone(), guide, Profile::default());
         Sweep { situations: Vec::new(), ..sweep }.runs(1).mix(Mix {
             matrix: 1,

@@ -119,7 +119,7 @@ fn sweep_after(baseline: &Baseline, mut system: ProgramSystem) -> Result<Sweep, 
     system.assertions = rules.iter().map(|rule| rule.message.clone()).collect();
     let required = rules.iter().filter(|rule| rule.must_be_reached);
     let of_agents = system.agent_situations();
-    Ok(Sweep::try_new(system)?
+    Ok(Sweep::try_after(system.into(), Some(baseline.first.clone()))?
         .situations(required.map(|rule| satisfied(&rule.message)))
         .require_all()
         .situations(of_agents)
