@@ -31,8 +31,12 @@ mod fixture {
     #[test]
     #[ignore = "fixture"]
     fn fails_in_its_second_sweep() {
-        let bank =
-            system("bank", |world| world.client("teller", || async { holdover::emit("open") }));
+        let bank = system("bank", |world| {
+            world.client("teller", || async {
+                holdover::emit("open");
+                holdover::time::sleep(std::time::Duration::from_secs(1)).await;
+            });
+        });
         bank.sweep().runs(3).assert_holds();
         closed().corpus("anna's $plans").assert_holds();
     }

@@ -30,7 +30,7 @@ use crate::kernel::socket::Kind;
 ///         socket.connect("192.168.0.1:80".parse().unwrap()).await.map(drop)
 ///     });
 /// });
-/// assert!(shop.sweep().runs(1).run().holds());
+/// assert!(shop.sweep().runs(1).run().found_nothing());
 /// ```
 #[derive(Debug)]
 pub struct TcpSocket(Handle);

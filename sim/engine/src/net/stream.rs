@@ -34,7 +34,7 @@ use crate::kernel::socket::{Direction, Ended, Kind};
 ///         std::io::Result::Ok(())
 ///     });
 /// });
-/// assert!(shop.sweep().runs(1).run().holds());
+/// assert!(shop.sweep().runs(1).run().found_nothing());
 /// ```
 #[derive(Debug)]
 pub struct TcpStream(Handle);

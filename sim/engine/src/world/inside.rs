@@ -122,7 +122,7 @@ pub fn since_start() -> Option<Duration> {
 /// let shop = holdover::system("shop", |world| {
 ///     world.client("buyer", || async { assert_eq!(host_name().as_deref(), Some("buyer")) });
 /// });
-/// assert!(shop.sweep().runs(1).run().holds());
+/// assert!(shop.sweep().runs(1).run().found_nothing());
 /// ```
 pub fn host_name() -> Option<Arc<str>> {
     request::host_name()
@@ -149,7 +149,7 @@ pub fn witness() -> Option<(u64, Arc<str>)> {
 ///         assert_ne!(one.next_u64(), random("cards").next_u64());
 ///     });
 /// });
-/// assert!(dice.sweep().runs(1).run().holds());
+/// assert!(dice.sweep().runs(1).run().found_nothing());
 /// ```
 ///
 /// # Panics

@@ -179,7 +179,7 @@ pub fn refuse(what: &str, instead: &str) -> bool {
 ///         assert_eq!(machine::aside(machine::monotonic), None);
 ///     });
 /// });
-/// assert!(shop.sweep().runs(1).run().holds());
+/// assert!(shop.sweep().runs(1).run().found_nothing());
 /// ```
 pub fn aside<R>(f: impl FnOnce() -> R) -> R {
     context::aside(f)

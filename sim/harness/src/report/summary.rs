@@ -190,6 +190,9 @@ fn verdict(results: &Results) -> String {
         let why = if results.was_interrupted() { "interrupted" } else { "a run hung" };
         let _ = writeln!(text, "INCOMPLETE: {why} after {runs} of {planned_runs} runs");
     }
+    if results.corpus.iter().any(|replay| replay.has_failed) {
+        let _ = writeln!(text, "FAILS {name}: a saved plan still fails");
+    }
     for first in results.first_failures() {
         let same = results.failures_of(&first.finding);
         let _ = writeln!(

@@ -427,7 +427,7 @@ impl<S: 'static> Rule<S> {
     ///         .eventually(|open| holds(open.is_empty(), || format!("never sent: {open:?}")))
     /// };
     /// let shop = shop.rule(sent);
-    /// assert!(shop.clone().sweep().runs(1).run().holds());
+    /// assert!(shop.clone().sweep().runs(1).run().found_nothing());
     /// let failure = shop.settles_within(Duration::from_secs(9)).sweep().first_failure().unwrap();
     /// assert_eq!(failure.finding.explanation(), "never sent: {1}");
     /// ```
