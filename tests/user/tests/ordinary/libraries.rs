@@ -5,8 +5,10 @@ use tokio::signal::unix::{SignalKind, signal};
 use crate::fixtures::*;
 
 #[test]
-fn an_empty_client_holds() {
-    system("empty", |world| world.client("client", || async {})).sweep().runs(1).assert_holds();
+fn an_empty_client_runs_but_checks_nothing() {
+    let outcome =
+        system("empty", |world| world.client("client", || async {})).sweep().runs(1).run();
+    assert!(outcome.found_nothing() && outcome.is_silent() && !outcome.holds());
 }
 
 #[test]
