@@ -34,7 +34,8 @@ use crate::kernel::socket::{Direction, Ended, Kind};
 ///         std::io::Result::Ok(())
 ///     });
 /// });
-/// assert!(shop.sweep().runs(1).run().found_nothing());
+/// let no_faults = holdover::system::Environment::default().only([]);
+/// assert!(shop.environment(no_faults).sweep().runs(1).run().holds());
 /// ```
 #[derive(Debug)]
 pub struct TcpStream(Handle);
