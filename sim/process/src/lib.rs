@@ -11,6 +11,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 mod affinity;
+mod cache;
 mod cpu_time;
 mod doctor;
 mod events;
@@ -29,6 +30,7 @@ mod syscall;
 mod tracee;
 mod tracer;
 
+pub use cache::{BootCache, Starts};
 pub use cpu_time::CpuTime;
 pub use doctor::{Diagnosis, check_machine};
 pub use events::{Assertion, AssertionKind};

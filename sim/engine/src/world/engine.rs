@@ -134,6 +134,7 @@ pub(crate) struct Core {
     pub(super) watched: Watches,
     pub(super) taps: Taps,
     pub(super) secrets: Secrets,
+    pub(super) guest_settings: super::guest::Settings,
     /// An observer has seen enough.
     pub(super) stopped: bool,
     /// What code on a host says does not hold.
@@ -194,6 +195,7 @@ impl Core {
             watched: Watches::NOTHING,
             taps: Taps::default(),
             secrets: Secrets::default(),
+            guest_settings: super::guest::Settings::default(),
             stopped: false,
             broken: None,
             panic: None,

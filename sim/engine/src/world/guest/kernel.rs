@@ -68,6 +68,19 @@ impl Kernel {
         self.core.borrow().stream_of(self.host, label)
     }
 
+    /// A random stream for the start-up of a program that starts now, if the world has a boot seed.
+    pub fn boot_random(&self, label: &str) -> Option<ChaCha8Rng> {
+        let core = self.core.borrow();
+        let (name, now_ns) = (&core.hosts[self.host].name, core.now_ns);
+        let seed = core.guest_settings.boot_seed?;
+        Some(seed.stream(&format!("host {name}, start at {now_ns}: {label}")))
+    }
+
+    /// The value that was passed to `World::set_guest_cache`.
+    pub fn guest_cache(&self) -> Option<Arc<dyn Any + Send + Sync>> {
+        self.core.borrow().guest_settings.cache.clone()
+    }
+
     /// Reads the clocks.
     pub fn clocks(&self) -> Clocks {
         let core = self.core.borrow();

@@ -3,7 +3,9 @@
 //! A guest has the same contract as any host: run until idle, then name the next deadline.
 
 mod kernel;
+mod settings;
 
+use std::any::Any;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -12,7 +14,9 @@ pub use super::names::SERVER as NAME_SERVER;
 pub use super::network::LOOPBACK_NS;
 pub use super::readiness::Ready;
 use super::{HostOptions, World};
+use crate::random::Seed;
 pub use kernel::{Clocks, Kernel};
+pub(super) use settings::Settings;
 
 /// The processes of one host.
 pub trait Guest {
@@ -102,6 +106,19 @@ impl World {
     pub fn program_client<Marker>(&mut self, name: &str, command: impl IntoGuest<Marker>) {
         self.program(name, command);
         self.core.borrow_mut().hosts[self.machines.len() - 1].client = Some(Workload::Busy);
+    }
+
+    /// Makes programs start up under `seed` instead of the world's seed, so that worlds with
+    /// different seeds can share boot images.
+    #[doc(hidden)]
+    pub fn set_boot_seed(&mut self, seed: Seed) {
+        self.core.borrow_mut().guest_settings.boot_seed = Some(seed);
+    }
+
+    /// Gives guests a value that outlives the world. It must not change the run.
+    #[doc(hidden)]
+    pub fn set_guest_cache(&mut self, cache: Arc<dyn Any + Send + Sync>) {
+        self.core.borrow_mut().guest_settings.cache = Some(cache);
     }
 
     /// The names and hashes of the files that identify a program. Empty for other hosts.
