@@ -6,6 +6,7 @@ use holdover::accept::{Acceptance, Table};
 use holdover::report::accept::{Saved, json, markdown, terminal};
 use holdover::report::case;
 use holdover::sweep::Sweep;
+use holdover::system::Boots;
 
 use crate::cases::CaseFiles;
 use crate::jobs::Jobs;
@@ -21,6 +22,7 @@ use crate::{Problem, Verdict, interrupt};
 Examples (after the program name):
   accept                          print the checklist
   accept --markdown > packet.md   write a review packet with the evidence")]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent flag")]
 pub struct Arguments {
     /// Number of seeds to sweep in addition to the runs that the rows require [default: 500, or
     /// 100 for a system file]
@@ -37,7 +39,10 @@ pub struct Arguments {
     /// Print a Markdown review packet: checklist, fault-model assumptions, findings and evidence.
     #[arg(long)]
     markdown: bool,
-    /// Also print the search parameters.
+    /// Boot every program instead of restoring it from a boot image. No plan or digest changes.
+    #[arg(long)]
+    no_boot_images: bool,
+    /// Also print the search parameters, and how many starts were restored from boot images.
     #[arg(long, short)]
     verbose: bool,
     #[command(flatten)]
@@ -45,6 +50,22 @@ pub struct Arguments {
 }
 
 impl Arguments {
+    /// Creates the cache of boots for this command.
+    #[doc(hidden)]
+    pub fn boots(&self) -> Boots {
+        Boots::new(!self.no_boot_images)
+    }
+
+    /// The number of parallel runs.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if `--jobs` is out of range.
+    #[doc(hidden)]
+    pub fn job_count(&self) -> Result<usize, Problem> {
+        self.jobs.count()
+    }
+
     /// Limits the test to its planned runs.
     #[must_use]
     pub fn without_seeds(self) -> Self {
@@ -80,7 +101,10 @@ pub fn run_table(arguments: &Arguments, mut acceptance: Acceptance) -> Result<Ve
         acceptance = acceptance.jobs(jobs);
     }
     arguments.cases.check()?;
-    acceptance.sweep = acceptance.sweep.stopped_by(interrupt::flag()?);
+    if arguments.no_boot_images {
+        acceptance.sweep = acceptance.sweep.without_boot_images();
+    }
+    acceptance.sweep = acceptance.sweep.cached().stopped_by(interrupt::flag()?);
     crate::note(&format!(
         "holdover {}: acceptance of {}, planned runs and seeds 0..{}",
         env!("CARGO_PKG_VERSION"),
@@ -96,6 +120,9 @@ pub fn run_table(arguments: &Arguments, mut acceptance: Acceptance) -> Result<Ve
         watch.count("runs", at.runs as u64, at.of as u64, crate::progress::found(at.findings));
     })?;
     watch.finish();
+    if arguments.verbose {
+        acceptance.sweep.system.describe_boots().iter().for_each(|line| crate::note(line));
+    }
     let saved =
         arguments.save.as_deref().map_or(Ok(Saved::new()), |folder| save(&table, folder))?;
     if arguments.json {

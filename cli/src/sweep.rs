@@ -14,6 +14,7 @@ use holdover::sweep::{
     Asked, ClassRecord, EndsAt, Example, Execution, Outcome, Progress, Replayed, Results, Status,
     Sweep,
 };
+use holdover::system::Boots;
 
 use crate::draft::Draft;
 pub use crate::draft::Preparation;
@@ -54,7 +55,7 @@ pub struct Arguments {
     /// first, as regression tests against the current code.
     #[arg(long, value_name = "DIR", default_value = "seeds")]
     save: PathBuf,
-    /// Run every seed twice and report the first event that differs.
+    /// Run every seed twice, once without boot images, and report the first event that differs.
     #[arg(long)]
     check_determinism: bool,
     /// Wall-clock time after which a run that never yields counts as hung. A hung run cannot be
@@ -82,7 +83,10 @@ pub struct Arguments {
     /// command resumes a sweep that was killed.
     #[arg(long, value_name = "URL")]
     store: Option<String>,
-    /// Also print the search parameters.
+    /// Boot every program instead of restoring it from a boot image. No plan or digest changes.
+    #[arg(long)]
+    no_boot_images: bool,
+    /// Also print the search parameters, and how many starts were restored from boot images.
     #[arg(long, short)]
     verbose: bool,
     #[command(flatten)]
@@ -116,6 +120,22 @@ impl Arguments {
     /// The values of `--require`.
     pub fn required(&self) -> &[String] {
         &self.require
+    }
+
+    /// Creates the cache of boots for this command.
+    #[doc(hidden)]
+    pub fn boots(&self) -> Boots {
+        Boots::new(!self.no_boot_images)
+    }
+
+    /// The number of parallel runs.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if `--jobs` is out of range.
+    #[doc(hidden)]
+    pub fn job_count(&self) -> Result<usize, Problem> {
+        self.jobs.count()
     }
 
     /// The value of `--hang-after`.
@@ -193,7 +213,10 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     if let Some(jobs) = arguments.jobs.requested()? {
         sweep = sweep.jobs(jobs);
     }
-    sweep = sweep.hang_after(arguments.hang_after()?);
+    if arguments.no_boot_images {
+        sweep = sweep.without_boot_images();
+    }
+    sweep = sweep.cached().hang_after(arguments.hang_after()?);
     if arguments.check_determinism {
         sweep = sweep.check_determinism();
     }
@@ -289,6 +312,9 @@ fn execute(
             class.file = file.map(|file| file.to_string_lossy().into_owned().into());
             draft.results.classes.push(class);
         });
+    }
+    if arguments.verbose {
+        sweep.system.describe_boots().iter().for_each(|line| crate::note(line));
     }
     let verdict = draft.take().publish();
     saving.and(verdict)

@@ -32,6 +32,10 @@ fn shrink_effort(sweep: &Sweep) -> Effort {
     if sweep.has_programs() { Effort::runs(SHRINKS_WITH.runs_max) } else { SHRINKS_WITH }
 }
 
+fn is_verbose() -> bool {
+    std::env::var_os("HOLDOVER_VERBOSE").is_some_and(|value| value != "0")
+}
+
 /// Names a saved plan to run instead of the sweep.
 const REPLAY: &str = "HOLDOVER_REPLAY";
 /// Selects the sweep that replays the plan, in a test that has several.
@@ -91,7 +95,7 @@ impl Sweep {
         if let Some(file) = std::env::var_os(REPLAY) {
             return self.assert_replays(Path::new(&file));
         }
-        let sweep = self.with_overrides();
+        let sweep = self.with_overrides().cached();
         sweep.print_headline();
         let shard = std::env::var_os(SHARD).map(|text| {
             Shard::resolve(&text.to_string_lossy())
@@ -148,6 +152,9 @@ impl Sweep {
             }
         }
         sweep.record(|| case::of_results(&results));
+        if is_verbose() {
+            sweep.system.describe_boots().iter().for_each(|line| println!("{line}"));
+        }
         let (summary, holds) = (results.summary(), results.holds());
         if let (Some(shard), Some(identity), Some(file)) = (shard, identity, result_file) {
             let json =
@@ -182,7 +189,7 @@ impl Sweep {
         if let Some(file) = std::env::var_os(REPLAY) {
             return self.assert_replays(Path::new(&file));
         }
-        let mut sweep = self.with_overrides();
+        let mut sweep = self.with_overrides().cached();
         let mut saved = sweep.replay_corpus().unwrap_or_else(|error| fail(error));
         saved.retain(|replayed| replayed.shown.saved.expected.finding == rule);
         for replayed in &saved {
@@ -233,7 +240,7 @@ impl Sweep {
 
     fn print_headline(&self) {
         println!("{}", terminal::headline(self));
-        if std::env::var_os("HOLDOVER_VERBOSE").is_some_and(|value| value != "0") {
+        if is_verbose() {
             println!("{}", terminal::parameters(self));
         }
     }

@@ -139,6 +139,8 @@ impl Core {
     pub(super) fn fault_ends(&mut self, id: u64) {
         if let Some(index) = self.active.iter().position(|active| active.id == id) {
             let active = self.active.remove(index);
+            let retry_ns = self.now_ns.saturating_add(self.now_ns - active.since_ns);
+            self.retried_by_ns = self.retried_by_ns.max(retry_ns);
             let was_resting = matches!(active.state, State::Rests);
             self.end(&active);
             self.see(&Sight::Ended { at_ns: self.now_ns, fault: &active.fault });
@@ -154,6 +156,7 @@ impl Core {
             self.flush();
         }
         self.plans.disarm();
+        self.healed_ns = Some(self.now_ns);
         self.healed_plans = self.plans.planned.len();
         self.network.losses.clear();
         self.network.late.clear();
@@ -453,6 +456,9 @@ impl Core {
         let state = &mut self.hosts[host];
         if state.client.is_some() {
             state.client = Some(Workload::Busy);
+        }
+        if std::mem::take(&mut state.lifecycle.start_ns).is_none() && !state.is_down() {
+            state.lifecycle.stopped_ns = self.now_ns;
         }
         state.frozen = state.frozen_for_good;
         state.lifecycle.sigterm = Sigterm::default();

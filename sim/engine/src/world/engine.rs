@@ -73,6 +73,10 @@ pub(super) enum Happening {
     Supervise {
         host: usize,
     },
+    /// A program's aligned start may be due.
+    Start {
+        host: usize,
+    },
     /// A fault planned for this time.
     Planned {
         plan_index: usize,
@@ -118,6 +122,10 @@ pub(crate) struct Core {
     pub(super) block_bytes: u64,
     /// Plans with a lower index were ended by a heal.
     pub(super) healed_plans: usize,
+    /// The time of the latest heal.
+    pub(super) healed_ns: Option<u64>,
+    /// The latest retry that an exponential backoff may make after a fault that has ended.
+    pub(super) retried_by_ns: u64,
     pub(super) active: Vec<Active>,
     pub(super) next_active: u64,
     pub(super) waiting: Waiting,
@@ -182,6 +190,8 @@ impl Core {
             backup_every_ns: in_ns(config.backup_every_us),
             block_bytes: config.block_bytes,
             healed_plans: 0,
+            healed_ns: None,
+            retried_by_ns: 0,
             active: Vec::new(),
             next_active: 0,
             waiting: Waiting::default(),
@@ -267,6 +277,7 @@ impl Core {
                 self.queue.push(self.now_ns + self.tick_ns, Happening::Tick);
             }
             Happening::Supervise { host } => self.supervise(host),
+            Happening::Start { host } => self.start_aligned(host),
             Happening::Turn { host } => self.take_turn(host),
             Happening::Planned { plan_index } => {
                 if plan_index >= self.healed_plans {

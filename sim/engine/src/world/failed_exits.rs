@@ -38,7 +38,8 @@ impl World {
         let core = self.core.borrow();
         let failing = core.hosts.iter().filter(|host| !host.lifecycle.failed_exits.is_empty());
         let results = failing.filter_map(|host| {
-            let up_ns = if host.is_down() { 0 } else { core.now_ns - host.lifecycle.started_ns };
+            let is_down = host.is_down() || host.lifecycle.start_ns.is_some();
+            let up_ns = if is_down { 0 } else { core.now_ns - host.lifecycle.started_ns };
             let (exits, up_for) = (&host.lifecycle.failed_exits, Duration::from_nanos(up_ns));
             inspect(FailingServer { name: &host.name, exits, up_for })
         });

@@ -195,6 +195,7 @@ pub(super) struct Lifecycle {
     pub(super) awaits: Vec<String>,
     pub(super) was_ready: bool,
     pub(super) has_guest_process: bool,
+    pub(super) is_program: bool,
     /// The host runs only holdover's own code.
     pub(super) is_built_in: bool,
     /// Whether a start runs the program's next version.
@@ -208,6 +209,9 @@ pub(super) struct Lifecycle {
     /// The machine has lost power since a process last started.
     pub(super) has_rebooted: bool,
     pub(super) started_ns: u64,
+    pub(super) stopped_ns: u64,
+    /// The aligned time for which a program's start waits.
+    pub(super) start_ns: Option<u64>,
     /// When the policy restarts the process.
     pub(super) restart_ns: Option<u64>,
     /// The delay of the policy's previous restart.

@@ -74,6 +74,31 @@ impl World {
         })
     }
 
+    /// The time of the last fault or start of a process, or of the last retry after a fault, which may
+    /// lie ahead. `None` while a fault is active, armed or planned for a time, or a start is due.
+    #[doc(hidden)]
+    pub fn undisturbed_since(&self) -> Option<Duration> {
+        let core = self.core.borrow();
+        let is_armed = !(core.network.losses.is_empty()
+            && core.network.late.is_empty()
+            && core.waiting.stalls.is_empty()
+            && core.waiting.messages.is_empty());
+        let is_scheduled = core.queue.iter().any(|happening| {
+            matches!(
+                happening,
+                Happening::Planned { .. } | Happening::Supervise { .. } | Happening::Start { .. }
+            )
+        });
+        let has_lost_host = core.fired.iter().any(|fired| fired.fault.takes_away().is_some());
+        if is_armed || is_scheduled || has_lost_host || !core.active.is_empty() {
+            return None;
+        }
+        let starts_ns = core.hosts.iter().map(|host| host.lifecycle.started_ns);
+        let times_ns = starts_ns.chain(core.fired.last().map(|fired| fired.at_ns));
+        let since = Duration::from_nanos(times_ns.fold(core.retried_by_ns, u64::max));
+        (!self.has_lingering_faults()).then_some(since)
+    }
+
     /// Schedules [`heal`](Self::heal) for a time since the start.
     pub fn heal_at(&mut self, at: Duration) {
         let core = &mut *self.core.borrow_mut();

@@ -78,6 +78,7 @@
 //! otherwise identical and equally fast.
 
 mod active;
+mod alignment;
 mod budget;
 mod by_hand;
 mod caller;

@@ -8,14 +8,16 @@ const DELAY_MIN: Duration = Duration::from_millis(1);
 /// Whether and when a process that has exited is restarted. Set it with
 /// [`World::restart_policy`](super::World::restart_policy).
 ///
-/// By default the delay is 100 ms, and doubles with each consecutive exit up to one second. A policy
-/// does not apply to faults, which specify their own downtime.
+/// By default the delay is 100 ms, and doubles with each consecutive exit up to one second. For a
+/// program in a run with a boot seed, it grows to ten seconds until faults heal. A policy does not apply
+/// to faults, which specify their own downtime.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RestartPolicy {
     after_success: bool,
     after_failure: bool,
     delay: Duration,
     delay_max: Duration,
+    has_default_delay: bool,
 }
 
 impl Default for RestartPolicy {
@@ -32,6 +34,7 @@ impl RestartPolicy {
             after_failure: true,
             delay: Duration::from_millis(100),
             delay_max: Duration::from_secs(1),
+            has_default_delay: true,
         }
     }
 
@@ -56,7 +59,11 @@ impl RestartPolicy {
     #[must_use]
     pub fn backoff(self, first: Duration, max: Duration) -> Self {
         let delay = first.max(DELAY_MIN);
-        Self { delay, delay_max: max.max(delay), ..self }
+        Self { delay, delay_max: max.max(delay), has_default_delay: false, ..self }
+    }
+
+    pub(super) fn has_default_delay(&self) -> bool {
+        self.has_default_delay
     }
 
     /// Lets the delay grow to at least `max`.

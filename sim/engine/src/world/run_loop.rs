@@ -104,7 +104,9 @@ impl World {
             return None;
         }
         if machine.guest.is_some() {
-            self.run_guest(host);
+            if self.core.borrow_mut().is_start_due(host) {
+                self.run_guest(host);
+            }
             return None;
         }
         let is_main_frozen = self.core.borrow().is_thread_frozen(host);

@@ -54,10 +54,13 @@ pub use evidence::{Collision, Evidence, Unresolved};
 use crate::plan::{Plan, PlanError, SavedPlan};
 use crate::random::Seed;
 use crate::row::{Row, Verdict};
+use crate::rule::Broken;
 use crate::run::{Finding, Run, watchdog};
 use crate::search::quiet;
 use crate::situation::{Lookout, Situation};
+use crate::sweep::divergence;
 use crate::sweep::{IntoSweep, Sweep, save};
+use crate::system::AnySystem;
 
 /// The default number of random seeds, enough to also exercise most rows by chance.
 pub const SEEDS: u64 = 500;
@@ -226,12 +229,14 @@ impl Acceptance {
         let origins: Vec<_> = origins.collect();
         let over = Over::default();
         let has_hung = AtomicBool::new(false);
+        let system = self.sweep.system.cached();
         let outcomes = parallel::map(self.jobs, &origins, |origin| {
             // Each hung run keeps a thread spinning, so the first one ends the table.
             if self.sweep.is_stopped() || has_hung.load(Ordering::Relaxed) {
                 return Ok::<_, PlanError>(None);
             }
-            let outcome = self.judge(origin, &self.plan(origin, &planned), &situations)?;
+            let outcome =
+                self.confirm(&system, origin, &self.plan(origin, &planned), &situations)?;
             has_hung
                 .fetch_or(matches!(outcome.finding, Some(Finding::Hang { .. })), Ordering::Relaxed);
             over.runs.fetch_add(1, Ordering::Relaxed);
@@ -273,30 +278,53 @@ impl Acceptance {
         }
     }
 
+    /// Like [`judge`](Self::judge). A failure must recur without boot images.
+    fn confirm(
+        &self,
+        system: &AnySystem,
+        origin: &Origin,
+        plan: &Plan,
+        situations: &[Situation],
+    ) -> Result<Outcome, PlanError> {
+        let first = self.judge(system, origin, plan, situations)?;
+        let is_wrong =
+            |verdict: &Verdict| !matches!(verdict, Verdict::Right | Verdict::NotExercised);
+        let has_failed = first.finding.is_some() || first.verdicts.iter().any(is_wrong);
+        let Some(advice) = has_failed.then(|| divergence::advice(system)).flatten() else {
+            return Ok(first);
+        };
+        let second = self.judge(&system.uncached(), origin, plan, situations)?;
+        if (first.digest, &first.finding) == (second.digest, &second.finding) {
+            return Ok(second);
+        }
+        let found = first.finding.as_ref().map_or("a failing row", Finding::class);
+        let explanation = format!("the run with {found} differs from its repetition. {advice}");
+        let broken =
+            Broken { rule: "repeatable".into(), host: None, explanation, subject: Box::default() };
+        Ok(Outcome { finding: Some(Finding::Broken(broken)), ..second })
+    }
+
     /// Runs a plan and evaluates every row.
     fn judge(
         &self,
+        system: &AnySystem,
         origin: &Origin,
         plan: &Plan,
         situations: &[Situation],
     ) -> Result<Outcome, PlanError> {
         let (rows, situations) = (self.rows.clone(), situations.to_vec());
-        let (run, seen) =
-            watchdog::observe(&self.sweep.system, plan, self.sweep.hang_after, move |world| {
-                let judges = Rc::new(RefCell::new(rows.iter().map(Row::judge).collect::<Vec<_>>()));
-                let lookout = Lookout::new(&situations);
-                lookout.watch(world);
-                let watchers = Rc::clone(&judges);
-                world.watch(move |sight| {
-                    watchers.borrow_mut().iter_mut().for_each(|judge| judge.sees(sight));
-                });
-                move || {
-                    (
-                        judges.borrow().iter().map(|judge| judge.verdict()).collect(),
-                        lookout.reached(),
-                    )
-                }
-            })?;
+        let (run, seen) = watchdog::observe(system, plan, self.sweep.hang_after, move |world| {
+            let judges = Rc::new(RefCell::new(rows.iter().map(Row::judge).collect::<Vec<_>>()));
+            let lookout = Lookout::new(&situations);
+            lookout.watch(world);
+            let watchers = Rc::clone(&judges);
+            world.watch(move |sight| {
+                watchers.borrow_mut().iter_mut().for_each(|judge| judge.sees(sight));
+            });
+            move || {
+                (judges.borrow().iter().map(|judge| judge.verdict()).collect(), lookout.reached())
+            }
+        })?;
         let (verdicts, reached) =
             seen.unwrap_or_else(|| (vec![Verdict::NotExercised; self.rows.len()], Vec::new()));
         let evidence = Evidence::of(&run, &origin.to_string());

@@ -141,6 +141,29 @@ fn problems(results: &Results) -> String {
     shards.chain(plans).map(|line| one_line(&line) + "\n").collect()
 }
 
+/// The bound on the failure rate of a passing sweep.
+fn bound(results: &Results) -> String {
+    let seeds = counted(results.counts.random_runs, "random seed");
+    let below = |rate: f64| format!("below {:.3}% (3/N, 95% confidence)", 100.0 * rate);
+    let rate = "the failure rate under this fault profile is";
+    match (results.meaningful_failure_rate(), results.rate_after_start_up_below()) {
+        (Some(all), None) => format!("Over {seeds}, {rate} {}", below(all)),
+        (all, Some(most)) => {
+            let boots = counted(results.independent_runs(), "boot seed");
+            let all = all.map_or_else(|| "not estimated".into(), below);
+            format!(
+                "Over {seeds} with {boots}, {rate} {all}. For failures that do not depend on random \
+                 values drawn at start-up, it is {}",
+                below(most)
+            )
+        }
+        (None, None) if results.counts.random_runs == 0 => {
+            "No run used a random seed, so the failure rate is not estimated".into()
+        }
+        (None, None) => "Too few runs used a random seed to estimate the failure rate".into(),
+    }
+}
+
 fn verdict(results: &Results) -> String {
     let Results { definition, counts, wall, planned_runs, .. } = results;
     let (runs, events) = (counts.runs, counts.events);
@@ -162,18 +185,7 @@ fn verdict(results: &Results) -> String {
         );
     }
     if results.holds() {
-        let bound = match results.meaningful_failure_rate() {
-            Some(rate_below) => format!(
-                "Over {}, the failure rate under this fault profile is below {:.3}% (3/N, 95% \
-                 confidence)",
-                counted(results.counts.random_runs, "random seed"),
-                100.0 * rate_below
-            ),
-            None if counts.random_runs == 0 => {
-                "No run used a random seed, so the failure rate is not estimated".into()
-            }
-            None => "Too few runs used a random seed to estimate the failure rate".into(),
-        };
+        let bound = bound(results);
         let assumptions = one_line(&definition.assumptions);
         return format!("HOLDS {name}, assuming {assumptions}\n{effort}; no failure. {bound}");
     }

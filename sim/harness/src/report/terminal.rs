@@ -153,9 +153,7 @@ pub(super) fn failure_story(system: &AnySystem, shown: &Shown, page: Page) -> St
     let mut text =
         format!("{}digest {}\n", story(system, shown, page), shown.saved.expected.digest);
     if let Some(divergence) = &shown.divergence {
-        text.push_str(
-            &page.paragraph("", &divergence_report(&divergence.to_string(), system.is_from_file())),
-        );
+        text.push_str(&page.paragraph("", &divergence_of(system, divergence)));
     }
     text
 }
@@ -181,6 +179,12 @@ fn story(system: &AnySystem, shown: &Shown, page: Page) -> String {
 /// Reports a nondeterministic run and its likely causes.
 pub fn diverges(divergence: &Divergence) -> String {
     divergence_report(&divergence.to_string(), false)
+}
+
+fn divergence_of(system: &AnySystem, divergence: &Divergence) -> String {
+    let advice = crate::sweep::divergence::advice(system).map(|advice| format!(". {advice}"));
+    let advice = advice.unwrap_or_default();
+    divergence_report(&format!("{divergence}{advice}"), system.is_from_file())
 }
 
 fn divergence_report(divergence: &str, is_from_file: bool) -> String {
@@ -212,9 +216,7 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
         text.push_str(&page.paragraph("", &finding.explanation()));
     }
     if let Some(divergence) = divergence {
-        text.push_str(
-            &page.paragraph("", &divergence_report(&divergence.to_string(), system.is_from_file())),
-        );
+        text.push_str(&page.paragraph("", &divergence_of(system, divergence)));
     }
     if file.is_none() {
         return text;

@@ -1,9 +1,10 @@
 //! The evidence that runs produced, apart from their events. It shows whether a pass means anything.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::random::Seed;
 use crate::rule::{Closest, Rules};
 use crate::world::World;
 
@@ -16,6 +17,11 @@ pub(crate) struct Activity {
     pub(crate) has_printed: BTreeMap<String, bool>,
     /// The names and values that each rule selects.
     pub(crate) terms: BTreeMap<String, BTreeMap<String, Closest>>,
+    /// The boot seeds of the runs from random seeds, and the number of those runs that had one.
+    #[serde(default)]
+    boot_seeds: BTreeSet<Seed>,
+    #[serde(default)]
+    runs_with_boot_seed: u64,
 }
 
 impl Activity {
@@ -29,7 +35,7 @@ impl Activity {
         let mut activity = Self {
             has_acted: world.packets() > 0 || world.has_assertion() || writes_files(),
             has_printed: world.printing_hosts().into_iter().collect(),
-            terms: BTreeMap::new(),
+            ..Self::default()
         };
         for term in rules.terms(&world.records()) {
             let (rule, term, closest) = term.into_masked(&world.secrets());
@@ -38,7 +44,20 @@ impl Activity {
         activity
     }
 
+    /// Notes that a run from a random seed had this boot seed.
+    pub(crate) fn add_boot_seed(&mut self, seed: Seed) {
+        self.boot_seeds.insert(seed);
+        self.runs_with_boot_seed += 1;
+    }
+
+    /// The number of runs from random seeds that shared the boot seed of an earlier one.
+    pub(crate) fn repeated_boots(&self) -> u64 {
+        self.runs_with_boot_seed.saturating_sub(self.boot_seeds.len() as u64)
+    }
+
     pub(crate) fn add(&mut self, other: Self) {
+        self.boot_seeds.extend(other.boot_seeds);
+        self.runs_with_boot_seed += other.runs_with_boot_seed;
         self.has_acted |= other.has_acted;
         for (host, has_printed) in other.has_printed {
             *self.has_printed.entry(host).or_default() |= has_printed;

@@ -18,6 +18,7 @@ mod activity;
 mod crash_loop;
 mod finding;
 mod own_panic;
+mod quiet;
 #[doc(hidden)]
 pub mod watchdog;
 
@@ -37,6 +38,7 @@ use crate::system::AnySystem;
 use crate::wire;
 use crate::world::{self, FiredFault, HostFacts, Moment, Record, RunEnd, World, WorldConfig};
 pub(crate) use finding::EVERYTHING_SETTLES;
+use quiet::Quiet;
 
 /// How long a run continues after the workload finishes, to catch delayed effects.
 const WATCH_FOR: Duration = Duration::from_millis(1500);
@@ -125,9 +127,9 @@ pub fn run(system: &AnySystem, plan: &Plan) -> Result<Run, PlanError> {
 /// Runs a plan in a world modified by `prepare`, which may add hosts for the plan's faults to name.
 ///
 /// Faults are injected until `heal_at_us` or until every client has finished. If a client is
-/// a program, they always continue until `heal_at_us`, because it may only submit jobs. The run then heals
-/// all faults, waits for the workload, watches briefly for delayed effects, and runs the rules'
-/// inspections.
+/// a program, it may only submit jobs, so they continue until `heal_at_us` or until nothing has happened
+/// for the `quiet_us` of a system file's plan. The run then heals all faults, waits for the workload,
+/// watches briefly for delayed effects, and runs the rules' inspections.
 ///
 /// # Errors
 ///
@@ -168,8 +170,10 @@ pub(crate) fn run_with_activity(
         wire::schedule(&mut world, planned)?;
     }
     let settles_within = settle_time(system, plan, &world);
+    system.prepare_boots(&mut world, plan, settles_within);
     let mut course = Course::new(world, rules);
-    let finding = own_panic::catch(|| course.take(plan, settles_within, &inspections)).err();
+    let finding =
+        own_panic::catch(|| course.take(system, plan, settles_within, &inspections)).err();
     let Course { world, bench, settled_at, activity, .. } = course;
     let activity = activity.unwrap_or_else(|| Activity::of(&world, &bench.rules.borrow()));
     let heard = bench.rules.borrow().heard();
@@ -262,6 +266,7 @@ impl Course {
 
     fn take(
         &mut self,
+        system: &AnySystem,
         plan: &Plan,
         settles_within: Duration,
         inspections: &Inspections,
@@ -276,12 +281,12 @@ impl Course {
             self.part(|world| world.run_until(heal_at))?;
         }
         self.settled_at = self.world.now();
-        let mut finished_at = None;
+        let (mut finished_at, mut is_quiet) = (None, false);
         if has_program_client && self.settled_at < heal_at && self.world.busy_clients().is_empty() {
             self.settle(heal_at)?;
             finished_at = Some(self.world.now());
             self.settled_at = self.world.now();
-            self.part(|world| world.run_until(heal_at))?;
+            is_quiet = self.wait_for_late_effects(heal_at, system.quiet_time(plan))?;
         } else if self.settled_at < heal_at && self.world.busy_clients().is_empty() {
             self.world.heal();
         }
@@ -294,10 +299,18 @@ impl Course {
             })?;
         }
         let healed_at = self.world.now();
-        let deadline = healed_at.saturating_add(settles_within);
+        if self.world.has_delayed_starts() {
+            let deadline = healed_at.saturating_add(settles_within);
+            self.part(|world| world.run_until_true(deadline, |world| !world.has_delayed_starts()))?;
+        }
+        let deadline = self.world.now().saturating_add(settles_within);
         self.settle(deadline)?;
+        if system.skips_verdict() && system.boot_seed(plan).is_some() {
+            self.settled_at = finished_at.unwrap_or(self.settled_at);
+            return self.part(|world| world.run_for(WATCH_FOR));
+        }
         let programs = self.bench.rules.borrow_mut().final_programs();
-        let watch_for = if programs.is_empty() { WATCH_FOR } else { RECOVER_FOR };
+        let watch_for = if programs.is_empty() || is_quiet { WATCH_FOR } else { RECOVER_FOR };
         while self.bench.rules.borrow().are_settled() {
             self.part(|world| world.run_for(watch_for))?;
             if self.bench.rules.borrow().are_settled() || self.world.now() >= deadline {
@@ -322,6 +335,29 @@ impl Course {
         let end = crash_loop::watch(&mut self.world, healed_at, settles_within);
         self.bench.rules.replace(rules);
         self.part(|_| end)
+    }
+
+    /// Runs until `heal_at`, or heals early once the world has been quiet for `quiet_time`. Returns
+    /// whether it healed early.
+    fn wait_for_late_effects(
+        &mut self,
+        heal_at: Duration,
+        quiet_time: Option<Duration>,
+    ) -> Result<bool, Finding> {
+        if let Some(mut quiet) = quiet_time.map(|time| Quiet::new(&self.world, time)) {
+            while self.world.now() + quiet::STEP < heal_at {
+                let has_lasted = quiet.has_lasted(&self.world);
+                if has_lasted
+                    && self.world.busy_clients().is_empty()
+                    && self.bench.rules.borrow().are_settled()
+                {
+                    self.world.heal();
+                    return Ok(true);
+                }
+                self.part(|world| world.run_for(quiet::STEP))?;
+            }
+        }
+        self.part(|world| world.run_until(heal_at)).map(|()| false)
     }
 
     fn run_final_programs(

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use holdover_events::parallel;
+
 use crate::evidence::EventName;
 use crate::fault::Trigger;
 use crate::fs::SYNC;
@@ -226,6 +228,11 @@ pub(super) fn prepared(
     census.simulated_us = nanoseconds(run.simulated) / 1_000;
     (census.steps, census.has_passed) = (run.steps, run.finding.is_none());
     Ok((run, census))
+}
+
+/// Makes a batch of runs in parallel. A single one stays on this thread, which keeps its panic message.
+pub(super) fn in_parallel<T: Sync, R: Send>(batch: &[T], run: impl Fn(&T) -> R + Sync) -> Vec<R> {
+    if let [only] = batch { vec![run(only)] } else { parallel::map(batch.len(), batch, run) }
 }
 
 /// A census in progress.

@@ -56,7 +56,7 @@ use crate::plan::Plan;
 use crate::random::{Seed, between};
 use crate::run::Run;
 use crate::run::watchdog::{HANG_AFTER, HungPlan};
-use crate::system::{AnySystem, Environment};
+use crate::system::{AnySystem, Environment, boots};
 use crate::world::{LinkProfile, Order, World};
 use mix::Slot;
 use novelty::Feature;
@@ -200,6 +200,7 @@ pub(crate) fn random_plan(swarm: &Swarm, guide: &dyn Guide, seed: Seed, profile:
     if let Some(survey) = guide.survey() {
         survey.aim(&mut plan);
     }
+    swarm.system.set_boot_seed(&mut plan.work, boots::of_random_seed(seed));
     plan
 }
 
@@ -346,17 +347,22 @@ impl Search {
     fn mutant(&self, seed: Seed) -> (Origin, Plan) {
         let mut random = seed.stream("mutation");
         // Invert the seed so that no other run uses it.
-        let other = self.of_seed(Seed(!seed.0));
+        let mut other = self.of_seed(Seed(!seed.0));
         let latest = self.learned.kept.len().saturating_sub(KEPT_MAX / 8);
         // Half of the parents are recent, because new coverage tends to lead to more.
         let from = if between(&mut random, 0, 1) == 0 { latest } else { 0 };
-        let parent = match self.learned.kept.len() {
+        let mut parent = match self.learned.kept.len() {
             0 => self.of_seed(Seed(!seed.0 >> 1)),
             kept => {
                 let place = between(&mut random, from as u64, kept as u64 - 1);
                 self.learned.kept[usize::try_from(place).expect("it is below a length")].clone()
             }
         };
+        for plan in [&mut parent, &mut other] {
+            let quiet_us = self.guide.survey().and_then(|survey| survey.quiet_us);
+            self.swarm.system.set_boot_seed(&mut plan.work, Some(boots::block_of(seed)));
+            self.swarm.system.set_quiet_us(&mut plan.work, quiet_us);
+        }
         let mutant = self.swarm.mutate(parent, &other, seed, &mut random);
         (Origin::Mutant { seed }, mutant)
     }

@@ -54,8 +54,16 @@ impl Prober<'_> {
     pub(super) fn recovery(&self) -> Result<Option<Recovery>, Box<HungPlan>> {
         let probes = if self.baseline.has_programs() { PROGRAM_PROBES } else { PROBES };
         let (mut blocked, mut longest) = (None, None::<Recovery>);
-        for moment in self.moments().into_iter().take(probes) {
-            match self.probe(moment, HOLD_US)? {
+        let mut moments = self.moments();
+        moments.truncate(probes);
+        // The first probe usually suffices, so only the others run in parallel.
+        let (first, rest) = moments.split_at(moments.len().min(1));
+        let jobs = self.observed.system.preparation_jobs();
+        let batches = std::iter::once(first).chain(rest.chunks(jobs));
+        let results = batches
+            .flat_map(|batch| census::in_parallel(batch, |moment| self.probe(moment, HOLD_US)));
+        for (moment, probed) in moments.iter().copied().zip(results) {
+            match probed? {
                 Probed::Recovered(new) => {
                     // A similar time is the same timeout, seen from a less promising moment.
                     longest = longest
@@ -132,7 +140,7 @@ impl Prober<'_> {
     }
 
     fn probe(&self, moment: &Moment, for_us: u64) -> Result<Probed, Box<HungPlan>> {
-        let system = &self.observed.system;
+        let system = &self.observed.system.without_verdict();
         let heal_at_us = (self.baseline.times_us[moment] + for_us).min(DAY_US);
         let faults = self.hold(moment, for_us).into_iter().collect();
         let plan = Plan { heal_at_us, faults, ..quiet(system.simplest()) };

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use serde_json::Value;
+
 use super::census::{Census, Moment};
 use super::first_run::FirstRun;
 use super::probe::Prober;
@@ -35,6 +37,10 @@ pub struct Survey {
     pub(super) observed: Observed,
     /// The fault-free run of the simplest workload.
     pub(super) baseline: Census,
+    /// The fault-free runs of a system file's other workloads.
+    pub(super) drawn: Vec<(Value, Census)>,
+    /// The time without any activity after which a run with programs may end, if a probe has shown it.
+    pub(super) quiet_us: Option<u64>,
     /// The longest timeout of unmodified code, if the faults of `observed` would not outlast it.
     timeout_us: Option<u64>,
     /// See `Environment::longest_fault`.
@@ -52,13 +58,18 @@ impl Survey {
         hang_after: Duration,
         first: Option<FirstRun>,
     ) -> Result<Self, PlanError> {
-        let (observed, mut censuses, hung) = Observed::within(system, hang_after, first)?;
-        let mut timeout_us = censuses.iter().filter_map(longest_wait_us).max();
-        let is_healthy = censuses.iter().all(|census| census.has_passed);
-        let baseline = censuses.swap_remove(0);
+        let (observed, mut drawn, hung) = Observed::within(&system.cached(), hang_after, first)?;
+        let censuses = || drawn.iter().map(|(_, census)| census);
+        let mut timeout_us = censuses().filter_map(longest_wait_us).max();
+        let is_healthy = censuses().all(|census| census.has_passed);
+        let last_change_us = censuses().map(last_change_us).max();
+        let (_, baseline) = drawn.remove(0);
+        drawn.retain(|_| system.is_from_file() && is_healthy);
         let mut survey = Self {
             observed,
             baseline,
+            drawn,
+            quiet_us: None,
             timeout_us: None,
             longest_us: system.environment().longest_us(),
             releases: Vec::new(),
@@ -66,11 +77,20 @@ impl Survey {
             hung,
         };
         let needs_timeout = is_healthy && survey.longest_us.is_none();
+        let mut recovery_us = None;
         if needs_timeout && (machine::is_interposed() || !survey.baseline.guests.is_empty()) {
-            timeout_us = timeout_us.max(survey.probe(hang_after));
+            recovery_us = survey.probe(hang_after);
+            timeout_us = timeout_us.max(recovery_us);
         }
+        // A cache that was made for the runs above must not outlive them.
+        survey.observed.system = system.clone();
         if survey.has_programs() {
             timeout_us = timeout_us.max(Some(ASSUMED_LEASE_US));
+            // Without a measured takeover, the length of a lease is only an assumption.
+            if recovery_us > Some(2 * survey.baseline.busy_until_us) {
+                let longest_us = timeout_us.max(last_change_us);
+                survey.quiet_us = longest_us.map(|us| (us + us / 8).next_multiple_of(1_000_000));
+            }
             let sites = sites::of(&survey.baseline).into_iter();
             let busy = sites.filter(|site| site.rank < sites::OUTSIDE_WORKLOAD);
             survey.busy_moments = busy.map(|site| site.moment.clone()).collect();
@@ -83,6 +103,7 @@ impl Survey {
         let heal_at_us = survey.profile().heal_at_us() + survey.backoff_us();
         for plan in &mut survey.releases {
             plan.heal_at_us = heal_at_us;
+            system.set_quiet_us(&mut plan.work, survey.quiet_us);
         }
         Ok(survey)
     }
@@ -140,6 +161,7 @@ impl Survey {
     /// upgrades.
     pub(super) fn aim(&self, plan: &mut Plan) {
         plan.heal_at_us += self.backoff_us();
+        self.observed.system.set_quiet_us(&mut plan.work, self.quiet_us);
         let mut random = plan.seed.stream("aim");
         for planned in &mut plan.faults {
             let triggers = self
@@ -182,6 +204,15 @@ impl Survey {
         };
         (is_alike && original.hosts() == trigger.hosts()).then_some(trigger)
     }
+}
+
+/// The time of a fault-free run's last event, sync or new kind of message. The rest is polling.
+fn last_change_us(census: &Census) -> u64 {
+    let mut seen = BTreeSet::new();
+    let changes = census.moments.iter().filter(|moment| {
+        seen.insert(census.likeness(moment)) || !matches!(moment, Moment::Packet { .. })
+    });
+    changes.map(|moment| census.times_us[moment]).fold(census.busy_until_us, u64::max)
 }
 
 /// The longest relevant wait of unmodified code in a fault-free run.

@@ -13,7 +13,7 @@ use super::{Profile, quiet};
 use crate::evidence::EventName;
 use crate::fault::{Fault, FaultKind};
 use crate::fs::SYNC;
-use crate::plan::PlanError;
+use crate::plan::{Plan, PlanError};
 use crate::random::Seed;
 use crate::run::watchdog::{HANG_AFTER, HungPlan};
 use crate::run::{Run, is_inspector};
@@ -74,6 +74,9 @@ pub struct Observed {
     pub waits_us: Vec<u64>,
 }
 
+/// A workload and its fault-free run.
+type WorkloadCensus = (Value, Census);
+
 /// The number of random workloads observed in addition to the simplest.
 const DRAWN: u64 = 3;
 
@@ -94,10 +97,9 @@ impl Observed {
     pub(super) fn within(
         system: &AnySystem,
         hang_after: Duration,
-        mut first: Option<FirstRun>,
-    ) -> Result<(Self, Vec<Census>, Option<HungPlan>), PlanError> {
+        first: Option<FirstRun>,
+    ) -> Result<(Self, Vec<WorkloadCensus>, Option<HungPlan>), PlanError> {
         let mut hung = None;
-        let drawn = (0..DRAWN).map(|seed| system.draw(Seed(seed)));
         let mut observed = Self {
             system: system.clone(),
             targets: Targets::default(),
@@ -105,16 +107,13 @@ impl Observed {
             lasts_us: 0,
             waits_us: Vec::new(),
         };
-        let (mut looks, mut censuses) = (Vec::new(), Vec::<Census>::new());
-        let simplest = system.simplest();
-        for work in std::iter::once(simplest.clone()).chain(drawn) {
-            if work == simplest && censuses.first().is_some_and(Census::has_programs) {
-                continue;
-            }
-            let FirstRun { plan, run, census } =
-                first.take().map_or_else(|| run_quietly(system, work, hang_after), Ok)?;
+        let (mut looks, mut censuses) = (Vec::new(), Vec::new());
+        let first = first.map_or_else(|| run_quietly(system, system.simplest(), hang_after), Ok)?;
+        let drawn = run_drawn(system, &first, hang_after);
+        for quiet_run in std::iter::once(Ok(first)).chain(drawn) {
+            let FirstRun { plan, run, census } = quiet_run?;
             observed.add(&run, &census);
-            censuses.push(census);
+            censuses.push((plan.work.clone(), census));
             looks.push(run.hosts.iter().map(|host| host.name.clone()).collect::<Vec<_>>());
             if run.finding.is_some() {
                 // The system fails without faults. The sweep will report it.
@@ -212,6 +211,36 @@ impl Observed {
             ..usual
         }
     }
+}
+
+/// The fault-free runs of the random workloads, made in batches as they are needed.
+fn run_drawn<'a>(
+    system: &'a AnySystem,
+    first: &FirstRun,
+    hang_after: Duration,
+) -> impl Iterator<Item = Result<FirstRun, PlanError>> + use<'a> {
+    let (has_programs, heal_at_us) = (first.census.has_programs(), first.plan.heal_at_us);
+    let has_program_client = !first.census.programs.is_disjoint(&first.census.clients);
+    let mut known = vec![first.plan.work.clone()];
+    let mut works = (0..DRAWN).map(|seed| system.draw(Seed(seed))).filter(move |work| {
+        let is_repeat = has_programs && known.contains(work);
+        known.push(work.clone());
+        !is_repeat
+    });
+    let run = move |work: &Value| {
+        if !has_program_client || heal_at_us != PROGRAM_WORKLOAD_US {
+            return run_quietly(system, work.clone(), hang_after);
+        }
+        let plan = Plan { heal_at_us, ..quiet(work.clone()) };
+        let (run, census) = census::within(system, &plan, hang_after)?;
+        Ok(FirstRun { plan, run, census })
+    };
+    let jobs = system.preparation_jobs();
+    let batches = std::iter::from_fn(move || {
+        let batch: Vec<_> = works.by_ref().take(jobs).collect();
+        (!batch.is_empty()).then(|| census::in_parallel(&batch, run))
+    });
+    batches.flatten()
 }
 
 /// Runs a workload without faults, and again for longer if a client is a program.

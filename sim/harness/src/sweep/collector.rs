@@ -38,6 +38,8 @@ pub(super) struct Summary {
     features: Vec<Feature>,
     releases: Vec<Release>,
     divergence: Option<Divergence>,
+    /// A sentence for the report of the divergence.
+    advice: Option<String>,
     /// Each event that a rule subscribes to, and whether it was received.
     heard: Vec<(String, bool)>,
 }
@@ -67,6 +69,7 @@ impl Summary {
             features,
             releases: Vec::new(),
             divergence,
+            advice: None,
             heard,
         }
     }
@@ -77,6 +80,15 @@ impl Summary {
 
     pub(super) fn with_feedback(self, features: Vec<Feature>, releases: Vec<Release>) -> Self {
         Self { features, releases, ..self }
+    }
+
+    /// Marks a run whose finding did not recur.
+    pub(super) fn diverging(self) -> Self {
+        Self { divergence: Some(Divergence { seed: self.plan.seed, first: None }), ..self }
+    }
+
+    pub(super) fn with_advice(self, advice: Option<String>) -> Self {
+        Self { advice, ..self }
     }
 
     fn is_failure(&self) -> bool {
@@ -227,7 +239,9 @@ impl Collector {
             digests.push(digest);
         }
         if let Some(divergence) = summary.divergence {
-            divergences.push((run, DivergenceRecord::of(&divergence)));
+            let mut record = DivergenceRecord::of(&divergence);
+            record.explanation.extend(summary.advice.map(|advice| format!(". {advice}")));
+            divergences.push((run, record));
             self.divergences.push(divergence);
         }
         releases.extend(summary.releases);

@@ -49,13 +49,13 @@ impl Difference {
 }
 
 impl Divergence {
-    /// Reruns a plan until two runs differ.
+    /// Reruns a plan until two runs differ. The first one uses no boot images.
     pub(super) fn locate(
         system: &AnySystem,
         plan: &Plan,
         prepare: impl Fn(&mut World) + Sync,
     ) -> Self {
-        let traced = || {
+        let traced = |system: &AnySystem| {
             let run = || {
                 run_with(system, plan, |world| {
                     world.record_trace();
@@ -64,10 +64,18 @@ impl Divergence {
             };
             machine::on_its_own(run).map(|run| run.trace).unwrap_or_default()
         };
-        let one = traced();
-        let first = (0..TRIES).find_map(|_| Difference::between(&one, &traced()));
+        let one = traced(&system.uncached());
+        let first = (0..TRIES).find_map(|_| Difference::between(&one, &traced(system)));
         Self { seed: plan.seed, first }
     }
+}
+
+/// A sentence for the report of a divergence that boot images may have caused.
+pub(crate) fn advice(system: &AnySystem) -> Option<String> {
+    system.has_restored().then(|| {
+        let switch = system.boot_images_switch();
+        format!("Only one of the runs could use boot images; to rule them out, use {switch}")
+    })
 }
 
 /// Whether two runs have the same digest and finding.

@@ -1,6 +1,6 @@
 //! Grouping of failures into classes, with a shrunk example of each.
 
-use super::{Failure, Outcome, Shown, Sweep};
+use super::{Divergence, Failure, Outcome, Shown, Sweep};
 use crate::plan::{Class, Plan, PlanError};
 use crate::run::{Finding, Run, watchdog};
 use crate::search::Origin;
@@ -84,10 +84,21 @@ impl Outcome {
         let plan = &failure.plan;
         let small =
             effort.and_then(|effort| self.sweep.shrink(plan, &failure.finding, effort, progress));
-        let (class, shown) = match &small {
-            Some(small) => (small.class.clone(), Shown::of_plan(&self.sweep, &small.plan)),
+        let mut small = small.map(|small| {
+            let shown = Shown::of_plan(&self.sweep, &small.plan);
+            (small, shown)
+        });
+        // Shrinking may use boot images. If its result needs them to fail, report the original plan.
+        let is_unconfirmed =
+            small.take_if(|(small, shown)| shown.found() != small.finding.class()).is_some();
+        let (class, mut shown) = match &small {
+            Some((small, shown)) => (small.class.clone(), shown.clone()),
             None => (Class::of_finding(failure.finding.class()), self.show(failure)),
         };
+        if is_unconfirmed {
+            shown.divergence.get_or_insert(Divergence { seed: plan.seed, first: None });
+        }
+        let small = small.map(|(small, _)| small);
         let before = plan.clone();
         let Failure { run, origin, .. } = *failure;
         Example { run, origin, class, count: 1, shrunk: small, before, shown }
@@ -109,15 +120,16 @@ impl Sweep {
         if matches!(finding, Finding::Hang { .. }) {
             return None;
         }
+        let sweep = Self { system: self.system.cached_for_one_seed(), ..self.clone() };
         let (steps_max, effort) = if self.has_programs() {
             (u64::MAX, Effort { runs_max: effort.runs_max.min(PROGRAM_RUNS_MAX), ..effort })
         } else {
-            (self.run_watched(plan, u64::MAX).ok()?.steps * STEPS_TIMES + STEPS_MORE, effort)
+            (sweep.run_watched(plan, u64::MAX).ok()?.steps * STEPS_TIMES + STEPS_MORE, effort)
         };
         // A candidate is rejected after an interrupt, or if it is invalid: a smaller workload may
         // remove a host that a fault names.
         let run = |plan: &Plan| {
-            if self.is_stopped() { None } else { self.run_watched(plan, steps_max).ok()?.finding }
+            if self.is_stopped() { None } else { sweep.run_watched(plan, steps_max).ok()?.finding }
         };
         let hosts = self.guide.targets().hosts;
         shrink((&self.system, &hosts), plan, finding, effort, &run, progress)

@@ -14,12 +14,15 @@ use super::{Failure, Outcome, Progress, Sweep, round, save};
 use crate::plan::SavedPlan;
 use crate::run::watchdog::HungPlan;
 use crate::search::{Learned, Origin, Search, Shard};
+use crate::system::AnySystem;
 
 /// A sweep whose search has been prepared.
 #[non_exhaustive]
 pub struct Execution<'a> {
     pub(crate) sweep: &'a Sweep,
     pub(crate) shard: Option<Shard>,
+    /// The sweep's system, with a cache of boots.
+    system: AnySystem,
     search: Arc<Search>,
     hung: Option<HungPlan>,
     collector: Collector,
@@ -106,6 +109,7 @@ impl<'a> Execution<'a> {
         Self {
             sweep,
             shard,
+            system: system.cached(),
             search: Arc::new(search),
             hung,
             collector,
@@ -166,8 +170,12 @@ impl<'a> Execution<'a> {
                 if search.is_learning() { search.round_length(round_start) } else { total };
             let end = total.min(round_start + length);
             let runs = self.collector.progress().runs..end;
-            let is_whole =
-                round::run(self.sweep, search, runs, &mut self.collector, &mut |collector| {
+            let is_whole = round::run(
+                (self.sweep, &self.system),
+                search,
+                runs,
+                &mut self.collector,
+                &mut |collector| {
                     let flow = control(&Status {
                         progress: collector.progress(),
                         elapsed: self.resumed_after + self.began.elapsed(),
@@ -179,7 +187,8 @@ impl<'a> Execution<'a> {
                     });
                     is_cut_short |= flow.is_break();
                     flow
-                });
+                },
+            );
             if !is_whole || self.sweep.is_stopped() {
                 return false;
             }

@@ -21,7 +21,7 @@ mod collector;
 mod corpus;
 mod counts;
 mod digests;
-mod divergence;
+pub(crate) mod divergence;
 mod examination;
 mod example;
 mod execution;
@@ -267,7 +267,7 @@ impl Sweep {
         Self { jobs: jobs.max(1), ..self }
     }
 
-    /// Runs each plan twice and fails if the runs differ.
+    /// Runs each plan twice and fails if the runs differ. The second run uses no boot images.
     ///
     /// ```
     /// let shop = holdover::system("shop", |world| {
@@ -282,6 +282,22 @@ impl Sweep {
     #[must_use]
     pub fn check_determinism(self) -> Self {
         Self { checks_determinism: true, ..self }
+    }
+
+    /// Boots every program instead of restoring it from a boot image. No plan or digest changes.
+    ///
+    /// [`new`](Self::new) has already made a few runs. To include them, use
+    /// [`AnySystem::without_boot_images`].
+    #[must_use]
+    pub fn without_boot_images(self) -> Self {
+        Self { system: self.system.without_boot_images(), ..self }
+    }
+
+    /// This sweep with a cache of boots, for all runs until the result is dropped.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn cached(self) -> Self {
+        Self { system: self.system.cached(), ..self }
     }
 
     /// Sets the real time without progress after which a run counts as hung. The default is 30
@@ -355,7 +371,8 @@ impl Sweep {
     pub fn replay_corpus(&self) -> Result<Vec<Replayed>, PlanError> {
         let Some(folder) = &self.corpus else { return Ok(Vec::new()) };
         let corpus = Corpus::load(folder)?.of(&self.system);
-        let system = |_: &_| Ok(self.system.clone());
+        let cached = self.system.cached_for_one_seed();
+        let system = |_: &_| Ok(cached.clone());
         corpus.replay_in_jobs(&system, self.hosts, self.hang_after, Some(self.jobs))
     }
 
@@ -389,17 +406,18 @@ impl Sweep {
 
     /// Runs one of its seeds, without a watchdog.
     pub fn run_seed(&self, seed: Seed) -> Run {
-        machine::on_its_own(|| self.run_plan(&self.plan(seed), |_| ()).0)
+        machine::on_its_own(|| self.run_plan(&self.system, &self.plan(seed), |_| ()).0)
     }
 
     /// Runs a plan, and also returns the indices of the situations reached and the hosts' activity.
     fn run_plan(
         &self,
+        system: &AnySystem,
         plan: &Plan,
         prepare: impl FnOnce(&mut World),
     ) -> (Run, Vec<usize>, Activity) {
         let lookout = Lookout::new(&self.situations);
-        let run = run_with_activity(&self.system, plan, |world| {
+        let run = run_with_activity(system, plan, |world| {
             prepare(world);
             (self.hosts)(world, plan);
             lookout.watch(world);

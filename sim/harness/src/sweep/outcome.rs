@@ -87,9 +87,10 @@ impl Outcome {
     }
 
     /// An upper bound on the failure rate of random seeds: 3/N for N passing seeds, at 95%
-    /// confidence. `None` if a run failed or none used a random seed.
+    /// confidence. Seeds that [share their boots](crate::system::System::shared_boots) count once.
+    /// `None` if a run failed or none used a random seed.
     pub fn failure_rate_below(&self) -> Option<f64> {
-        rate_bound(self.seeds_drawn).filter(|_| self.found_nothing())
+        rate_bound(self.tally.independent_of(self.seeds_drawn)).filter(|_| self.found_nothing())
     }
 
     /// The first failure of each class of findings.

@@ -199,9 +199,21 @@ impl Results {
         outcome::per_second(self.counts.runs, self.wall)
     }
 
+    /// The number of random seeds, counting those with one boot seed once.
+    pub(crate) fn independent_runs(&self) -> u64 {
+        self.counts.situations.independent_of(self.counts.random_runs)
+    }
+
+    /// The bound for failures that do not depend on the boot seed, if runs shared any.
+    pub(crate) fn rate_after_start_up_below(&self) -> Option<f64> {
+        let Counts { random_runs, .. } = self.counts;
+        outcome::rate_bound(random_runs)
+            .filter(|rate| *rate < 1.0 && self.independent_runs() < random_runs)
+    }
+
     /// A shard may be missing because of a failure, so an incomplete merge has no bound.
     pub(crate) fn failure_rate_below(&self) -> Option<f64> {
-        outcome::rate_bound(self.counts.random_runs)
+        outcome::rate_bound(self.independent_runs())
             .filter(|_| self.found_nothing() && self.shard_problems.is_empty())
     }
 

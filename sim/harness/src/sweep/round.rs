@@ -8,8 +8,10 @@ use std::thread;
 use super::collector::{Collector, Summary};
 use super::{Divergence, Sweep, divergence};
 use crate::plan::Plan;
+use crate::run::Finding;
 use crate::run::watchdog::{self, Busy, Watchdog};
 use crate::search::{self, Origin, Search};
+use crate::system::AnySystem;
 use crate::world::machine;
 
 /// A thread and its watchdog.
@@ -23,14 +25,14 @@ struct Worker {
 ///
 /// Once `control` breaks, no further run starts.
 pub(super) fn run(
-    sweep: &Sweep,
+    (sweep, system): (&Sweep, &AnySystem),
     search: &Arc<Search>,
     runs: Range<u64>,
     collector: &mut Collector,
     control: &mut dyn FnMut(&Collector) -> ControlFlow<()>,
 ) -> bool {
     let shared = Arc::new(Shared {
-        sweep: sweep.clone(),
+        sweep: Sweep { system: system.clone(), ..sweep.clone() },
         search: Arc::clone(search),
         next: AtomicU64::new(runs.start),
         end: runs.end,
@@ -65,7 +67,11 @@ pub(super) fn run(
                 // A second hang would only cost another core.
                 shared.next.store(shared.end, Ordering::Relaxed);
                 let (origin, plan) = search.plan(found.with);
-                let hung = Summary::hung(origin, plan, found.host, sweep.hang_after);
+                let is_unconfirmed = system.has_restored() && !shared.hangs_without_images(&plan);
+                let mut hung = Summary::hung(origin, plan, found.host, sweep.hang_after);
+                if is_unconfirmed {
+                    hung = hung.diverging().with_advice(divergence::advice(system));
+                }
                 collector.add(found.with, hung);
                 is_whole = false;
                 false
@@ -116,20 +122,34 @@ impl Shared {
         }
     }
 
+    fn hangs_without_images(&self, plan: &Plan) -> bool {
+        let Sweep { system, hosts, hang_after, .. } = &self.sweep;
+        let (hosts, copy) = (*hosts, plan.clone());
+        watchdog::run(&system.uncached(), plan, *hang_after, move |world| hosts(world, &copy))
+            .is_ok_and(|run| matches!(run.finding, Some(Finding::Hang { .. })))
+    }
+
     fn run(&self, number: u64, origin: Origin, plan: Plan, busy: &Busy<u64>) -> Summary {
         let sweep = &self.sweep;
-        let run = || {
+        let run = |system: &AnySystem| {
             let mut hold = None;
-            let (run, reached, activity) = sweep.run_plan(&plan, |world| {
+            let (run, reached, activity) = sweep.run_plan(system, &plan, |world| {
                 busy.begin(number, world.pulse());
                 hold = self.search.observe(origin, &plan, world);
             });
             (run, reached, activity, hold)
         };
-        let watched = || machine::on_its_own(run);
-        let (run, reached, activity, hold) = watched();
+        let watched = |system: &AnySystem| machine::on_its_own(|| run(system));
+        let (run, reached, mut activity, hold) = watched(&sweep.system);
+        if let (Origin::Seed(_), Some(boot_seed)) = (origin, sweep.system.boot_seed(&plan)) {
+            activity.add_boot_seed(boot_seed);
+        }
         let releases = hold.map(|hold| hold.releases(number)).unwrap_or_default();
-        let diverges = sweep.checks_determinism && !divergence::are_same(&run, &watched().0);
+        // A failure must recur without boot images.
+        let repeats =
+            sweep.checks_determinism || run.finding.is_some() && sweep.system.has_restored();
+        let diverges = repeats && !divergence::are_same(&run, &watched(&sweep.system.uncached()).0);
+        let advice = diverges.then(|| divergence::advice(&sweep.system)).flatten();
         let divergence = diverges.then(|| {
             Divergence::locate(&sweep.system, &plan, |world| {
                 busy.begin(number, world.pulse());
@@ -139,5 +159,6 @@ impl Shared {
         let features = if self.search.is_learning() { search::features(&run) } else { Vec::new() };
         Summary::new(origin, plan, run, (reached, activity), divergence)
             .with_feedback(features, releases)
+            .with_advice(advice)
     }
 }

@@ -30,14 +30,15 @@ impl Shown {
         Self::of_plan(sweep, &sweep.plan(seed))
     }
 
-    /// Runs a plan twice, with the sweep's system and additional hosts. In the saved plan, a fault
-    /// before a decoded request or response is anchored to that site instead of its packet number.
+    /// Runs a plan twice without boot images, with the sweep's system and additional hosts. In the saved
+    /// plan, a fault before a decoded request or response is anchored to that site instead of its packet number.
     ///
     /// # Panics
     ///
     /// Panics if the plan is invalid for the system.
     pub fn of_plan(sweep: &Sweep, plan: &Plan) -> Self {
-        let Sweep { system, hosts, hang_after, .. } = sweep;
+        let Sweep { hosts, hang_after, .. } = sweep;
+        let system = &sweep.system.uncached();
         let shown =
             run_anchoring(system, plan, *hosts, *hang_after).and_then(|(first, anchored)| {
                 // The second run also confirms the anchors.
@@ -171,7 +172,7 @@ pub fn replay_with(
 pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Shown, PlanError> {
     let Examiner { system, hosts, hang_after, .. } = *examiner;
     let run_twice = |plan: &Plan| {
-        let first = run_traced(system, plan, hosts, hang_after, None)?;
+        let first = run_traced(&system.uncached(), plan, hosts, hang_after, None)?;
         repeat(first, system, plan, hosts, hang_after)
     };
     let mut saved = super::retime::retime(system, saved, hosts, hang_after);

@@ -67,6 +67,11 @@ impl Tally {
         self.activity.as_ref()
     }
 
+    /// The number of independent samples among `random_runs`: those with one boot seed count once.
+    pub(crate) fn independent_of(&self, random_runs: u64) -> u64 {
+        random_runs.saturating_sub(self.activity().map_or(0, Activity::repeated_boots))
+    }
+
     /// The required situations that are undefined or, if these are all of a sweep's runs, unreached.
     pub(super) fn missing<'a>(
         &self,

@@ -233,7 +233,7 @@ impl Results {
 
     /// The bound for reports, which omit one that says nothing.
     pub(crate) fn meaningful_failure_rate(&self) -> Option<f64> {
-        self.failure_rate_below().filter(|_| self.counts.random_runs >= BOUND_SEEDS_MIN)
+        self.failure_rate_below().filter(|_| self.independent_runs() >= BOUND_SEEDS_MIN)
     }
 }
 

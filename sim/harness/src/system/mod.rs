@@ -34,6 +34,7 @@
 //! ```
 
 mod any;
+pub(crate) mod boots;
 mod closure;
 mod environment;
 mod isolation;
@@ -49,6 +50,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 pub use any::{AnySystem, Safeguard};
+#[doc(hidden)]
+pub use boots::Boots;
 pub use closure::{Closure, system};
 pub use environment::{Environment, Promise};
 
@@ -253,7 +256,21 @@ pub trait System: Send + Sync + 'static {
         AnySystem::from(self).isolated()
     }
 
+    /// Lets runs with different seeds share the start-ups of their programs, so that a sweep can
+    /// restore most of them from boot images. System files always do this.
+    ///
+    /// Blocks of seeds then draw the same random values until a program's first socket or file change,
+    /// programs start on a grid in simulated time, and default restart policies back off. This changes
+    /// the runs, including those of saved plans.
+    fn shared_boots(self) -> AnySystem
+    where
+        Self: Sized,
+    {
+        AnySystem::from(self).shared_boots()
+    }
+
     /// Whether a system file defines the system. Messages then name its keys, not Rust items.
+    /// Its workload has the optional fields `boot_seed` and `quiet_us`.
     #[doc(hidden)]
     fn is_from_file(&self) -> bool {
         false

@@ -6,6 +6,7 @@ use std::time::Duration;
 use holdover::events::text::one_line;
 use holdover::proptest::strategy::{BoxedStrategy, Strategy as _};
 use holdover::situation::Situation;
+use holdover::system::Boots;
 use holdover::world::World;
 use holdover_mcp_agents::{Call, EffectSource, Listing, Options, Transport, Workload};
 
@@ -34,6 +35,7 @@ impl Agents {
         names: &HostNames,
         variables: &Variables,
         groups: &mut [Group],
+        boots: Option<&Boots>,
     ) -> Result<Option<Self>, Invalid> {
         let mut tables = file
             .host_tables()
@@ -58,8 +60,9 @@ impl Agents {
         }
 
         let (hosts, groups) = (names.replicas(name).to_vec(), groups.to_vec());
-        let (absent, secrets) = (hosts.clone(), variables.clone());
+        let (absent, secrets, boots) = (hosts.clone(), variables.clone(), boots.cloned());
         let install = move |world: &mut World| {
+            Boots::start_as_first_run(boots.as_ref(), world);
             secrets.add_to(world);
             for group in &groups[..] {
                 group.add_to(world);

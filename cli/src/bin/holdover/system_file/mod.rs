@@ -21,7 +21,7 @@ use holdover::process::{Assertion, AssertionKind};
 use holdover::run::watchdog::HANG_AFTER;
 use holdover::situation::Situation;
 use holdover::sweep::Sweep;
-use holdover::system::{AnySystem, System};
+use holdover::system::{AnySystem, Boots, System};
 use holdover::world::{Sight, SightKind};
 use holdover_cli::{Problem, Verdict, note};
 
@@ -35,12 +35,12 @@ pub(crate) fn json_schema() -> Result<String, Problem> {
 }
 
 pub(crate) fn load(path: &Path, given: &[(String, String)]) -> Result<AnySystem, Problem> {
-    Ok(ProgramSystem::load(path, given)?.into())
+    Ok(ProgramSystem::load(path, given, None)?.into())
 }
 
 /// Loads the text of a system file that `holdover mcp` has generated.
 pub(crate) fn load_inline(text: &str, given: &[(String, String)]) -> Result<AnySystem, Problem> {
-    Ok(ProgramSystem::inline(text, given)?.into())
+    Ok(ProgramSystem::inline(text, given, None)?.into())
 }
 
 pub(crate) fn sweep_inline(
@@ -48,30 +48,36 @@ pub(crate) fn sweep_inline(
     given: &[(String, String)],
     arguments: holdover_cli::sweep::Arguments,
 ) -> Result<Verdict, Problem> {
-    sweep_system("mcp", &|| ProgramSystem::inline(text, given), arguments)
+    sweep_system("mcp", &|boots| ProgramSystem::inline(text, given, Some(boots)), arguments)
 }
 
 pub(crate) fn sweep(
     path: &Path,
     arguments: holdover_cli::sweep::Arguments,
 ) -> Result<Verdict, Problem> {
-    sweep_system(&path.to_string_lossy(), &|| ProgramSystem::load(path, &[]), arguments)
+    sweep_system(
+        &path.to_string_lossy(),
+        &|boots| ProgramSystem::load(path, &[], Some(boots)),
+        arguments,
+    )
 }
 
 /// `label` names the system until it has been loaded.
 fn sweep_system(
     label: &str,
-    load: &dyn Fn() -> Result<ProgramSystem, String>,
+    load: &dyn Fn(&Boots) -> Result<ProgramSystem, String>,
     arguments: holdover_cli::sweep::Arguments,
 ) -> Result<Verdict, Problem> {
     let hang_after = arguments.hang_after()?;
+    let (boots, jobs) = (arguments.boots(), arguments.job_count()?);
     let preparation = arguments.prepare(label)?;
     preparation.begin("loading the system and its services");
-    let system = load()?;
+    let system = load(&boots)?;
+    let erase = |system: ProgramSystem| AnySystem::from(system).for_sweep(boots.clone(), jobs);
     preparation.rename(&System::name(&system));
     let arguments = arguments.for_source(&system.source);
     preparation.begin("running the system without faults");
-    let baseline = Baseline::run(system.clone().into(), hang_after)?;
+    let baseline = Baseline::run(erase(system.clone()), hang_after)?;
     if let Some(failure) = baseline.failure() {
         drop(preparation);
         note(&failure);
@@ -80,7 +86,7 @@ fn sweep_system(
     }
     warnings(&baseline, &system).for_each(|warning| preparation.note(&warning));
     preparation.begin("finding the system's requests and timeouts");
-    let mut sweep = sweep_after(&baseline, system)?;
+    let mut sweep = sweep_after(&baseline, system, erase)?;
     drop(preparation);
     // Only a run with faults may reach an assertion, so any name can be required.
     for name in arguments.required() {
@@ -95,8 +101,10 @@ pub(crate) fn accept(
     path: &Path,
     arguments: holdover_cli::accept::Arguments,
 ) -> Result<Verdict, Problem> {
-    let system = ProgramSystem::load(path, &[])?;
-    let baseline = Baseline::run(system.clone().into(), HANG_AFTER)?;
+    let (boots, jobs) = (arguments.boots(), arguments.job_count()?);
+    let system = ProgramSystem::load(path, &[], Some(&boots))?;
+    let erase = |system: ProgramSystem| AnySystem::from(system).for_sweep(boots.clone(), jobs);
+    let baseline = Baseline::run(erase(system.clone()), HANG_AFTER)?;
     if let Some(failure) = baseline.failure() {
         note(&failure);
         let situations = System::situations(&system);
@@ -105,7 +113,10 @@ pub(crate) fn accept(
         return Ok(Verdict::Found);
     }
     warnings(&baseline, &system).for_each(|warning| note(&warning));
-    holdover_cli::accept::run_table(&arguments, acceptance::of(sweep_after(&baseline, system)?))
+    holdover_cli::accept::run_table(
+        &arguments,
+        acceptance::of(sweep_after(&baseline, system, erase)?),
+    )
 }
 
 fn warnings(baseline: &Baseline, system: &ProgramSystem) -> impl Iterator<Item = String> {
@@ -113,13 +124,17 @@ fn warnings(baseline: &Baseline, system: &ProgramSystem) -> impl Iterator<Item =
 }
 
 /// Creates a sweep that fails unless every rule and `always` assertion is exercised.
-fn sweep_after(baseline: &Baseline, mut system: ProgramSystem) -> Result<Sweep, Problem> {
+fn sweep_after(
+    baseline: &Baseline,
+    mut system: ProgramSystem,
+    erase: impl Fn(ProgramSystem) -> AnySystem,
+) -> Result<Sweep, Problem> {
     let (rules, goals): (Vec<_>, Vec<_>) =
         baseline.assertions().partition(|assertion| assertion.kind() == AssertionKind::Rule);
     system.assertions = rules.iter().map(|rule| rule.message.clone()).collect();
     let required = rules.iter().filter(|rule| rule.must_be_reached);
     let of_agents = system.agent_situations();
-    Ok(Sweep::try_after(system.into(), Some(baseline.first.clone()))?
+    Ok(Sweep::try_after(erase(system), Some(baseline.first.clone()))?
         .situations(required.map(|rule| satisfied(&rule.message)))
         .require_all()
         .situations(of_agents)

@@ -8,7 +8,7 @@ use holdover::events::design::guarantee::Guarantee;
 use holdover::proptest::strategy::{Just, Strategy};
 use holdover::rule::{Rule, Rules};
 use holdover::situation::Situation;
-use holdover::system::{Environment, System};
+use holdover::system::{Boots, Environment, System};
 use holdover::world::World;
 use holdover_mcp_agents::Call;
 use serde::{Deserialize, Serialize};
@@ -54,6 +54,12 @@ pub(super) struct Work {
     /// The text of a system file that exists nowhere else.
     #[serde(skip_serializing_if = "Option::is_none")]
     system: Option<String>,
+    /// The seed of the programs' start-ups. It also aligns their starts and lets restarts back off.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    boot_seed: Option<u64>,
+    /// The time without any activity after which the run may end before its faults heal.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    quiet_us: Option<u64>,
     /// The tool calls of each MCP agent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     calls: Vec<Vec<Call>>,
@@ -61,18 +67,28 @@ pub(super) struct Work {
 
 impl ProgramSystem {
     /// Reads and validates a system file, and prepares its services.
-    pub(super) fn load(path: &Path, given: &[(String, String)]) -> Result<Self, String> {
+    pub(super) fn load(
+        path: &Path,
+        given: &[(String, String)],
+        boots: Option<&Boots>,
+    ) -> Result<Self, String> {
         let text = crate::text_file::read(path)?;
         let file =
             toml::from_str(&text).map_err(|error| error::describe_syntax(path, &text, &error))?;
-        Self::new(path, &text, &file, given).map_err(|error| error.describe(path, &text))
+        Self::new(path, &text, &file, given, boots).map_err(|error| error.describe(path, &text))
     }
 
     /// Loads a generated file, whose programs start in the current directory.
-    pub(super) fn inline(text: &str, given: &[(String, String)]) -> Result<Self, String> {
+    pub(super) fn inline(
+        text: &str,
+        given: &[(String, String)],
+        boots: Option<&Boots>,
+    ) -> Result<Self, String> {
         let file = toml::from_str(text).map_err(|error| error.message().to_owned())?;
-        let system = Self::new(Path::new(""), text, &file, given).map_err(|error| error.message)?;
-        Ok(Self { work: Work { system: Some(text.into()), ..Work::default() }, ..system })
+        let system =
+            Self::new(Path::new(""), text, &file, given, boots).map_err(|error| error.message)?;
+        let work = Work { system: Some(text.into()), system_file: None, ..system.work.clone() };
+        Ok(Self { work, ..system })
     }
 
     /// Unlike the rules' situations, only some of these are required.
@@ -86,6 +102,7 @@ impl ProgramSystem {
         source: &str,
         file: &SystemFile,
         given: &[(String, String)],
+        boots: Option<&Boots>,
     ) -> Result<Self, Invalid> {
         if file.name.trim().is_empty() {
             return Err(Invalid::at("name", "`name` must not be empty"));
@@ -116,7 +133,7 @@ impl ProgramSystem {
             },
         );
         let mut groups = groups.collect::<Result<Vec<_>, _>>()?;
-        let agents = Agents::new(file, &names, &variables, &mut groups)?;
+        let agents = Agents::new(file, &names, &variables, &mut groups, boots)?;
         // A relative path also works in another checkout.
         let relative = std::env::current_dir().ok().and_then(|here| path.strip_prefix(here).ok());
         Ok(Self {
@@ -124,6 +141,8 @@ impl ProgramSystem {
             source: (source.to_owned() + &variables.identity()).into(),
             work: Work {
                 system_file: Some(relative.unwrap_or(path).to_string_lossy().into_owned().into()),
+                // The search replaces it in random and mutated plans.
+                boot_seed: Some(0),
                 ..Work::default()
             },
             variables,
@@ -209,11 +228,12 @@ impl System for ProgramSystem {
     /// The text in a released plan contains the values of `--env`, which reports would repeat.
     fn renew(&self, work: &mut Work) {
         if work.system.is_some() {
-            *work = Work { calls: std::mem::take(&mut work.calls), ..self.work.clone() };
+            work.system_file.clone_from(&self.work.system_file);
+            work.system.clone_from(&self.work.system);
         }
     }
 
     fn fixed(&self) -> &[&str] {
-        &["system_file", "system"]
+        &["system_file", "system", "boot_seed", "quiet_us"]
     }
 }

@@ -195,7 +195,7 @@ impl Core {
             return;
         }
         self.kill(host);
-        let policy = policy.unwrap_or_default();
+        let policy = self.with_backoff(host, policy.unwrap_or_default());
         let is_server = self.hosts[host].client.is_none();
         let lifecycle = &mut self.hosts[host].lifecycle;
         let ran_for = Duration::from_nanos(self.now_ns - lifecycle.started_ns);

@@ -185,6 +185,7 @@ impl World {
     pub(super) fn set_guest(&mut self, host: usize, guest: Box<dyn Guest>) {
         let state = &mut self.core.borrow_mut().hosts[host];
         (state.is_guest, state.plain_timers) = (true, false);
+        state.lifecycle.is_program = guest.is_program();
         state.lifecycle.awaits.extend(guest.dependencies());
         self.machines[host].guest = Some(guest);
     }

@@ -2,11 +2,14 @@
 
 use std::any::Any;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::random::Seed;
 
 #[derive(Default)]
 pub(in crate::world) struct Settings {
     pub(in crate::world) boot_seed: Option<Seed>,
+    /// Set if the starts of programs are aligned.
+    pub(in crate::world) start_delay_max: Option<Duration>,
     pub(super) cache: Option<Arc<dyn Any + Send + Sync>>,
 }

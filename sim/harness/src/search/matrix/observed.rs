@@ -59,7 +59,10 @@ impl Observed {
         let heal_at_us = survey.map_or(self.profile().heal_at_us(), |survey| {
             survey.profile().heal_at_us() + survey.backoff_us()
         });
-        let quiet = |work| Plan { heal_at_us, ..quiet(work) };
+        let quiet = |mut work| {
+            self.system.set_quiet_us(&mut work, survey.and_then(|survey| survey.quiet_us));
+            Plan { heal_at_us, ..quiet(work) }
+        };
         let simplest = quiet(self.system.simplest());
         let census = make
             .programs()
@@ -70,10 +73,13 @@ impl Observed {
         let rollouts = make.rollouts(&simplest, &census);
         let stages = rollouts.iter().map(|used| (1, used.plan.clone())).collect();
         let failed_syncs = make.failed_syncs(&simplest, &census);
-        let drawn = (0..DRAWN).map(|seed| quiet(self.system.draw(Seed(seed))));
-        let different = drawn.filter(|plan| plan.work != simplest.work);
-        let drawn = different.map(|plan| {
-            let census = make.census(&plan);
+        let drawn = (0..DRAWN).map(|seed| self.system.draw(Seed(seed)));
+        let different = drawn.filter(|work| *work != self.system.simplest());
+        let drawn = different.map(|work| {
+            let known = survey.and_then(|survey| survey.drawn.iter().find(|(one, _)| *one == work));
+            let plan = quiet(work);
+            let census = known
+                .map_or_else(|| make.census(&plan), |(_, census)| make.specific(census.clone()));
             make.used(plan, &census, &BTreeSet::new(), DRAWN_PACE)
         });
         let drawn: Vec<_> = drawn.collect();
@@ -115,13 +121,18 @@ impl Maker<'_> {
             return Census::default();
         }
         // An invalid plan has no moments; the sweep reports the error.
-        let Ok((run, mut census)) = census::within(&self.observed.system, plan, self.hang_after)
-        else {
+        let system = self.observed.system.without_verdict();
+        let Ok((run, census)) = census::within(&system, plan, self.hang_after) else {
             return Census::default();
         };
         if let Some(hung) = HungPlan::of(plan, &run, self.hang_after) {
             self.hung.get_or_init(|| hung);
         }
+        self.specific(census)
+    }
+
+    /// Removes the packets that are also named messages.
+    fn specific(&self, mut census: Census) -> Census {
         let named = &self.observed.targets.messages;
         let has_name = |a: &str, b: &str| {
             named.iter().any(|one| [(a, b), (b, a)].contains(&(&*one.from, &*one.to)))
