@@ -280,3 +280,21 @@ fn a_settle_timeout_of_one_minute_is_not_taken_for_the_default() {
         output(folder.path(), "sweep --seeds 1", code);
     }
 }
+
+#[test]
+fn a_new_plan_has_a_boot_seed_and_images_change_no_digest() {
+    let server = "[hosts.server]\ncommand = ['sleep', '1000']\n";
+    let folder = system(&(rule("never = { event = 'lost' }") + server), "paid");
+    let digest = |flag: &str| {
+        let command = ["sweep", "holdover.toml", "--seeds", "0..6", "--json", flag];
+        let report = json(&holdover(folder.path(), &command));
+        assert_eq!(report["divergences"], serde_json::json!([]));
+        report["digest"].as_str().unwrap().to_owned()
+    };
+    assert_eq!(digest("--no-boot-images"), digest("--check-determinism"));
+
+    fs::write(folder.path().join("events"), "event=lost\n").unwrap();
+    output(folder.path(), "sweep holdover.toml --seeds 1", 1);
+    let plan = fs::read_dir(folder.path().join("seeds")).unwrap().next().unwrap().unwrap().path();
+    assert!(fs::read_to_string(plan).unwrap().contains("boot_seed = 0"));
+}

@@ -57,8 +57,10 @@ impl Core {
             let (wanted_ns, earliest_ns) = if *boots == 0 {
                 ((now_ns / 4).max(FIRST_STEP_NS), now_ns)
             } else {
+                let is_explicit = lifecycle.policy.is_some_and(|one| !one.has_default_delay());
+                let wanted_ns = if is_explicit { 0 } else { (now_ns - lifecycle.stopped_ns) / 2 };
                 // Two starts at one time would draw the same random values.
-                ((now_ns - lifecycle.stopped_ns) / 2, now_ns.max(lifecycle.started_ns + 1))
+                (wanted_ns, now_ns.max(lifecycle.started_ns + 1))
             };
             let step_ns = step_ns(wanted_ns, nanoseconds(delay_max));
             let start_ns = earliest_ns.checked_next_multiple_of(step_ns).unwrap_or(u64::MAX);

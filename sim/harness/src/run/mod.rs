@@ -273,6 +273,8 @@ impl Course {
     ) -> Result<(), Finding> {
         let heal_at = Duration::from_micros(plan.heal_at_us);
         self.world.heal_at(heal_at);
+        let watch = |time| Quiet::watch(&mut self.world, time, heal_at + RECOVER_FOR);
+        let quiet = system.quiet_time(plan).map(watch);
         let has_program_client =
             self.world.programs().iter().any(|host| self.world.busy_clients().contains(host));
         if self.has_clients {
@@ -286,7 +288,7 @@ impl Course {
             self.settle(heal_at)?;
             finished_at = Some(self.world.now());
             self.settled_at = self.world.now();
-            is_quiet = self.wait_for_late_effects(heal_at, system.quiet_time(plan))?;
+            is_quiet = self.wait_for_late_effects(heal_at, quiet)?;
         } else if self.settled_at < heal_at && self.world.busy_clients().is_empty() {
             self.world.heal();
         }
@@ -337,14 +339,15 @@ impl Course {
         self.part(|_| end)
     }
 
-    /// Runs until `heal_at`, or heals early once the world has been quiet for `quiet_time`. Returns
+    /// Runs until `heal_at`, or heals early once the world has been quiet for long enough. Returns
     /// whether it healed early.
     fn wait_for_late_effects(
         &mut self,
         heal_at: Duration,
-        quiet_time: Option<Duration>,
+        quiet: Option<Quiet>,
     ) -> Result<bool, Finding> {
-        if let Some(mut quiet) = quiet_time.map(|time| Quiet::new(&self.world, time)) {
+        if let Some(mut quiet) = quiet {
+            quiet.restart(&self.world);
             while self.world.now() + quiet::STEP < heal_at {
                 let has_lasted = quiet.has_lasted(&self.world);
                 if has_lasted

@@ -4,10 +4,12 @@
 //! later. The search measures the system's longest timeout and stores it in the plan. The run ends once
 //! it has had no fault, event or start of a process for that long.
 
+use std::cell::Cell;
+use std::rc::Rc;
 use std::time::Duration;
 
 use crate::fault::Fault;
-use crate::world::World;
+use crate::world::{Sight, SightKind, Watches, World};
 
 /// The interval at which the world is examined.
 pub(super) const STEP: Duration = Duration::from_millis(250);
@@ -16,12 +18,33 @@ pub(super) const STEP: Duration = Duration::from_millis(250);
 pub(super) struct Quiet {
     required: Duration,
     since: Duration,
+    /// The latest end of a long wait that began after a fault.
+    wakes_at: Rc<Cell<Duration>>,
 }
 
 impl Quiet {
-    /// Starts to wait, at the end of the workload.
-    pub(super) fn new(world: &World, required: Duration) -> Self {
-        Self { required, since: world.now() }
+    /// Watches a world from its start. Waits that outlast `horizon` would not end in any run.
+    pub(super) fn watch(world: &mut World, required: Duration, horizon: Duration) -> Self {
+        let wakes_at = Rc::<Cell<Duration>>::default();
+        let (latest, mut has_fault) = (Rc::clone(&wakes_at), false);
+        // An error path may have a timer that no fault-free run or probe showed.
+        let kinds = Watches::of(&[SightKind::Struck, SightKind::Waits]);
+        world.watch_only(kinds, move |sight| match *sight {
+            Sight::Struck { .. } => has_fault = true,
+            Sight::Waits { at_ns, for_ns, .. } if has_fault => {
+                let ends_at = Duration::from_nanos(at_ns.saturating_add(for_ns));
+                if Duration::from_nanos(for_ns) > required / 2 && ends_at <= horizon {
+                    latest.set(latest.get().max(ends_at));
+                }
+            }
+            _ => {}
+        });
+        Self { required, since: Duration::ZERO, wakes_at }
+    }
+
+    /// Starts the quiet time anew.
+    pub(super) fn restart(&mut self, world: &World) {
+        self.since = world.now();
     }
 
     /// Whether the run may end. Call this after each [`STEP`].
@@ -31,8 +54,8 @@ impl Quiet {
         self.since = self.since.max(undisturbed_since).max(last_event.unwrap_or_default());
         let fired = world.faults_fired();
         let delays = fired.iter().map(|fired| delay_of(&fired.fault));
-        world.now()
-            >= delays.fold(self.since.saturating_add(self.required), Duration::saturating_add)
+        let until = delays.fold(self.since.saturating_add(self.required), Duration::saturating_add);
+        world.now() >= until.max(self.wakes_at.get().saturating_add(self.required / 4))
     }
 }
 
