@@ -292,10 +292,10 @@ fn blocks_of_seeds_share_a_boot_seed() {
         }
     }
 
-    let own = all[220..300].iter().filter(|one| one.is_none()).count();
+    let own = all[120..260].iter().filter(|one| one.is_none()).count();
     assert!(own > 1);
     let independent = f64::from(u8::try_from(own + 2).unwrap());
-    assert_eq!(sweep.seeds(220..300).run().failure_rate_below(), Some(3.0 / independent));
+    assert_eq!(sweep.seeds(120..260).run().failure_rate_below(), Some(3.0 / independent));
 }
 
 /// The worker connects once, at its start, unless it `retries`.

@@ -5,6 +5,7 @@
 //! it has had no fault, event or start of a process for that long.
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -22,18 +23,32 @@ pub(super) struct Quiet {
     wakes_at: Rc<Cell<Duration>>,
 }
 
+/// A property by which a wait is recognised.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Wait {
+    /// Its duration in nanoseconds.
+    Lasts(u64),
+    EndsInSecond(u64),
+}
+
 impl Quiet {
     /// Watches a world from its start. Waits that outlast `horizon` would not end in any run.
     pub(super) fn watch(world: &mut World, required: Duration, horizon: Duration) -> Self {
         let wakes_at = Rc::<Cell<Duration>>::default();
         let (latest, mut has_fault) = (Rc::clone(&wakes_at), false);
-        // An error path may have a timer that no fault-free run or probe showed.
+        // An error path may have a timer that no fault-free run or probe showed. A wait with a known
+        // length, or the remainder of a known one, is not such a timer.
+        let mut known = BTreeSet::new();
         let kinds = Watches::of(&[SightKind::Struck, SightKind::Waits]);
         world.watch_only(kinds, move |sight| match *sight {
             Sight::Struck { .. } => has_fault = true,
-            Sight::Waits { at_ns, for_ns, .. } if has_fault => {
+            Sight::Waits { at_ns, host, for_ns } if Duration::from_nanos(for_ns) > required / 2 => {
                 let ends_at = Duration::from_nanos(at_ns.saturating_add(for_ns));
-                if Duration::from_nanos(for_ns) > required / 2 && ends_at <= horizon {
+                let keys = [Wait::Lasts(for_ns), Wait::EndsInSecond(ends_at.as_secs())];
+                let keys = keys.map(|wait| (host.to_owned(), wait));
+                if !has_fault {
+                    known.extend(keys);
+                } else if ends_at <= horizon && !keys.iter().any(|key| known.contains(key)) {
                     latest.set(latest.get().max(ends_at));
                 }
             }
