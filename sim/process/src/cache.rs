@@ -1,38 +1,102 @@
 //! The sandboxes and boot images that the runs of one sweep share.
 
-use std::sync::Arc;
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
 
 use holdover_engine::world::World;
+use holdover_engine::world::guest::Kernel;
+
+use crate::fingerprint::Hash;
+use crate::image::store::{ImageStore, Starts};
+use crate::sandbox::Sandbox;
+use crate::supervisor::{Images, Supervisor};
+use crate::tracer::Tracer;
+
+/// The most idle tracers. Only hosts that differ from run to run can reach this.
+const IDLE_PER_CORE_MAX: usize = 32;
+
+/// The state of a tracer's thread.
+#[derive(Default)]
+pub(crate) struct Station {
+    /// Exists while the host has power.
+    pub(crate) supervisor: Option<Supervisor>,
+    pub(crate) spare: Option<Sandbox>,
+}
 
 /// Sandboxes and boot images for reuse. Clones share them, and the last one frees them.
 ///
 /// Images keep the files that a program read at its start, so a cache must not outlive a sweep.
 #[doc(hidden)]
-#[derive(Clone, Default)]
-pub struct BootCache(Arc<()>);
+#[derive(Clone)]
+pub struct BootCache {
+    images: Images,
+    /// Each tracer with the identity of its last boot, oldest first.
+    idle: Arc<Mutex<VecDeque<(Hash, Tracer<Station>)>>>,
+    idle_max: usize,
+    uses_images: bool,
+}
 
-/// The starts of one host.
-#[doc(hidden)]
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Starts {
-    pub host: String,
-    /// The starts that were restored from an image.
-    pub restored: u64,
-    /// The starts that ran the program's start-up.
-    pub booted: u64,
-    /// The most recent reason why a start-up could not be imaged.
-    pub obstacle: Option<String>,
+impl Default for BootCache {
+    fn default() -> Self {
+        Self::new(None)
+    }
 }
 
 impl BootCache {
+    /// Creates a cache that keeps at most this many bytes of images, instead of the default.
+    pub fn with_limit(image_bytes_max: u64) -> Self {
+        Self::new(Some(image_bytes_max))
+    }
+
+    fn new(image_bytes_max: Option<u64>) -> Self {
+        Self {
+            images: Arc::new(ImageStore::new(image_bytes_max)),
+            idle: Arc::default(),
+            idle_max: IDLE_PER_CORE_MAX * thread::available_parallelism().map_or(1, usize::from),
+            uses_images: true,
+        }
+    }
+
     /// Lets the programs of `world` reuse sandboxes, and boot images if `uses_images` is set.
     pub fn attach(&self, world: &mut World, uses_images: bool) {
-        world.set_guest_cache(Arc::new((self.0.clone(), uses_images)));
+        world.set_guest_cache(Arc::new(Self { uses_images, ..self.clone() }));
     }
 
     /// Counts the starts in worlds that used images, by host name.
     pub fn starts(&self) -> Vec<Starts> {
-        Vec::new()
+        self.images.starts()
+    }
+
+    /// The memory that the images take at present.
+    pub fn image_bytes(&self) -> u64 {
+        self.images.size_bytes()
+    }
+
+    pub(crate) fn of(kernel: &Kernel) -> Option<Self> {
+        kernel.guest_cache()?.downcast_ref().cloned()
+    }
+
+    pub(crate) fn images(&self) -> Option<Images> {
+        self.uses_images.then(|| Arc::clone(&self.images))
+    }
+
+    fn idle(&self) -> MutexGuard<'_, VecDeque<(Hash, Tracer<Station>)>> {
+        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn take_tracer(&self, identity: &Hash) -> Option<Tracer<Station>> {
+        let mut idle = self.idle();
+        let index = idle.iter().rposition(|(own, _)| own == identity)?;
+        idle.remove(index).map(|(_, tracer)| tracer)
+    }
+
+    pub(crate) fn keep_tracer(&self, identity: Hash, tracer: Tracer<Station>) {
+        let mut idle = self.idle();
+        idle.push_back((identity, tracer));
+        let surplus = (idle.len() > self.idle_max).then(|| idle.pop_front());
+        // Ending a sandbox takes milliseconds.
+        drop(idle);
+        drop(surplus);
     }
 }

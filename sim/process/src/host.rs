@@ -4,13 +4,17 @@ use std::collections::VecDeque;
 use std::fmt::Write as _;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Command, ExitStatus};
+use std::rc::Rc;
 
 use holdover_engine::world::guest::{Guest, IntoGuest, Kernel, OutputLine, Upgradable};
 use holdover_engine::world::isolation::Main;
 use holdover_engine::world::{World, nanoseconds};
 
+use crate::affinity::Pin;
+use crate::cache::{BootCache, Station};
 use crate::events::EventReader;
 use crate::failure::{Failure, SEE_DOCTOR};
+use crate::fingerprint::Hash;
 use crate::launch;
 use crate::machine::disk::Ledger;
 use crate::program::{Limits, Program, Readiness};
@@ -28,8 +32,10 @@ struct ProgramHost {
     program: Program,
     /// Runs in place of the program's executable.
     closure: Option<Main>,
-    /// The supervisor exists while the host has power.
-    tracer: Option<Tracer<Option<Supervisor>>>,
+    tracer: Option<Tracer<Station>>,
+    /// The cache that takes the tracer after the run, and the identity of its boot.
+    cache: Option<(BootCache, Hash)>,
+    pin: Option<Rc<Pin>>,
     ledger: Ledger,
     /// The monotonic time by which the program must be ready, until it is.
     ready_by_ns: Option<u64>,
@@ -111,11 +117,12 @@ impl Guest for ProgramHost {
 
     fn stop(&mut self, loses_power: bool) {
         let Some(tracer) = &mut self.tracer else { return };
-        tracer.run(|slot| {
-            if let Some(mut supervisor) = slot.take_if(|_| loses_power) {
+        tracer.run(|station| {
+            if let Some(mut supervisor) = station.supervisor.take_if(|_| loses_power) {
                 self.ledger = std::mem::take(&mut supervisor.machine.disk.ledger);
-            } else if let Some(supervisor) = slot {
-                supervisor.kill_all();
+                station.spare = supervisor.retire().filter(|_| self.cache.is_some());
+            } else if let Some(supervisor) = &mut station.supervisor {
+                supervisor.stop();
             }
         });
     }
@@ -148,6 +155,8 @@ impl ProgramHost {
             program,
             closure,
             tracer: None,
+            cache: None,
+            pin: None,
             ledger: Ledger::default(),
             ready_by_ns: None,
             failed_exits: 0,
@@ -160,27 +169,34 @@ impl ProgramHost {
     fn launch(&mut self, kernel: &Kernel) -> Result<(), String> {
         let advise = |error: std::io::Error| format!("{error}{SEE_DOCTOR}");
         let boot = launch::plan(&self.program, self.closure.as_ref(), kernel)?;
-        let tracer = self.tracer.take().map_or_else(Tracer::spawn, Ok).map_err(advise)?;
-        let started = self.tracer.insert(tracer).run(|slot| {
-            let supervisor = match slot {
+        self.pin = Pin::acquire();
+        let cache = BootCache::of(kernel);
+        let idle = || Some(cache.as_ref()?.take_tracer(&boot.identity)?.inherit_affinity());
+        let tracer =
+            self.tracer.take().or_else(idle).map_or_else(Tracer::spawn, Ok).map_err(advise)?;
+        let images = cache.as_ref().and_then(BootCache::images);
+        self.cache = cache.map(|cache| (cache, boot.identity));
+        let started = self.tracer.insert(tracer).run(|Station { supervisor, spare }| {
+            let supervisor = match supervisor {
                 Some(supervisor) => supervisor,
-                None => slot.insert(Supervisor::boot(
+                None => supervisor.insert(Supervisor::boot(
                     kernel,
                     &boot,
+                    spare.take(),
                     std::mem::take(&mut self.ledger),
                     self.program.limits,
                 )?),
             };
-            Ok(supervisor.start(kernel.is_upgraded())?)
+            Ok(supervisor.start(kernel, images)?)
         });
         started.map_err(advise)
     }
 
     fn supervise(&mut self, kernel: &Kernel) -> Option<Report> {
-        self.tracer.as_mut().filter(|_| !self.has_failed)?.run(|slot| {
-            let supervisor = slot.as_mut()?;
+        self.tracer.as_mut().filter(|_| !self.has_failed)?.run(|station| {
+            let supervisor = station.supervisor.as_mut()?;
             if kernel.take_sigterm() {
-                supervisor.signal_main(self.program.stop_signal);
+                supervisor.signal_main(kernel, self.program.stop_signal);
             }
             let wake_at_ns = supervisor.run(kernel);
             let machine = &mut supervisor.machine;
@@ -198,7 +214,7 @@ impl ProgramHost {
                 exit: supervisor.exit,
                 failure: machine.failure.take(),
             };
-            slot.take_if(|_| report.failure.is_some());
+            station.supervisor.take_if(|_| report.failure.is_some());
             Some(report)
         })
     }
@@ -256,6 +272,17 @@ impl ProgramHost {
         }
         self.has_failed = true;
         kernel.fail(rule, explanation + &self.last_output());
+    }
+}
+
+impl Drop for ProgramHost {
+    fn drop(&mut self) {
+        if self.cache.is_some() {
+            self.stop(true);
+            if let Some(((cache, identity), tracer)) = self.cache.take().zip(self.tracer.take()) {
+                cache.keep_tracer(identity, tracer);
+            }
+        }
     }
 }
 

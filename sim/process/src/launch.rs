@@ -6,8 +6,8 @@ use std::path::{Component, PathBuf};
 
 use holdover_engine::world::guest::Kernel;
 use holdover_engine::world::isolation::Main;
-use rand_core::Rng as _;
 
+use crate::fingerprint;
 use crate::isolated::Entry;
 use crate::program::Program;
 use crate::sandbox::{Boot, Layout, Payload, identity};
@@ -31,16 +31,12 @@ pub(crate) fn plan(
     let assignments =
         environment.into_iter().map(|(name, value)| [name, value].join(OsStr::new("=")));
     let (payload, arguments) = command(program, closure)?;
-    Ok(Boot {
-        host,
-        layout,
-        stdio_port: program.stdio_port,
-        last_process_id: 1000 + kernel.random("process ids").next_u64() % 8000,
-        payload,
-        arguments,
-        next_version: program.next_version().map(|next| command(&next, None)).transpose()?,
-        environment: assignments.map(c_string).collect::<Result<_, _>>()?,
-    })
+    let next_version = program.next_version().map(|next| command(&next, None)).transpose()?;
+    let environment: Vec<_> = assignments.map(c_string).collect::<Result<_, _>>()?;
+    let (stdio_port, commands) = (program.stdio_port, (&payload, &arguments, &next_version));
+    let description = format!("{:?}", (&host, &layout, stdio_port, commands, &environment));
+    let identity = fingerprint::of_parts([description.as_bytes()]);
+    Ok(Boot { identity, host, layout, stdio_port, payload, arguments, next_version, environment })
 }
 
 fn command(program: &Program, closure: Option<&Main>) -> Result<(Payload, Vec<CString>), String> {

@@ -5,20 +5,18 @@
 //! The kernel kills all tracees when the thread ends, for whatever reason.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::rc::Rc;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::{io, mem};
 
 use nix::errno::Errno;
-
-use crate::affinity::Pin;
+use nix::sched::{sched_getaffinity, sched_setaffinity};
+use nix::unistd::Pid;
 
 /// A thread that owns an `S` and runs closures on it, while the caller waits.
 pub(crate) struct Tracer<S: 'static> {
     mailbox: Arc<Mailbox<S>>,
     thread: Option<JoinHandle<()>>,
-    _pin: Option<Rc<Pin>>,
 }
 
 struct Mailbox<S: 'static> {
@@ -67,13 +65,12 @@ impl<S> Mailbox<S> {
 
 impl<S: Default> Tracer<S> {
     pub(crate) fn spawn() -> io::Result<Self> {
-        let pin = Pin::acquire();
         let mailbox =
             Arc::new(Mailbox { request: Mutex::new(Request::None), changed: Condvar::new() });
         let served = Arc::clone(&mailbox);
         let builder = thread::Builder::new().name("holdover-tracer".into());
         let thread = builder.spawn(move || served.serve(S::default()))?;
-        let mut tracer = Self { mailbox, thread: Some(thread), _pin: pin };
+        let mut tracer = Self { mailbox, thread: Some(thread) };
         tracer.run(|_| {
             // SAFETY: both calls affect only this thread, which owns no descriptor yet.
             Errno::result(unsafe {
@@ -83,6 +80,14 @@ impl<S: Default> Tracer<S> {
             })
         })?;
         Ok(tracer)
+    }
+
+    /// Binds the thread to the cores of the calling thread, as if that had spawned it.
+    pub(crate) fn inherit_affinity(mut self) -> Self {
+        if let Ok(cores) = sched_getaffinity(Pid::from_raw(0)) {
+            let _ = self.run(|_| sched_setaffinity(Pid::from_raw(0), &cores));
+        }
+        self
     }
 
     /// Runs `job` on the thread. No descriptor may pass in or out, because the tables differ.

@@ -1,4 +1,5 @@
-//! Each tested runtime repeats exactly under seeded faults: the same digest, output and times.
+//! Each tested runtime repeats exactly under seeded faults: the same digest, output and times, whether
+//! it boots or is restored from an image.
 //!
 //! `HOLDOVER_SEEDS=200` runs that many seeds instead of two.
 
@@ -8,7 +9,7 @@ use std::time::{Duration, SystemTime};
 
 use holdover_engine::random::{Seed, between};
 use holdover_engine::world::{RestartPolicy, RunEnd};
-use holdover_process::{Postgres, Program};
+use holdover_process::{BootCache, Postgres, Program};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -33,8 +34,9 @@ const FAULTS: [&str; 16] = [
     "short-writes = { host = ONE, for_us = TIME }",
 ];
 
-fn run(seed: u64, server: &Program, client: &Program) -> Scene {
-    let mut scene = Scene::new(seed);
+const BOTH: [&str; 2] = ["client", "server"];
+
+fn run(mut scene: Scene, seed: u64, server: &Program, client: &Program) -> Scene {
     scene.world.program("server", server.clone());
     scene.world.program_client("client", client.clone().after("server"));
     scene.world.restart_policy("client", RestartPolicy::on_failure().delay(Duration::from_secs(2)));
@@ -65,43 +67,55 @@ fn run(seed: u64, server: &Program, client: &Program) -> Scene {
     scene
 }
 
-fn assert_repeats(server: &Program, client: &Program) {
-    let mut digests = BTreeSet::new();
+/// Returns the hosts that were restored from an image.
+fn assert_repeats(server: &Program, client: &Program) -> Vec<String> {
+    let (mut digests, cache) = (BTreeSet::new(), BootCache::default());
     for seed in
         0..std::env::var("HOLDOVER_SEEDS").ok().and_then(|count| count.parse().ok()).unwrap_or(2)
     {
-        let [first, second] = [(); 2].map(|()| {
-            let scene = run(seed, server, client);
+        let boot_seed = (seed % 4 != 1).then_some(seed / 16);
+        let run = |cache| {
+            let scene = run(Scene::booting(seed, boot_seed, cache), seed, server, client);
             (scene.world.digest(), scene.output.take())
-        });
-        assert_eq!(
-            first.1.iter().zip(&second.1).find(|(one, other)| one != other),
-            None,
-            "seed {seed}"
-        );
-        assert!(first == second, "seed {seed}");
-        assert!(digests.insert(first.0), "seed {seed} repeats another seed");
+        };
+        let booted = run(None);
+        // Without a boot seed, only the second start-up is recorded.
+        for _ in 0..if boot_seed.is_some() { 2 } else { 3 } {
+            let again = run(Some(&cache));
+            let difference = booted.1.iter().zip(&again.1).find(|(one, other)| one != other);
+            assert_eq!(difference, None, "seed {seed}");
+            assert!(booted == again, "seed {seed}");
+        }
+        assert!(digests.insert(booted.0), "seed {seed} repeats another seed");
     }
+    println!("{:#?}", cache.starts());
+    cache
+        .starts()
+        .into_iter()
+        .filter(|starts| starts.restored > 0)
+        .map(|starts| starts.host)
+        .collect()
 }
 
 /// For a program that is a server on port 8000 or its client, depending on its argument.
-fn assert_pair_repeats(program: Program) {
+fn assert_pair_repeats(program: Program) -> Vec<String> {
     assert_repeats(
         &program.clone().arg("server").ready_on_port(8000),
         &program.arg("client").env("SERVER", "server"),
-    );
+    )
 }
 
 #[test]
 fn cpython() {
     require!(PYTHON);
-    assert_pair_repeats(Program::new(PYTHON).args(["-S", "tests/runtimes/pair.py"]));
+    let program = Program::new(PYTHON).args(["-S", "tests/runtimes/pair.py"]);
+    assert_eq!(assert_pair_repeats(program), BOTH);
 }
 
 #[test]
 fn node() {
     require!("node");
-    assert_pair_repeats(Program::new("node").arg("tests/runtimes/pair.mjs"));
+    assert_eq!(assert_pair_repeats(Program::new("node").arg("tests/runtimes/pair.mjs")), BOTH);
 }
 
 #[test]
@@ -113,7 +127,7 @@ fn go() {
         .env("CGO_ENABLED", "0")
         .status();
     assert!(built.unwrap().success());
-    assert_pair_repeats(Program::new(program));
+    assert_eq!(assert_pair_repeats(Program::new(program)), BOTH);
 }
 
 #[test]
@@ -134,10 +148,11 @@ fn jvm() {
 fn multi_thread_tokio() {
     let Ok(role) = std::env::var("ROLE") else {
         require!();
-        return assert_repeats(
+        let restored = assert_repeats(
             &Program::from(&this_test("server")).ready_on_port(8000),
             &Program::from(&this_test("client")),
         );
+        return assert_eq!(restored, BOTH);
     };
     let serve = async {
         let listener = TcpListener::bind("0.0.0.0:8000").await.unwrap();

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use holdover_engine::random::Seed;
 use holdover_engine::world::{RunEnd, Sight, World, WorldConfig};
-use holdover_process::{OutputLine, Program, check_machine};
+use holdover_process::{BootCache, OutputLine, Program, check_machine};
 
 pub(crate) const PYTHON: &str = "/usr/bin/python3";
 
@@ -90,6 +90,18 @@ impl Scene {
                 output.borrow_mut().push((at_ns, host.into(), line.text.clone()));
             }
         });
+        scene
+    }
+
+    /// A world that may have a boot seed, and may use the images and sandboxes of `cache`.
+    pub(crate) fn booting(seed: u64, boot_seed: Option<u64>, cache: Option<&BootCache>) -> Self {
+        let mut scene = Self::new(seed);
+        if let Some(boot_seed) = boot_seed {
+            scene.world.set_boot_seed(Seed(boot_seed));
+        }
+        if let Some(cache) = cache {
+            cache.attach(&mut scene.world, true);
+        }
         scene
     }
 

@@ -11,7 +11,7 @@ use std::convert::Infallible;
 use std::ffi::{CString, c_char, c_int, c_void};
 use std::hint::black_box;
 use std::sync::LazyLock;
-use std::{mem, ptr};
+use std::{fmt, mem, ptr};
 
 use holdover_engine::world::isolation::{self, Main};
 use nix::errno::Errno;
@@ -35,6 +35,12 @@ pub(crate) struct Entry {
     statics: &'static Statics,
     /// The offset of glibc's `struct rseq` from the thread pointer, since glibc 2.35.
     rseq_offset: Option<isize>,
+}
+
+impl fmt::Debug for Entry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Entry").finish_non_exhaustive()
+    }
 }
 
 /// The argument of the closure's thread.

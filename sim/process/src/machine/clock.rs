@@ -7,6 +7,7 @@ use std::arch::global_asm;
 use std::ffi::CStr;
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 use std::sync::LazyLock;
@@ -27,7 +28,7 @@ pub(crate) const STEP_NS: u64 = 1_000;
 const READINGS_PER_TRAP: u64 = 100;
 
 const FILE: &str = "/dev/.holdover";
-const PAGE_BYTES: u64 = 4096;
+pub(crate) const PAGE_BYTES: u64 = 4096;
 
 /// The lowest address that Linux distributions allow. It holds the monotonic time, the remaining
 /// readings, and an offset for each clock id.
@@ -36,6 +37,9 @@ const CODE: u64 = DATA + PAGE_BYTES;
 
 /// A page for the arguments of substituted system calls. A Go stack has no room for them.
 pub(crate) const SCRATCH: u64 = CODE + PAGE_BYTES;
+
+/// All three pages, which every program has mapped.
+pub(crate) const SUPERVISOR_PAGES: Range<u64> = DATA..SCRATCH + PAGE_BYTES;
 
 /// The clock ids that the page serves: all up to `CLOCK_TAI` that do not measure CPU time.
 const SERVED_CLOCKS: u32 = 0b1011_1111_0011;
@@ -99,8 +103,10 @@ pub(crate) struct Clock {
 
 impl Clock {
     pub(crate) fn new(view: &View, world: Clocks) -> io::Result<Self> {
-        let page = File::create_new(view.entry(Path::new(FILE))?)?;
-        page.set_len(3 * PAGE_BYTES)?;
+        let entry = view.entry(Path::new(FILE))?;
+        let mut options = File::options();
+        let page = options.read(true).write(true).create(true).truncate(true).open(&entry)?;
+        page.write_all_at(&[0; 3 * PAGE_BYTES as usize], 0)?;
         page.write_all_at(&holdover_clock_stubs, CODE - DATA)?;
         Ok(Self { page, now_ns: world.monotonic_ns, world, busy_ns: 0 })
     }
@@ -121,6 +127,11 @@ impl Clock {
     pub(crate) fn spend(&mut self, duration_ns: u64) {
         self.now_ns += duration_ns;
         self.busy_ns += duration_ns;
+    }
+
+    /// Jumps to the readings of an image.
+    pub(crate) fn resume_at(&mut self, now_ns: u64, busy_ns: u64) {
+        (self.now_ns, self.busy_ns) = (now_ns, busy_ns);
     }
 
     fn offset_ns(&self, clock: i32) -> u64 {

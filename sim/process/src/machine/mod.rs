@@ -32,8 +32,19 @@ pub(crate) struct Machine {
     pub(crate) interfaces: Option<OwnedFd>,
     /// Ports that the program has opened since the host last looked.
     pub(crate) opened_ports: Vec<u16>,
+    /// The timeouts that the current call has set.
+    pub(crate) timeouts_ns: Vec<u64>,
+    /// Exists while a start-up is recorded for an image.
+    pub(crate) startup_log: Option<StartupLog>,
     pub(crate) limits: Limits,
     pub(crate) failure: Option<Failure>,
+}
+
+/// The facts for an image that cannot be read from a stopped process.
+pub(crate) struct StartupLog {
+    pub(crate) inodes: disk::numbering::InodePaths,
+    /// The inodes of both ends of each Unix socket pair.
+    pub(crate) socket_pairs: Vec<[u64; 2]>,
 }
 
 impl Machine {

@@ -7,7 +7,7 @@ use nix::sys::stat::{FileStat, fstat};
 pub(crate) struct Output {
     /// The device and inode of each stream's pipe.
     pipes: [(u64, u64); 2],
-    unfinished: [Vec<u8>; 2],
+    pub(crate) unfinished: [Vec<u8>; 2],
     /// Complete lines that the host has not taken yet, each with the index of its stream.
     pub(crate) lines: Vec<(usize, Vec<u8>)>,
     pub(crate) total_bytes: u64,

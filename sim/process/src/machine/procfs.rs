@@ -22,7 +22,7 @@ const RESIDENT_PAGES: u64 = 4096;
 
 pub(crate) struct Procfs {
     pub(crate) device: u64,
-    boot_id: String,
+    pub(crate) boot_id: String,
 }
 
 impl Procfs {

@@ -62,20 +62,22 @@ pub(crate) fn readiness(kernel: &Kernel, socket: i32) -> PollFlags {
 }
 
 /// A descriptor that an epoll instance watches.
-struct Interest {
-    events: u32,
-    data: u64,
-    inode: u64,
+pub(crate) struct Interest {
+    pub(crate) number: u64,
+    pub(crate) events: u32,
+    pub(crate) data: u64,
+    pub(crate) inode: u64,
 }
 
 /// Reads the interest list from lines such as `tfd: 5 events: 19 data: 5 pos:0 ino:61af sdev:7`.
-fn interests(instance: &OwnedFd) -> Vec<Interest> {
+pub(crate) fn interests(instance: &OwnedFd) -> Vec<Interest> {
     let path = format!("/proc/thread-self/fdinfo/{}", instance.as_raw_fd());
     let parse = |line: &str| {
         let field = |name| {
             u64::from_str_radix(line.split_once(name)?.1.split_whitespace().next()?, 16).ok()
         };
         Some(Interest {
+            number: line.strip_prefix("tfd:")?.split_whitespace().next()?.parse().ok()?,
             events: field("events:")? as u32,
             data: field("data:")?,
             inode: field("ino:")?,

@@ -23,7 +23,9 @@ pub(crate) struct Tasks {
     pub(crate) next: Option<Serial>,
     /// A signal was sent, so threads may be dying.
     pub(crate) may_have_deaths: bool,
-    serials: Serial,
+    pub(crate) serials: Serial,
+    /// The id that the program sees for the newest thread, even if it has ended.
+    pub(crate) last_visible_id: i32,
 }
 
 pub(crate) struct Process {
@@ -64,11 +66,10 @@ pub(crate) enum State {
 }
 
 /// The state of a system call that has not returned yet.
-#[derive(Default)]
-pub(crate) struct Wait {
+pub(crate) struct Wait<D = OwnedFd> {
     pub(crate) is_woken: bool,
     pub(crate) deadline: Option<Deadline>,
-    pub(crate) descriptors: Vec<(OwnedFd, PollFlags)>,
+    pub(crate) descriptors: Vec<(D, PollFlags)>,
     pub(crate) futex: Futex,
     /// Retry whenever another thread has run, because the awaited change cannot be polled.
     pub(crate) retries: bool,
@@ -78,15 +79,45 @@ pub(crate) struct Wait {
     pub(crate) progress: usize,
 }
 
-#[derive(Default, PartialEq, Eq)]
+impl Default for Wait {
+    fn default() -> Self {
+        Self {
+            is_woken: false,
+            deadline: None,
+            descriptors: Vec::new(),
+            futex: Futex::None,
+            retries: false,
+            watches_world: false,
+            progress: 0,
+        }
+    }
+}
+
+impl<D> Wait<D> {
+    /// A copy for a single process with the serial `owner`, and with other descriptors.
+    pub(crate) fn convert<T>(
+        &self,
+        owner: Serial,
+        convert: impl Fn(&D) -> Option<T>,
+    ) -> Option<Wait<T>> {
+        let Self { is_woken, deadline, retries, watches_world, progress, .. } = *self;
+        let descriptors =
+            self.descriptors.iter().map(|(one, events)| Some((convert(one)?, *events)));
+        let mut futex = self.futex.clone();
+        match &mut futex {
+            Futex::Waiting { key: FutexKey::Private { process, .. }, .. } => *process = owner,
+            Futex::Waiting { key: FutexKey::Shared { .. }, .. } => return None,
+            Futex::None | Futex::Woken => {}
+        }
+        let descriptors = descriptors.collect::<Option<_>>()?;
+        Some(Wait { is_woken, deadline, descriptors, futex, retries, watches_world, progress })
+    }
+}
+
+#[derive(Clone, PartialEq, Eq)]
 pub(crate) enum Futex {
-    #[default]
     None,
-    Waiting {
-        key: FutexKey,
-        bits: u32,
-        since_ns: u64,
-    },
+    Waiting { key: FutexKey, bits: u32, since_ns: u64 },
     Woken,
 }
 
@@ -97,7 +128,7 @@ pub(crate) enum FutexKey {
 }
 
 /// Signs that a thread is polling, counted since it last did something useful.
-#[derive(Default)]
+#[derive(Clone, Copy, Default)]
 pub(crate) struct Restlessness {
     pub(crate) fruitless_calls: u64,
     pub(crate) local_calls: u64,
@@ -127,6 +158,7 @@ impl Tasks {
         self.serials += 1;
         let (serial, id) = (self.serials, tracee.id);
         let visible_id = Status::of(id).visible_id();
+        self.last_visible_id = visible_id;
         if process.is_none() {
             // SAFETY: the call takes no pointer and returns a new descriptor.
             let handle = unsafe {

@@ -6,8 +6,8 @@
 use std::convert::Infallible;
 use std::ffi::{CString, c_char};
 use std::fs::{self, File};
-use std::io;
-use std::os::fd::OwnedFd;
+use std::io::{self, Write as _};
+use std::os::fd::{IntoRawFd as _, OwnedFd};
 
 use nix::errno::Errno;
 use nix::sys::personality::{self, Persona};
@@ -19,22 +19,29 @@ use nix::unistd::{self, Gid, Uid};
 use super::filter;
 use super::identity::USER_ID;
 use super::root::{self, Layout, during};
+use crate::fingerprint::Hash;
 use crate::isolated::Entry;
 
 /// A system call number that Linux does not have. Process 1 calls it to wait for the next start.
-/// It returns 1 if the host is upgraded.
+/// It returns 1 if the host is upgraded, or a new last process id plus
+/// [`SET_LAST_PROCESS_ID`].
 pub(super) const SYS_AWAIT_START: i64 = 0x48_0001;
+pub(super) const SET_LAST_PROCESS_ID: i64 = 1 << 32;
+
+/// The descriptor under which process 1 keeps `ns_last_pid`, which is read-only in the sandbox.
+const LAST_PROCESS_ID: i32 = 3;
 
 /// Another one, with which the program's process reports that it could not start, and the `errno`.
 pub(crate) const SYS_START_FAILED: i64 = 0x48_0002;
 
 /// Everything that a sandbox needs to boot.
 pub(crate) struct Boot {
+    /// A hash of the other fields. Equal executables can share a sandbox.
+    pub(crate) identity: Hash,
     pub(crate) host: String,
     pub(crate) layout: Layout,
     /// The port whose connections each start the program.
     pub(crate) stdio_port: Option<u16>,
-    pub(crate) last_process_id: u64,
     pub(crate) payload: Payload,
     pub(crate) arguments: Vec<CString>,
     /// The executable and arguments after an upgrade.
@@ -43,6 +50,7 @@ pub(crate) struct Boot {
 }
 
 /// The code of the main process.
+#[derive(Debug)]
 pub(crate) enum Payload {
     Executable(CString),
     Closure(Entry),
@@ -62,17 +70,27 @@ pub(super) fn run(boot: &Boot, owner: (Uid, Gid), output: [&OwnedFd; 2]) -> ! {
         exit();
     }
     loop {
-        // SAFETY: the first call has no effect, and this process has only one thread.
-        let (is_upgraded, is_child) =
-            unsafe { (libc::syscall(SYS_AWAIT_START) == 1, libc::fork() == 0) };
-        if is_child {
-            let (payload, arguments) = next.as_ref().filter(|_| is_upgraded).unwrap_or(&first);
+        // SAFETY: the supervisor answers this call.
+        let command = unsafe { libc::syscall(SYS_AWAIT_START) };
+        if command >= SET_LAST_PROCESS_ID {
+            set_last_process_id(command - SET_LAST_PROCESS_ID);
+        // SAFETY: this process has only one thread.
+        } else if unsafe { libc::fork() } == 0 {
+            let (payload, arguments) = next.as_ref().filter(|_| command == 1).unwrap_or(&first);
             let Err(errno) = start(boot, payload, arguments, &environment);
             // SAFETY: the supervisor answers this call.
             unsafe { libc::syscall(SYS_START_FAILED, errno as i64) };
             exit();
         }
     }
+}
+
+/// If the kernel lacks this setting, process ids start at 2, as in a container.
+fn set_last_process_id(id: i64) {
+    let mut text = [b'\n'; 16];
+    let _ = write!(&mut text[..], "{id}");
+    // SAFETY: the buffer is valid for its length.
+    unsafe { libc::pwrite(LAST_PROCESS_ID, text.as_ptr().cast(), text.len(), 0) };
 }
 
 pub(super) fn exit() -> ! {
@@ -96,8 +114,7 @@ fn prepare(
         during("set up a user namespace", fs::write(format!("/proc/self/{file}"), content))?;
     }
     during("set the host name", unistd::sethostname(&boot.host))?;
-    // If the kernel lacks this setting, process ids start at 2, as in a container.
-    let _ = fs::write("/proc/sys/kernel/ns_last_pid", boot.last_process_id.to_string());
+    let last_process_id = File::options().write(true).open("/proc/sys/kernel/ns_last_pid");
     umask(Mode::S_IWGRP | Mode::S_IWOTH);
     root::enter(&boot.layout)?;
     unistd::dup2_stdin(File::open("/dev/null")?)?;
@@ -119,7 +136,13 @@ fn prepare(
         }
         // The kernel then reaps orphans at once, without this process running.
         libc::signal(libc::SIGCHLD, libc::SIG_IGN);
-        libc::syscall(libc::SYS_close_range, 3, u32::MAX, 0);
+        let kept = last_process_id.map(|file| libc::dup2(file.into_raw_fd(), LAST_PROCESS_ID));
+        libc::syscall(
+            libc::SYS_close_range,
+            LAST_PROCESS_ID + i32::from(kept.is_ok()),
+            u32::MAX,
+            0,
+        );
         libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV)
     })?;
     during("install a seccomp filter", filter::install())
@@ -131,8 +154,11 @@ fn start(
     arguments: &[*const c_char],
     environment: &[*const c_char],
 ) -> nix::Result<Infallible> {
-    // SAFETY: restores the default.
-    unsafe { libc::signal(libc::SIGCHLD, libc::SIG_DFL) };
+    // SAFETY: undoes two settings that only process 1 needs.
+    unsafe {
+        libc::signal(libc::SIGCHLD, libc::SIG_DFL);
+        libc::close(LAST_PROCESS_ID);
+    }
     unistd::setpgid(unistd::getpid(), unistd::getpid())?;
     unistd::chdir(&boot.layout.directory)?;
     if let Some(port) = boot.stdio_port {

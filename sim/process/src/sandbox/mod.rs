@@ -1,4 +1,4 @@
-//! The namespaces of one host, from power-on to power loss.
+//! The namespaces of one host. They last until a power loss, or longer if nothing in them changed.
 //!
 //! They belong to a traced process 1, so they disappear with the thread that traces it.
 
@@ -15,11 +15,12 @@ use std::sync::LazyLock;
 
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
-use nix::sched::{CloneFlags, clone};
+use nix::sched::{CloneFlags, clone, sched_getaffinity, sched_setaffinity};
 use nix::sys::ptrace::{self, Options};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{self, ForkResult, Pid};
 
+use crate::fingerprint::Hash;
 use crate::tracee::{self, Resume, Stop, Tracee, uninterrupted};
 pub(crate) use filter::HARMLESS;
 pub(crate) use init::{Boot, Payload, SYS_START_FAILED};
@@ -29,6 +30,7 @@ pub(crate) use view::{View, path_of, reopen};
 
 pub(crate) struct Sandbox {
     init: Tracee,
+    pub(crate) identity: Hash,
     /// The read ends of standard output and standard error.
     pub(crate) output: [OwnedFd; 2],
 }
@@ -39,7 +41,7 @@ impl Sandbox {
         let (stdout, stderr) = (unistd::pipe()?, unistd::pipe()?);
         fcntl(&stderr.0, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
         let init = spawn_init(boot, [&stdout.1, &stderr.1])?;
-        let mut sandbox = Self { init, output: [stdout.0, stderr.0] };
+        let mut sandbox = Self { init, identity: boot.identity, output: [stdout.0, stderr.0] };
         if sandbox.run_init().is_err() {
             let mut message = [0; 1024];
             let length = unistd::read(&sandbox.output[1], &mut message).unwrap_or(0);
@@ -56,6 +58,18 @@ impl Sandbox {
     pub(crate) fn start(&mut self, is_upgraded: bool) -> nix::Result<Tracee> {
         self.init.finish(Ok(is_upgraded.into()))?;
         self.run_init()?.ok_or(Errno::EAGAIN)
+    }
+
+    /// Makes the next thread or process get the id after this one, if the kernel allows that.
+    pub(crate) fn set_last_process_id(&mut self, id: i32) -> nix::Result<()> {
+        self.init.finish(Ok((init::SET_LAST_PROCESS_ID + i64::from(id)) as u64))?;
+        self.run_init().map(drop)
+    }
+
+    /// Binds future processes to the cores of the calling thread.
+    pub(crate) fn inherit_affinity(&self) {
+        let _ = sched_getaffinity(Pid::from_raw(0))
+            .and_then(|cores| sched_setaffinity(self.init.id, &cores));
     }
 
     /// Runs process 1 until it waits again. Returns its new child, if it has one.

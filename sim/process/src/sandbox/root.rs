@@ -31,6 +31,7 @@ const COPY_BYTES_MAX: u64 = 1 << 20;
 
 const NONE: Option<&str> = None;
 
+#[derive(Debug)]
 pub(crate) struct Layout {
     pub(crate) directory: PathBuf,
     pub(crate) mounts: Vec<(PathBuf, PathBuf)>,

@@ -10,6 +10,8 @@ use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, OpenHow, ResolveFlag, openat2};
+use nix::sys::stat::fstat;
+use nix::sys::statvfs::fstatvfs;
 use nix::unistd::Pid;
 
 pub(crate) struct View(File);
@@ -46,7 +48,11 @@ impl View {
     }
 
     fn locate(&self, path: &Path) -> io::Result<OwnedFd> {
-        let how = OpenHow::new().flags(OFlag::O_PATH).resolve(ResolveFlag::RESOLVE_IN_ROOT);
+        self.open(path, OFlag::O_PATH)
+    }
+
+    fn open(&self, path: &Path, flags: OFlag) -> io::Result<OwnedFd> {
+        let how = OpenHow::new().flags(flags).resolve(ResolveFlag::RESOLVE_IN_ROOT);
         loop {
             match openat2(&self.0, path, how) {
                 // A rename or mount anywhere on the machine interrupts a lookup of `..`.
@@ -54,6 +60,18 @@ impl View {
                 result => return Ok(result?),
             }
         }
+    }
+
+    /// The real device and inode number of a file or link.
+    pub(crate) fn inode(&self, path: &Path) -> Option<(u64, u64)> {
+        let real = fstat(self.open(path, OFlag::O_PATH | OFlag::O_NOFOLLOW).ok()?).ok()?;
+        Some((real.st_dev, real.st_ino))
+    }
+
+    /// The free blocks and inodes of the file system that holds all changes.
+    pub(crate) fn free_space(&self) -> io::Result<(u64, u64)> {
+        let status = fstatvfs(&self.0)?;
+        Ok((status.blocks_free(), status.files_free()))
     }
 
     /// Resolves all links in an absolute path that exists.

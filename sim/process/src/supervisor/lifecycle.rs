@@ -2,26 +2,94 @@
 
 use std::process::ExitStatus;
 
+use holdover_engine::world::guest::Kernel;
+use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use rand_core::Rng as _;
 
-use super::Supervisor;
+use super::{Images, Supervisor};
 use crate::machine::clock;
 use crate::machine::stand_in::StandIns;
 use crate::machine::task::{FutexKey, Serial, State, Thread};
 use crate::machine::timer::Timers;
+use crate::sandbox::Sandbox;
 use crate::tracee::{self, Stop, uninterrupted};
 
 impl Supervisor {
-    /// Starts the main process, after a boot or after [`kill_all`](Self::kill_all).
-    pub(crate) fn start(&mut self, is_upgraded: bool) -> nix::Result<()> {
+    /// Starts the main process, after a boot or after [`stop`](Self::stop).
+    pub(crate) fn start(&mut self, kernel: &Kernel, images: Option<Images>) -> nix::Result<()> {
+        if self.is_replaying() {
+            // The next process continues the random streams and the counters of this one.
+            self.disturb_startup(kernel);
+            self.kill_all();
+        }
         (self.machine.stand_ins, self.machine.timers) = (StandIns::new()?, Timers::default());
+        (self.startup, self.machine.startup_log) = (None, None);
+        self.machine.clock.follow(kernel.clocks());
+        let streams = kernel.boot_random("machine").zip(kernel.boot_random("schedule"));
+        let is_seeded = streams.is_some();
+        if let Some((random, schedule)) = streams {
+            self.use_streams(random, schedule);
+            self.machine.clock.busy_ns = 0;
+            if self.machine.disk.is_pristine() {
+                self.machine.disk.stamps.forget();
+                self.write_back_ns = 0;
+            }
+        }
+        if is_seeded || self.main == 0 {
+            let ids = kernel.boot_random("process ids");
+            let draw = ids.unwrap_or_else(|| kernel.random("process ids")).next_u64();
+            self.spawn_main_as(1001 + (draw % 8000) as i32, kernel.is_upgraded())?;
+        } else {
+            self.spawn_main(kernel.is_upgraded())?;
+        }
+        self.begin_startup(kernel, is_seeded, images.filter(|_| !self.is_closure));
+        Ok(())
+    }
+
+    fn spawn_main(&mut self, is_upgraded: bool) -> nix::Result<()> {
         self.main = self.machine.tasks.add(self.sandbox.start(is_upgraded)?, None, 0)?;
         (self.last, self.exit) = ((self.main, self.main), None);
         Ok(())
     }
 
+    /// Starts the main process with an id, and with standard streams like those of a new sandbox.
+    fn spawn_main_as(&mut self, visible_id: i32, is_upgraded: bool) -> nix::Result<()> {
+        self.sandbox.set_last_process_id(visible_id - 1)?;
+        self.spawn_main(is_upgraded)?;
+        let process = &self.machine.tasks.processes[&self.main];
+        self.sets_process_ids = process.visible_id == visible_id;
+        for stream in 0..3 {
+            fcntl(process.borrow(stream)?, FcntlArg::F_SETFL(OFlag::empty()))?;
+        }
+        Ok(())
+    }
+
+    /// Starts again after a restore has failed.
+    pub(super) fn replace_main(&mut self, visible_id: i32, is_upgraded: bool) -> nix::Result<()> {
+        self.kill_all();
+        self.spawn_main_as(visible_id, is_upgraded)
+    }
+
     /// Ends all processes, as a service manager does when the main process is gone.
-    pub(crate) fn kill_all(&mut self) {
+    pub(crate) fn stop(&mut self) {
+        // A replay has had no effect on the world. The next start ends it, if there is one.
+        if !self.is_replaying() {
+            self.kill_all();
+        }
+    }
+
+    /// Powers the host off. Returns its sandbox if that is as good as a new one.
+    pub(crate) fn retire(mut self) -> Option<Sandbox> {
+        // A closure's process 1 holds the captures of this run.
+        if self.is_closure || !self.sets_process_ids || self.is_running {
+            return None;
+        }
+        self.kill_all();
+        let is_empty = self.machine.tasks.threads.is_empty();
+        (is_empty && self.machine.disk.is_pristine()).then_some(self.sandbox)
+    }
+
+    fn kill_all(&mut self) {
         for process in self.machine.tasks.processes.keys().copied().collect::<Vec<_>>() {
             self.machine.tasks.signal(process, libc::SIGKILL);
         }
@@ -51,19 +119,13 @@ impl Supervisor {
         machine.timers.forget(thread.process, true);
         (thread.serial, thread.visible_id) =
             (thread.process, machine.tasks.processes[&thread.process].visible_id);
-        thread.tracee.complete_exec()?;
-        let memory = thread.tracee.memory();
-        // The stack holds the argument count, the arguments, the environment and the auxiliary vector.
-        let mut address = thread.tracee.registers.rsp;
-        address += 8 * (memory.read::<u64>(address)? + 2);
-        while memory.read::<u64>(address)? != 0 {
-            address += 8;
-        }
-        for address in (address + 8..).step_by(16) {
-            match memory.read::<[u64; 2]>(address)? {
-                [libc::AT_NULL, _] => break,
+        thread.tracee.advance_to_boundary()?;
+        thread.tracee.enter_program()?;
+        for entry in thread.tracee.auxiliary_vector()? {
+            match entry {
                 [libc::AT_RANDOM, bytes] => {
-                    memory.write(bytes, [machine.random.next_u64(), machine.random.next_u64()])?;
+                    let random = [machine.random.next_u64(), machine.random.next_u64()];
+                    thread.tracee.memory().write(bytes, random)?;
                 }
                 [libc::AT_SYSINFO_EHDR, vdso] => clock::install(&mut thread.tracee, vdso)?,
                 _ => {}

@@ -2,7 +2,9 @@
 
 mod last_events;
 mod lifecycle;
+mod snapshot;
 mod spin;
+mod startup;
 mod turn;
 mod watchdog;
 
@@ -11,7 +13,7 @@ use std::io;
 use std::process::ExitStatus;
 
 use holdover_engine::fault::ExecutionUnit;
-use holdover_engine::world::guest::Kernel;
+use holdover_engine::world::guest::{Clocks, Kernel};
 use nix::poll::PollFlags;
 use rand_chacha::ChaCha8Rng;
 use rand_core::Rng as _;
@@ -27,6 +29,8 @@ use crate::machine::timer::Timers;
 use crate::program::Limits;
 use crate::sandbox::{Boot, Payload, Sandbox};
 use crate::syscall::poll_now;
+pub(crate) use startup::Images;
+use startup::{Beginning, Startup};
 use watchdog::Watchdog;
 
 /// How far a busy host may get ahead of the world before the other hosts run.
@@ -52,20 +56,36 @@ pub(crate) struct Supervisor {
     frozen: BTreeMap<u64, (ExecutionUnit, Option<Serial>)>,
     calls: u64,
     write_back_ns: u64,
+    /// Exists until the main process has finished its start-up.
+    startup: Option<Startup>,
+    /// Whether the kernel lets the sandbox choose process ids.
+    sets_process_ids: bool,
+    /// Stays set after a panic, which leaves the threads in an unknown state.
+    is_running: bool,
     watchdog: Watchdog,
     sandbox: Sandbox,
 }
 
+fn draw_turn_calls_mean(schedule: &mut ChaCha8Rng) -> u64 {
+    TURN_CALLS[schedule.next_u64() as usize % TURN_CALLS.len()]
+}
+
 impl Supervisor {
+    /// Powers a host on, in a new sandbox or in one that [`retire`](Self::retire) has returned.
     pub(crate) fn boot(
         kernel: &Kernel,
         boot: &Boot,
+        spare: Option<Sandbox>,
         ledger: Ledger,
         limits: Limits,
     ) -> io::Result<Self> {
-        let sandbox = Sandbox::boot(boot)?;
-        let (view, mut random, mut schedule) =
-            (sandbox.view()?, kernel.random("machine"), kernel.random("schedule"));
+        // A thread traces one sandbox at a time, so another host's is dropped first.
+        let spare = spare.filter(|spare| spare.identity == boot.identity);
+        let sandbox =
+            spare.inspect(Sandbox::inherit_affinity).map_or_else(|| Sandbox::boot(boot), Ok)?;
+        let view = sandbox.view()?;
+        let mut random = kernel.boot_random("boot id").unwrap_or_else(|| kernel.random("machine"));
+        let mut schedule = kernel.random("schedule");
         let machine = Machine {
             tasks: Tasks::default(),
             clock: Clock::new(&view, kernel.clocks())?,
@@ -78,6 +98,8 @@ impl Supervisor {
             address: kernel.address(),
             interfaces: None,
             opened_ports: Vec::new(),
+            timeouts_ns: Vec::new(),
+            startup_log: None,
             limits,
             failure: None,
         };
@@ -86,37 +108,62 @@ impl Supervisor {
             exit: None,
             main: 0,
             is_closure: matches!(boot.payload, Payload::Closure(_)),
-            turn_calls_mean: TURN_CALLS[schedule.next_u64() as usize % TURN_CALLS.len()],
+            turn_calls_mean: draw_turn_calls_mean(&mut schedule),
             schedule,
             last: (0, 0),
             frozen: BTreeMap::new(),
             calls: 0,
             write_back_ns: 0,
+            startup: None,
+            sets_process_ids: false,
+            is_running: false,
             watchdog: Watchdog::start()?,
             sandbox,
         })
     }
 
-    pub(crate) fn signal_main(&mut self, signal: i32) {
+    fn use_streams(&mut self, random: ChaCha8Rng, mut schedule: ChaCha8Rng) {
+        self.turn_calls_mean = draw_turn_calls_mean(&mut schedule);
+        (self.machine.random, self.schedule) = (random, schedule);
+    }
+
+    pub(crate) fn signal_main(&mut self, kernel: &Kernel, signal: i32) {
+        self.disturb_startup(kernel);
         self.machine.tasks.signal(self.main, signal);
     }
 
     /// Runs until all threads wait or the host has something to report. Returns the monotonic time
     /// at which to continue, unless only a packet can wake the host.
     pub(crate) fn run(&mut self, kernel: &Kernel) -> Option<u64> {
-        self.machine.clock.follow(kernel.clocks());
-        if self.machine.clock.lead_ns() > 0 {
+        self.is_running = true;
+        let wake_at_ns = match self.begin_turn(kernel) {
+            Beginning::Live => self.run_threads(kernel, kernel.clocks(), None),
+            Beginning::Replayed(wake_at_ns) => wake_at_ns,
+            Beginning::Restored(thread) => self.run_threads(kernel, kernel.clocks(), Some(thread)),
+        };
+        self.end_turn(wake_at_ns);
+        self.is_running = false;
+        wake_at_ns
+    }
+
+    /// `restored` is a thread that continues in the middle of its turn.
+    fn run_threads(
+        &mut self,
+        kernel: &Kernel,
+        clocks: Clocks,
+        restored: Option<Serial>,
+    ) -> Option<u64> {
+        self.machine.clock.follow(clocks);
+        if let Some(thread) = restored {
+            if self.take_turn(kernel, thread).is_break() {
+                return Some(self.machine.clock.now_ns());
+            }
+        } else if self.machine.clock.lead_ns() > 0 {
             // Consume the socket events, which would otherwise wake the host again at once.
             self.machine.synchronize(kernel);
             return Some(self.machine.clock.now_ns());
-        }
-        if self.machine.clock.now_ns() >= self.write_back_ns {
-            self.write_back_ns = self.machine.clock.now_ns() + WRITE_BACK_EVERY_NS;
-            // A failing disk gets the pages at the next attempt.
-            let _ = self.machine.disk.write_back(kernel, None);
-        }
-        for thread in self.machine.tasks.threads.values_mut() {
-            thread.wait.is_woken |= thread.wait.watches_world;
+        } else {
+            self.wake_up(kernel);
         }
         while !self.must_return(kernel) {
             let Machine { timers, clock, tasks, stand_ins, .. } = &mut self.machine;
@@ -137,17 +184,32 @@ impl Supervisor {
         Some(self.machine.clock.now_ns())
     }
 
+    fn wake_up(&mut self, kernel: &Kernel) {
+        if self.machine.clock.now_ns() >= self.write_back_ns {
+            self.write_back_ns = self.machine.clock.now_ns() + WRITE_BACK_EVERY_NS;
+            // A failing disk gets the pages at the next attempt.
+            let _ = self.machine.disk.write_back(kernel, None);
+        }
+        for thread in self.machine.tasks.threads.values_mut() {
+            thread.wait.is_woken |= thread.wait.watches_world;
+        }
+    }
+
     fn must_return(&self, kernel: &Kernel) -> bool {
         let Machine { clock, output, failure, .. } = &self.machine;
         failure.is_some()
             || !output.lines.is_empty()
             || clock.lead_ns() > LEAD_NS_MAX
-            || !kernel.can_run()
+            || !kernel.can_run() && !self.is_catching_up()
+    }
+
+    fn active_freezes(&self, kernel: &Kernel) -> Vec<(u64, ExecutionUnit, Option<u32>)> {
+        if self.is_catching_up() { Vec::new() } else { kernel.partial_freezes() }
     }
 
     /// Picks the target of each new partial freeze, and forgets those that have ended.
     fn follow_freezes(&mut self, kernel: &Kernel) {
-        let (active, tasks) = (kernel.partial_freezes(), &self.machine.tasks);
+        let (active, tasks) = (self.active_freezes(kernel), &self.machine.tasks);
         self.frozen.retain(|known, _| active.iter().any(|(id, ..)| id == known));
         for (id, unit, nth) in active {
             let index = nth.map(|nth| nth.wrapping_sub(1) as usize);

@@ -3,15 +3,14 @@
 //! If registers and memory repeat, the loop cannot end by itself. The thread is then moved to the
 //! least state of the cycle, so the run does not depend on when it was interrupted.
 
-use std::fs::File;
 use std::hash::{DefaultHasher, Hasher as _};
-use std::os::unix::fs::FileExt as _;
 
 use libc::user_regs_struct;
 use nix::sys::ptrace::{self, regset::NT_PRFPREG};
 
+use crate::machine::clock::PAGE_BYTES;
 use crate::machine::engine::errno;
-use crate::tracee::{Resume, Stop, Tracee, mappings};
+use crate::tracee::{PageUse, Resume, Stop, Tracee, mappings, pages_in_use};
 
 pub(super) enum Probe {
     Spins,
@@ -82,29 +81,15 @@ fn registers(tracee: &Tracee) -> nix::Result<Option<Registers>> {
 
 /// Hashes the floating-point registers and every writable page that is in use.
 fn fingerprint(tracee: &Tracee) -> nix::Result<u64> {
-    const PAGE_BYTES: u64 = 4096;
-    const BATCH_PAGES: u64 = 4096;
-    const PRESENT_OR_SWAPPED: u8 = 0xc0;
     let mut hasher = DefaultHasher::new();
     let floats = ptrace::getregset::<NT_PRFPREG>(tracee.id)?;
     floats.st_space.iter().chain(&floats.xmm_space).for_each(|word| hasher.write_u32(*word));
-    let page_map = File::open(format!("/proc/{}/pagemap", tracee.id)).map_err(errno)?;
-    for mapping in mappings(tracee.id).iter().filter(|mapping| mapping.is_writable) {
-        let (start, end) =
-            (mapping.addresses.start / PAGE_BYTES, mapping.addresses.end / PAGE_BYTES);
-        for first in (start..end).step_by(BATCH_PAGES as usize) {
-            let mut entries = vec![[0_u8; 8]; BATCH_PAGES.min(end - first) as usize];
-            page_map.read_exact_at(entries.as_flattened_mut(), first * 8).map_err(errno)?;
-            for (page, _) in
-                (first..).zip(entries).filter(|(_, entry)| entry[7] & PRESENT_OR_SWAPPED != 0)
-            {
-                hasher.write(
-                    &tracee
-                        .memory()
-                        .read_array::<u8>(page * PAGE_BYTES, PAGE_BYTES as usize)
-                        .unwrap_or_default(),
-                );
-            }
+    let mappings = mappings(tracee.id);
+    for mapping in mappings.iter().filter(|mapping| mapping.protection & libc::PROT_WRITE != 0) {
+        let runs = pages_in_use(tracee.id, &mapping.addresses, PageUse::Any).map_err(errno)?;
+        for page in runs.into_iter().flat_map(|run| run.step_by(PAGE_BYTES as usize)) {
+            let bytes = tracee.memory().read_array::<u8>(page, PAGE_BYTES as usize);
+            hasher.write(&bytes.unwrap_or_default());
         }
     }
     Ok(hasher.finish())

@@ -45,12 +45,15 @@ impl Supervisor {
         if let Err(errno) = next
             && errno != Errno::ESRCH
         {
-            self.machine
-                .failure
-                .get_or_insert(Failure::cannot_start(format!("tracing failed: {}", errno.desc())));
+            self.fail_to_trace(errno);
         }
         self.check_in(thread, next.is_err());
         if next == Ok(Next::CatchUp) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    }
+
+    pub(super) fn fail_to_trace(&mut self, errno: Errno) {
+        let failure = Failure::cannot_start(format!("tracing failed: {}", errno.desc()));
+        self.machine.failure.get_or_insert(failure);
     }
 
     fn drive(&mut self, kernel: &Kernel, thread: &mut Thread) -> nix::Result<Next> {
@@ -75,6 +78,7 @@ impl Supervisor {
             next = match halt {
                 Halt::Stopped(Stop::Trap) => {
                     thread.tracee.begin_call()?;
+                    self.examine_call(kernel, thread);
                     self.answer(kernel, thread)?
                 }
                 Halt::Stopped(Stop::Spawned { is_vfork }) => {
@@ -82,6 +86,7 @@ impl Supervisor {
                     Next::Switch
                 }
                 Halt::Stopped(Stop::Executed) => {
+                    self.note_exec(thread);
                     self.prepare_program(thread)?;
                     Next::Switch
                 }
@@ -128,19 +133,11 @@ impl Supervisor {
         }
         thread.wait.is_woken = false;
         thread.wait.descriptors.clear();
-        let (number, arguments, memory) =
-            (thread.tracee.number(), thread.tracee.arguments(), thread.tracee.memory());
-        let mut call = Call {
-            machine: &mut self.machine,
-            thread,
-            kernel,
-            number,
-            arguments,
-            memory,
-            effect: Effect::Shared,
-        };
+        let mut call = Call::new(&mut self.machine, thread, kernel);
+        let (number, arguments) = (call.number, call.arguments);
         let outcome = syscall::handle(&mut call);
         let effect = if outcome == Err(Errno::EAGAIN) { Effect::Fruitless } else { call.effect };
+        self.report_timeouts(kernel);
         if effect != Effect::Local {
             let at_ns = self.machine.clock.now_ns();
             tracing::trace!(host = %kernel.host_name(), at_ns, thread = thread.visible_id, "{}{arguments:x?} = {outcome:?}", syscall::name(number));
@@ -195,7 +192,7 @@ impl Supervisor {
         let is_preempted = self.schedule.next_u64().is_multiple_of(self.turn_calls_mean)
             || effect == Effect::Fruitless
             || self.machine.tasks.next.is_some()
-            || kernel.partial_freezes().len() != self.frozen.len()
+            || self.active_freezes(kernel).len() != self.frozen.len()
             || self.must_return(kernel);
         if is_preempted { Next::Switch } else { Next::Continue }
     }

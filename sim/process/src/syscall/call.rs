@@ -99,7 +99,18 @@ pub(super) fn has(flags: u64, flag: i32) -> bool {
     flags as i32 & flag != 0
 }
 
-impl Call<'_> {
+impl<'a> Call<'a> {
+    /// The call at which the thread has stopped.
+    pub(crate) fn new(
+        machine: &'a mut Machine,
+        thread: &'a mut Thread,
+        kernel: &'a Kernel,
+    ) -> Self {
+        let tracee = &thread.tracee;
+        let (number, arguments, memory) = (tracee.number(), tracee.arguments(), tracee.memory());
+        Self { machine, thread, kernel, number, arguments, memory, effect: Effect::Shared }
+    }
+
     pub(super) fn borrow(&self, descriptor: u64) -> nix::Result<OwnedFd> {
         self.machine.tasks.processes[&self.thread.process].borrow(descriptor)
     }
@@ -183,7 +194,7 @@ impl Call<'_> {
             self.thread.wait.deadline = Some(deadline);
             match self.remaining_ns() {
                 0 => self.effect = Effect::Fruitless,
-                timeout_ns => self.kernel.note_timeout(timeout_ns),
+                timeout_ns => self.machine.timeouts_ns.push(timeout_ns),
             }
         }
     }

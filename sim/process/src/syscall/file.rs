@@ -50,6 +50,7 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
 fn adopt(call: &mut Call<'_>, descriptor: &Descriptor) -> nix::Result<Option<PathBuf>> {
     let is_writable =
         descriptor.kind == Kind::File && open_flags(&descriptor.file).intersects(OFlag::O_ACCMODE);
+    call.machine.disk.is_changed |= is_writable;
     let path =
         call.machine.disk.name_of(&descriptor.file, &descriptor.status).filter(|_| is_writable);
     path.map(|path| call.machine.disk.adopt(call.kernel, &path).map(|()| path)).transpose()

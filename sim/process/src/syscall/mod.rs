@@ -16,6 +16,7 @@ mod request;
 mod signal;
 mod socket;
 mod socket_option;
+mod startup;
 mod stat;
 mod system;
 mod time;
@@ -26,6 +27,7 @@ use crate::sandbox::HARMLESS;
 pub(crate) use call::{Call, Effect, Outcome, Step};
 pub(crate) use poll::poll_now;
 pub(crate) use request::respond;
+pub(crate) use startup::continues_startup;
 
 /// Returns `None` for a call of another family.
 type Family = fn(&mut Call<'_>) -> Option<Outcome>;
@@ -46,6 +48,12 @@ const FAMILIES: [(Family, Effect); 13] = [
     (system::handle, Effect::Local),
 ];
 
+/// The harmless calls whose effects outlive the program.
+#[rustfmt::skip]
+const LASTING: [i64; 6] = [
+    libc::SYS_chown, libc::SYS_fchown, libc::SYS_fchownat, libc::SYS_lchown, libc::SYS_semget, libc::SYS_shmget,
+];
+
 pub(crate) fn handle(call: &mut Call<'_>) -> Outcome {
     for (family, usual_effect) in FAMILIES {
         call.effect = usual_effect;
@@ -53,7 +61,11 @@ pub(crate) fn handle(call: &mut Call<'_>) -> Outcome {
             return outcome;
         }
     }
+    if call.number == libc::SYS_socketpair && call.machine.startup_log.is_some() {
+        return startup::create_socket_pair(call);
+    }
     if HARMLESS.contains(&call.number) {
+        call.machine.disk.is_changed |= LASTING.contains(&call.number);
         return Ok(Step::Pass);
     }
     call.fail(Failure::unsupported(&format!("the system call `{}`", name(call.number))))

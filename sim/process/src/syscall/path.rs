@@ -63,7 +63,12 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
 
 /// Resolves a path whose last part need not exist, unless the call `follows` links. Returns `None`
 /// if that fails, in which case the real call reports the reason.
-fn resolve(call: &Call<'_>, directory: u64, path: &Path, follows: bool) -> Option<PathBuf> {
+pub(super) fn resolve(
+    call: &Call<'_>,
+    directory: u64,
+    path: &Path,
+    follows: bool,
+) -> Option<PathBuf> {
     let absolute = match directory as i32 {
         _ if path.is_absolute() => path.into(),
         libc::AT_FDCWD => {
@@ -99,6 +104,7 @@ fn change(
     needs_space: bool,
     repeat: impl FnOnce(&mut Call<'_>) -> nix::Result<()>,
 ) -> Outcome {
+    call.machine.disk.is_changed = true;
     let durable = paths.iter().filter(|path| is_durable(path)).count();
     if durable > 0 {
         if durable < paths.len() {

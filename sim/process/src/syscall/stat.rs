@@ -1,8 +1,12 @@
 //! File status, without the real times, inode numbers and free space.
 
+use std::path::PathBuf;
+
 use nix::sys::stat::{FileStat, fstat};
 
 use super::call::{Call, Outcome, SUCCESS, has};
+use super::path::resolve;
+use crate::machine::Machine;
 use crate::machine::clock::SCRATCH;
 
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
@@ -53,6 +57,15 @@ fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Re
         call.execute(libc::SYS_newfstatat, &[directory, path, SCRATCH, flags])?;
         call.memory.read(SCRATCH)?
     };
+    if call.machine.startup_log.as_ref().is_some_and(|log| log.inodes.lacks(&status)) {
+        let name = if is_of_descriptor { PathBuf::new() } else { call.memory.read_path(path)? };
+        let follows = !is_of_descriptor && !has(flags, libc::AT_SYMLINK_NOFOLLOW);
+        let path = resolve(call, directory, &name, follows);
+        let Machine { startup_log, disk, .. } = &mut *call.machine;
+        if let Some(log) = startup_log {
+            log.inodes.add(&disk.view, &status, path);
+        }
+    }
     call.machine.disk.stamps.normalize(&mut status);
     Ok(status)
 }

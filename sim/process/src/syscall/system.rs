@@ -10,7 +10,7 @@ use crate::tracee::Buffers;
 
 /// Newer calls, for which runtimes have a fallback.
 #[rustfmt::skip]
-const ABSENT: &[i64] = &[
+pub(super) const ABSENT: &[i64] = &[
     libc::SYS_clone3, libc::SYS_copy_file_range, libc::SYS_fchmodat2, libc::SYS_futex_waitv, libc::SYS_get_mempolicy,
     libc::SYS_io_setup, libc::SYS_io_uring_setup, libc::SYS_landlock_create_ruleset, libc::SYS_mbind, libc::SYS_mseal,
     libc::SYS_openat2, libc::SYS_perf_event_open, libc::SYS_pkey_alloc, libc::SYS_rseq, libc::SYS_sched_getattr,
@@ -19,7 +19,7 @@ const ABSENT: &[i64] = &[
 
 /// Calls that an unprivileged container refuses too.
 #[rustfmt::skip]
-const FORBIDDEN: &[i64] = &[
+pub(super) const FORBIDDEN: &[i64] = &[
     libc::SYS_add_key, libc::SYS_chroot, libc::SYS_clock_settime, libc::SYS_keyctl, libc::SYS_mount,
     libc::SYS_request_key, libc::SYS_sethostname, libc::SYS_setns, libc::SYS_settimeofday, libc::SYS_umount2,
     libc::SYS_unshare,
@@ -27,7 +27,7 @@ const FORBIDDEN: &[i64] = &[
 
 /// Calls that affect only performance.
 #[rustfmt::skip]
-const IGNORED: &[i64] = &[
+pub(super) const IGNORED: &[i64] = &[
     libc::SYS_ioprio_get, libc::SYS_ioprio_set, libc::SYS_mlock, libc::SYS_mlock2, libc::SYS_mlockall,
     libc::SYS_munlock, libc::SYS_munlockall, libc::SYS_readahead, libc::SYS_sched_getscheduler,
     libc::SYS_sched_setaffinity, libc::SYS_sched_setparam, libc::SYS_sched_setscheduler, libc::SYS_setpriority,

@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 use std::io::{IoSlice, IoSliceMut};
+use std::ops::Range;
 use std::os::unix::ffi::OsStringExt as _;
 use std::path::PathBuf;
 use std::{mem, slice};
@@ -91,20 +92,42 @@ impl Memory {
         self.scatter(&Buffers::single(address, bytes.len() as u64), bytes)
     }
 
-    pub(crate) fn read_path(self, mut address: u64) -> nix::Result<PathBuf> {
+    pub(crate) fn read_path(self, address: u64) -> nix::Result<PathBuf> {
+        Ok(OsString::from_vec(self.read_string(address, libc::PATH_MAX as usize)?).into())
+    }
+
+    /// Reads a C string that is shorter than about `limit`.
+    pub(crate) fn read_string(self, mut address: u64, limit: usize) -> nix::Result<Vec<u8>> {
         // Aligned chunks never cross into an unmapped page.
         const CHUNK_BYTES: u64 = 256;
-        let mut path = Vec::new();
-        while path.len() < libc::PATH_MAX as usize {
+        let mut string = Vec::new();
+        while string.len() < limit {
             let chunk: Vec<u8> =
                 self.read_array(address, (CHUNK_BYTES - address % CHUNK_BYTES) as usize)?;
-            path.extend(chunk.iter().take_while(|byte| **byte != 0));
+            string.extend(chunk.iter().take_while(|byte| **byte != 0));
             if chunk.contains(&0) {
-                return Ok(OsString::from_vec(path).into());
+                return Ok(string);
             }
             address += chunk.len() as u64;
         }
         Err(Errno::ENAMETOOLONG)
+    }
+
+    pub(crate) fn read_into(self, address: u64, bytes: &mut [u8]) -> nix::Result<()> {
+        self.fill(&Buffers::single(address, bytes.len() as u64), bytes)
+    }
+
+    /// Writes consecutive parts of `bytes` to `extents`.
+    pub(crate) fn write_extents(self, extents: &[Range<u64>], mut bytes: &[u8]) -> nix::Result<()> {
+        for some in extents.chunks(libc::UIO_MAXIOV as usize) {
+            let buffer = |extent: &Range<u64>| RemoteIoVec {
+                base: extent.start as usize,
+                len: (extent.end - extent.start) as usize,
+            };
+            let buffers = Buffers(some.iter().map(buffer).collect());
+            self.scatter(&buffers, bytes.split_off(..buffers.length()).ok_or(Errno::EINVAL)?)?;
+        }
+        Ok(())
     }
 
     /// Reads an array of `iovec`.

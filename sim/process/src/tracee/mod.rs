@@ -2,6 +2,7 @@
 //!
 //! `nix` cannot represent real-time signals, so resuming and waiting use `libc`.
 
+mod mapping;
 mod memory;
 mod status;
 
@@ -15,8 +16,9 @@ use nix::sys::ptrace;
 use nix::unistd::Pid;
 
 use crate::cpu_time;
+pub(crate) use mapping::{Mapping, PageUse, detailed_mappings, mappings, pages_in_use};
 pub(crate) use memory::{Buffers, Memory};
-pub(crate) use status::{Status, mappings, signal_bit};
+pub(crate) use status::{Status, signal_bit};
 
 /// The length of the `syscall` instruction.
 const SYSCALL_BYTES: u64 = 2;
@@ -175,7 +177,7 @@ impl Tracee {
         uninterrupted(|| self.wait())
     }
 
-    fn advance_to_boundary(&mut self) -> nix::Result<()> {
+    pub(crate) fn advance_to_boundary(&mut self) -> nix::Result<()> {
         while self.advance(Resume::ToBoundary)? != Stop::Boundary {}
         Ok(())
     }
@@ -197,12 +199,24 @@ impl Tracee {
         Ok(())
     }
 
-    /// Completes `execve` after [`Stop::Executed`], so that calls can be run in the new program.
-    pub(crate) fn complete_exec(&mut self) -> nix::Result<()> {
-        self.advance_to_boundary()?;
+    /// Reads the registers at the end of an `execve`, so that calls can be run in the new program.
+    pub(crate) fn enter_program(&mut self) -> nix::Result<()> {
         self.registers = ptrace::getregs(self.id)?;
         self.is_at_entry = false;
         Ok(())
+    }
+
+    /// The keys and values that the kernel has passed to a program that has not run yet.
+    pub(crate) fn auxiliary_vector(&self) -> nix::Result<Vec<[u64; 2]>> {
+        let memory = self.memory();
+        // The stack holds the argument count, the arguments, the environment and the auxiliary vector.
+        let mut address = self.registers.rsp;
+        address += 8 * (memory.read::<u64>(address)? + 2);
+        while memory.read::<u64>(address)? != 0 {
+            address += 8;
+        }
+        let entries = (address + 8..).step_by(16).map(|address| memory.read::<[u64; 2]>(address));
+        entries.take_while(|entry| !matches!(entry, Ok([libc::AT_NULL, _]))).collect()
     }
 
     /// Runs a system call in the thread, in place of its own or after an earlier one. It must not block.
@@ -249,7 +263,7 @@ impl Tracee {
         }
     }
 
-    fn swap_signal_mask(&self, mask: u64) -> u64 {
+    pub(crate) fn swap_signal_mask(&self, mask: u64) -> u64 {
         let mut previous = 0_u64;
         // SAFETY: both pointers are valid for the given size.
         unsafe {

@@ -1,8 +1,7 @@
 //! The facts about a traced thread that only `/proc` has.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::Read as _;
-use std::ops::Range;
 
 use nix::unistd::Pid;
 
@@ -48,6 +47,10 @@ impl Status {
         self.innermost_id("\nNSpgid:")
     }
 
+    pub(crate) fn file_mode_mask(&self) -> u64 {
+        u64::from_str_radix(self.field("\nUmask:"), 8).unwrap_or(0)
+    }
+
     pub(crate) fn is_sleeping(&self) -> bool {
         self.field("\nState:").starts_with('S')
     }
@@ -71,35 +74,4 @@ impl Status {
             [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH].map(signal_bit);
         self.mask("\nSigIgn:") | by_default.iter().sum::<u64>() & self.defaults()
     }
-}
-
-/// A line of `/proc/ID/maps`.
-pub(crate) struct Mapping {
-    pub(crate) addresses: Range<u64>,
-    pub(crate) is_writable: bool,
-    pub(crate) is_shared: bool,
-    pub(crate) offset: u64,
-    /// The device and inode.
-    pub(crate) object: (String, u64),
-    pub(crate) path: String,
-}
-
-pub(crate) fn mappings(thread: Pid) -> Vec<Mapping> {
-    let hex = |text| u64::from_str_radix(text, 16).ok();
-    let bytes = fs::read(format!("/proc/{thread}/maps")).unwrap_or_default();
-    let text = String::from_utf8_lossy(&bytes);
-    let parsed = text.lines().filter_map(move |line| {
-        let mut fields = line.splitn(6, ' ');
-        let (start, end) = fields.next()?.split_once('-')?;
-        let permissions = fields.next()?;
-        Some(Mapping {
-            addresses: hex(start)?..hex(end)?,
-            is_writable: permissions.contains('w'),
-            is_shared: permissions.ends_with('s'),
-            offset: hex(fields.next()?)?,
-            object: (fields.next()?.into(), fields.next()?.parse().ok()?),
-            path: fields.next().unwrap_or_default().trim_start().into(),
-        })
-    });
-    parsed.collect()
 }

@@ -4,6 +4,7 @@
 //! which decides whether it fails and whether it survives a power loss. A file of the real machine
 //! is adopted by the simulated disk just before its first change.
 
+pub(crate) mod numbering;
 mod recovery;
 pub(crate) mod stamp;
 
@@ -39,6 +40,12 @@ pub(crate) struct Disk {
     mapped: Vec<File>,
     /// The names that `link` has given to files, by device and inode, for when the first name is gone.
     pub(crate) links: BTreeMap<(u64, u64), PathBuf>,
+    /// Whether a file or an IPC object of the sandbox may have been changed.
+    pub(crate) is_changed: bool,
+    /// The free blocks and inodes of the new sandbox.
+    initial_space: (u64, u64),
+    /// The permissions and the time of `/tmp`, in which unchanged sandboxes can differ.
+    pub(crate) initial_tmp: (u32, u64),
 }
 
 pub(crate) fn bytes(path: &Path) -> &[u8] {
@@ -85,9 +92,25 @@ impl Disk {
     /// Makes a new sandbox show what the simulated disk holds.
     pub(crate) fn recover(kernel: &Kernel, view: View, ledger: Ledger) -> std::io::Result<Self> {
         let stamps = stamp::Stamps::new(&view)?;
-        let disk = Self { view, ledger, stamps, mapped: Vec::new(), links: BTreeMap::new() };
-        recovery::restore(kernel, &disk)?;
+        let (initial_space, links) = (view.free_space()?, BTreeMap::new());
+        let mut disk = Self {
+            view,
+            ledger,
+            stamps,
+            mapped: Vec::new(),
+            links,
+            is_changed: false,
+            initial_space,
+            initial_tmp: (0, 0),
+        };
+        recovery::restore(kernel, &mut disk)?;
         Ok(disk)
+    }
+
+    /// Whether the sandbox is still like a new one. The supervisor does not see a file being opened
+    /// for writing, but the overlay's copy of that file takes space.
+    pub(crate) fn is_pristine(&self) -> bool {
+        !self.is_changed && self.view.free_space().is_ok_and(|space| space == self.initial_space)
     }
 
     /// The name of an open file on the simulated disk, unless it has none.

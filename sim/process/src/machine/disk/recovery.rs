@@ -15,7 +15,8 @@ use nix::sys::stat::{Mode, SFlag, mknod};
 use super::{Disk, bytes, is_known, read, stamp, with_file};
 use crate::machine::engine::ask;
 
-pub(super) fn restore(kernel: &Kernel, disk: &Disk) -> io::Result<()> {
+pub(super) fn restore(kernel: &Kernel, disk: &mut Disk) -> io::Result<()> {
+    disk.is_changed = !disk.ledger.adopted.is_empty();
     for deleted in disk.ledger.adopted.iter().rev().filter(|path| !is_known(kernel, path)) {
         if let Ok(entry) = disk.view.entry(deleted) {
             remove(entry.as_ref())?;
@@ -35,7 +36,7 @@ fn remove(entry: &Path) -> io::Result<()> {
 /// `restored` has the first name of each inode, for hard links.
 fn restore_directory(
     kernel: &Kernel,
-    disk: &Disk,
+    disk: &mut Disk,
     directory: &Path,
     restored: &mut BTreeMap<u64, PathBuf>,
 ) -> io::Result<()> {
@@ -47,6 +48,12 @@ fn restore_directory(
         let (entry, status) =
             (disk.view.entry(&path)?, ask(kernel, || file::stat_at(HERE, bytes(&path), false))?);
         let permissions = Permissions::from_mode(status.permissions);
+        // A new simulated disk has only this directory.
+        if child.what == Type::Folder && path == Path::new("/tmp") {
+            disk.initial_tmp = (status.permissions, status.modified_ns);
+        } else {
+            disk.is_changed = true;
+        }
         if child.what == Type::Folder {
             if !fs::symlink_metadata(&entry).is_ok_and(|real| real.is_dir()) {
                 remove(entry.as_ref())?;

@@ -39,18 +39,27 @@ pub(crate) fn set_on_path(view: &View, path: &Path, wall_ns: u64) {
     }
 }
 
+/// A real device and inode number.
+pub(crate) type Inode = (u64, u64);
+
 pub(crate) struct Stamps {
     /// The devices whose files are made at boot or on demand.
-    generated: [u64; 2],
-    /// The inode number that the program sees for each real device and inode.
-    inodes: BTreeMap<(u64, u64), u64>,
+    pub(super) generated: [u64; 2],
+    /// The inode number that the program sees for each real one.
+    pub(super) numbers: BTreeMap<Inode, u64>,
+    /// How many numbers have been given out.
+    pub(super) count: u64,
 }
 
 impl Stamps {
     pub(super) fn new(view: &View) -> io::Result<Self> {
         let device =
             |path| fs::symlink_metadata(view.entry(Path::new(path))?).map(|real| real.dev());
-        Ok(Self { generated: [device("/")?, device("/proc")?], inodes: BTreeMap::new() })
+        Ok(Self { generated: [device("/")?, device("/proc")?], numbers: BTreeMap::new(), count: 0 })
+    }
+
+    pub(crate) fn forget(&mut self) {
+        (self.numbers, self.count) = Default::default();
     }
 
     /// Replaces everything that differs between runs.
@@ -73,8 +82,10 @@ impl Stamps {
         if kind == libc::S_IFDIR {
             (status.st_size, status.st_nlink) = (4096, status.st_nlink.min(1));
         }
-        let unused = self.inodes.len() as u64 + 2;
-        status.st_ino = *self.inodes.entry((status.st_dev, status.st_ino)).or_insert(unused);
+        status.st_ino = *self.numbers.entry((status.st_dev, status.st_ino)).or_insert_with(|| {
+            self.count += 1;
+            self.count + 1
+        });
         (status.st_dev, status.st_blksize, status.st_blocks) =
             (1, 4096, (status.st_size + 4095) / 4096 * 8);
     }

@@ -1,0 +1,149 @@
+//! Runs many system calls in a traced thread, with few stops.
+
+use std::arch::global_asm;
+use std::path::Path;
+
+use libc::user_regs_struct;
+use nix::errno::Errno;
+use nix::sys::ptrace;
+
+use super::obstacle::{Obstacle, refuse};
+use crate::machine::clock::{PAGE_BYTES, SCRATCH};
+use crate::tracee::{Resume, Stop, Tracee};
+
+/// A system call number that Linux does not have.
+const SYS_END_OF_BATCH: i64 = 0x48_0020;
+
+/// The size of the code, and of each entry after it: a number, six arguments and the result.
+const ENTRY_BYTES: usize = 64;
+
+global_asm!(
+    ".pushsection .rodata.holdover_batch, \"a\"",
+    ".balign {entry}; .globl holdover_batch_loop; holdover_batch_loop:",
+    "2: mov (%rbx), %rax; mov 8(%rbx), %rdi; mov 16(%rbx), %rsi; mov 24(%rbx), %rdx",
+    "mov 32(%rbx), %r10; mov 40(%rbx), %r8; mov 48(%rbx), %r9",
+    "syscall; mov %rax, 56(%rbx); add ${entry}, %rbx; jmp 2b",
+    ".balign {entry}",
+    ".popsection",
+    entry = const ENTRY_BYTES,
+    options(att_syntax),
+);
+
+unsafe extern "C" {
+    safe static holdover_batch_loop: [u8; ENTRY_BYTES];
+}
+
+#[derive(Clone, Default)]
+pub(super) struct Batch(Vec<Request>);
+
+#[derive(Clone)]
+struct Request {
+    number: i64,
+    arguments: [u64; 6],
+    /// The index of a pointer argument, and the bytes to which it points.
+    buffer: Option<(usize, Vec<u8>)>,
+}
+
+pub(super) struct Response {
+    pub(super) value: u64,
+    /// The request's buffer after the call.
+    pub(super) buffer: Vec<u8>,
+    /// The thread that the call has created.
+    pub(super) child: Option<Tracee>,
+}
+
+impl Request {
+    fn buffer_bytes(&self) -> usize {
+        self.buffer.as_ref().map_or(0, |(_, bytes)| bytes.len().next_multiple_of(8))
+    }
+}
+
+impl Batch {
+    pub(super) fn push(&mut self, number: i64, given: &[u64]) {
+        let mut arguments = [0; 6];
+        arguments[..given.len()].copy_from_slice(given);
+        self.0.push(Request { number, arguments, buffer: None });
+    }
+
+    /// Adds a call whose argument at `index` is replaced by a pointer to `bytes`.
+    pub(super) fn push_with(&mut self, number: i64, given: &[u64], index: usize, bytes: &[u8]) {
+        self.push(number, given);
+        self.0.last_mut().expect("it was just added").buffer = Some((index, bytes.into()));
+    }
+
+    /// Adds a call whose first argument is `path`.
+    pub(super) fn push_path(&mut self, number: i64, path: &Path, second: u64) {
+        let name = [path.as_os_str().as_encoded_bytes(), &[0]].concat();
+        self.push_with(number, &[0, second], 0, &name);
+    }
+
+    /// Runs the calls, all of which must succeed. The thread's signals must be blocked, and its
+    /// registers are lost.
+    pub(super) fn run(&self, tracee: &mut Tracee) -> Result<Vec<Response>, Obstacle> {
+        let (mut responses, mut rest) = (Vec::new(), &self.0[..]);
+        while !rest.is_empty() {
+            let mut used_bytes = 2 * ENTRY_BYTES;
+            let fitting = rest.iter().take_while(|request| {
+                used_bytes += ENTRY_BYTES + request.buffer_bytes();
+                used_bytes <= PAGE_BYTES as usize
+            });
+            let (page, later) = rest.split_at(fitting.count());
+            if page.is_empty() {
+                return Err(Errno::ENAMETOOLONG.into());
+            }
+            responses.extend(run_page(tracee, page)?);
+            rest = later;
+        }
+        Ok(responses)
+    }
+}
+
+fn run_page(tracee: &mut Tracee, requests: &[Request]) -> Result<Vec<Response>, Obstacle> {
+    let buffers_start = (requests.len() + 2) * ENTRY_BYTES;
+    let (mut page, mut buffers, mut ranges) =
+        (holdover_batch_loop.to_vec(), Vec::new(), Vec::new());
+    for request in requests {
+        let (mut arguments, start) = (request.arguments, buffers_start + buffers.len());
+        let bytes = request.buffer.as_ref().map_or(&[][..], |(index, bytes)| {
+            arguments[*index] = SCRATCH + start as u64;
+            bytes
+        });
+        ranges.push(start..start + bytes.len());
+        buffers.extend(bytes);
+        buffers.resize(buffers.len().next_multiple_of(8), 0);
+        let words = [request.number as u64].into_iter().chain(arguments).chain([0]);
+        page.extend(words.flat_map(u64::to_ne_bytes));
+    }
+    page.extend(SYS_END_OF_BATCH.to_ne_bytes());
+    page.resize(buffers_start, 0);
+    page.extend(buffers);
+    tracee.memory().write_array(SCRATCH, &page)?;
+
+    let (rip, rbx) = (SCRATCH, SCRATCH + ENTRY_BYTES as u64);
+    let registers =
+        user_regs_struct { rip, rbx, orig_rax: u64::MAX, ..ptrace::getregs(tracee.id)? };
+    ptrace::setregs(tracee.id, registers)?;
+    let mut children = Vec::new();
+    loop {
+        match tracee.advance(Resume::Freely)? {
+            Stop::Spawned { .. } => children.push(tracee.take_child()?),
+            Stop::Trap if ptrace::getregs(tracee.id)?.orig_rax == SYS_END_OF_BATCH as u64 => break,
+            Stop::Signal(signal) => return refuse(format!("it received signal {signal}")),
+            _ => {}
+        }
+    }
+
+    let (page, mut children) =
+        (tracee.memory().read_array::<u8>(SCRATCH, page.len())?, children.into_iter());
+    let entries = page.as_chunks::<ENTRY_BYTES>().0[1..].iter();
+    let respond = |((request, range), entry): ((&Request, _), &[u8; ENTRY_BYTES])| {
+        let value = i64::from_ne_bytes(*entry.last_chunk().expect("an entry has a result"));
+        if (-4095..0).contains(&value) {
+            let name = syscalls::Sysno::from(request.number as i32);
+            return refuse(format!("`{name}` failed: {}", Errno::from_raw(-value as i32).desc()));
+        }
+        let child = (request.number == libc::SYS_clone).then(|| children.next()).flatten();
+        Ok(Response { value: value as u64, buffer: <[u8]>::to_vec(&page[range]), child })
+    };
+    requests.iter().zip::<Vec<std::ops::Range<usize>>>(ranges).zip(entries).map(respond).collect()
+}

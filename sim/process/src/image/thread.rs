@@ -1,0 +1,129 @@
+//! The kernel's state of one thread.
+
+use libc::user_regs_struct;
+use nix::errno::Errno;
+use nix::sys::ptrace;
+
+use super::batch::{Batch, Response};
+use super::obstacle::Obstacle;
+use crate::tracee::{Resume, Stop, Tracee};
+
+/// The register set of `xsave`, and room for it with every extension up to AMX.
+const NT_X86_XSTATE: usize = 0x202;
+const XSTATE_BYTES_MAX: usize = 16 << 10;
+
+const THREAD_NAME_BYTES: usize = 16;
+
+/// The place at which a stopped thread continues.
+#[derive(Clone, Copy)]
+pub(super) struct Position {
+    registers: user_regs_struct,
+    /// Whether the thread is stopped by the seccomp filter, before its call.
+    is_at_call: bool,
+    signal_mask: u64,
+}
+
+impl Position {
+    /// Blocks the thread's signals until [`resume`](Self::resume), so that it can run batches.
+    /// `is_at_call` says that the supervisor has not answered its call yet.
+    pub(super) fn suspend(tracee: &mut Tracee, mut is_at_call: bool) -> nix::Result<Self> {
+        let mut registers = if is_at_call { tracee.registers } else { ptrace::getregs(tracee.id)? };
+        if !is_at_call && registers.rax as i64 == -i64::from(libc::ENOSYS) {
+            match registers.orig_rax as i64 {
+                ..0 => {}
+                // The child exists, but the call has not returned.
+                libc::SYS_clone | libc::SYS_fork | libc::SYS_vfork => {
+                    tracee.advance_to_boundary()?;
+                    registers = ptrace::getregs(tracee.id)?;
+                }
+                _ => is_at_call = true,
+            }
+        }
+        Ok(Self { registers, is_at_call, signal_mask: tracee.swap_signal_mask(u64::MAX) })
+    }
+
+    pub(super) fn resume(self, tracee: &mut Tracee) -> nix::Result<()> {
+        tracee.registers = self.registers;
+        if self.is_at_call {
+            tracee.rewind()?;
+            while tracee.advance(Resume::Freely)? != Stop::Trap {}
+            tracee.begin_call()?;
+        } else {
+            tracee.finish(Ok(self.registers.rax))?;
+        }
+        tracee.swap_signal_mask(self.signal_mask);
+        Ok(())
+    }
+
+    /// Runs a batch in a thread that is stopped before a call, and returns it there.
+    pub(super) fn interject(tracee: &mut Tracee, batch: &Batch) -> Result<Vec<Response>, Obstacle> {
+        let position = Self::suspend(tracee, true)?;
+        let responses = batch.run(tracee);
+        position.resume(tracee)?;
+        responses
+    }
+}
+
+pub(super) struct ThreadImage {
+    pub(super) visible_id: i32,
+    position: Position,
+    vector_registers: Vec<u8>,
+    /// The calls that set the thread's attributes.
+    setup: Batch,
+}
+
+impl ThreadImage {
+    pub(super) fn capture(
+        tracee: &mut Tracee,
+        visible_id: i32,
+        is_at_call: bool,
+    ) -> Result<Self, Obstacle> {
+        let mut vector_registers = vec![0; XSTATE_BYTES_MAX];
+        let length = transfer_vectors(libc::PTRACE_GETREGSET, tracee, &mut vector_registers)?;
+        vector_registers.truncate(length);
+        let (mut robust_list, mut robust_bytes) = (0_u64, 0_u64);
+        // SAFETY: both pointers are valid for writes.
+        Errno::result(unsafe {
+            let id = tracee.id.as_raw();
+            libc::syscall(
+                libc::SYS_get_robust_list,
+                id,
+                &raw mut robust_list,
+                &raw mut robust_bytes,
+            )
+        })?;
+
+        let mut queries = Batch::default();
+        queries.push_with(libc::SYS_sigaltstack, &[], 1, &[0; size_of::<libc::stack_t>()]);
+        queries.push_with(libc::SYS_prctl, &[libc::PR_GET_NAME as u64], 1, &[0; THREAD_NAME_BYTES]);
+        queries.push_with(libc::SYS_prctl, &[libc::PR_GET_TID_ADDRESS as u64], 1, &[0; 8]);
+        let position = Position::suspend(tracee, is_at_call)?;
+        let responses = queries.run(tracee);
+        position.resume(tracee)?;
+        let [stack, name, exit_futex] = &responses?[..] else { unreachable!("there are three") };
+
+        let mut setup = Batch::default();
+        setup.push_with(libc::SYS_sigaltstack, &[], 0, &stack.buffer);
+        setup.push_with(libc::SYS_prctl, &[libc::PR_SET_NAME as u64], 1, &name.buffer);
+        let exit_futex = exit_futex.buffer.first_chunk().expect("the buffer holds an address");
+        setup.push(libc::SYS_set_tid_address, &[u64::from_ne_bytes(*exit_futex)]);
+        setup.push(libc::SYS_set_robust_list, &[robust_list, robust_bytes]);
+        Ok(Self { visible_id, position, vector_registers, setup })
+    }
+
+    /// Turns a thread whose signals are blocked into this one.
+    pub(super) fn restore(&self, tracee: &mut Tracee) -> Result<(), Obstacle> {
+        self.setup.run(tracee)?;
+        transfer_vectors(libc::PTRACE_SETREGSET, tracee, &mut self.vector_registers.clone())?;
+        Ok(self.position.resume(tracee)?)
+    }
+}
+
+/// Reads or writes the floating-point and vector registers. Returns their size.
+fn transfer_vectors(request: u32, tracee: &Tracee, bytes: &mut [u8]) -> nix::Result<usize> {
+    let mut buffer = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
+    // SAFETY: the kernel stays within the buffer.
+    let result =
+        unsafe { libc::ptrace(request, tracee.id.as_raw(), NT_X86_XSTATE, &raw mut buffer) };
+    Errno::result(result).map(|_| buffer.iov_len)
+}

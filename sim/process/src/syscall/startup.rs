@@ -1,0 +1,89 @@
+//! The calls that a program may make during its start-up.
+//!
+//! They reach neither the simulated kernel nor a file, and an image can hold their effects. Any other
+//! call ends the start-up. Saved plans with a boot seed depend on this list, so it must not change.
+
+use std::path::Path;
+
+use nix::sys::stat::fstat;
+
+use super::call::{Call, Kind, Outcome, SUCCESS, has};
+use super::system::{ABSENT, FORBIDDEN, IGNORED};
+use crate::isolated::channel::SYS_ADOPT;
+
+#[rustfmt::skip]
+const ALLOWED: &[i64] = &[
+    libc::SYS_capget, libc::SYS_chdir, libc::SYS_clock_getres, libc::SYS_clock_gettime, libc::SYS_clock_nanosleep,
+    libc::SYS_close_range, libc::SYS_dup2, libc::SYS_dup3, libc::SYS_epoll_create, libc::SYS_epoll_create1,
+    libc::SYS_eventfd, libc::SYS_execve, libc::SYS_exit, libc::SYS_faccessat, libc::SYS_faccessat2, libc::SYS_fchdir,
+    libc::SYS_fork, libc::SYS_fstat, libc::SYS_fstatfs, libc::SYS_futex, libc::SYS_get_robust_list, libc::SYS_getcpu,
+    libc::SYS_getdents, libc::SYS_getgroups, libc::SYS_getpeername, libc::SYS_getpgid, libc::SYS_getpgrp,
+    libc::SYS_getppid, libc::SYS_getpriority, libc::SYS_getrandom, libc::SYS_getresgid, libc::SYS_getresuid,
+    libc::SYS_getrlimit, libc::SYS_getrusage, libc::SYS_getsid, libc::SYS_getsockname, libc::SYS_getsockopt,
+    libc::SYS_gettimeofday, libc::SYS_lstat, libc::SYS_mincore, libc::SYS_nanosleep, libc::SYS_newfstatat,
+    libc::SYS_pipe, libc::SYS_pipe2, libc::SYS_poll, libc::SYS_ppoll, libc::SYS_preadv2, libc::SYS_pselect6,
+    libc::SYS_read, libc::SYS_readlinkat, libc::SYS_readv, libc::SYS_recvfrom, libc::SYS_rt_sigpending,
+    libc::SYS_rt_sigsuspend, libc::SYS_sched_get_priority_max, libc::SYS_sched_get_priority_min,
+    libc::SYS_sched_getaffinity, libc::SYS_sched_getparam, libc::SYS_sched_yield, libc::SYS_select,
+    libc::SYS_set_tid_address, libc::SYS_setpgid, libc::SYS_setrlimit, libc::SYS_stat, libc::SYS_statfs,
+    libc::SYS_statx, libc::SYS_sysinfo, libc::SYS_tgkill, libc::SYS_time, libc::SYS_times, libc::SYS_umask,
+    libc::SYS_uname, libc::SYS_vfork, libc::SYS_wait4, libc::SYS_waitid, SYS_ADOPT,
+];
+
+const ARCH_SET_FS: u64 = 0x1002;
+const ARCH_GET_FS: u64 = 0x1003;
+/// A query of glibc, which no released kernel knows.
+const ARCH_CET_STATUS: u64 = 0x3001;
+
+/// Whether the call, which has not been answered yet, is part of the start-up.
+pub(crate) fn continues_startup(call: &Call<'_>, is_main_process: bool, is_seeded: bool) -> bool {
+    let [first, second, third, ..] = call.arguments;
+    // Shells and Antithesis SDKs open these with `O_CREAT`.
+    let is_stream = |address| {
+        let path = call.memory.read_path(address).unwrap_or_default();
+        ["/dev/null", "/dev/stdout", "/dev/stderr"].map(Path::new).contains(&&*path)
+    };
+    match call.number {
+        libc::SYS_write | libc::SYS_writev | libc::SYS_sendto => {
+            call.descriptor(first).map_or(true, |descriptor| descriptor.kind != Kind::File)
+        }
+        libc::SYS_open => is_stream(first),
+        libc::SYS_openat => is_stream(second),
+        libc::SYS_mmap => third as i32 == libc::PROT_READ,
+        // glibc looks for a name service cache.
+        libc::SYS_socket => first as i32 == libc::AF_UNIX,
+        libc::SYS_connect => true,
+        libc::SYS_socketpair => second as i32 & 0xf == libc::SOCK_STREAM,
+        libc::SYS_eventfd2 => !has(second, libc::EFD_SEMAPHORE),
+        // Waiting changes an instance in ways that only `Subject::renew_interests` makes repeatable.
+        libc::SYS_epoll_wait | libc::SYS_epoll_pwait | libc::SYS_epoll_pwait2 => is_seeded,
+        libc::SYS_clone => {
+            !has(first, libc::CLONE_THREAD)
+                || has(first, libc::CLONE_FS) && has(first, libc::CLONE_FILES)
+        }
+        libc::SYS_exit_group => !is_main_process,
+        libc::SYS_ioctl => {
+            [libc::FIONCLEX, libc::FIONREAD, libc::TCGETS2, libc::TIOCGPGRP, libc::TIOCGWINSZ]
+                .contains(&u64::from(second as u32))
+        }
+        libc::SYS_prctl => matches!(
+            first as i32,
+            libc::PR_CAPBSET_READ | libc::PR_GET_NAME | libc::PR_SET_NAME | libc::PR_SET_VMA
+        ),
+        libc::SYS_arch_prctl => [ARCH_SET_FS, ARCH_GET_FS, ARCH_CET_STATUS].contains(&first),
+        libc::SYS_membarrier => first as i32 == libc::MEMBARRIER_CMD_QUERY,
+        libc::SYS_setxattr..=libc::SYS_fremovexattr => true,
+        number => [ALLOWED, ABSENT, FORBIDDEN, IGNORED].iter().any(|list| list.contains(&number)),
+    }
+}
+
+/// Records which sockets form a pair, because the kernel does not reveal that later.
+pub(super) fn create_socket_pair(call: &mut Call<'_>) -> Outcome {
+    call.execute_unchanged()?;
+    let [one, other] = call.memory.read::<[u32; 2]>(call.arguments[3])?.map(u64::from);
+    let pair = [fstat(call.borrow(one)?)?.st_ino, fstat(call.borrow(other)?)?.st_ino];
+    if let Some(log) = &mut call.machine.startup_log {
+        log.socket_pairs.push(pair);
+    }
+    SUCCESS
+}
