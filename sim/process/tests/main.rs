@@ -6,6 +6,7 @@ mod containment;
 mod cpython;
 mod failures;
 mod faults;
+mod images;
 mod linux;
 mod runtimes;
 mod sockets;

@@ -109,7 +109,8 @@ fn assert_pair_repeats(program: Program) -> Vec<String> {
 fn cpython() {
     require!(PYTHON);
     let program = Program::new(PYTHON).args(["-S", "tests/runtimes/pair.py"]);
-    assert_eq!(assert_pair_repeats(program), BOTH);
+    // The client forks before it connects.
+    assert_eq!(assert_pair_repeats(program), ["server"]);
 }
 
 #[test]

@@ -82,6 +82,12 @@ impl Table {
         self.0.iter().find(|descriptor| descriptor.is_same(file)).map(|found| found.number)
     }
 
+    /// Leaves a descriptor out of the image. Returns its flags.
+    pub(super) fn remove(&mut self, number: u64) -> Option<i32> {
+        let index = self.0.iter().position(|descriptor| descriptor.number == number)?;
+        Some(self.0.remove(index).flags())
+    }
+
     pub(super) fn statuses(&self) -> impl Iterator<Item = (u64, &FileStat)> {
         self.0.iter().map(|descriptor| (descriptor.number, &descriptor.status))
     }
@@ -245,7 +251,9 @@ impl Builder {
     fn pipe_end(&mut self, end: &Descriptor) -> Result<Option<u64>, Obstacle> {
         let inode = end.status.st_ino;
         if !self.channels.contains_key(&inode) {
+            let capacity = fcntl(&end.file, FcntlArg::F_GETPIPE_SZ)? as u64;
             self.batch.push_with(libc::SYS_pipe2, &[], 0, &[0; 8]);
+            self.batch.push(libc::SYS_fcntl, &[0, libc::F_SETPIPE_SZ as u64, capacity]);
             let slots = [0, 1].map(|number| Some(self.park(number)));
             self.channels.insert(inode, slots);
         }

@@ -69,6 +69,11 @@ impl Subject {
         self.table.number_of(file)
     }
 
+    /// Leaves a descriptor out of the image. Returns its flags.
+    pub(crate) fn omit(&mut self, number: u64) -> Option<i32> {
+        self.table.remove(number)
+    }
+
     /// The number and the real status of each descriptor.
     pub(crate) fn descriptors(&self) -> impl Iterator<Item = (u64, &FileStat)> {
         self.table.statuses()
@@ -107,7 +112,7 @@ impl Subject {
         }
         let (program_break, attributes) = self.attributes(&mut current.tracee)?;
         let memory = MemoryImage::capture(&current.tracee, bytes_max)?;
-        let limits = (0..libc::RLIMIT_RTTIME).map(|resource| swap_limit(self.id, resource, None));
+        let limits = (0..=libc::RLIMIT_RTTIME).map(|resource| swap_limit(self.id, resource, None));
         let limits = limits.collect::<Result<_, _>>()?;
 
         let current_serial = current.serial;

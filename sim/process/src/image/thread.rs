@@ -6,7 +6,7 @@ use nix::sys::ptrace;
 
 use super::batch::{Batch, Response};
 use super::obstacle::Obstacle;
-use crate::tracee::{Resume, Stop, Tracee};
+use crate::tracee::Tracee;
 
 /// The register set of `xsave`, and room for it with every extension up to AMX.
 const NT_X86_XSTATE: usize = 0x202;
@@ -45,9 +45,7 @@ impl Position {
     pub(super) fn resume(self, tracee: &mut Tracee) -> nix::Result<()> {
         tracee.registers = self.registers;
         if self.is_at_call {
-            tracee.rewind()?;
-            while tracee.advance(Resume::Freely)? != Stop::Trap {}
-            tracee.begin_call()?;
+            tracee.repeat_call()?;
         } else {
             tracee.finish(Ok(self.registers.rax))?;
         }

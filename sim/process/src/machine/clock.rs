@@ -11,11 +11,13 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 use std::sync::LazyLock;
+use std::sync::atomic::Ordering::Relaxed;
 
 use holdover_engine::world::guest::Clocks;
 use nix::errno::Errno;
 use nix::sys::ptrace;
 
+use super::clock_page::ClockPage;
 use crate::sandbox::View;
 use crate::tracee::Tracee;
 
@@ -27,7 +29,8 @@ pub(crate) const STEP_NS: u64 = 1_000;
 /// After this many readings in a row, one becomes a system call, so that other threads can run.
 const READINGS_PER_TRAP: u64 = 100;
 
-const FILE: &str = "/dev/.holdover";
+/// The handlers refuse to change it, because truncation would crash the supervisor.
+pub(crate) const FILE: &str = "/dev/.holdover";
 pub(crate) const PAGE_BYTES: u64 = 4096;
 
 /// The lowest address that Linux distributions allow. It holds the monotonic time, the remaining
@@ -92,7 +95,7 @@ pub(crate) struct Deadline {
 }
 
 pub(crate) struct Clock {
-    page: File,
+    page: ClockPage,
     /// The monotonic time as the program has seen it.
     now_ns: u64,
     /// The readings at the world's current instant.
@@ -108,7 +111,7 @@ impl Clock {
         let page = options.read(true).write(true).create(true).truncate(true).open(&entry)?;
         page.write_all_at(&[0; 3 * PAGE_BYTES as usize], 0)?;
         page.write_all_at(&holdover_clock_stubs, CODE - DATA)?;
-        Ok(Self { page, now_ns: world.monotonic_ns, world, busy_ns: 0 })
+        Ok(Self { page: ClockPage::map(&page)?, now_ns: world.monotonic_ns, world, busy_ns: 0 })
     }
 
     pub(crate) fn follow(&mut self, world: Clocks) {
@@ -172,21 +175,18 @@ impl Clock {
 
     /// Updates the page before a thread runs.
     pub(crate) fn publish(&self) {
-        let mut words = [[0; 8]; 14];
-        (words[0], words[1]) = (self.now_ns.to_ne_bytes(), READINGS_PER_TRAP.to_ne_bytes());
-        for (word, clock) in words[2..].iter_mut().zip(0..) {
-            *word = self.offset_ns(clock).to_ne_bytes();
+        let [now, readings, offsets @ ..] = self.page.words();
+        now.store(self.now_ns, Relaxed);
+        readings.store(READINGS_PER_TRAP, Relaxed);
+        for (offset, clock) in offsets.iter().zip(0..) {
+            offset.store(self.offset_ns(clock), Relaxed);
         }
-        let _ = self.page.write_all_at(words.as_flattened(), 0);
     }
 
     /// Accounts for the readings that the thread has taken since [`publish`](Self::publish).
     pub(crate) fn collect(&mut self) {
-        let mut word = [0; 8];
-        let _ = self.page.read_exact_at(&mut word, 0);
-        self.spend(
-            u64::from_ne_bytes(word).saturating_sub(self.now_ns).min(READINGS_PER_TRAP * STEP_NS),
-        );
+        let seen_ns = self.page.words()[0].load(Relaxed);
+        self.spend(seen_ns.saturating_sub(self.now_ns).min(READINGS_PER_TRAP * STEP_NS));
     }
 }
 

@@ -1,6 +1,7 @@
 //! The state of a running host that system call handlers and the scheduler share.
 
 pub(crate) mod clock;
+mod clock_page;
 pub(crate) mod disk;
 pub(crate) mod engine;
 pub(crate) mod output;
@@ -36,8 +37,19 @@ pub(crate) struct Machine {
     pub(crate) timeouts_ns: Vec<u64>,
     /// Exists while a start-up is recorded for an image.
     pub(crate) startup_log: Option<StartupLog>,
+    /// Whether the program is starting up under a boot seed.
+    pub(crate) allows_probe_socket: bool,
+    pub(crate) probe_socket: Option<ProbeSocket>,
     pub(crate) limits: Limits,
     pub(crate) failure: Option<Failure>,
+}
+
+/// An open socket that the simulated kernel does not know yet.
+#[derive(Clone, Copy)]
+pub(crate) struct ProbeSocket {
+    pub(crate) number: u64,
+    pub(crate) stand_in: u64,
+    pub(crate) is_bound: bool,
 }
 
 /// The facts for an image that cannot be read from a stopped process.
@@ -52,6 +64,7 @@ impl Machine {
     pub(crate) fn synchronize(&mut self, kernel: &Kernel) {
         for stand_in in self.stand_ins.collect_closed(kernel) {
             self.timers.0.remove(&timer::TimerId::Descriptor { stand_in });
+            self.probe_socket.take_if(|socket| socket.stand_in == stand_in);
         }
         kernel.flush();
         self.stand_ins.refresh(kernel);

@@ -110,19 +110,11 @@ impl StandIns {
         let (id, inode) = (self.created, fstat(program_end)?.st_ino);
         setsockopt(program_end, sockopt::SndBuf, &0)?;
         self.closures.add(&own_end, EpollEvent::new(EpollFlags::EPOLLET, id))?;
-        if let Some(socket) = socket {
-            let changes = self.changes.map_or_else(|| ask(kernel, syscall::poll_instance), Ok)?;
-            self.changes = Some(changes);
-            let events = (libc::EPOLLIN | libc::EPOLLOUT | libc::EPOLLRDHUP | libc::EPOLLET) as u32;
-            ask(kernel, || {
-                syscall::control_poll(changes, socket, Control::Add(Event { events, data: id }))
-            })?;
-        }
         self.by_inode.insert(inode, id);
         self.all.insert(
             id,
             StandIn {
-                socket,
+                socket: None,
                 inode,
                 own_end,
                 tokens: 0,
@@ -132,7 +124,20 @@ impl StandIns {
                 was_connected: false,
             },
         );
+        socket.map_or(Ok(()), |socket| self.attach(kernel, id, socket))?;
         Ok(id)
+    }
+
+    /// Makes a stand-in mirror a simulated socket.
+    pub(crate) fn attach(&mut self, kernel: &Kernel, id: u64, socket: i32) -> nix::Result<()> {
+        let changes = self.changes.map_or_else(|| ask(kernel, syscall::poll_instance), Ok)?;
+        self.changes = Some(changes);
+        let events = (libc::EPOLLIN | libc::EPOLLOUT | libc::EPOLLRDHUP | libc::EPOLLET) as u32;
+        ask(kernel, || {
+            syscall::control_poll(changes, socket, Control::Add(Event { events, data: id }))
+        })?;
+        self.all.entry(id).and_modify(|stand_in| stand_in.socket = Some(socket));
+        Ok(())
     }
 
     /// The stand-in with this inode, and its simulated socket.

@@ -7,7 +7,7 @@ use std::convert::Infallible;
 use std::ffi::{CString, c_char};
 use std::fs::{self, File};
 use std::io::{self, Write as _};
-use std::os::fd::{IntoRawFd as _, OwnedFd};
+use std::os::fd::{AsRawFd as _, OwnedFd};
 
 use nix::errno::Errno;
 use nix::sys::personality::{self, Persona};
@@ -28,7 +28,7 @@ use crate::isolated::Entry;
 pub(super) const SYS_AWAIT_START: i64 = 0x48_0001;
 pub(super) const SET_LAST_PROCESS_ID: i64 = 1 << 32;
 
-/// The descriptor under which process 1 keeps `ns_last_pid`, which is read-only in the sandbox.
+/// The descriptor under which process 1 keeps `ns_last_pid`.
 const LAST_PROCESS_ID: i32 = 3;
 
 /// Another one, with which the program's process reports that it could not start, and the `errno`.
@@ -57,7 +57,14 @@ pub(crate) enum Payload {
 }
 
 /// The main function of process 1. Starts the program whenever the supervisor lets it continue.
-pub(super) fn run(boot: &Boot, owner: (Uid, Gid), output: [&OwnedFd; 2]) -> ! {
+///
+/// `owner` is the real user and group, or `None` in namespaces that have been set up before.
+pub(super) fn run(
+    boot: &Boot,
+    owner: Option<(Uid, Gid)>,
+    output: [&OwnedFd; 2],
+    last_process_id: Option<&File>,
+) -> ! {
     // A custom allocator may read the clock, so nothing is allocated once calls are supervised.
     let pointers = |strings: &[CString]| {
         strings.iter().map(|string| string.as_ptr()).chain([std::ptr::null()]).collect::<Vec<_>>()
@@ -65,7 +72,7 @@ pub(super) fn run(boot: &Boot, owner: (Uid, Gid), output: [&OwnedFd; 2]) -> ! {
     let environment = pointers(&boot.environment);
     let first = (&boot.payload, pointers(&boot.arguments));
     let next = boot.next_version.as_ref().map(|(payload, words)| (payload, pointers(words)));
-    if let Err(error) = prepare(boot, owner, output) {
+    if let Err(error) = prepare(boot, owner, output, last_process_id) {
         let _ = unistd::write(io::stderr(), error.to_string().as_bytes());
         exit();
     }
@@ -98,14 +105,7 @@ pub(super) fn exit() -> ! {
     unsafe { libc::_exit(127) }
 }
 
-fn prepare(
-    boot: &Boot,
-    (user, group): (Uid, Gid),
-    [stdout, stderr]: [&OwnedFd; 2],
-) -> io::Result<()> {
-    unistd::dup2_stdout(stdout)?;
-    unistd::dup2_stderr(stderr)?;
-    unistd::setsid()?;
+fn build(boot: &Boot, (user, group): (Uid, Gid)) -> io::Result<()> {
     for (file, content) in [
         ("setgroups", "deny".to_owned()),
         ("uid_map", format!("{USER_ID} {user} 1")),
@@ -114,9 +114,20 @@ fn prepare(
         during("set up a user namespace", fs::write(format!("/proc/self/{file}"), content))?;
     }
     during("set the host name", unistd::sethostname(&boot.host))?;
-    let last_process_id = File::options().write(true).open("/proc/sys/kernel/ns_last_pid");
+    root::enter(&boot.layout)
+}
+
+fn prepare(
+    boot: &Boot,
+    owner: Option<(Uid, Gid)>,
+    [stdout, stderr]: [&OwnedFd; 2],
+    last_process_id: Option<&File>,
+) -> io::Result<()> {
+    unistd::dup2_stdout(stdout)?;
+    unistd::dup2_stderr(stderr)?;
+    unistd::setsid()?;
     umask(Mode::S_IWGRP | Mode::S_IWOTH);
-    root::enter(&boot.layout)?;
+    owner.map_or_else(root::replace_proc, |owner| build(boot, owner))?;
     unistd::dup2_stdin(File::open("/dev/null")?)?;
     for (resource, soft, hard) in [
         // Unlike 0, a limit of 1 also keeps the kernel from starting a crash reporter.
@@ -136,10 +147,10 @@ fn prepare(
         }
         // The kernel then reaps orphans at once, without this process running.
         libc::signal(libc::SIGCHLD, libc::SIG_IGN);
-        let kept = last_process_id.map(|file| libc::dup2(file.into_raw_fd(), LAST_PROCESS_ID));
+        let kept = last_process_id.map(|file| libc::dup2(file.as_raw_fd(), LAST_PROCESS_ID));
         libc::syscall(
             libc::SYS_close_range,
-            LAST_PROCESS_ID + i32::from(kept.is_ok()),
+            LAST_PROCESS_ID + i32::from(kept.is_some()),
             u32::MAX,
             0,
         );

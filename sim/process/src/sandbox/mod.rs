@@ -9,13 +9,14 @@ mod root;
 mod stdio;
 mod view;
 
+use std::fs::File;
 use std::io;
 use std::os::fd::OwnedFd;
 use std::sync::LazyLock;
 
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
-use nix::sched::{CloneFlags, clone, sched_getaffinity, sched_setaffinity};
+use nix::sched::{CloneFlags, clone, sched_getaffinity, sched_setaffinity, setns};
 use nix::sys::ptrace::{self, Options};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{self, ForkResult, Pid};
@@ -36,11 +37,24 @@ pub(crate) struct Sandbox {
 }
 
 impl Sandbox {
-    pub(crate) fn boot(boot: &Boot) -> io::Result<Self> {
+    /// Reuses `spare` if it has the same identity.
+    pub(crate) fn boot(boot: &Boot, spare: Option<Self>) -> io::Result<Self> {
+        // A thread traces one sandbox at a time, so any other is dropped first.
+        let spare = spare.filter(|spare| spare.identity == boot.identity);
+        let namespaces = match spare {
+            // Process 1 holds the captures of an earlier closure, so only its namespaces are kept.
+            Some(spare) if matches!(boot.payload, Payload::Closure(_)) => Some(spare.namespaces()?),
+            Some(spare) => {
+                let cores = sched_getaffinity(Pid::from_raw(0));
+                let _ = cores.and_then(|cores| sched_setaffinity(spare.init.id, &cores));
+                return Ok(spare);
+            }
+            None => None,
+        };
         LazyLock::force(&filter::FILTER);
         let (stdout, stderr) = (unistd::pipe()?, unistd::pipe()?);
         fcntl(&stderr.0, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
-        let init = spawn_init(boot, [&stdout.1, &stderr.1])?;
+        let init = spawn_init(boot, [&stdout.1, &stderr.1], namespaces.as_deref())?;
         let mut sandbox = Self { init, identity: boot.identity, output: [stdout.0, stderr.0] };
         if sandbox.run_init().is_err() {
             let mut message = [0; 1024];
@@ -66,10 +80,10 @@ impl Sandbox {
         self.run_init().map(drop)
     }
 
-    /// Binds future processes to the cores of the calling thread.
-    pub(crate) fn inherit_affinity(&self) {
-        let _ = sched_getaffinity(Pid::from_raw(0))
-            .and_then(|cores| sched_setaffinity(self.init.id, &cores));
+    /// The namespaces that are expensive to create, in the order in which they can be joined.
+    fn namespaces(&self) -> io::Result<Vec<File>> {
+        let open = |kind| File::open(format!("/proc/{}/ns/{kind}", self.init.id));
+        ["user", "net", "uts", "mnt"].into_iter().map(open).collect()
     }
 
     /// Runs process 1 until it waits again. Returns its new child, if it has one.
@@ -105,8 +119,12 @@ impl Drop for Sandbox {
 
 /// Only glibc's `fork` leaves `malloc` usable, and only `clone` creates namespaces. So a short-lived
 /// fork clones process 1, which takes over its memory.
-fn spawn_init(boot: &Boot, output: [&OwnedFd; 2]) -> io::Result<Tracee> {
-    let owner = (unistd::geteuid(), unistd::getegid());
+fn spawn_init(
+    boot: &Boot,
+    output: [&OwnedFd; 2],
+    namespaces: Option<&[File]>,
+) -> io::Result<Tracee> {
+    let owner = namespaces.is_none().then(|| (unistd::geteuid(), unistd::getegid()));
     let (is_traced, announce) = unistd::pipe()?;
     // SAFETY: the child follows the rules in `init`, and never returns.
     let ForkResult::Parent { child } = during("fork", unsafe { unistd::fork() })? else {
@@ -114,23 +132,24 @@ fn spawn_init(boot: &Boot, output: [&OwnedFd; 2]) -> io::Result<Tracee> {
         if unistd::read(&is_traced, &mut [0]) != Ok(1) {
             init::exit();
         }
-        let flags = CloneFlags::CLONE_VM
+        // It is read-only in the sandbox.
+        let last_process_id = File::options().write(true).open("/proc/sys/kernel/ns_last_pid").ok();
+        let mut flags = CloneFlags::CLONE_VM
             | CloneFlags::CLONE_PARENT
-            | CloneFlags::CLONE_NEWUSER
             | CloneFlags::CLONE_NEWPID
             | CloneFlags::CLONE_NEWNS
-            | CloneFlags::CLONE_NEWNET
-            | CloneFlags::CLONE_NEWIPC
-            | CloneFlags::CLONE_NEWUTS;
+            | CloneFlags::CLONE_NEWIPC;
+        flags.set(
+            CloneFlags::CLONE_NEWUSER | CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWUTS,
+            namespaces.is_none(),
+        );
+        let mut kept = namespaces.into_iter().flatten();
+        let joined = kept.try_for_each(|namespace| setns(namespace, CloneFlags::empty()));
         let mut stack = vec![0; 256 << 10];
         // SAFETY: on success this process is killed inside the call, so the clone has the memory to itself.
         unsafe {
-            let result = clone(
-                Box::new(|| init::run(boot, owner, output)),
-                &mut stack,
-                flags,
-                Some(libc::SIGCHLD),
-            );
+            let main = Box::new(|| init::run(boot, owner, output, last_process_id.as_ref()));
+            let result = joined.and_then(|()| clone(main, &mut stack, flags, Some(libc::SIGCHLD)));
             libc::_exit(result.err().map_or(0, |errno| errno as i32))
         }
     };

@@ -89,13 +89,25 @@ pub(super) fn enter(layout: &Layout) -> io::Result<()> {
         builder.overlay(source, &upper, target)?;
     }
     add_devices()?;
-    let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC | MsFlags::MS_RDONLY;
-    during("mount /proc", mount(Some("proc"), &staged("/proc"), Some("proc"), flags, NONE))?;
+    mount_proc(&staged("/proc"))?;
     mount(Some(NEW_ROOT), NEW_ROOT, NONE, MsFlags::MS_BIND | MsFlags::MS_REC, NONE)?;
     chdir(NEW_ROOT)?;
     during("change the root", pivot_root(".", "."))?;
     umount2(".", MntFlags::MNT_DETACH)?;
     Ok(chdir("/")?)
+}
+
+fn mount_proc(target: &Path) -> io::Result<()> {
+    let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC | MsFlags::MS_RDONLY;
+    during("mount /proc", mount(Some("proc"), target, Some("proc"), flags, NONE))
+}
+
+/// Shows the calling process's id namespace in a root that was built for another.
+pub(super) fn replace_proc() -> io::Result<()> {
+    // The kernel allows a new `/proc` only while an old one is visible.
+    mount_proc(Path::new(STAGE))?;
+    umount2("/proc", MntFlags::MNT_DETACH)?;
+    Ok(mount(Some(STAGE), "/proc", NONE, MsFlags::MS_MOVE, NONE)?)
 }
 
 struct Builder<'a> {

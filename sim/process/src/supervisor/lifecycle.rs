@@ -23,7 +23,7 @@ impl Supervisor {
             self.kill_all();
         }
         (self.machine.stand_ins, self.machine.timers) = (StandIns::new()?, Timers::default());
-        (self.startup, self.machine.startup_log) = (None, None);
+        (self.startup, self.machine.startup_log, self.machine.probe_socket) = (None, None, None);
         self.machine.clock.follow(kernel.clocks());
         let streams = kernel.boot_random("machine").zip(kernel.boot_random("schedule"));
         let is_seeded = streams.is_some();
@@ -80,8 +80,7 @@ impl Supervisor {
 
     /// Powers the host off. Returns its sandbox if that is as good as a new one.
     pub(crate) fn retire(mut self) -> Option<Sandbox> {
-        // A closure's process 1 holds the captures of this run.
-        if self.is_closure || !self.sets_process_ids || self.is_running {
+        if !self.sets_process_ids || self.is_running {
             return None;
         }
         self.kill_all();

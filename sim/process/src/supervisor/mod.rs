@@ -79,10 +79,7 @@ impl Supervisor {
         ledger: Ledger,
         limits: Limits,
     ) -> io::Result<Self> {
-        // A thread traces one sandbox at a time, so another host's is dropped first.
-        let spare = spare.filter(|spare| spare.identity == boot.identity);
-        let sandbox =
-            spare.inspect(Sandbox::inherit_affinity).map_or_else(|| Sandbox::boot(boot), Ok)?;
+        let sandbox = Sandbox::boot(boot, spare)?;
         let view = sandbox.view()?;
         let mut random = kernel.boot_random("boot id").unwrap_or_else(|| kernel.random("machine"));
         let mut schedule = kernel.random("schedule");
@@ -100,6 +97,8 @@ impl Supervisor {
             opened_ports: Vec::new(),
             timeouts_ns: Vec::new(),
             startup_log: None,
+            allows_probe_socket: false,
+            probe_socket: None,
             limits,
             failure: None,
         };

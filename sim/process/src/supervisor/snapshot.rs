@@ -1,14 +1,16 @@
 //! A host at the end of its start-up: the process, and the supervisor's knowledge of it.
 
+use holdover_engine::world::guest::Kernel;
 use nix::sys::stat::fstat;
 use rand_chacha::ChaCha8Rng;
 
 use super::Supervisor;
 use crate::image::{Exec, Obstacle, ProcessImage, Subject, refuse};
-use crate::machine::StartupLog;
 use crate::machine::disk::numbering::Numbering;
 use crate::machine::disk::stamp::Inode;
 use crate::machine::task::{Restlessness, Serial, State, Thread, Wait};
+use crate::machine::{ProbeSocket, StartupLog};
+use crate::syscall::{Call, probe_socket};
 use crate::tracee::Tracee;
 
 /// Serials are relative to the main process, and counters to the start.
@@ -29,6 +31,8 @@ pub(super) struct Snapshot {
     unfinished_lines: [Vec<u8>; 2],
     inodes: Numbering,
     descriptors: Vec<(u64, Inode)>,
+    /// With the flags of its descriptor.
+    probe_socket: Option<(ProbeSocket, i32)>,
 }
 
 /// The amounts that count towards limits.
@@ -62,7 +66,7 @@ impl Supervisor {
 
     pub(super) fn capture(
         &mut self,
-        subject: &Subject,
+        mut subject: Subject,
         current: &mut Thread,
         (exec, log, at_start): (Exec, StartupLog, Usage),
         bytes_max: u64,
@@ -71,6 +75,12 @@ impl Supervisor {
         if machine.tasks.processes[&main].is_stopped || !machine.output.lines.is_empty() {
             return refuse("it is stopped");
         }
+        // Any other copy of the socket remains in the table, and is refused there.
+        let probe_socket = match machine.probe_socket.map(|one| (one, subject.omit(one.number))) {
+            Some((_, None)) => return refuse("it has moved a socket to another descriptor"),
+            Some((socket, Some(flags))) => Some((socket, flags)),
+            None => None,
+        };
         let mut threads = Vec::new();
         for thread in machine.tasks.threads.values().map(AsRef::as_ref).chain([&*current]) {
             let Some(wait) = thread.wait.convert(0, |file| subject.number_of(file)) else {
@@ -108,6 +118,7 @@ impl Supervisor {
                 output_bytes: machine.output.total_bytes - at_start.output_bytes,
             },
             unfinished_lines: machine.output.unfinished.clone(),
+            probe_socket,
             inodes: Numbering::new(log.inodes, &machine.disk.stamps),
             descriptors: descriptors
                 .map(|(number, real)| (number, (real.st_dev, real.st_ino)))
@@ -118,7 +129,11 @@ impl Supervisor {
     /// Replaces the main process, which has not run yet. Returns the thread that continues.
     ///
     /// After an error the process must be killed, but the rest of the supervisor is unchanged.
-    pub(super) fn restore(&mut self, snapshot: &Snapshot) -> Result<Serial, Obstacle> {
+    pub(super) fn restore(
+        &mut self,
+        kernel: &Kernel,
+        snapshot: &Snapshot,
+    ) -> Result<Serial, Obstacle> {
         let (main, tasks) = (self.main, &mut self.machine.tasks);
         let mut others = Vec::<Tracee>::new();
         let first = tasks.threads.get_mut(&main).expect("the main process has started");
@@ -149,7 +164,14 @@ impl Supervisor {
         (tasks.serials, tasks.last_visible_id) =
             (main + snapshot.last_serial, snapshot.last_visible_id);
 
-        let machine = &mut self.machine;
+        let (machine, current) = (&mut self.machine, main + snapshot.current);
+        if let Some((socket, flags)) = snapshot.probe_socket {
+            let mut thread = machine.tasks.threads.remove(&current).expect("it was just restored");
+            let result =
+                probe_socket::restore(&mut Call::new(machine, &mut thread, kernel), socket, flags);
+            machine.tasks.threads.insert(current, thread);
+            result?;
+        }
         snapshot.inodes.apply(&machine.disk.view, &descriptors, &mut machine.disk.stamps);
         machine.clock.resume_at(snapshot.now_ns, snapshot.busy_ns);
         machine.random = snapshot.random.clone();
@@ -157,6 +179,6 @@ impl Supervisor {
         machine.output.total_bytes += snapshot.usage.output_bytes;
         (self.schedule, self.write_back_ns) = (snapshot.schedule.clone(), snapshot.write_back_ns);
         self.calls += snapshot.usage.calls;
-        Ok(main + snapshot.current)
+        Ok(current)
     }
 }

@@ -18,7 +18,7 @@ use crate::machine::clock::SECOND_NS;
 use crate::machine::disk::numbering::InodePaths;
 use crate::machine::task::{Serial, Thread};
 use crate::machine::{StartupLog, engine};
-use crate::syscall::{Call, continues_startup};
+use crate::syscall::{Call, continues_startup, probe_socket};
 
 /// A program that needs no network for this long, in simulated time, is at work.
 const STARTUP_NS_MAX: u64 = SECOND_NS;
@@ -95,6 +95,7 @@ impl Supervisor {
         let mode =
             images.map_or(Mode::Unrecorded, |images| self.look_up(kernel, is_seeded, images));
         let ends_by_ns = self.machine.clock.now_ns() + STARTUP_NS_MAX;
+        self.machine.allows_probe_socket = is_seeded;
         let matters = is_seeded || !matches!(mode, Mode::Unrecorded);
         self.startup = matters.then_some(Startup { is_seeded, ends_by_ns, mode });
     }
@@ -208,7 +209,7 @@ impl Supervisor {
 
     fn finish_replay(&mut self, kernel: &Kernel, image: &BootImage) -> Beginning {
         let visible_id = self.machine.tasks.last_visible_id;
-        let result = self.restore(&image.snapshot);
+        let result = self.restore(kernel, &image.snapshot);
         let Some(Mode::Replaying(slot, replay)) = self.mode() else {
             unreachable!("it is a replay")
         };
@@ -265,6 +266,10 @@ impl Supervisor {
     /// Ends the start-up if the call at which the thread has stopped is not part of it.
     pub(super) fn examine_call(&mut self, kernel: &Kernel, thread: &mut Thread) {
         let Some(Startup { is_seeded, ends_by_ns, .. }) = self.startup else { return };
+        if self.machine.probe_socket.is_some() {
+            // The program may have closed it.
+            self.machine.synchronize(kernel);
+        }
         let (is_main, is_early) =
             (thread.process == self.main, self.machine.clock.now_ns() < ends_by_ns);
         if is_early
@@ -286,7 +291,7 @@ impl Supervisor {
             let subject = self.prepare_subject(thread, is_seeded);
             if let Some((Slot { images, host, key }, recording)) = recorded {
                 let image = subject.and_then(|subject| {
-                    self.complete(&subject, thread, recording, images.bytes_max())
+                    self.complete(subject, thread, recording, images.bytes_max())
                 });
                 match image {
                     Ok(image) => images.insert(key, image.snapshot.size_bytes(), image),
@@ -314,7 +319,7 @@ impl Supervisor {
 
     fn complete(
         &mut self,
-        subject: &Subject,
+        subject: Subject,
         thread: &mut Thread,
         Recording { turns, execs: [_, exec], usage, engine_calls }: Recording,
         bytes_max: u64,
@@ -333,7 +338,10 @@ impl Supervisor {
 
     /// From here on, the run's own seed decides.
     fn leave_startup(&mut self, kernel: &Kernel) {
-        self.machine.startup_log = None;
+        (self.machine.startup_log, self.machine.allows_probe_socket) = (None, false);
+        if let Err(errno) = probe_socket::attach(&mut self.machine, kernel) {
+            self.fail_to_trace(errno);
+        }
         if self.startup.take().is_some_and(|startup| startup.is_seeded) {
             self.use_streams(kernel.random("machine"), kernel.random("schedule"));
         }

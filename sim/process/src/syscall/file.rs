@@ -11,9 +11,10 @@ use nix::unistd::{self, Whence, lseek};
 use super::call::{Call, Descriptor, Effect, Kind, Outcome, SUCCESS, Step, has};
 use super::channel::open_flags;
 use crate::failure::Failure;
+use crate::machine::clock;
 use crate::machine::disk::{self, stamp, with_file};
 use crate::machine::engine::{ask, errno};
-use crate::sandbox::reopen;
+use crate::sandbox::{path_of, reopen};
 use crate::tracee::mappings;
 
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
@@ -118,7 +119,10 @@ fn resize(call: &mut Call<'_>) -> Outcome {
     if is_truncation && call.machine.output.stream_of(&descriptor.status).is_some() {
         return SUCCESS;
     }
-    let Some(path) = adopt(call, &descriptor)? else { return Ok(Step::Pass) };
+    let Some(path) = adopt(call, &descriptor)? else {
+        let is_clock = path_of(&descriptor.file).is_ok_and(|path| path == Path::new(clock::FILE));
+        return if is_clock { Err(Errno::EPERM) } else { Ok(Step::Pass) };
+    };
     let end = if is_truncation { second } else { offset.saturating_add(length) };
     if (end as i64) < 0 {
         return Err(Errno::EINVAL);

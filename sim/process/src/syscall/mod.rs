@@ -11,6 +11,7 @@ mod futex;
 mod interface;
 mod path;
 mod poll;
+pub(crate) mod probe_socket;
 mod process;
 mod request;
 mod signal;
@@ -55,6 +56,9 @@ const LASTING: [i64; 6] = [
 ];
 
 pub(crate) fn handle(call: &mut Call<'_>) -> Outcome {
+    if call.machine.allows_probe_socket && probe_socket::is_probe(call) {
+        return probe_socket::answer(call);
+    }
     for (family, usual_effect) in FAMILIES {
         call.effect = usual_effect;
         if let Some(outcome) = family(call) {

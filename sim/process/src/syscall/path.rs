@@ -12,6 +12,7 @@ use nix::errno::Errno;
 
 use super::call::{Call, Outcome, SUCCESS, Step, Unit, has};
 use super::file::out_of_space;
+use crate::machine::clock;
 use crate::machine::disk::{bytes, is_durable, stamp, with_file};
 use crate::machine::engine::{ask, errno};
 use crate::sandbox::path_of;
@@ -104,6 +105,9 @@ fn change(
     needs_space: bool,
     repeat: impl FnOnce(&mut Call<'_>) -> nix::Result<()>,
 ) -> Outcome {
+    if paths.contains(&Path::new(clock::FILE)) {
+        return Err(Errno::EPERM);
+    }
     call.machine.disk.is_changed = true;
     let durable = paths.iter().filter(|path| is_durable(path)).count();
     if durable > 0 {

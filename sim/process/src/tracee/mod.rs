@@ -307,6 +307,13 @@ impl Tracee {
         ptrace::setregs(self.id, user_regs_struct { rax: -ERESTARTSYS as u64, ..self.registers })
     }
 
+    /// Brings the thread back to the start of its call. No signal may be due.
+    pub(crate) fn repeat_call(&mut self) -> nix::Result<()> {
+        self.rewind()?;
+        while self.advance(Resume::Freely)? != Stop::Trap {}
+        self.begin_call()
+    }
+
     /// Makes the thread repeat its call from user mode.
     pub(crate) fn rewind(&mut self) -> nix::Result<()> {
         self.registers.rip -= SYSCALL_BYTES;
