@@ -10,6 +10,7 @@ mod cases;
 mod designs;
 mod documented;
 mod interrupts;
+mod launchers;
 mod mcp;
 mod pictures;
 mod released;

@@ -11,6 +11,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 mod affinity;
+mod bytecode;
 mod cache;
 mod cpu_time;
 mod doctor;
@@ -21,6 +22,7 @@ mod fingerprint;
 mod host;
 mod isolated;
 mod launch;
+mod launcher;
 mod machine;
 mod program;
 mod sandbox;
@@ -37,5 +39,6 @@ pub use events::{Assertion, AssertionKind};
 pub use holdover_engine::world::guest::OutputLine;
 pub use holdover_logs::{Mapping, MappingError};
 pub use host::isolate;
+pub use launcher::{Launcher, LauncherWatch};
 pub use program::{Limits, Program};
 pub use service::{Postgres, Redis, ServiceError};

@@ -2,10 +2,12 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
+mod bytecode;
 mod containment;
 mod cpython;
 mod failures;
 mod faults;
+mod launchers;
 mod linux;
 mod runtimes;
 mod sockets;

@@ -32,6 +32,8 @@ pub(crate) struct Process {
     handle: OwnedFd,
     /// Stopped by job control, until `SIGCONT`.
     pub(crate) is_stopped: bool,
+    /// It is known to have the filter of `syscall::import`. Adding that twice has no effect.
+    pub(crate) traps_opens: bool,
 }
 
 pub(crate) struct Thread {
@@ -136,7 +138,10 @@ impl Tasks {
                     0,
                 ))? as i32)
             };
-            self.processes.insert(serial, Process { id, visible_id, handle, is_stopped: false });
+            self.processes.insert(
+                serial,
+                Process { id, visible_id, handle, is_stopped: false, traps_opens: false },
+            );
         }
         let thread = Thread {
             tracee,

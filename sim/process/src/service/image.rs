@@ -156,7 +156,7 @@ fn run(program: Program) -> Result<(), String> {
     }
 }
 
-fn cache_directory() -> Result<PathBuf, ServiceError> {
+pub(crate) fn cache_directory() -> Result<PathBuf, ServiceError> {
     let variable = |name| path::absolute(env::var_os(name)?).ok();
     let caches = || variable("XDG_CACHE_HOME").or_else(|| Some(env::home_dir()?.join(".cache")));
     variable("HOLDOVER_CACHE").or_else(|| Some(caches()?.join("holdover"))).ok_or_else(|| {

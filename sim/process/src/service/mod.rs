@@ -8,5 +8,6 @@ mod postgres;
 mod redis;
 
 pub use error::ServiceError;
+pub(crate) use image::cache_directory;
 pub use postgres::Postgres;
 pub use redis::Redis;

@@ -8,7 +8,9 @@ mod call;
 mod channel;
 mod file;
 mod futex;
+mod import;
 mod interface;
+mod observation;
 mod path;
 mod poll;
 mod process;
@@ -30,8 +32,9 @@ pub(crate) use request::respond;
 /// Returns `None` for a call of another family.
 type Family = fn(&mut Call<'_>) -> Option<Outcome>;
 
-const FAMILIES: [(Family, Effect); 13] = [
+const FAMILIES: [(Family, Effect); 14] = [
     (transfer::handle, Effect::Shared),
+    (import::handle, Effect::Local),
     (stat::handle, Effect::Local),
     (futex::handle, Effect::Shared),
     (poll::handle, Effect::Shared),
@@ -47,6 +50,7 @@ const FAMILIES: [(Family, Effect); 13] = [
 ];
 
 pub(crate) fn handle(call: &mut Call<'_>) -> Outcome {
+    observation::show(call);
     for (family, usual_effect) in FAMILIES {
         call.effect = usual_effect;
         if let Some(outcome) = family(call) {

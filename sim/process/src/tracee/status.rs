@@ -48,6 +48,11 @@ impl Status {
         self.innermost_id("\nNSpgid:")
     }
 
+    /// The parent process, in the supervisor's namespace.
+    pub(crate) fn parent(&self) -> Pid {
+        Pid::from_raw(self.innermost_id("\nPPid:"))
+    }
+
     pub(crate) fn is_sleeping(&self) -> bool {
         self.field("\nState:").starts_with('S')
     }

@@ -6,9 +6,9 @@ use std::fmt::Write as _;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use holdover::events::text::one_line;
+use holdover::events::text::{one_line, shell_word};
 use holdover::plan::{Plan, PlanError};
-use holdover::process::Assertion;
+use holdover::process::{Assertion, Launcher, LauncherWatch};
 use holdover::search::{FirstRun, Guide, Matrix, Mix, Profile, Targets};
 use holdover::sweep::Sweep;
 use holdover::system::{AnySystem, Environment};
@@ -24,6 +24,7 @@ pub(super) struct Baseline {
     system: AnySystem,
     pub(super) first: FirstRun,
     seen: Seen,
+    launchers: Vec<Launcher>,
 }
 
 #[derive(Default)]
@@ -49,15 +50,21 @@ impl Seen {
 
 impl Baseline {
     pub(super) fn run(system: AnySystem, hang_after: Duration) -> Result<Self, PlanError> {
-        let seen = Arc::new(Mutex::new(Seen::default()));
+        let seen = Arc::new(Mutex::new(Some((Seen::default(), LauncherWatch::default()))));
         let watcher = Arc::clone(&seen);
         let first = FirstRun::of(&system, hang_after, |world| {
             world.watch(move |sight| {
-                watcher.lock().unwrap_or_else(PoisonError::into_inner).add(sight);
+                if let Some((seen, watch)) =
+                    &mut *watcher.lock().unwrap_or_else(PoisonError::into_inner)
+                {
+                    seen.add(sight);
+                    watch.add(sight);
+                }
             });
         })?;
-        let seen = std::mem::take(&mut *seen.lock().unwrap_or_else(PoisonError::into_inner));
-        Ok(Self { system, first, seen })
+        let (seen, watch) =
+            seen.lock().unwrap_or_else(PoisonError::into_inner).take().unwrap_or_default();
+        Ok(Self { system, first, seen, launchers: watch.launchers() })
     }
 
     pub(super) fn assertions(&self) -> impl Iterator<Item = &Assertion> {
@@ -101,6 +108,15 @@ impl Baseline {
         })
     }
 
+    /// Warns of launchers that make boots slow. Replicas share a warning.
+    pub(super) fn launcher_warnings(&self) -> Vec<String> {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for launcher in &self.launchers {
+            groups.entry((&launcher.path, &launcher.command)).or_default().push(launcher);
+        }
+        groups.values().map(|replicas| launcher_warning(replicas)).collect()
+    }
+
     /// A sweep of only this run, for the usual reports.
     pub(super) fn sweep(&self) -> Sweep {
         let guide = Arc::new(OnePlan(self.first.plan.clone()));
@@ -111,6 +127,32 @@ impl Baseline {
             mutation: 0,
         })
     }
+}
+
+fn launcher_warning(replicas: &[&Launcher]) -> String {
+    let hosts: Vec<_> = replicas.iter().map(|launcher| launcher.host.as_str()).collect();
+    let Launcher { path, percent, stays, command, .. } = replicas[0];
+    let share = percent.map(|percent| format!("makes {percent}% of the system calls of each boot"));
+    let parent = stays.then(|| "stays as the parent process, which prevents a boot image".into());
+    let costs: Vec<_> = share.into_iter().chain(parent).collect();
+    // tsx passes its loader on, which would still compile at each boot.
+    let compiles = |words: &&Vec<String>| words.iter().any(|word| word.contains("/tsx/dist/"));
+    let advice = match command.as_ref().filter(|words| !compiles(words)) {
+        Some(words) => {
+            let words: Vec<_> = words.iter().map(|word| shell_word(word)).collect();
+            format!(
+                "run the program directly, with any directory and variables that the launcher sets: {:.LINE_CHARS_MAX$}",
+                words.join(" ")
+            )
+        }
+        None => "build the program beforehand and run it directly".into(),
+    };
+    one_line(&format!(
+        "warning: on {}, the launcher {} {}. To speed up the sweep, {advice}",
+        hosts.join(", "),
+        shell_word(path),
+        costs.join(" and ")
+    ))
 }
 
 struct OnePlan(Plan);

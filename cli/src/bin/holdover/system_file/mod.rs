@@ -109,7 +109,12 @@ pub(crate) fn accept(
 }
 
 fn warnings(baseline: &Baseline, system: &ProgramSystem) -> impl Iterator<Item = String> {
-    system.agents.iter().flat_map(agents::Agents::warnings).chain(baseline.warning())
+    system
+        .agents
+        .iter()
+        .flat_map(agents::Agents::warnings)
+        .chain(baseline.warning())
+        .chain(baseline.launcher_warnings())
 }
 
 /// Creates a sweep that fails unless every rule and `always` assertion is exercised.
