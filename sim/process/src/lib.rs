@@ -11,6 +11,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 mod affinity;
+mod bytecode;
 mod cache;
 mod cpu_time;
 mod doctor;
@@ -22,6 +23,7 @@ mod host;
 mod image;
 mod isolated;
 mod launch;
+mod launcher;
 mod machine;
 mod program;
 mod sandbox;
@@ -38,6 +40,10 @@ pub use events::{Assertion, AssertionKind};
 pub use holdover_engine::world::guest::OutputLine;
 pub use holdover_logs::{Mapping, MappingError};
 pub use host::isolate;
+<<<<<<< HEAD
 pub use image::store::Starts;
+=======
+pub use launcher::{Launcher, LauncherWatch};
+>>>>>>> bench50
 pub use program::{Limits, Program};
 pub use service::{Postgres, Redis, ServiceError};

@@ -8,7 +8,9 @@ mod call;
 mod channel;
 mod file;
 mod futex;
+mod import;
 mod interface;
+mod observation;
 mod path;
 mod poll;
 pub(crate) mod probe_socket;
@@ -33,8 +35,9 @@ pub(crate) use startup::continues_startup;
 /// Returns `None` for a call of another family.
 type Family = fn(&mut Call<'_>) -> Option<Outcome>;
 
-const FAMILIES: [(Family, Effect); 13] = [
+const FAMILIES: [(Family, Effect); 14] = [
     (transfer::handle, Effect::Shared),
+    (import::handle, Effect::Local),
     (stat::handle, Effect::Local),
     (futex::handle, Effect::Shared),
     (poll::handle, Effect::Shared),
@@ -56,9 +59,13 @@ const LASTING: [i64; 6] = [
 ];
 
 pub(crate) fn handle(call: &mut Call<'_>) -> Outcome {
+<<<<<<< HEAD
     if call.machine.allows_probe_socket && probe_socket::is_probe(call) {
         return probe_socket::answer(call);
     }
+=======
+    observation::show(call);
+>>>>>>> bench50
     for (family, usual_effect) in FAMILIES {
         call.effect = usual_effect;
         if let Some(outcome) = family(call) {
