@@ -40,10 +40,7 @@ pub use events::{Assertion, AssertionKind};
 pub use holdover_engine::world::guest::OutputLine;
 pub use holdover_logs::{Mapping, MappingError};
 pub use host::isolate;
-<<<<<<< HEAD
 pub use image::store::Starts;
-=======
 pub use launcher::{Launcher, LauncherWatch};
->>>>>>> bench50
 pub use program::{Limits, Program};
 pub use service::{Postgres, Redis, ServiceError};

@@ -59,13 +59,10 @@ const LASTING: [i64; 6] = [
 ];
 
 pub(crate) fn handle(call: &mut Call<'_>) -> Outcome {
-<<<<<<< HEAD
     if call.machine.allows_probe_socket && probe_socket::is_probe(call) {
         return probe_socket::answer(call);
     }
-=======
     observation::show(call);
->>>>>>> bench50
     for (family, usual_effect) in FAMILIES {
         call.effect = usual_effect;
         if let Some(outcome) = family(call) {

@@ -47,14 +47,13 @@ impl Status {
         self.innermost_id("\nNSpgid:")
     }
 
-<<<<<<< HEAD
     pub(crate) fn file_mode_mask(&self) -> u64 {
         u64::from_str_radix(self.field("\nUmask:"), 8).unwrap_or(0)
-=======
+    }
+
     /// The parent process, in the supervisor's namespace.
     pub(crate) fn parent(&self) -> Pid {
         Pid::from_raw(self.innermost_id("\nPPid:"))
->>>>>>> bench50
     }
 
     pub(crate) fn is_sleeping(&self) -> bool {
