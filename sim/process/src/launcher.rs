@@ -63,7 +63,7 @@ pub struct Launcher {
     pub command: Option<Vec<String>>,
 }
 
-/// Watches a world without faults or boot images. It has no effect on the run.
+/// Watches a world without faults. It has no effect on the run.
 #[doc(hidden)]
 pub struct LauncherWatch {
     hosts: BTreeMap<String, Tree>,
@@ -138,6 +138,11 @@ fn incarnation(call: &SystemCall) -> Option<Vec<u8>> {
     call.memory.read_array(address, 16).ok()
 }
 
+/// False for a process that was restored from an image, whose boot cannot be seen.
+fn has_executed_nothing(process: Pid) -> bool {
+    fs::read_link(format!("/proc/{process}/exe")).ok() == fs::read_link("/proc/self/exe").ok()
+}
+
 fn inode(process: Pid, descriptor: u64) -> Option<u64> {
     fs::metadata(format!("/proc/{process}/fd/{descriptor}")).ok().map(|file| file.ino())
 }
@@ -151,7 +156,7 @@ impl Tree {
                 let parent = self.processes.get(&Status::of(id).parent()).and_then(Option::as_ref);
                 parent.map(|parent| Process { execution: parent.execution, attempt: None })
             }
-            None if call.command.is_some() => {
+            None if call.command.is_some() && has_executed_nothing(id) => {
                 self.output = [1, 2].map(|descriptor| inode(id, descriptor));
                 Some(Process { execution: None, attempt: None })
             }

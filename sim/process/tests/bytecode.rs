@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use holdover_engine::random::Seed;
-use holdover_process::Program;
+use holdover_process::{BootCache, Program};
 use tempfile::tempdir;
 
 use crate::support::{PYTHON, Scene, python, require, this_test};
@@ -85,6 +85,29 @@ fn compiling_runs_no_code_of_the_project() {
     let program = importer(project.path(), "import library").env("PYTHONPATH", project.path());
     assert_eq!(lines(program, Some(1)), [""; 0]);
     assert!(!project.path().join("ran").exists());
+}
+
+#[test]
+fn imports_do_not_end_a_start_up_and_continue_after_a_restore() {
+    require!(PYTHON);
+    let project = tempdir().unwrap();
+    for name in ["library.py", "late_library.py"] {
+        fs::write(project.path().join(name), LIBRARY).unwrap();
+    }
+    let script = "import library, _socket, _thread, os, time
+print(os.urandom(8).hex())
+_thread.start_new_thread(lambda: (time.sleep(1), __import__('late_library')), ())
+_socket.socket(); time.sleep(2)";
+    let run = |seed, cache| {
+        let mut scene = Scene::booting(seed, Some(0), cache);
+        scene.world.program_client("a", importer(project.path(), script));
+        scene.lines()
+    };
+    let cache = BootCache::default();
+    let (imaged, restored) = (run(1, Some(&cache)), run(2, Some(&cache)));
+    assert_eq!(cache.starts()[0].restored, 1);
+    assert_eq!(restored, run(2, None));
+    assert_eq!((restored.len(), &restored[1]), (3, &imaged[1]), "{restored:?}");
 }
 
 #[test]

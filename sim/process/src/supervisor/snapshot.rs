@@ -10,7 +10,7 @@ use crate::machine::disk::numbering::Numbering;
 use crate::machine::disk::stamp::Inode;
 use crate::machine::task::{Restlessness, Serial, State, Thread, Wait};
 use crate::machine::{ProbeSocket, StartupLog};
-use crate::syscall::{Call, probe_socket};
+use crate::syscall::{Call, import, probe_socket};
 use crate::tracee::Tracee;
 
 /// Serials are relative to the main process, and counters to the start.
@@ -33,6 +33,7 @@ pub(super) struct Snapshot {
     descriptors: Vec<(u64, Inode)>,
     /// With the flags of its descriptor.
     probe_socket: Option<(ProbeSocket, i32)>,
+    traps_opens: bool,
 }
 
 /// The amounts that count towards limits.
@@ -119,6 +120,7 @@ impl Supervisor {
             },
             unfinished_lines: machine.output.unfinished.clone(),
             probe_socket,
+            traps_opens: machine.tasks.processes[&main].traps_opens,
             inodes: Numbering::new(log.inodes, &machine.disk.stamps),
             descriptors: descriptors
                 .map(|(number, real)| (number, (real.st_dev, real.st_ino)))
@@ -169,6 +171,12 @@ impl Supervisor {
             let mut thread = machine.tasks.threads.remove(&current).expect("it was just restored");
             let result =
                 probe_socket::restore(&mut Call::new(machine, &mut thread, kernel), socket, flags);
+            machine.tasks.threads.insert(current, thread);
+            result?;
+        }
+        if snapshot.traps_opens {
+            let mut thread = machine.tasks.threads.remove(&current).expect("it was just restored");
+            let result = import::restore(&mut Call::new(machine, &mut thread, kernel));
             machine.tasks.threads.insert(current, thread);
             result?;
         }

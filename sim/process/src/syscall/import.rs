@@ -31,36 +31,50 @@ const SOURCE_BYTES_MAX: u64 = 16 << 20;
 
 /// Answers trapped opens. It only watches the `stat` calls, so it must precede their family.
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
-    let [first, second, third, ..] = call.arguments;
-    let is_read_only = |flags: u64| flags as u32 & FLAGS_MASK == READ_ONLY;
-    let is_plain = first as i32 == libc::AT_FDCWD;
-    match call.number {
-        libc::SYS_stat => _ = notice_import(call, first),
-        libc::SYS_newfstatat | libc::SYS_statx if is_plain => _ = notice_import(call, second),
-        libc::SYS_open if is_read_only(second) => return Some(open(call, first)),
-        libc::SYS_openat if is_read_only(third) => {
-            return Some(if is_plain { open(call, second) } else { Ok(Step::Pass) });
+    let address = match call.number {
+        libc::SYS_stat | libc::SYS_open => Some(call.arguments[0]),
+        libc::SYS_newfstatat | libc::SYS_statx | libc::SYS_openat => {
+            (call.arguments[0] as i32 == libc::AT_FDCWD).then_some(call.arguments[1])
         }
-        _ => {}
+        _ => return None,
+    };
+    if is_trapped_open(call) {
+        return Some(address.map_or(Ok(Step::Pass), |address| open(call, address)));
+    }
+    if !matches!(call.number, libc::SYS_open | libc::SYS_openat) {
+        notice_import(call, address?);
     }
     None
 }
 
+/// Whether the call stopped only because of the added filter.
+pub(super) fn is_trapped_open(call: &Call<'_>) -> bool {
+    let flags = match call.number {
+        libc::SYS_open => call.arguments[1],
+        libc::SYS_openat => call.arguments[2],
+        _ => return false,
+    };
+    flags as u32 & FLAGS_MASK == READ_ONLY
+}
+
+/// Gives a restored process its filter back. The thread stays before its own call.
+pub(crate) fn restore(call: &mut Call<'_>) -> nix::Result<()> {
+    trap_opens(call)?;
+    call.thread.tracee.repeat_call()
+}
+
 fn notice_import(call: &mut Call<'_>, address: u64) -> Option<()> {
-    let process = call.thread.process;
-    if call.machine.tasks.processes[&process].traps_opens
+    if call.machine.tasks.processes[&call.thread.process].traps_opens
         || call.memory.read_path(address).ok()?.extension()? != "py"
     {
         return None;
     }
     call.kernel.boot_random("bytecode")?;
     interpreter(call)?;
-    trap_opens(call).ok()?;
-    call.machine.tasks.processes.get_mut(&process)?.traps_opens = true;
-    Some(())
+    trap_opens(call).ok()
 }
 
-fn trap_opens(call: &mut Call<'_>) -> nix::Result<u64> {
+fn trap_opens(call: &mut Call<'_>) -> nix::Result<()> {
     let program = filter().expect("the filter is constant and valid");
     let header = [program.len() as u64, SCRATCH + size_of::<libc::sock_fprog>() as u64];
     let instructions = program.iter().map(|one| {
@@ -72,7 +86,10 @@ fn trap_opens(call: &mut Call<'_>) -> nix::Result<u64> {
     call.memory
         .write_array(SCRATCH, &header.into_iter().chain(instructions).collect::<Vec<_>>())?;
     let flags = libc::SECCOMP_FILTER_FLAG_TSYNC | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-    call.execute(libc::SYS_seccomp, &[libc::SECCOMP_SET_MODE_FILTER.into(), flags, SCRATCH])
+    call.execute(libc::SYS_seccomp, &[libc::SECCOMP_SET_MODE_FILTER.into(), flags, SCRATCH])?;
+    let process = call.machine.tasks.processes.entry(call.thread.process);
+    process.and_modify(|process| process.traps_opens = true);
+    Ok(())
 }
 
 fn filter() -> Result<BpfProgram, seccompiler::BackendError> {

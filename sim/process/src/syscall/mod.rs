@@ -8,7 +8,7 @@ mod call;
 mod channel;
 mod file;
 mod futex;
-mod import;
+pub(crate) mod import;
 mod interface;
 mod observation;
 mod path;

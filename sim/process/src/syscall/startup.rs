@@ -8,6 +8,7 @@ use std::path::Path;
 use nix::sys::stat::fstat;
 
 use super::call::{Call, Kind, Outcome, SUCCESS, has};
+use super::import::is_trapped_open;
 use super::probe_socket::is_probe;
 use super::system::{ABSENT, FORBIDDEN, IGNORED};
 use crate::isolated::channel::SYS_ADOPT;
@@ -45,7 +46,7 @@ pub(crate) fn continues_startup(call: &Call<'_>, is_main_process: bool, is_seede
         ["/dev/null", "/dev/stdout", "/dev/stderr"].map(Path::new).contains(&&*path)
     };
     match call.number {
-        _ if is_seeded && is_probe(call) => true,
+        _ if is_trapped_open(call) || is_seeded && is_probe(call) => true,
         _ if call.machine.probe_socket.is_some() => false,
         libc::SYS_write | libc::SYS_writev | libc::SYS_sendto => {
             call.descriptor(first).map_or(true, |descriptor| descriptor.kind != Kind::File)
