@@ -11,6 +11,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 mod affinity;
+mod bytecode;
 mod cache;
 mod cpu_time;
 mod doctor;
@@ -19,8 +20,10 @@ mod export;
 mod failure;
 mod fingerprint;
 mod host;
+mod image;
 mod isolated;
 mod launch;
+mod launcher;
 mod machine;
 mod program;
 mod sandbox;
@@ -30,12 +33,14 @@ mod syscall;
 mod tracee;
 mod tracer;
 
-pub use cache::{BootCache, Starts};
+pub use cache::BootCache;
 pub use cpu_time::CpuTime;
 pub use doctor::{Diagnosis, check_machine};
 pub use events::{Assertion, AssertionKind};
 pub use holdover_engine::world::guest::OutputLine;
 pub use holdover_logs::{Mapping, MappingError};
 pub use host::isolate;
+pub use image::store::Starts;
+pub use launcher::{Launcher, LauncherWatch};
 pub use program::{Limits, Program};
 pub use service::{Postgres, Redis, ServiceError};

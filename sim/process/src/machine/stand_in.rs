@@ -62,20 +62,22 @@ pub(crate) fn readiness(kernel: &Kernel, socket: i32) -> PollFlags {
 }
 
 /// A descriptor that an epoll instance watches.
-struct Interest {
-    events: u32,
-    data: u64,
-    inode: u64,
+pub(crate) struct Interest {
+    pub(crate) number: u64,
+    pub(crate) events: u32,
+    pub(crate) data: u64,
+    pub(crate) inode: u64,
 }
 
 /// Reads the interest list from lines such as `tfd: 5 events: 19 data: 5 pos:0 ino:61af sdev:7`.
-fn interests(instance: &OwnedFd) -> Vec<Interest> {
+pub(crate) fn interests(instance: &OwnedFd) -> Vec<Interest> {
     let path = format!("/proc/thread-self/fdinfo/{}", instance.as_raw_fd());
     let parse = |line: &str| {
         let field = |name| {
             u64::from_str_radix(line.split_once(name)?.1.split_whitespace().next()?, 16).ok()
         };
         Some(Interest {
+            number: line.strip_prefix("tfd:")?.split_whitespace().next()?.parse().ok()?,
             events: field("events:")? as u32,
             data: field("data:")?,
             inode: field("ino:")?,
@@ -108,19 +110,11 @@ impl StandIns {
         let (id, inode) = (self.created, fstat(program_end)?.st_ino);
         setsockopt(program_end, sockopt::SndBuf, &0)?;
         self.closures.add(&own_end, EpollEvent::new(EpollFlags::EPOLLET, id))?;
-        if let Some(socket) = socket {
-            let changes = self.changes.map_or_else(|| ask(kernel, syscall::poll_instance), Ok)?;
-            self.changes = Some(changes);
-            let events = (libc::EPOLLIN | libc::EPOLLOUT | libc::EPOLLRDHUP | libc::EPOLLET) as u32;
-            ask(kernel, || {
-                syscall::control_poll(changes, socket, Control::Add(Event { events, data: id }))
-            })?;
-        }
         self.by_inode.insert(inode, id);
         self.all.insert(
             id,
             StandIn {
-                socket,
+                socket: None,
                 inode,
                 own_end,
                 tokens: 0,
@@ -130,7 +124,20 @@ impl StandIns {
                 was_connected: false,
             },
         );
+        socket.map_or(Ok(()), |socket| self.attach(kernel, id, socket))?;
         Ok(id)
+    }
+
+    /// Makes a stand-in mirror a simulated socket.
+    pub(crate) fn attach(&mut self, kernel: &Kernel, id: u64, socket: i32) -> nix::Result<()> {
+        let changes = self.changes.map_or_else(|| ask(kernel, syscall::poll_instance), Ok)?;
+        self.changes = Some(changes);
+        let events = (libc::EPOLLIN | libc::EPOLLOUT | libc::EPOLLRDHUP | libc::EPOLLET) as u32;
+        ask(kernel, || {
+            syscall::control_poll(changes, socket, Control::Add(Event { events, data: id }))
+        })?;
+        self.all.entry(id).and_modify(|stand_in| stand_in.socket = Some(socket));
+        Ok(())
     }
 
     /// The stand-in with this inode, and its simulated socket.

@@ -1,4 +1,4 @@
-//! The namespaces of one host, from power-on to power loss.
+//! The namespaces of one host. They last until a power loss, or longer if nothing in them changed.
 //!
 //! They belong to a traced process 1, so they disappear with the thread that traces it.
 
@@ -9,17 +9,19 @@ mod root;
 mod stdio;
 mod view;
 
+use std::fs::File;
 use std::io;
 use std::os::fd::OwnedFd;
 use std::sync::LazyLock;
 
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
-use nix::sched::{CloneFlags, clone};
+use nix::sched::{CloneFlags, clone, sched_getaffinity, sched_setaffinity, setns};
 use nix::sys::ptrace::{self, Options};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{self, ForkResult, Pid};
 
+use crate::fingerprint::Hash;
 use crate::tracee::{self, Resume, Stop, Tracee, uninterrupted};
 pub(crate) use filter::HARMLESS;
 pub(crate) use init::{Boot, Payload, SYS_START_FAILED};
@@ -29,17 +31,31 @@ pub(crate) use view::{View, path_of, reopen};
 
 pub(crate) struct Sandbox {
     init: Tracee,
+    pub(crate) identity: Hash,
     /// The read ends of standard output and standard error.
     pub(crate) output: [OwnedFd; 2],
 }
 
 impl Sandbox {
-    pub(crate) fn boot(boot: &Boot) -> io::Result<Self> {
+    /// Reuses `spare` if it has the same identity.
+    pub(crate) fn boot(boot: &Boot, spare: Option<Self>) -> io::Result<Self> {
+        // A thread traces one sandbox at a time, so any other is dropped first.
+        let spare = spare.filter(|spare| spare.identity == boot.identity);
+        let namespaces = match spare {
+            // Process 1 holds the captures of an earlier closure, so only its namespaces are kept.
+            Some(spare) if matches!(boot.payload, Payload::Closure(_)) => Some(spare.namespaces()?),
+            Some(spare) => {
+                let cores = sched_getaffinity(Pid::from_raw(0));
+                let _ = cores.and_then(|cores| sched_setaffinity(spare.init.id, &cores));
+                return Ok(spare);
+            }
+            None => None,
+        };
         LazyLock::force(&filter::FILTER);
         let (stdout, stderr) = (unistd::pipe()?, unistd::pipe()?);
         fcntl(&stderr.0, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
-        let init = spawn_init(boot, [&stdout.1, &stderr.1])?;
-        let mut sandbox = Self { init, output: [stdout.0, stderr.0] };
+        let init = spawn_init(boot, [&stdout.1, &stderr.1], namespaces.as_deref())?;
+        let mut sandbox = Self { init, identity: boot.identity, output: [stdout.0, stderr.0] };
         if sandbox.run_init().is_err() {
             let mut message = [0; 1024];
             let length = unistd::read(&sandbox.output[1], &mut message).unwrap_or(0);
@@ -56,6 +72,18 @@ impl Sandbox {
     pub(crate) fn start(&mut self, is_upgraded: bool) -> nix::Result<Tracee> {
         self.init.finish(Ok(is_upgraded.into()))?;
         self.run_init()?.ok_or(Errno::EAGAIN)
+    }
+
+    /// Makes the next thread or process get the id after this one, if the kernel allows that.
+    pub(crate) fn set_last_process_id(&mut self, id: i32) -> nix::Result<()> {
+        self.init.finish(Ok((init::SET_LAST_PROCESS_ID + i64::from(id)) as u64))?;
+        self.run_init().map(drop)
+    }
+
+    /// The namespaces that are expensive to create, in the order in which they can be joined.
+    fn namespaces(&self) -> io::Result<Vec<File>> {
+        let open = |kind| File::open(format!("/proc/{}/ns/{kind}", self.init.id));
+        ["user", "net", "uts", "mnt"].into_iter().map(open).collect()
     }
 
     /// Runs process 1 until it waits again. Returns its new child, if it has one.
@@ -91,8 +119,12 @@ impl Drop for Sandbox {
 
 /// Only glibc's `fork` leaves `malloc` usable, and only `clone` creates namespaces. So a short-lived
 /// fork clones process 1, which takes over its memory.
-fn spawn_init(boot: &Boot, output: [&OwnedFd; 2]) -> io::Result<Tracee> {
-    let owner = (unistd::geteuid(), unistd::getegid());
+fn spawn_init(
+    boot: &Boot,
+    output: [&OwnedFd; 2],
+    namespaces: Option<&[File]>,
+) -> io::Result<Tracee> {
+    let owner = namespaces.is_none().then(|| (unistd::geteuid(), unistd::getegid()));
     let (is_traced, announce) = unistd::pipe()?;
     // SAFETY: the child follows the rules in `init`, and never returns.
     let ForkResult::Parent { child } = during("fork", unsafe { unistd::fork() })? else {
@@ -100,23 +132,24 @@ fn spawn_init(boot: &Boot, output: [&OwnedFd; 2]) -> io::Result<Tracee> {
         if unistd::read(&is_traced, &mut [0]) != Ok(1) {
             init::exit();
         }
-        let flags = CloneFlags::CLONE_VM
+        // It is read-only in the sandbox.
+        let last_process_id = File::options().write(true).open("/proc/sys/kernel/ns_last_pid").ok();
+        let mut flags = CloneFlags::CLONE_VM
             | CloneFlags::CLONE_PARENT
-            | CloneFlags::CLONE_NEWUSER
             | CloneFlags::CLONE_NEWPID
             | CloneFlags::CLONE_NEWNS
-            | CloneFlags::CLONE_NEWNET
-            | CloneFlags::CLONE_NEWIPC
-            | CloneFlags::CLONE_NEWUTS;
+            | CloneFlags::CLONE_NEWIPC;
+        flags.set(
+            CloneFlags::CLONE_NEWUSER | CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWUTS,
+            namespaces.is_none(),
+        );
+        let mut kept = namespaces.into_iter().flatten();
+        let joined = kept.try_for_each(|namespace| setns(namespace, CloneFlags::empty()));
         let mut stack = vec![0; 256 << 10];
         // SAFETY: on success this process is killed inside the call, so the clone has the memory to itself.
         unsafe {
-            let result = clone(
-                Box::new(|| init::run(boot, owner, output)),
-                &mut stack,
-                flags,
-                Some(libc::SIGCHLD),
-            );
+            let main = Box::new(|| init::run(boot, owner, output, last_process_id.as_ref()));
+            let result = joined.and_then(|()| clone(main, &mut stack, flags, Some(libc::SIGCHLD)));
             libc::_exit(result.err().map_or(0, |errno| errno as i32))
         }
     };

@@ -8,14 +8,18 @@ mod call;
 mod channel;
 mod file;
 mod futex;
+pub(crate) mod import;
 mod interface;
+mod observation;
 mod path;
 mod poll;
+pub(crate) mod probe_socket;
 mod process;
 mod request;
 mod signal;
 mod socket;
 mod socket_option;
+mod startup;
 mod stat;
 mod system;
 mod time;
@@ -26,12 +30,14 @@ use crate::sandbox::HARMLESS;
 pub(crate) use call::{Call, Effect, Outcome, Step};
 pub(crate) use poll::poll_now;
 pub(crate) use request::respond;
+pub(crate) use startup::continues_startup;
 
 /// Returns `None` for a call of another family.
 type Family = fn(&mut Call<'_>) -> Option<Outcome>;
 
-const FAMILIES: [(Family, Effect); 13] = [
+const FAMILIES: [(Family, Effect); 14] = [
     (transfer::handle, Effect::Shared),
+    (import::handle, Effect::Local),
     (stat::handle, Effect::Local),
     (futex::handle, Effect::Shared),
     (poll::handle, Effect::Shared),
@@ -46,14 +52,28 @@ const FAMILIES: [(Family, Effect); 13] = [
     (system::handle, Effect::Local),
 ];
 
+/// The harmless calls whose effects outlive the program.
+#[rustfmt::skip]
+const LASTING: [i64; 6] = [
+    libc::SYS_chown, libc::SYS_fchown, libc::SYS_fchownat, libc::SYS_lchown, libc::SYS_semget, libc::SYS_shmget,
+];
+
 pub(crate) fn handle(call: &mut Call<'_>) -> Outcome {
+    if call.machine.allows_probe_socket && probe_socket::is_probe(call) {
+        return probe_socket::answer(call);
+    }
+    observation::show(call);
     for (family, usual_effect) in FAMILIES {
         call.effect = usual_effect;
         if let Some(outcome) = family(call) {
             return outcome;
         }
     }
+    if call.number == libc::SYS_socketpair && call.machine.startup_log.is_some() {
+        return startup::create_socket_pair(call);
+    }
     if HARMLESS.contains(&call.number) {
+        call.machine.disk.is_changed |= LASTING.contains(&call.number);
         return Ok(Step::Pass);
     }
     call.fail(Failure::unsupported(&format!("the system call `{}`", name(call.number))))

@@ -12,6 +12,7 @@ use nix::errno::Errno;
 
 use super::call::{Call, Outcome, SUCCESS, Step, Unit, has};
 use super::file::out_of_space;
+use crate::machine::clock;
 use crate::machine::disk::{bytes, is_durable, stamp, with_file};
 use crate::machine::engine::{ask, errno};
 use crate::sandbox::path_of;
@@ -63,7 +64,12 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
 
 /// Resolves a path whose last part need not exist, unless the call `follows` links. Returns `None`
 /// if that fails, in which case the real call reports the reason.
-fn resolve(call: &Call<'_>, directory: u64, path: &Path, follows: bool) -> Option<PathBuf> {
+pub(super) fn resolve(
+    call: &Call<'_>,
+    directory: u64,
+    path: &Path,
+    follows: bool,
+) -> Option<PathBuf> {
     let absolute = match directory as i32 {
         _ if path.is_absolute() => path.into(),
         libc::AT_FDCWD => {
@@ -99,6 +105,10 @@ fn change(
     needs_space: bool,
     repeat: impl FnOnce(&mut Call<'_>) -> nix::Result<()>,
 ) -> Outcome {
+    if paths.contains(&Path::new(clock::FILE)) {
+        return Err(Errno::EPERM);
+    }
+    call.machine.disk.is_changed = true;
     let durable = paths.iter().filter(|path| is_durable(path)).count();
     if durable > 0 {
         if durable < paths.len() {
