@@ -5,10 +5,13 @@
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::io;
+use std::ops::ControlFlow;
+use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use holdover::accept::Acceptance;
 use holdover::fault::{Fault, FaultKind, PlannedFault, Trigger};
 use holdover::net::{TcpListener, TcpStream};
 use holdover::plan::Plan;
@@ -18,7 +21,7 @@ use holdover::random::Seed;
 use holdover::rule::{Rule, Rules, holds};
 use holdover::run::{Run, run};
 use holdover::search::{Origin, quiet};
-use holdover::sweep::Sweep;
+use holdover::sweep::{Execution, Sweep};
 use holdover::system::{AnySystem, Environment, System};
 use holdover::time::{sleep, timeout};
 use holdover::world::{HostOptions, RestartPolicy, World, since_start};
@@ -318,4 +321,40 @@ fn start_up_code_meets_faults() {
     let kinds: BTreeSet<_> = failure.plan.faults.iter().map(|one| one.fault.kind()).collect();
     assert_eq!(kinds, [FaultKind::DnsFailure].into());
     assert!(Sweep::new(starting(true)).runs(6).run().holds());
+}
+
+/// A sweep of a client that succeeds if the file `mode` was `good` at its start.
+fn reading_at_start_up(directory: &Path) -> Sweep {
+    let script = "read mode <mode; echo >/dev/tcp/store/80; [ $mode = good ]";
+    let program = Program::new("bash").args(["-c", script]).current_dir(directory).after("store");
+    let system = holdover::system("shop", move |world| {
+        world.host_with("store", OPTIONS, || async { store(false).await.unwrap() });
+        world.program_client("worker", program.clone());
+    });
+    Sweep::new(system.environment(Environment::default().only([])).shared_boots())
+        .seeds(0..3)
+        .jobs(1)
+}
+
+#[test]
+fn images_do_not_outlive_a_sweep_and_a_failure_must_recur_without_them() {
+    let directory = tempfile::tempdir().unwrap();
+    let set_mode = |mode: &str| std::fs::write(directory.path().join("mode"), mode).unwrap();
+    set_mode("bad\n");
+    let sweep = reading_at_start_up(directory.path());
+    let (stale, off) = (sweep.clone().cached(), sweep.clone().without_boot_images().cached());
+    for sweep in [&sweep, &stale, &off] {
+        let outcome = sweep.run();
+        assert_eq!((outcome.failures.len(), outcome.divergences.len()), (3, 0));
+    }
+
+    set_mode("good\n");
+    assert!(sweep.run().found_nothing() && off.run().found_nothing());
+    let mut execution = Execution::new(&stale, None);
+    execution.run(&mut |_| ControlFlow::Continue(()));
+    let (outcome, results) = execution.finish(false);
+    let report = results.divergence_report().unwrap();
+    assert!(!outcome.holds() && report.contains("--no-boot-images"), "{report}");
+    let table = Acceptance::new(stale).seeds(1).run().unwrap();
+    assert!(table.findings[0].1.explanation().contains("--no-boot-images"));
 }
