@@ -53,6 +53,15 @@ fn a_restored_process_has_all_its_state() {
 }
 
 #[test]
+fn a_deep_working_directory_is_no_change() {
+    require!(PYTHON);
+    let root = tempfile::tempdir().unwrap();
+    let directory = root.path().join("a/".repeat(20));
+    std::fs::create_dir_all(&directory).unwrap();
+    assert_restores(&python("import _socket; _socket.socket()").current_dir(directory));
+}
+
+#[test]
 fn a_launcher_that_executes_the_program_is_skipped() {
     require!(PYTHON);
     let script = format!(

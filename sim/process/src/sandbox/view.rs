@@ -68,10 +68,10 @@ impl View {
         Some((real.st_dev, real.st_ino))
     }
 
-    /// The free blocks and inodes of the file system that holds all changes.
-    pub(crate) fn free_space(&self) -> io::Result<(u64, u64)> {
-        let status = fstatvfs(&self.0)?;
-        Ok((status.blocks_free(), status.files_free()))
+    /// The free blocks of the file system that holds all changes. Its free inodes would not do,
+    /// because a lookup in an overlay can use some for attributes.
+    pub(crate) fn free_blocks(&self) -> io::Result<u64> {
+        Ok(fstatvfs(&self.0)?.blocks_free())
     }
 
     /// Resolves all links in an absolute path that exists.

@@ -42,8 +42,7 @@ pub(crate) struct Disk {
     pub(crate) links: BTreeMap<(u64, u64), PathBuf>,
     /// Whether a file or an IPC object of the sandbox may have been changed.
     pub(crate) is_changed: bool,
-    /// The free blocks and inodes of the new sandbox.
-    initial_space: (u64, u64),
+    initial_free_blocks: u64,
     /// The permissions and the time of `/tmp`, in which unchanged sandboxes can differ.
     pub(crate) initial_tmp: (u32, u64),
 }
@@ -92,7 +91,7 @@ impl Disk {
     /// Makes a new sandbox show what the simulated disk holds.
     pub(crate) fn recover(kernel: &Kernel, view: View, ledger: Ledger) -> std::io::Result<Self> {
         let stamps = stamp::Stamps::new(&view)?;
-        let (initial_space, links) = (view.free_space()?, BTreeMap::new());
+        let (initial_free_blocks, links) = (view.free_blocks()?, BTreeMap::new());
         let mut disk = Self {
             view,
             ledger,
@@ -100,7 +99,7 @@ impl Disk {
             mapped: Vec::new(),
             links,
             is_changed: false,
-            initial_space,
+            initial_free_blocks,
             initial_tmp: (0, 0),
         };
         recovery::restore(kernel, &mut disk)?;
@@ -110,7 +109,7 @@ impl Disk {
     /// Whether the sandbox is still like a new one. The supervisor does not see a file being opened
     /// for writing, but the overlay's copy of that file takes space.
     pub(crate) fn is_pristine(&self) -> bool {
-        !self.is_changed && self.view.free_space().is_ok_and(|space| space == self.initial_space)
+        !self.is_changed && self.view.free_blocks().is_ok_and(|free| free == self.initial_free_blocks)
     }
 
     /// The name of an open file on the simulated disk, unless it has none.
