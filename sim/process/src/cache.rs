@@ -24,6 +24,9 @@ pub(crate) struct Station {
     pub(crate) spare: Option<Sandbox>,
 }
 
+/// Each tracer with the identity of its last boot, oldest first.
+type IdleTracers = VecDeque<(Hash, Tracer<Station>)>;
+
 /// Sandboxes and boot images for reuse. Clones share them, and the last one frees them.
 ///
 /// Images keep the files that a program read at its start, so a cache must not outlive a sweep.
@@ -31,8 +34,7 @@ pub(crate) struct Station {
 #[derive(Clone)]
 pub struct BootCache {
     images: Images,
-    /// Each tracer with the identity of its last boot, oldest first.
-    idle: Arc<Mutex<VecDeque<(Hash, Tracer<Station>)>>>,
+    idle: Arc<Mutex<IdleTracers>>,
     idle_max: usize,
     uses_images: bool,
 }
@@ -81,7 +83,7 @@ impl BootCache {
         self.uses_images.then(|| Arc::clone(&self.images))
     }
 
-    fn idle(&self) -> MutexGuard<'_, VecDeque<(Hash, Tracer<Station>)>> {
+    fn idle(&self) -> MutexGuard<'_, IdleTracers> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

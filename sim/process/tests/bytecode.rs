@@ -130,7 +130,7 @@ fn the_state_of_the_cache_does_not_change_a_run() {
     let directory = cache.path().join("bytecode");
     let entries = || fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().path());
     let times =
-        || Vec::from_iter(entries().map(|path| path.metadata().unwrap().modified().unwrap()));
+        || entries().map(|path| path.metadata().unwrap().modified().unwrap()).collect::<Vec<_>>();
 
     // An old, sparse entry that exceeds the size limit.
     let large = directory.join("0".repeat(64));

@@ -72,6 +72,11 @@ fn descendants(process: &str) -> Vec<String> {
 fn nothing_survives_a_panic_or_a_signal() {
     require!();
     if std::env::var_os("ROLE").is_some() {
+        // The cache keeps this world's sandbox, with its process 1.
+        let cache = holdover_process::BootCache::default();
+        let mut earlier = Scene::booting(0, Some(0), Some(&cache));
+        earlier.world.program_client("idle", shell(":"));
+        earlier.lines();
         let mut scene = Scene::of(shell("setsid sleep 99 & sleep 99; :"));
         let _ = scene.world.run_for(Duration::from_secs(1));
         println!("running");
@@ -91,7 +96,7 @@ fn nothing_survives_a_panic_or_a_signal() {
                 .any(|line| line.unwrap().ends_with("running"))
         );
         let mut left = descendants(&child.id().to_string());
-        assert_eq!(left.len(), 4);
+        assert_eq!(left.len(), 5);
         assert!(!fs::read_to_string("/proc/self/mounts").unwrap().contains("/sys/root"));
         kill(Pid::from_raw(child.id() as i32), signal).unwrap();
         assert!(!child.wait().unwrap().success());

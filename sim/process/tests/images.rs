@@ -1,10 +1,12 @@
 //! Boot images and reused sandboxes change nothing that a program or the world can observe.
 
 use std::collections::BTreeSet;
+use std::fs;
+use std::io::Write as _;
 use std::time::Duration;
 
 use holdover_engine::world::{RestartPolicy, RunEnd};
-use holdover_process::{BootCache, Program, Starts};
+use holdover_process::{BootCache, Limits, Program, Starts};
 
 use crate::support::{PYTHON, Scene, python, require, shell};
 
@@ -57,7 +59,7 @@ fn a_deep_working_directory_is_no_change() {
     require!(PYTHON);
     let root = tempfile::tempdir().unwrap();
     let directory = root.path().join("a/".repeat(20));
-    std::fs::create_dir_all(&directory).unwrap();
+    fs::create_dir_all(&directory).unwrap();
     assert_restores(&python("import _socket; _socket.socket()").current_dir(directory));
 }
 
@@ -175,17 +177,19 @@ print(*early, os.urandom(8).hex(), time.time() - early[2] < 0.01); time.sleep(1.
 fn nothing_of_one_run_is_visible_in_the_next() {
     require!(PYTHON);
     let directory = tempfile::tempdir().unwrap();
-    std::fs::write(directory.path().join("data"), "original").unwrap();
+    fs::write(directory.path().join("data"), "original").unwrap();
     let observe = "import ctypes, os, socket, time
 libc, memory = ctypes.CDLL(None), bytearray(8)
 listener = socket.create_server(('', 80))
 print(memory, open('data').read(), os.stat('data').st_mode, os.get_blocking(1), libc.shmget(7, 0, 0))
 print([sorted(os.listdir(path)) for path in ['.', '/run', '/dev/shm']], os.path.exists('/tmp/left-behind'))
 print(sorted(name for name in os.listdir('/proc') if name.isdigit()))
+print(repr(open('/proc/net/if_inet6').read()) if os.path.exists('/proc/net/if_inet6') else '')
 memory[:] = os.urandom(8)";
     for trace in [
         "os.fork() or time.sleep(99)",
         "os.set_blocking(1, False)",
+        "socket.if_nameindex()",
         "open('/tmp/left-behind', 'w')",
         "os.mkdir('/run/x'); open('/dev/shm/x', 'w')",
         "os.write(os.open('data', os.O_WRONLY), b'changed')",
@@ -194,6 +198,30 @@ memory[:] = os.urandom(8)";
         "libc.shmget(7, 4096, 0o1600)",
     ] {
         assert_restores(&python(&format!("{observe}\n{trace}")).current_dir(directory.path()));
+    }
+}
+
+#[test]
+fn an_isolated_host_in_kept_namespaces_has_its_own_closure_and_processes() {
+    require!();
+    let cache = BootCache::default();
+    for seed in 0..4 {
+        let [fresh, reused] = [None, Some(&cache)].map(|cache| {
+            let mut scene = Scene::booting(seed, None, cache);
+            holdover_process::isolate(&mut scene.world, Limits::default());
+            scene.world.client("a", move || async move {
+                let (id, link) = (std::process::id(), fs::read_link("/proc/self").unwrap());
+                assert_eq!(link.to_str().unwrap(), id.to_string());
+                let seen = (fs::exists("/run/x").unwrap(), fs::read_dir("/sys").unwrap().count());
+                writeln!(std::io::stdout(), "{seed} {id} {seen:?}").unwrap();
+                if seed == 2 {
+                    fs::write("/run/x", "").unwrap();
+                }
+            });
+            scene.lines()
+        });
+        assert!(fresh[0].starts_with(&format!("0 {seed} ")), "{fresh:?}");
+        assert_eq!(reused, fresh);
     }
 }
 

@@ -88,7 +88,7 @@ fn assert_repeats(server: &Program, client: &Program) -> Vec<String> {
         }
         assert!(digests.insert(booted.0), "seed {seed} repeats another seed");
     }
-    println!("{:#?}", cache.starts());
+    println!("{} bytes of images: {:#?}", cache.image_bytes(), cache.starts());
     cache
         .starts()
         .into_iter()

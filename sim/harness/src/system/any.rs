@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::boots::{self, Boots};
+use super::boots::RunSettings;
 use super::{Environment, System, isolation, probe};
 use crate::fault::{Microseconds, PlannedFault};
 use crate::plan::{DAY_US, Misfit, Plan, PlanError, SavedPlan, as_data, misfit};
@@ -25,23 +25,9 @@ pub struct AnySystem {
     erased: Arc<dyn Erased>,
     is_isolated: bool,
     /// Whether each run has the boot seed of its seed. A system file keeps it in the workload instead.
-    shares_boots: bool,
-    execution: Execution,
+    pub(super) shares_boots: bool,
+    pub(super) settings: RunSettings,
 }
-
-/// The settings that make runs cheaper. They change no plan.
-#[derive(Clone)]
-struct Execution {
-    boots: Option<Boots>,
-    allows_images: bool,
-    preparation_jobs: usize,
-    /// Whether runs end without their final checks, because the caller needs no verdict.
-    skips_verdict: bool,
-}
-
-/// The fields of a system file's workload that the search sets.
-const BOOT_SEED: &str = "boot_seed";
-const QUIET_US: &str = "quiet_us";
 
 /// A variant of a system with one added safeguard. See [`System::safeguards`].
 #[derive(Clone, Debug)]
@@ -166,13 +152,8 @@ impl<S: System> Erased for S {
 
 impl<S: System> From<S> for AnySystem {
     fn from(system: S) -> Self {
-        let execution = Execution {
-            boots: None,
-            allows_images: true,
-            preparation_jobs: 1,
-            skips_verdict: false,
-        };
-        Self { erased: Arc::new(system), is_isolated: false, shares_boots: false, execution }
+        let settings = RunSettings::default();
+        Self { erased: Arc::new(system), is_isolated: false, shares_boots: false, settings }
     }
 }
 
@@ -181,140 +162,6 @@ impl AnySystem {
     #[must_use]
     pub fn isolated(self) -> Self {
         Self { is_isolated: true, ..self }
-    }
-
-    /// See [`System::shared_boots`].
-    #[must_use]
-    pub fn shared_boots(self) -> Self {
-        Self { shares_boots: true, ..self }
-    }
-
-    /// Makes every sweep of this system boot its programs instead of restoring them from images. No
-    /// plan or digest changes.
-    #[must_use]
-    pub fn without_boot_images(mut self) -> Self {
-        self.execution.allows_images = false;
-        if let Some(boots) = &mut self.execution.boots {
-            boots.uses_images = false;
-        }
-        self
-    }
-
-    /// Uses one cache from a sweep's preparation to its report, and prepares it in `jobs` threads.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn for_sweep(mut self, boots: Boots, jobs: usize) -> Self {
-        self.execution.allows_images = boots.uses_images;
-        (self.execution.boots, self.execution.preparation_jobs) = (Some(boots), jobs);
-        self
-    }
-
-    /// This system with a cache of boots: its own, or else a new one that lives as long as the result.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn cached(&self) -> Self {
-        let mut system = self.clone();
-        system.execution.boots.get_or_insert_with(|| Boots::new(self.execution.allows_images));
-        system
-    }
-
-    /// Like [`cached`](Self::cached), for runs that share their seed.
-    pub(crate) fn cached_for_one_seed(&self) -> Self {
-        let mut system = self.cached();
-        system.execution.boots.iter_mut().for_each(|boots| boots.repeats_seeds = true);
-        system
-    }
-
-    /// This system without a cache, as a replay runs it.
-    pub(crate) fn uncached(&self) -> Self {
-        let mut system = self.clone();
-        system.execution.boots = None;
-        system
-    }
-
-    /// This system for runs whose verdict is ignored. With a boot seed, they skip the final checks.
-    pub(crate) fn without_verdict(&self) -> Self {
-        let mut system = self.clone();
-        system.execution.skips_verdict = true;
-        system
-    }
-
-    pub(crate) fn skips_verdict(&self) -> bool {
-        self.execution.skips_verdict
-    }
-
-    pub(crate) fn preparation_jobs(&self) -> usize {
-        self.execution.preparation_jobs
-    }
-
-    /// Whether any run so far has used a boot image.
-    pub(crate) fn has_restored(&self) -> bool {
-        self.execution.boots.as_ref().is_some_and(Boots::has_restored)
-    }
-
-    /// A line for each host, on its use of boot images.
-    #[doc(hidden)]
-    pub fn describe_boots(&self) -> Vec<String> {
-        self.execution.boots.iter().flat_map(Boots::describe).collect()
-    }
-
-    /// The way to turn boot images off, in the user's interface.
-    pub(crate) fn boot_images_switch(&self) -> &'static str {
-        if self.is_from_file() {
-            "--no-boot-images"
-        } else {
-            "`Sweep::without_boot_images` or --no-boot-images"
-        }
-    }
-
-    /// The seed from which the plan's programs start up, if it is not the plan's own.
-    pub(crate) fn boot_seed(&self, plan: &Plan) -> Option<Seed> {
-        if self.is_from_file() {
-            plan.work[BOOT_SEED].as_u64().map(Seed)
-        } else {
-            self.shares_boots.then(|| boots::of_random_seed(plan.seed)).flatten()
-        }
-    }
-
-    /// The time without any activity after which the plan's run may end before its faults heal.
-    pub(crate) fn quiet_time(&self, plan: &Plan) -> Option<Duration> {
-        self.is_from_file().then(|| plan.work[QUIET_US].as_u64())?.map(Duration::from_micros)
-    }
-
-    /// Sets the boot seed of a workload that has a place for one. Without it, the run is never cut short.
-    pub(crate) fn set_boot_seed(&self, work: &mut Value, seed: Option<Seed>) {
-        self.set_field(work, BOOT_SEED, seed.map(|seed| seed.0));
-        if seed.is_none() {
-            self.set_quiet_us(work, None);
-        }
-    }
-
-    /// Sets the [quiet time](Self::quiet_time) of a workload that has a place for one.
-    pub(crate) fn set_quiet_us(&self, work: &mut Value, quiet_us: Option<u64>) {
-        self.set_field(work, QUIET_US, quiet_us);
-    }
-
-    fn set_field(&self, work: &mut Value, name: &str, value: Option<u64>) {
-        let Some(fields) = work.as_object_mut().filter(|_| self.is_from_file()) else { return };
-        match value {
-            Some(value) => fields.insert(name.into(), value.into()),
-            None => fields.remove(name),
-        };
-    }
-
-    /// Applies a plan's boot seed and the cache to its world.
-    pub(crate) fn prepare_boots(&self, world: &mut World, plan: &Plan, settles_within: Duration) {
-        /// The delay of a start stays below this share of the settle timeout and of the longest fault.
-        const SHARE: u32 = 30;
-        let boot_seed = self.boot_seed(plan);
-        if let Some(seed) = boot_seed {
-            let longest = self.environment().longest_us().map(Duration::from_micros);
-            world.set_boot_seed(seed);
-            world.align_starts(settles_within.min(longest.unwrap_or(Duration::MAX)) / SHARE);
-        }
-        if let Some(boots) = &self.execution.boots {
-            boots.attach(world, boot_seed.is_some() || plan.seed == Seed(0));
-        }
     }
 
     /// See [`System::name`].

@@ -31,6 +31,22 @@ pub(crate) fn of_random_seed(seed: Seed) -> Option<Seed> {
     is_shared.then(|| block_of(seed))
 }
 
+/// The settings that make runs cheaper. They change no plan.
+#[derive(Clone)]
+pub(super) struct RunSettings {
+    pub(super) boots: Option<Boots>,
+    pub(super) allows_images: bool,
+    pub(super) preparation_jobs: usize,
+    /// Whether runs end without their final checks, because the caller needs no verdict.
+    pub(super) skips_verdict: bool,
+}
+
+impl Default for RunSettings {
+    fn default() -> Self {
+        Self { boots: None, allows_images: true, preparation_jobs: 1, skips_verdict: false }
+    }
+}
+
 /// The sandboxes and boot images of one sweep. Clones share them.
 #[doc(hidden)]
 #[derive(Clone)]

@@ -39,6 +39,7 @@ mod closure;
 mod environment;
 mod isolation;
 mod probe;
+mod run_settings;
 
 use std::fmt::Debug;
 use std::time::Duration;

@@ -8,7 +8,7 @@ use std::path::Path;
 use super::batch::Batch;
 use super::obstacle::{Obstacle, refuse};
 use super::pages::Pages;
-use crate::machine::clock::SUPERVISOR_PAGES;
+use crate::machine::clock::{PAGE_BYTES, SUPERVISOR_PAGES};
 use crate::tracee::{Mapping, PageUse, Tracee, detailed_mappings, mappings, pages_in_use};
 
 const READ_WRITE: i32 = libc::PROT_READ | libc::PROT_WRITE;
@@ -45,12 +45,14 @@ impl MemoryImage {
     pub(super) fn capture(tracee: &Tracee, bytes_max: u64) -> Result<Self, Obstacle> {
         let (fixed, own): (Vec<_>, Vec<_>) =
             detailed_mappings(tracee.id).into_iter().partition(is_fixed);
-        let (mut map, mut protect, mut extents) = (Batch::default(), Batch::default(), Vec::new());
+        let (mut map, mut protect, mut in_use) = (Batch::default(), Batch::default(), Vec::new());
         let mut open_path = None;
         for mapping in &own {
             check(mapping)?;
             if mapping.has_private_pages {
-                extents.extend(pages_in_use(tracee.id, &mapping.addresses, PageUse::Private)?);
+                let starts_zeroed = !mapping.path.starts_with('/') && !is_stack(mapping);
+                let runs = pages_in_use(tracee.id, &mapping.addresses, PageUse::Private)?;
+                in_use.extend(runs.into_iter().map(|run| (run, starts_zeroed)));
             }
             if mapping.path.starts_with('/') && open_path != Some(&mapping.path) {
                 if open_path.replace(&mapping.path).is_some() {
@@ -64,21 +66,11 @@ impl MemoryImage {
             map.push(libc::SYS_close, &[0]);
         }
 
-        let size_bytes: u64 = extents.iter().map(|extent| extent.end - extent.start).sum();
+        let size_bytes: u64 = in_use.iter().map(|(run, _)| run.end - run.start).sum();
         if size_bytes > bytes_max {
             return refuse(format!("its {} MiB exceed the limit for images", size_bytes >> 20));
         }
-        // Unlike `process_vm_readv`, this file also reads pages without permissions.
-        let memory = File::open(format!("/proc/{}/mem", tracee.id))?;
-        let mut pages = Pages::zeroed(size_bytes as usize)?;
-        let mut rest = pages.bytes_mut();
-        for extent in &extents {
-            let (bytes, later) = rest.split_at_mut((extent.end - extent.start) as usize);
-            if tracee.memory().read_into(extent.start, bytes).is_err() {
-                memory.read_exact_at(bytes, extent.start)?;
-            }
-            rest = later;
-        }
+        let (extents, pages) = save_pages(tracee, &in_use, size_bytes)?;
         let fixed = fixed.into_iter().map(|mapping| mapping.addresses).collect();
         Ok(Self { fixed, map, extents, pages, protect })
     }
@@ -103,6 +95,41 @@ impl MemoryImage {
         tracee.memory().write_extents(&self.extents, self.pages.bytes())?;
         self.protect.run(tracee).map(drop)
     }
+}
+
+/// Copies runs of pages. Each comes with whether its mapping starts zeroed, so that pages of zeros
+/// can be left out.
+fn save_pages(
+    tracee: &Tracee,
+    runs: &[(Range<u64>, bool)],
+    size_bytes: u64,
+) -> Result<(Vec<Range<u64>>, Pages), Obstacle> {
+    const PAGE: usize = PAGE_BYTES as usize;
+    // Unlike `process_vm_readv`, this file also reads pages without permissions.
+    let memory = File::open(format!("/proc/{}/mem", tracee.id))?;
+    let mut pages = Pages::zeroed(size_bytes as usize)?;
+    let (bytes, mut saved_bytes, mut extents) = (pages.bytes_mut(), 0, Vec::<Range<u64>>::new());
+    for (run, starts_zeroed) in runs {
+        let copy = saved_bytes..saved_bytes + (run.end - run.start) as usize;
+        if tracee.memory().read_into(run.start, &mut bytes[copy.clone()]).is_err() {
+            memory.read_exact_at(&mut bytes[copy.clone()], run.start)?;
+        }
+        for (address, offset) in run.clone().step_by(PAGE).zip(copy.step_by(PAGE)) {
+            if *starts_zeroed && bytes[offset..offset + PAGE] == [0; PAGE] {
+                continue;
+            }
+            if offset != saved_bytes {
+                bytes.copy_within(offset..offset + PAGE, saved_bytes);
+            }
+            saved_bytes += PAGE;
+            match extents.last_mut() {
+                Some(extent) if extent.end == address => extent.end += PAGE_BYTES,
+                _ => extents.push(address..address + PAGE_BYTES),
+            }
+        }
+    }
+    pages.truncate(saved_bytes);
+    Ok((extents, pages))
 }
 
 fn check(mapping: &Mapping) -> Result<(), Obstacle> {

@@ -31,6 +31,14 @@ impl Pages {
         }
     }
 
+    /// Frees all but the first `length` bytes, which must be whole pages.
+    pub(super) fn truncate(&mut self, length: usize) {
+        assert!(length <= self.length);
+        // SAFETY: the range is the end of the mapping, and `self` is borrowed exclusively.
+        unsafe { libc::munmap(self.start.as_ptr().add(length).cast(), self.length - length) };
+        self.length = length;
+    }
+
     pub(super) fn bytes(&self) -> &[u8] {
         // SAFETY: the mapping is initialised and lives as long as `self`.
         unsafe { slice::from_raw_parts(self.start.as_ptr(), self.length) }

@@ -7,11 +7,12 @@ use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use rand_core::Rng as _;
 
 use super::{Images, Supervisor};
-use crate::machine::clock;
 use crate::machine::stand_in::StandIns;
 use crate::machine::task::{FutexKey, Serial, State, Thread};
 use crate::machine::timer::Timers;
+use crate::machine::{Machine, clock};
 use crate::sandbox::Sandbox;
+use crate::syscall::interface;
 use crate::tracee::{self, Stop, uninterrupted};
 
 impl Supervisor {
@@ -84,8 +85,11 @@ impl Supervisor {
             return None;
         }
         self.kill_all();
-        let is_empty = self.machine.tasks.threads.is_empty();
-        (is_empty && self.machine.disk.is_pristine()).then_some(self.sandbox)
+        let Machine { tasks, disk, interfaces, .. } = &self.machine;
+        let is_reusable = tasks.threads.is_empty()
+            && disk.is_pristine()
+            && interfaces.as_ref().is_none_or(|socket| interface::reset(socket).is_ok());
+        is_reusable.then_some(self.sandbox)
     }
 
     fn kill_all(&mut self) {

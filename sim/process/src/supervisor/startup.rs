@@ -48,7 +48,7 @@ pub(super) struct Startup {
 
 enum Mode {
     Unrecorded,
-    Recording(Slot, Recording),
+    Recording(Slot, Box<Recording>),
     Replaying(Slot, Replay),
     /// Turns that the world has already seen are run for real.
     CatchingUp,
@@ -117,7 +117,8 @@ impl Supervisor {
         }
         let streams = [&machine.random, &self.schedule].map(|stream| stream.clone().next_u64());
         let inputs = (
-            (is_seeded, is_upgraded, machine.limits, &machine.procfs.boot_id),
+            (is_seeded, is_upgraded, machine.limits),
+            (&machine.procfs.boot_id, machine.interfaces.is_some()),
             (streams, self.turn_calls_mean, machine.tasks.last_visible_id),
             (kernel.clocks(), machine.clock.now_ns(), machine.disk.initial_tmp),
         );
@@ -137,7 +138,8 @@ impl Supervisor {
                 machine.startup_log = Some(StartupLog { inodes, socket_pairs: Vec::new() });
                 slot.images.count_boot(&slot.host, None);
                 let (turns, execs, engine_calls) = (Vec::new(), [None, None], engine::call_count());
-                return Mode::Recording(slot, Recording { turns, execs, usage, engine_calls });
+                let recording = Recording { turns, execs, usage, engine_calls };
+                return Mode::Recording(slot, recording.into());
             }
             _ => slot.images.count_boot(&slot.host, None),
         }
@@ -163,7 +165,7 @@ impl Supervisor {
         matches!(self.startup, Some(Startup { mode: Mode::Replaying(..), .. }))
     }
 
-    /// Stops recording or replaying, because something else than the clocks affects the start-up.
+    /// Stops recording or replaying, because something other than the clocks affects the start-up.
     pub(super) fn disturb_startup(&mut self, kernel: &Kernel) {
         self.machine.startup_log = None;
         let Some(mode) = self.mode() else { return };
@@ -197,8 +199,7 @@ impl Supervisor {
                     return self.finish_replay(kernel, &image);
                 }
                 replay.turns_done += 1;
-                kernel.flush();
-                turn.timeouts_ns.iter().for_each(|timeout_ns| kernel.note_timeout(*timeout_ns));
+                turn.repeat_calls(kernel);
                 self.machine.output.lines.clone_from(&turn.lines);
                 return Beginning::Replayed(turn.wake_at_ns);
             }
@@ -216,9 +217,7 @@ impl Supervisor {
         match result {
             Ok(current) => {
                 slot.images.count_restore(&slot.host);
-                kernel.flush();
-                let timeouts_ns = image.turns.last().map_or(&[][..], |turn| &turn.timeouts_ns);
-                timeouts_ns.iter().for_each(|timeout_ns| kernel.note_timeout(*timeout_ns));
+                image.turns[replay.turns_done].repeat_calls(kernel);
                 self.leave_startup(kernel);
                 Beginning::Restored(current)
             }
@@ -284,7 +283,7 @@ impl Supervisor {
             return;
         }
         let recorded = match self.mode().map(|mode| std::mem::replace(mode, Mode::Unrecorded)) {
-            Some(Mode::Recording(slot, recording)) => Some((slot, recording)),
+            Some(Mode::Recording(slot, recording)) => Some((slot, *recording)),
             _ => None,
         };
         if is_seeded || recorded.is_some() {
@@ -344,6 +343,15 @@ impl Supervisor {
         }
         if self.startup.take().is_some_and(|startup| startup.is_seeded) {
             self.use_streams(kernel.random("machine"), kernel.random("schedule"));
+        }
+    }
+}
+
+impl Turn {
+    fn repeat_calls(&self, kernel: &Kernel) {
+        kernel.flush();
+        for timeout_ns in &self.timeouts_ns {
+            kernel.note_timeout(*timeout_ns);
         }
     }
 }

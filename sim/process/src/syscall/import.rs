@@ -1,6 +1,6 @@
 //! Gives Python the bytecode of modules that have no valid `.pyc` file.
 //!
-//! CPython asks for the status of a source and then opens its `.pyc` file. The first such request
+//! The interpreter asks for the status of a source and then opens its `.pyc` file. The first such request
 //! adds a seccomp filter that traps the process's read-only opens. If the file is missing or
 //! outdated, the open returns a file in memory, so the host's disk does not change.
 //!

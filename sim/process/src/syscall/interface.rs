@@ -20,17 +20,28 @@ pub(super) fn configure<'a>(call: &'a mut Call<'_>) -> nix::Result<&'a OwnedFd> 
         call.execute(libc::SYS_socket, &[libc::AF_INET as u64, libc::SOCK_DGRAM as u64, 0])?;
     let socket = call.borrow(descriptor)?;
     call.execute(libc::SYS_close, &[descriptor])?;
-    let set = |name: &str, operation, value: &[u8]| {
-        let mut request: Request = [0; _];
-        request[..name.len()].copy_from_slice(name.as_bytes());
-        request[libc::IFNAMSIZ..][..value.len()].copy_from_slice(value);
-        control(&socket, operation, request)
-    };
-    set("lo", libc::SIOCSIFFLAGS, &(libc::IFF_UP as u16).to_ne_bytes())?;
+    set(&socket, "lo", libc::SIOCSIFFLAGS, &(libc::IFF_UP as u16).to_ne_bytes())?;
     if let IpAddr::V4(address) = call.machine.address {
-        set("lo:0", libc::SIOCSIFADDR, &[libc::AF_INET.to_ne_bytes(), address.octets()].concat())?;
+        set(
+            &socket,
+            "lo:0",
+            libc::SIOCSIFADDR,
+            &[libc::AF_INET.to_ne_bytes(), address.octets()].concat(),
+        )?;
     }
     Ok(call.machine.interfaces.insert(socket))
+}
+
+/// Takes the interfaces down again, because `/proc` would show their state to the next run.
+pub(crate) fn reset(socket: &OwnedFd) -> nix::Result<()> {
+    set(socket, "lo", libc::SIOCSIFFLAGS, &[])
+}
+
+fn set(socket: &OwnedFd, name: &str, operation: u64, value: &[u8]) -> nix::Result<()> {
+    let mut request: Request = [0; _];
+    request[..name.len()].copy_from_slice(name.as_bytes());
+    request[libc::IFNAMSIZ..][..value.len()].copy_from_slice(value);
+    control(socket, operation, request).map(drop)
 }
 
 /// Answers a request that a stand-in, being a Unix socket, cannot.

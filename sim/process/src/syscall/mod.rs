@@ -9,7 +9,7 @@ mod channel;
 mod file;
 mod futex;
 pub(crate) mod import;
-mod interface;
+pub(crate) mod interface;
 mod observation;
 mod path;
 mod poll;

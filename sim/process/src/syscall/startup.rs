@@ -56,7 +56,6 @@ pub(crate) fn continues_startup(call: &Call<'_>, is_main_process: bool, is_seede
         libc::SYS_mmap => third as i32 == libc::PROT_READ,
         // glibc looks for a name service cache.
         libc::SYS_socket => first as i32 == libc::AF_UNIX,
-        libc::SYS_connect => true,
         libc::SYS_socketpair => second as i32 & 0xf == libc::SOCK_STREAM,
         libc::SYS_eventfd2 => !has(second, libc::EFD_SEMAPHORE),
         // Waiting changes an instance in ways that only `Subject::renew_interests` makes repeatable.
@@ -76,7 +75,7 @@ pub(crate) fn continues_startup(call: &Call<'_>, is_main_process: bool, is_seede
         ),
         libc::SYS_arch_prctl => [ARCH_SET_FS, ARCH_GET_FS, ARCH_CET_STATUS].contains(&first),
         libc::SYS_membarrier => first as i32 == libc::MEMBARRIER_CMD_QUERY,
-        libc::SYS_setxattr..=libc::SYS_fremovexattr => true,
+        libc::SYS_connect | libc::SYS_setxattr..=libc::SYS_fremovexattr => true,
         number => [ALLOWED, ABSENT, FORBIDDEN, IGNORED].iter().any(|list| list.contains(&number)),
     }
 }

@@ -109,7 +109,8 @@ impl Disk {
     /// Whether the sandbox is still like a new one. The supervisor does not see a file being opened
     /// for writing, but the overlay's copy of that file takes space.
     pub(crate) fn is_pristine(&self) -> bool {
-        !self.is_changed && self.view.free_blocks().is_ok_and(|free| free == self.initial_free_blocks)
+        !self.is_changed
+            && self.view.free_blocks().is_ok_and(|free| free == self.initial_free_blocks)
     }
 
     /// The name of an open file on the simulated disk, unless it has none.
