@@ -259,6 +259,25 @@ fn images_stay_within_their_memory_limit() {
 }
 
 #[test]
+fn an_image_that_is_no_longer_used_is_dropped() {
+    require!(PYTHON);
+    let cache = BootCache::default();
+    run(
+        0,
+        Some(&cache),
+        &python("import _socket; b = b'x' * (20 << 20); _socket.socket()"),
+        &|scene| scene,
+    );
+    let small = Program::new("/bin/true");
+    for _ in 0..1024 {
+        run(0, Some(&cache), &small, &|scene| scene);
+    }
+    assert!(cache.image_bytes() > 20 << 20);
+    run(0, Some(&cache), &small.arg("another"), &|scene| scene);
+    assert!(cache.image_bytes() < 1 << 20);
+}
+
+#[test]
 fn a_failed_restore_falls_back_to_a_boot() {
     require!(PYTHON);
     // The limit moves the libraries, and a restore sets it only after `execve`.

@@ -17,8 +17,9 @@ const QUIET_US: &str = "quiet_us";
 impl AnySystem {
     /// See [`System::shared_boots`](super::System::shared_boots).
     #[must_use]
-    pub fn shared_boots(self) -> Self {
-        Self { shares_boots: true, ..self }
+    pub fn shared_boots(mut self) -> Self {
+        self.shares_boots = true;
+        self
     }
 
     /// Makes every sweep of this system boot its programs instead of restoring them from images. No

@@ -10,8 +10,8 @@ use crate::fingerprint::Hash;
 /// The limit, unless a quarter of the machine's or the container's memory is less.
 const BYTES_MAX: u64 = 2 << 30;
 
-/// The most keys that are remembered, with or without an image.
-const KEYS_MAX: usize = 1024;
+/// An entry is forgotten after this many starts that did not use it, so that memory stays level.
+const UNUSED_LOOKUPS_MAX: u64 = 1024;
 
 /// The starts of one host.
 #[doc(hidden)]
@@ -124,20 +124,13 @@ impl<T> Contents<T> {
     }
 
     fn put(&mut self, key: Hash, lookup: Lookup<T>, size_bytes: u64, bytes_max: u64) {
-        self.entries.remove(&key);
-        loop {
-            let needs_space = self.size_bytes() + size_bytes > bytes_max;
-            // An entry that was used long ago is worth no more than a new one.
-            let is_recent = |used_at: u64| self.lookups - used_at < KEYS_MAX as u64;
-            let least = (self.entries.iter())
-                .filter(|(_, entry)| !needs_space || entry.size_bytes > 0)
-                .min_by_key(|(_, Entry { priority: (is_used, at), .. })| {
-                    (*is_used && is_recent(*at), *at)
-                });
-            match least.filter(|_| needs_space || self.entries.len() >= KEYS_MAX) {
-                Some((&least, _)) => _ = self.entries.remove(&least),
-                None => break,
-            }
+        self.entries.retain(|own, entry| {
+            *own != key && self.lookups - entry.priority.1 < UNUSED_LOOKUPS_MAX
+        });
+        while self.size_bytes() + size_bytes > bytes_max {
+            let images = self.entries.iter().filter(|(_, entry)| entry.size_bytes > 0);
+            let Some((&least, _)) = images.min_by_key(|(_, entry)| entry.priority) else { break };
+            self.entries.remove(&least);
         }
         self.entries.insert(key, Entry { lookup, size_bytes, priority: (false, self.lookups) });
     }
