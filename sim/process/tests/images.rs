@@ -146,6 +146,29 @@ _socket.socket(); print(os.urandom(2).hex(), os.getpid())",
 }
 
 #[test]
+fn a_freeze_of_an_earlier_process_does_not_affect_a_restored_one() {
+    require!(PYTHON);
+    let program = python(
+        "import _socket, _thread, os, time
+def work(name):
+    for _ in range(40): time.sleep(0.00002); os.write(1, name)
+for name in [b'a', b'b']: _thread.start_new_thread(work, (name,))
+time.sleep(0.0001); [time.time() for _ in range(50)]
+_socket.socket(); [time.sleep(0.1) for _ in range(30)]; print()",
+    );
+    let cache = BootCache::default();
+    let inject = |scene: Scene| {
+        let freeze = "freeze-one = { host = 'a', unit = 'thread', for_us = 1_500_000 }";
+        scene.fault_at(1, freeze).fault_at(2, "kill = { host = 'a', restart_after_us = 1_000_000 }")
+    };
+    for seed in 0..4 {
+        let booted = run(seed, None, &program, &inject);
+        assert_eq!(run(seed, Some(&cache), &program, &inject), booted, "seed {seed}");
+    }
+    assert_eq!(cache.starts()[0].restored, 6);
+}
+
+#[test]
 fn replicas_and_restarts_have_their_own_random_values_and_true_clocks() {
     require!(PYTHON);
     let program = python(

@@ -187,6 +187,8 @@ impl Supervisor {
         machine.output.total_bytes += snapshot.usage.output_bytes;
         (self.schedule, self.write_back_ns) = (snapshot.schedule.clone(), snapshot.write_back_ns);
         self.calls += snapshot.usage.calls;
+        // A replay has no active freeze, so a real turn would have forgotten those of earlier processes.
+        self.frozen.clear();
         Ok(current)
     }
 }
