@@ -120,7 +120,7 @@ impl Guest for ProgramHost {
         tracer.run(|station| {
             if let Some(mut supervisor) = station.supervisor.take_if(|_| loses_power) {
                 self.ledger = std::mem::take(&mut supervisor.machine.disk.ledger);
-                station.spare = supervisor.retire().filter(|_| self.cache.is_some());
+                station.spare = self.cache.as_ref().and_then(|_| supervisor.retire());
             } else if let Some(supervisor) = &mut station.supervisor {
                 supervisor.stop();
             }

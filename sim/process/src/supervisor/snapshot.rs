@@ -58,6 +58,17 @@ impl Snapshot {
     pub(super) fn size_bytes(&self) -> u64 {
         self.process.size_bytes()
     }
+
+    /// Restores the parts of the process that system call handlers have created.
+    fn restore_extras(&self, call: &mut Call<'_>) -> nix::Result<()> {
+        if let Some((socket, flags)) = self.probe_socket {
+            probe_socket::restore(call, socket, flags)?;
+        }
+        if self.traps_opens {
+            import::restore(call)?;
+        }
+        Ok(())
+    }
 }
 
 impl Supervisor {
@@ -167,19 +178,10 @@ impl Supervisor {
             (main + snapshot.last_serial, snapshot.last_visible_id);
 
         let (machine, current) = (&mut self.machine, main + snapshot.current);
-        if let Some((socket, flags)) = snapshot.probe_socket {
-            let mut thread = machine.tasks.threads.remove(&current).expect("it was just restored");
-            let result =
-                probe_socket::restore(&mut Call::new(machine, &mut thread, kernel), socket, flags);
-            machine.tasks.threads.insert(current, thread);
-            result?;
-        }
-        if snapshot.traps_opens {
-            let mut thread = machine.tasks.threads.remove(&current).expect("it was just restored");
-            let result = import::restore(&mut Call::new(machine, &mut thread, kernel));
-            machine.tasks.threads.insert(current, thread);
-            result?;
-        }
+        let mut thread = machine.tasks.threads.remove(&current).expect("it was just restored");
+        let result = snapshot.restore_extras(&mut Call::new(machine, &mut thread, kernel));
+        machine.tasks.threads.insert(current, thread);
+        result?;
         snapshot.inodes.apply(&machine.disk.view, &descriptors, &mut machine.disk.stamps);
         machine.clock.resume_at(snapshot.now_ns, snapshot.busy_ns);
         machine.random = snapshot.random.clone();
