@@ -42,6 +42,7 @@ mod disk;
 mod gone;
 mod kind;
 mod past;
+mod proxy;
 #[doc(hidden)]
 pub mod simpler;
 mod trigger;
@@ -54,6 +55,7 @@ pub use describe::{FOR_EVER_US, Microseconds};
 pub use disk::DiskFault;
 pub use gone::GoneFault;
 pub use kind::FaultKind;
+pub use proxy::{ProxyFault, ProxyFaultKind};
 pub use trigger::Trigger;
 pub use unit::ExecutionUnit;
 

@@ -5,8 +5,9 @@ use holdover::system::Environment;
 use holdover::world;
 
 use super::error::Invalid;
+use super::fault_name::Kind;
 use super::names::HostNames;
-use super::schema::{Faults, Filesystem, Kind, Time};
+use super::schema::{Faults, Filesystem, Time};
 
 pub(super) fn environment(faults: &Faults, names: &HostNames) -> Result<Environment, Invalid> {
     type Assume = fn(Environment, &str) -> Environment;

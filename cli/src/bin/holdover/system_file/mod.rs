@@ -5,6 +5,7 @@ mod agents;
 mod baseline;
 mod error;
 mod event_rule;
+mod fault_name;
 mod faults;
 mod hosts;
 mod invariants;

@@ -7,10 +7,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use holdover::events::design::guarantee::Guarantee;
-use holdover::fault::FaultKind;
 use schemars::generate::SchemaSettings;
-use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use schemars::JsonSchema;
 use serde::Deserialize;
+
+use super::fault_name::Kind;
 
 /// Programs to run in a holdover simulation, and the rules to check.
 #[derive(Deserialize, JsonSchema)]
@@ -181,13 +182,6 @@ pub(super) struct Faults {
 pub(super) enum Filesystem {
     Posix,
     Ext4,
-}
-
-#[derive(Clone, Copy, Deserialize, JsonSchema)]
-pub(super) struct Kind(#[schemars(schema_with = "fault_kinds")] pub(super) FaultKind);
-
-fn fault_kinds(_: &mut SchemaGenerator) -> Schema {
-    json_schema!({ "enum": FaultKind::ALL })
 }
 
 /// A name and exactly one rule form.
