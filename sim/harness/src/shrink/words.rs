@@ -128,6 +128,6 @@ impl Words {
         let parts = place.split('/').map(|part| if is_number(part) { "*" } else { part });
         let any = parts.collect::<Vec<_>>().join("/");
         let mut variants = self.variants.borrow_mut();
-        variants.entry(any).or_insert_with(|| self.system.variants(work, place))
+        variants.entry(any).or_insert_with(|| self.system.enum_variants(work, place))
     }
 }

@@ -50,9 +50,10 @@ trait Erased: Send + Sync {
     fn name(&self) -> String;
     fn draw(&self, seed: Seed) -> Result<Value, String>;
     fn simplest(&self) -> Result<Value, String>;
+    fn variants(&self) -> Result<Vec<Value>, String>;
     fn admit(&self, work: &Value) -> Result<(), Misfit>;
     fn build(&self, world: &mut World, work: &Value) -> Result<Rules, Misfit>;
-    fn variants(&self, work: &Value, pointer: &str) -> &'static [&'static str];
+    fn enum_variants(&self, work: &Value, pointer: &str) -> &'static [&'static str];
     fn tell(&self, work: &Value) -> Option<String>;
     fn fixed(&self) -> Vec<String>;
     fn situations(&self) -> Vec<Situation>;
@@ -80,6 +81,10 @@ impl<S: System> Erased for S {
         as_data(&System::simplest(self))
     }
 
+    fn variants(&self) -> Result<Vec<Value>, String> {
+        System::variants(self).iter().map(as_data).collect()
+    }
+
     fn admit(&self, work: &Value) -> Result<(), Misfit> {
         Ok(System::admit(self, &misfit::read(work)?)?)
     }
@@ -91,7 +96,7 @@ impl<S: System> Erased for S {
         Ok(System::rules(self, &work))
     }
 
-    fn variants(&self, work: &Value, pointer: &str) -> &'static [&'static str] {
+    fn enum_variants(&self, work: &Value, pointer: &str) -> &'static [&'static str] {
         probe::variants::<S::Work>(work, pointer)
     }
 
@@ -185,6 +190,16 @@ impl AnySystem {
     /// Panics if the workload cannot be generated or serialised.
     pub fn simplest(&self) -> Value {
         self.erased.simplest().unwrap_or_else(|problem| panic!("`{}`: {problem}", self.name()))
+    }
+
+    /// See [`System::variants`].
+    ///
+    /// # Panics
+    ///
+    /// Panics if a workload cannot be serialised.
+    #[doc(hidden)]
+    pub fn variants(&self) -> Vec<Value> {
+        self.erased.variants().unwrap_or_else(|problem| panic!("`{}`: {problem}", self.name()))
     }
 
     /// See [`System::environment`].
@@ -339,8 +354,8 @@ impl AnySystem {
     }
 
     /// The variants of the enum at a JSON pointer into the workload.
-    pub(crate) fn variants(&self, work: &Value, pointer: &str) -> &'static [&'static str] {
-        self.erased.variants(work, pointer)
+    pub(crate) fn enum_variants(&self, work: &Value, pointer: &str) -> &'static [&'static str] {
+        self.erased.enum_variants(work, pointer)
     }
 
     /// See [`System::fixed`].

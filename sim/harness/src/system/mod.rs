@@ -247,6 +247,13 @@ pub trait System: Send + Sync + 'static {
         tree.current()
     }
 
+    /// The workloads that every sweep must run besides the [simplest](Self::simplest). For a system
+    /// file, they are the simplest workload at each further start time.
+    #[doc(hidden)]
+    fn variants(&self) -> Vec<Self::Work> {
+        Vec::new()
+    }
+
     /// Runs each host in a process of its own. See [`Closure::isolated`].
     ///
     /// Register the event types that rules read with [`World::event`], in [`build`](Self::build).
