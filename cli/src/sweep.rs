@@ -37,16 +37,20 @@ Examples (after the program name):
   sweep --quiet --junit results.xml  write results for CI")]
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent flag")]
 pub struct Arguments {
-    /// Number of runs (N), or an exact range of seeds (A..B) [default: 1000, or 300 for programs]
+    /// Number of runs (N), or an exact range of seeds (A..B) [default: 1000; for programs, enough to try
+    /// every core fault, and at least 300]
     #[arg(long, value_name = "N|A..B")]
     seeds: Option<String>,
+    /// First seed of the random and mutated plans. Unlike a range of seeds, it keeps the default mix.
+    #[arg(long, value_name = "N")]
+    first_seed: Option<u32>,
     /// Start runs for this long, such as 90s or 10m. With --seeds, the first limit reached applies.
     /// Replaying saved plans and shrinking take additional time.
     #[arg(long, value_name = "TIME", value_parser = duration::parse)]
     duration: Option<Duration>,
     /// Relative weights of the plan generators: `matrix` systematically injects each fault at each
     /// moment, `swarm` samples random seeds, and `mutation` varies plans that reached new coverage.
-    /// The default is matrix=3,swarm=2,mutation=1, or swarm=1 for a range of seeds.
+    /// The default is matrix=3,swarm=2,mutation=1, or 5, 1 and 2 for programs, or swarm=1 for a range of seeds.
     #[arg(long, value_name = "MIX")]
     mix: Option<String>,
     #[command(flatten)]
@@ -209,6 +213,17 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     };
     if let Some(mix) = &arguments.mix {
         sweep = sweep.mix(mix.parse().map_err(|error| format!("--mix: {error}"))?);
+    }
+    if arguments.seeds.is_none() {
+        sweep = sweep.all_core_faults();
+    }
+    if let Some(first) = arguments.first_seed {
+        if arguments.seeds.as_ref().is_some_and(|seeds| seeds.contains("..")) {
+            return Err(
+                "--first-seed: a range of seeds already has a first one; use --seeds N".into()
+            );
+        }
+        sweep = sweep.from_seed(first.into());
     }
     if let Some(jobs) = arguments.jobs.requested()? {
         sweep = sweep.jobs(jobs);

@@ -6,7 +6,9 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Command, ExitStatus};
 use std::rc::Rc;
 
-use holdover_engine::world::guest::{Guest, IntoGuest, Kernel, OutputLine, Upgradable};
+use holdover_engine::world::guest::{
+    Guest, IntoGuest, Kernel, OutputLine, SeveralTasks, Upgradable,
+};
 use holdover_engine::world::isolation::Main;
 use holdover_engine::world::{World, nanoseconds};
 
@@ -200,6 +202,11 @@ impl ProgramHost {
             }
             let wake_at_ns = supervisor.run(kernel);
             let machine = &mut supervisor.machine;
+            if machine.tasks.processes.len() > 1 {
+                kernel.show(&SeveralTasks::Processes);
+            } else if machine.tasks.threads.len() > 1 {
+                kernel.show(&SeveralTasks::Threads);
+            }
             if let Some(export) = &self.program.export
                 && supervisor.exit.is_some_and(|status| status.success())
                 && let Err(failure) = export.save(&machine.disk.view)

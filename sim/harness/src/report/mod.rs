@@ -15,6 +15,8 @@ pub mod accept;
 pub mod annotation;
 pub mod case;
 mod class;
+mod core_faults;
+mod count;
 pub mod explanation;
 mod filesystem;
 pub mod html;

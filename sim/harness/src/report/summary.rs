@@ -1,9 +1,11 @@
 //! The closing lines of a sweep's text report: coverage, caveats and the verdict.
 
-use std::fmt::{Display, Write};
+use std::fmt::Write;
 
 use holdover_events::text::{one_line, printable};
 
+use super::core_faults;
+use super::count::counted;
 use crate::sweep::results::{Ending, Results};
 
 impl Results {
@@ -13,12 +15,6 @@ impl Results {
         let parts = [faults(self), situations(self), notes, warnings, problems(self), rules(self)];
         printable(&(parts.concat() + &verdict(self)))
     }
-}
-
-/// A count and its noun, in the singular or plural.
-pub(super) fn counted(count: impl Display, noun: &str) -> String {
-    let count = count.to_string();
-    if count == "1" { format!("1 {noun}") } else { format!("{count} {noun}s") }
 }
 
 /// Coverage: the number of runs that reached each situation.
@@ -187,7 +183,12 @@ fn verdict(results: &Results) -> String {
     if results.holds() {
         let bound = bound(results);
         let assumptions = one_line(&definition.assumptions);
-        return format!("HOLDS {name}, assuming {assumptions}\n{effort}; no failure. {bound}");
+        let tried =
+            core_faults::tried(results).map(|tried| format!(": {tried}")).unwrap_or_default();
+        let remaining = core_faults::remaining(results).map(|line| line + "\n").unwrap_or_default();
+        return format!(
+            "HOLDS {name}{tried}, assuming {assumptions}\n{remaining}{effort}; no failure. {bound}"
+        );
     }
     let mut text = String::new();
     if let Some((_, first)) = results.divergences.first() {
@@ -213,6 +214,9 @@ fn verdict(results: &Results) -> String {
             one_line(&first.finding),
             first.origin
         );
+    }
+    if let Some(tried) = core_faults::tried(results).filter(|_| results.part().is_none()) {
+        let _ = writeln!(text, "tried {tried}");
     }
     text + &effort
 }

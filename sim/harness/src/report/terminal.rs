@@ -8,8 +8,9 @@ use std::path::Path;
 use holdover_events::text::{one_line, printable};
 
 use crate::plan::{Expected, Plan};
+use crate::report::count::counted;
 use crate::report::page::Ink;
-use crate::report::summary::{counted, notes};
+use crate::report::summary::notes;
 use crate::report::transcript::Transcript;
 use crate::report::{Page, explanation, timeline};
 use crate::search::Origin;

@@ -22,6 +22,11 @@ pub(crate) struct Activity {
     boot_seeds: BTreeSet<Seed>,
     #[serde(default)]
     runs_with_boot_seed: u64,
+    /// The numbers of core faults that were injected, and of runs that were follow-ups.
+    #[serde(default)]
+    pub(crate) core_faults: u64,
+    #[serde(default)]
+    pub(crate) follow_ups: u64,
 }
 
 impl Activity {
@@ -58,6 +63,8 @@ impl Activity {
     pub(crate) fn add(&mut self, other: Self) {
         self.boot_seeds.extend(other.boot_seeds);
         self.runs_with_boot_seed += other.runs_with_boot_seed;
+        self.core_faults += other.core_faults;
+        self.follow_ups += other.follow_ups;
         self.has_acted |= other.has_acted;
         for (host, has_printed) in other.has_printed {
             *self.has_printed.entry(host).or_default() |= has_printed;

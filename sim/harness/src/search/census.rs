@@ -12,12 +12,19 @@ use crate::fs::SYNC;
 use crate::plan::{Plan, PlanError, role_of};
 use crate::run::{Run, is_inspector, watchdog};
 use crate::system::AnySystem;
-use crate::wire::{Capture, Label, Labels};
-use crate::world::guest::{Ready, Upgradable};
+use crate::wire::{Capture, Exchange, Label, Labels};
+use crate::world::guest::{OutputLine, Ready, SeveralTasks, Upgradable};
 use crate::world::{Sight, SigtermHandled, Tapped, World, nanoseconds};
 
 /// tokio parks until the slot of its earliest timer starts. Slots for timers of seconds are this wide.
 const TOKIO_SLOT: Duration = Duration::from_millis(4_096);
+
+/// A wait that ends this close to the end of an earlier one is its remainder.
+const SAME_DEADLINE_US: u64 = 25_000;
+
+/// The number of words that identify a log message, and the most messages kept.
+const LOG_WORDS: usize = 5;
+const LOG_MESSAGES_MAX: usize = 256;
 
 /// A moment that a trigger can name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -72,7 +79,7 @@ pub enum Moment {
 }
 
 /// A moment without its occurrence, and with roles in place of hosts.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Likeness<'a> {
     Message(&'a str, &'a str, &'a str),
     Point(&'a str, &'a str),
@@ -161,6 +168,11 @@ pub struct Census {
     /// The waits of unmodified code, by host. They include the remainders of interrupted waits, so only
     /// the longest is meaningful.
     pub(super) native_waits_us: BTreeSet<(String, u64)>,
+    /// The waits of unmodified code that did not continue an earlier one, by host.
+    pub(super) timeouts_us: BTreeSet<(String, u64)>,
+    deadlines_us: BTreeSet<(String, u64)>,
+    /// The first words of each line that a program printed, without numbers, after its role.
+    pub(super) log_messages: BTreeSet<String>,
     pub(super) times_us: BTreeMap<Moment, u64>,
     pub(super) clients: BTreeSet<String>,
     /// The hosts that run outside this process, and the programs among them.
@@ -168,9 +180,14 @@ pub struct Census {
     pub(super) programs: BTreeSet<String>,
     /// The hosts that may do part of their work on another thread.
     pub(super) threaded: BTreeSet<String>,
+    /// The programs that have had several processes.
+    pub(super) forking: BTreeSet<String>,
+    senders: BTreeSet<String>,
     pub(super) first_fault_us: Option<u64>,
     /// The time of the workload's end or last event.
     pub(super) busy_until_us: u64,
+    /// The time after which no fault can be injected, however late the plan heals.
+    pub(super) injectable_until_us: u64,
     pub(super) simulated_us: u64,
     pub(super) steps: u64,
     pub(super) has_passed: bool,
@@ -221,12 +238,7 @@ pub(super) fn prepared(
         let recorder = Recorder::attach(world);
         move || recorder.finish()
     })?;
-    let mut census = census.unwrap_or_default();
-    let last_event = census.moments.iter().rfind(|moment| matches!(moment, Moment::Event { .. }));
-    let last_event_us = last_event.map_or(0, |event| census.times_us[event]);
-    census.busy_until_us = last_event_us.max(nanoseconds(run.settled_at) / 1_000);
-    census.simulated_us = nanoseconds(run.simulated) / 1_000;
-    (census.steps, census.has_passed) = (run.steps, run.finding.is_none());
+    let census = census.unwrap_or_default().after(&run);
     Ok((run, census))
 }
 
@@ -248,7 +260,7 @@ impl Recorder {
             (BTreeSet::from_iter(world.guests()), BTreeSet::from_iter(world.programs()));
         let clients = BTreeSet::from_iter(world.busy_clients());
         // A client counts as ready only when it has finished.
-        let (threaded, unready) = (guests.clone(), &programs - &clients);
+        let (threaded, unready) = (&guests - &programs, &programs - &clients);
         let census = Census { clients, guests, programs, threaded, unready, ..Census::default() };
         let recorder = Self { census: Arc::new(Mutex::new(census)), capture: Capture::default() };
         recorder.capture.attach(world);
@@ -273,6 +285,21 @@ impl Recorder {
 }
 
 impl Census {
+    /// Adds the facts that only the finished run has.
+    pub(super) fn after(mut self, run: &Run) -> Self {
+        let last_event = self.moments.iter().rfind(|moment| matches!(moment, Moment::Event { .. }));
+        let last_event_us = last_event.map_or(0, |event| self.times_us[event]);
+        let settled_at_us = nanoseconds(run.settled_at) / 1_000;
+        self.busy_until_us = last_event_us.max(settled_at_us);
+        self.simulated_us = nanoseconds(run.simulated) / 1_000;
+        let heals_with_clients =
+            !self.clients.is_empty() && self.programs.is_disjoint(&self.clients);
+        self.injectable_until_us =
+            if heals_with_clients { settled_at_us } else { self.simulated_us };
+        (self.steps, self.has_passed) = (run.steps, run.finding.is_none());
+        self
+    }
+
     pub(super) fn has_programs(&self) -> bool {
         !self.programs.is_empty()
     }
@@ -284,6 +311,12 @@ impl Census {
     pub(super) fn label(&self, moment: &Moment) -> Option<&Label> {
         let Moment::Packet { from, to, nth, .. } = moment else { return None };
         self.labels.get(from, to, *nth)
+    }
+
+    /// The exchange whose request starts at this moment.
+    pub(super) fn exchange(&self, moment: &Moment) -> Option<&Exchange> {
+        let Moment::Packet { from, to, nth, .. } = moment else { return None };
+        self.labels.exchange(from, to, *nth)
     }
 
     /// Whether the moment at this index is a request. Unlike [`Moment::opens`], this knows that a
@@ -326,6 +359,27 @@ impl Census {
         self.native_waits_us.insert((host.to_string(), nanoseconds(timeout) / 1_000));
     }
 
+    fn note_timeout(&mut self, host: &str, at_us: u64, for_us: u64) {
+        let at = |us| (host.to_owned(), us);
+        let ends_us = at_us.saturating_add(for_us);
+        let near = at(ends_us.saturating_sub(SAME_DEADLINE_US))
+            ..=at(ends_us.saturating_add(SAME_DEADLINE_US));
+        if self.deadlines_us.range(near).next().is_none() {
+            self.timeouts_us.insert(at(for_us));
+        }
+        self.deadlines_us.insert(at(ends_us));
+    }
+
+    fn note_line(&mut self, host: &str, line: &str) {
+        if self.log_messages.len() < LOG_MESSAGES_MAX && !is_inspector(host) {
+            let words = line.split(|c: char| !c.is_alphanumeric());
+            let words =
+                words.filter(|word| word.len() > 1 && word.chars().all(char::is_alphabetic));
+            let words: Vec<_> = [role_of(host)].into_iter().chain(words.take(LOG_WORDS)).collect();
+            self.log_messages.insert(words.join(" "));
+        }
+    }
+
     fn sees(&mut self, sight: &Sight<'_>) {
         match *sight {
             Sight::Point { at_ns, host, name } => {
@@ -356,6 +410,7 @@ impl Census {
             Sight::Leaves { at_ns, host, to, is_datagram, .. } if host != to => {
                 let nth = self.count(host, &format!("-> {to}"));
                 let (from, to) = (host.to_owned(), to.to_owned());
+                self.senders.insert(from.clone());
                 self.add(at_ns, Moment::Packet { from, to, is_datagram, nth });
             }
             Sight::Shown { host, what, .. } if what.is::<SigtermHandled>() => {
@@ -367,11 +422,23 @@ impl Census {
             Sight::Shown { host, what, .. } if what.is::<Ready>() => {
                 self.unready.remove(host);
             }
+            Sight::Shown { host, what, .. } => {
+                // A boot image hides the tasks of a start-up, which ends before the first packet.
+                if let Some(tasks) = what.downcast_ref().filter(|_| self.senders.contains(host)) {
+                    self.threaded.insert(host.to_owned());
+                    if let SeveralTasks::Processes = tasks {
+                        self.forking.insert(host.to_owned());
+                    }
+                } else if let Some(line) = what.downcast_ref::<OutputLine>() {
+                    self.note_line(host, &line.text);
+                }
+            }
             Sight::Struck { at_ns, .. } => {
                 self.first_fault_us.get_or_insert(at_ns / 1_000);
             }
-            Sight::Waits { host, for_ns, .. } if self.guests.contains(host) => {
+            Sight::Waits { at_ns, host, for_ns } if self.guests.contains(host) => {
                 self.native_waits_us.insert((host.to_owned(), for_ns / 1_000));
+                self.note_timeout(host, at_ns / 1_000, for_ns / 1_000);
             }
             Sight::Waits { for_ns, .. } => {
                 self.waits_us.insert(for_ns / 1_000);

@@ -27,6 +27,11 @@ const RELEASES_MAX: usize = 8;
 /// The duration of a plan's only fault, if that is a hold.
 pub(super) fn duration_us(plan: &mut Plan) -> Option<&mut u64> {
     let [PlannedFault { fault, .. }] = &mut plan.faults[..] else { return None };
+    held_us(fault)
+}
+
+/// The duration of a fault, if it is a hold.
+pub(super) fn held_us(fault: &mut Fault) -> Option<&mut u64> {
     match fault {
         Fault::Freeze { for_us, .. }
         | Fault::FreezeOne { for_us, .. }
@@ -100,7 +105,7 @@ impl Reactions {
         Some(events.map(|event| event.at_us).chain(settled).max()? - self.hold_us.start)
     }
 
-    /// Copies of the plan whose hold ends between two reactions, the most promising first.
+    /// Copies of the plan whose first fault, the hold, ends between two reactions, the most promising first.
     pub(super) fn releases(&self, plan: &Plan) -> Vec<Plan> {
         let bursts: Vec<_> = self.all.chunk_by(|a, b| b.at_us - a.at_us <= BURST_US).collect();
         let elapsed = |at_us: u64| at_us - self.hold_us.start;
@@ -130,7 +135,7 @@ impl Reactions {
         ranked.sort_unstable();
         let release = |(_, _, for_us)| {
             let mut plan = plan.clone();
-            *duration_us(&mut plan)? = for_us;
+            *held_us(&mut plan.faults.first_mut()?.fault)? = for_us;
             Some(plan)
         };
         ranked.into_iter().take(RELEASES_MAX).filter_map(release).collect()

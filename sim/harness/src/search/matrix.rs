@@ -9,12 +9,17 @@
 //! occurrence with the most effective fault, then with the next fault, then later occurrences.
 //! Pairs of early cells also come early. Scenarios share most triggers, so one leads and the others
 //! advance more slowly.
+//!
+//! In a sweep of programs, the [core faults](super::core_faults) take most of the first cells.
 
 mod block;
 mod observed;
 mod operating_system;
 mod unmodified;
 
+use std::sync::Arc;
+
+use super::core_faults::{CoreFaults, PER_OTHER_CELL};
 use crate::fault::PlannedFault;
 use crate::plan::Plan;
 use block::Block;
@@ -26,6 +31,18 @@ pub struct Matrix {
     /// The cells with at most one added fault, in order.
     singles: Vec<Single>,
     singles_per_pair: u64,
+    core: Arc<CoreFaults>,
+    /// Selects the scenarios of the core faults.
+    first_seed: u64,
+    /// The number of runs with a fault that were made to build it.
+    pub(super) probes: u64,
+}
+
+/// The list that a cell is from, and its index there.
+enum Source {
+    Failing(usize),
+    Core(u64),
+    Other(u64),
 }
 
 impl Default for Matrix {
@@ -87,7 +104,25 @@ impl Matrix {
             blocks,
             singles: ranked.into_iter().map(|(_, single)| single).collect(),
             singles_per_pair: 2,
+            core: Arc::default(),
+            first_seed: 0,
+            probes: 0,
         }
+    }
+
+    /// Puts the core faults first, and removes the cells that repeat them or a fault-free run.
+    pub(super) fn add_core(&mut self, core: &Arc<CoreFaults>, first_seed: u64) {
+        if core.len() > 0 {
+            let covered: Vec<_> =
+                self.blocks.iter().map(|block| core.faults_in(block.plan())).collect();
+            self.singles.retain(|single| match single {
+                Single::Quiet(plan) => !core.has_scenario(plan),
+                Single::Fault { block, fault } => {
+                    !covered[*block].contains(self.blocks[*block].fault(*fault))
+                }
+            });
+        }
+        (self.core, self.first_seed) = (Arc::clone(core), first_seed);
     }
 
     /// Moves the first cell with a fault to the front, so that even the shortest sweep injects one.
@@ -100,18 +135,22 @@ impl Matrix {
 
     /// The number of cells with exactly this many faults.
     pub fn cells_with(&self, faults: usize) -> u64 {
-        let quiet = |single: &&Single| matches!(single, Single::Quiet(_));
-        let quiet = if faults == 0 { self.singles.iter().filter(quiet).count() as u64 } else { 0 };
-        let of_block = |block: &Block| match faults.checked_sub(block.plan().faults.len()) {
-            Some(1) => block.singles(),
-            Some(2) => block.pairs(),
-            _ => 0,
+        let of_single = |single: &Single| match single {
+            Single::Quiet(_) => 0,
+            Single::Fault { block, .. } => self.blocks[*block].plan().faults.len() + 1,
         };
-        quiet + self.blocks.iter().map(of_block).sum::<u64>()
+        let singles = self.singles.iter().map(of_single).chain(self.core.fault_counts());
+        let blocks = self.blocks.iter().filter(|block| block.plan().faults.len() + 2 == faults);
+        singles.filter(|count| *count == faults).count() as u64
+            + blocks.map(Block::pairs).sum::<u64>()
     }
 
     /// The total number of cells.
     pub fn cells(&self) -> u64 {
+        self.core.failing.len() as u64 + self.core.len() + self.other_cells()
+    }
+
+    fn other_cells(&self) -> u64 {
         self.singles.len() as u64 + self.pairs()
     }
 
@@ -122,16 +161,34 @@ impl Matrix {
     /// The plan of a cell, or `None` past the end. Every third cell is a pair, or every tenth with
     /// programs, until singles or pairs run out.
     pub fn plan(&self, cell: u64) -> Option<Plan> {
-        let (singles, pairs) = (self.singles.len() as u64, self.pairs());
-        // The number of complete groups of singles and one pair.
-        let size = self.singles_per_pair;
-        let groups = pairs.min(singles / size);
-        match (cell / (size + 1), cell % (size + 1)) {
-            (group, place) if group < groups && place == size => self.pair(group),
-            (group, place) if group < groups => Some(self.single(size * group + place)),
-            _ if cell < groups + singles => Some(self.single(cell - groups)),
-            _ => self.pair(cell - singles),
+        match self.source(cell) {
+            Source::Failing(index) => Some(self.core.failing[index].clone()),
+            Source::Core(index) => Some(self.core.plan(index, self.first_seed)),
+            Source::Other(cell) => {
+                match interleave(
+                    cell,
+                    self.singles.len() as u64,
+                    self.singles_per_pair,
+                    self.pairs(),
+                ) {
+                    Ok(single) => Some(self.single(single)),
+                    Err(pair) => self.pair(pair),
+                }
+            }
         }
+    }
+
+    /// Whether a cell is a core fault.
+    pub(super) fn is_core(&self, cell: u64) -> bool {
+        matches!(self.source(cell), Source::Core(_))
+    }
+
+    fn source(&self, cell: u64) -> Source {
+        let Some(cell) = cell.checked_sub(self.core.failing.len() as u64) else {
+            return Source::Failing(usize::try_from(cell).expect("it is below a length"));
+        };
+        interleave(cell, self.core.len(), PER_OTHER_CELL, self.other_cells())
+            .map_or_else(Source::Other, Source::Core)
     }
 
     fn single(&self, number: u64) -> Plan {
@@ -159,6 +216,18 @@ impl Matrix {
         }
         let place = usize::try_from(number - within(low - 1)).expect("there are few blocks");
         self.blocks.iter().filter_map(|block| block.pair_of_turn(low)).nth(place)
+    }
+}
+
+/// Merges two lists, with one item of the second after every `size` of the first, until either runs out.
+/// Returns the index of the item at `place` in the first list, or as the error that in the second.
+fn interleave(place: u64, first_length: u64, size: u64, second_length: u64) -> Result<u64, u64> {
+    let groups = second_length.min(first_length / size);
+    match (place / (size + 1), place % (size + 1)) {
+        (group, within) if group < groups && within == size => Err(group),
+        (group, within) if group < groups => Ok(size * group + within),
+        _ if place < groups + first_length => Ok(place - groups),
+        _ => Err(place - first_length),
     }
 }
 

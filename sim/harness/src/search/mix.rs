@@ -61,11 +61,20 @@ impl Mix {
     pub const SWARM: Self = Self { matrix: 0, swarm: 1, mutation: 0 };
 
     /// The default with programs. Few runs are available, and targeted ones find more bugs.
-    pub(crate) const PROGRAMS: Self = Self { matrix: 3, swarm: 1, mutation: 2 };
+    pub(crate) const PROGRAMS: Self = Self { matrix: 5, swarm: 1, mutation: 2 };
 
     /// The number of runs after which the sequence of sources repeats.
     pub(super) fn cycle(&self) -> u64 {
         u64::from(self.matrix + self.swarm + self.mutation).max(1)
+    }
+
+    /// The number of runs that include the first `cells` of the matrix, whose share must not be 0.
+    pub(super) fn runs_with_cells(&self, cells: u64) -> u64 {
+        let Some(last) = cells.checked_sub(1) else { return 0 };
+        let first_run = last / u64::from(self.matrix) * self.cycle();
+        let run = (first_run..first_run + self.cycle())
+            .find(|run| self.slot(*run) == (Slot::Matrix, last));
+        1 + run.expect("each cycle has the matrix's share")
     }
 
     /// The source of a run's plan, and the number of earlier runs from that source.

@@ -8,6 +8,9 @@
 //! * Mutation changes plans that reached new [coverage](novelty). It works in rounds, so the plans
 //!   do not depend on the number of jobs.
 //!
+//! With programs, the matrix starts with the core faults of every request, and most mutations are
+//! follow-ups that repeat an earlier run up to a second fault.
+//!
 //! Fault targets are [`Observed`] in a few fault-free runs. Implement [`Guide`] to supply them
 //! yourself.
 //!
@@ -24,8 +27,10 @@
 //! ```
 
 pub mod census;
+mod core_faults;
 mod faults;
 mod first_run;
+mod follow_ups;
 mod hold;
 mod matrix;
 mod mix;
@@ -34,7 +39,6 @@ pub(crate) mod nearby;
 pub mod novelty;
 mod probe;
 mod profile;
-mod releases;
 mod scheduler;
 mod shard;
 mod sites;
@@ -58,16 +62,18 @@ use crate::run::Run;
 use crate::run::watchdog::{HANG_AFTER, HungPlan};
 use crate::system::{AnySystem, Environment, boots};
 use crate::world::{LinkProfile, Order, World};
+use census::Recorder;
+use follow_ups::{Parent, Queue};
 use mix::Slot;
 use novelty::Feature;
-use releases::{RecordedHold, Releases};
 
+pub(crate) use core_faults::CoreSize;
 #[doc(hidden)]
 pub use first_run::FirstRun;
+pub(crate) use follow_ups::{FollowUp, NewSite};
 pub use matrix::{Candidate, Matrix, Use};
 pub use mix::{Mix, MixError};
 pub use profile::{Profile, Style};
-pub(crate) use releases::Release;
 pub use shard::{Shard, ShardError};
 pub use survey::Survey;
 pub use swarm::Swarm;
@@ -262,7 +268,23 @@ pub(crate) struct Learned {
     known: BTreeSet<Feature>,
     /// The plans that reached new coverage, oldest first.
     kept: VecDeque<Plan>,
-    releases: Releases,
+    #[serde(rename = "releases")]
+    follow_ups: Queue,
+}
+
+/// The traffic of a run in progress.
+pub(crate) struct Recording(Recorder);
+
+/// The search's knowledge of one finished run.
+#[derive(Clone, Default)]
+pub(crate) struct Feedback {
+    /// The coverage features, if the search uses them.
+    pub(crate) features: Vec<Feature>,
+    pub(crate) follow_ups: Vec<FollowUp>,
+    pub(crate) new_sites: Vec<NewSite>,
+    /// Whether the run injected a core fault.
+    pub(crate) is_core: bool,
+    pub(crate) is_follow_up: bool,
 }
 
 impl Search {
@@ -298,7 +320,18 @@ impl Search {
         if guide.survey().is_none_or(|survey| survey.baseline.has_passed) {
             matrix.start_with_fault();
         }
-        let releases = guide.survey().map_or(&[][..], |survey| &survey.releases);
+        let mut follow_ups = Queue::default();
+        if let Some(survey) = guide.survey() {
+            if mix.matrix > 0 && survey.hung.is_none() {
+                matrix.add_core(&survey.core, first_seed);
+            }
+            for index in 0..survey.core.len() {
+                follow_ups.note(follow_ups::of_plan(&survey.core.plan(index, first_seed)));
+            }
+            let ranks = (0..).map(|place| place * follow_ups::SPACING_RUNS);
+            let releases = ranks.zip(shard.part_of(&survey.releases).cloned());
+            follow_ups.end_round(0, releases.collect(), Vec::new());
+        }
         let search = Self {
             swarm: Swarm { system: system.clone(), targets, environment },
             profile,
@@ -306,10 +339,7 @@ impl Search {
             matrix,
             first_seed,
             shard,
-            learned: Learned {
-                releases: Releases::new(shard.part_of(releases)),
-                ..Learned::default()
-            },
+            learned: Learned { follow_ups, ..Learned::default() },
             guide: Arc::clone(guide),
         };
         (search, hung.or_else(|| guide.hung().cloned()))
@@ -333,11 +363,16 @@ impl Search {
                 None => self.mutant(Seed(self.first_seed + in_sweep)),
             },
             Slot::Swarm => (Origin::Seed(seed), self.of_seed(seed)),
-            Slot::Mutation => match self.learned.releases.get(self.mix.slot(run).1) {
-                Some(plan) => (Origin::Mutant { seed }, plan),
+            Slot::Mutation => match self.follow_up(run) {
+                Some(plan) => (Origin::Mutant { seed }, plan.clone()),
                 None => self.mutant(seed),
             },
         }
+    }
+
+    fn follow_up(&self, run: u64) -> Option<&Plan> {
+        let (slot, number) = self.mix.slot(run);
+        self.learned.follow_ups.get(number).filter(|_| slot == Slot::Mutation)
     }
 
     fn of_seed(&self, seed: Seed) -> Plan {
@@ -389,26 +424,63 @@ impl Search {
         self.programs().map_or(ROUND, |_| (first_run / 2).clamp(PROGRAM_ROUND, ROUND))
     }
 
-    /// Watches a run from which more plans may be derived.
-    pub(crate) fn observe(
+    /// Records a run's traffic, if [`feedback`](Self::feedback) uses it.
+    pub(crate) fn observe(&self, world: &mut World) -> Option<Recording> {
+        self.programs().map(|_| Recording(Recorder::attach(world)))
+    }
+
+    /// Examines the finished run with this number.
+    pub(crate) fn feedback(
         &self,
-        origin: Origin,
-        plan: &Plan,
-        world: &mut World,
-    ) -> Option<RecordedHold<'_>> {
-        let survey = self.programs().filter(|_| matches!(origin, Origin::Matrix { .. }))?;
-        RecordedHold::attach(plan.clone(), survey.hold_us()?, &survey.baseline, world)
+        number: u64,
+        (origin, plan): (Origin, &Plan),
+        run: &Run,
+        recording: Option<Recording>,
+    ) -> Feedback {
+        let mut feedback = Feedback {
+            features: if self.is_learning() { features(run) } else { Vec::new() },
+            is_core: matches!(origin, Origin::Matrix { cell } if self.matrix.is_core(cell))
+                && !run.faults_fired.is_empty(),
+            is_follow_up: self.follow_up(number).is_some(),
+            ..Feedback::default()
+        };
+        let Some((survey, Recording(recorder))) = self.programs().zip(recording) else {
+            return feedback;
+        };
+        let census = &recorder.finish().after(run);
+        feedback.features.extend(novelty::of_traffic(census));
+        let is_systematic = matches!(origin, Origin::Matrix { .. }) || feedback.is_follow_up;
+        if let Some(catalogue) = survey.catalogue.as_ref().filter(|_| is_systematic) {
+            let parent =
+                Parent { run: number, plan, census, baseline: &survey.baseline, catalogue };
+            feedback.follow_ups = parent.of_hold();
+            // The follow-ups of a failure would mostly repeat it.
+            if run.finding.is_none() {
+                feedback.new_sites = parent.new_sites(&survey.core, &self.learned.follow_ups);
+            }
+        }
+        feedback
     }
 
     /// Queues the derived plans, for the round that starts at `next_run`.
-    pub(crate) fn end_round(&mut self, next_run: u64, releases: Vec<Release>) {
+    pub(crate) fn end_round(&mut self, next_run: u64, new: Vec<FollowUp>, sites: Vec<NewSite>) {
         if !self.is_learning() {
             return;
         }
         let mut slots = (next_run..u64::MAX).map(|run| self.mix.slot(run));
         if let Some((_, used)) = slots.find(|(slot, _)| *slot == Slot::Mutation) {
-            self.learned.releases.end_round(used, releases);
+            self.learned.follow_ups.end_round(used, new, sites);
         }
+    }
+
+    /// The number of follow-ups that have been derived in finished rounds.
+    pub(crate) fn follow_ups_found(&self) -> u64 {
+        if self.is_learning() { self.learned.follow_ups.found } else { 0 }
+    }
+
+    /// The number of runs with a fault that preceded the sweep.
+    pub(crate) fn probes(&self) -> u64 {
+        self.matrix.probes + self.guide.survey().map_or(0, |survey| survey.probes)
     }
 
     /// The number of distinct features reached so far.

@@ -5,13 +5,17 @@
 //! outcomes, leases, pending acquisitions and custom events. The last fault distinguishes, for
 //! example, an unknown outcome after a crash from one after a lost response. Mallory also uses
 //! state feedback for distributed systems (Meng et al., CCS 2023).
+//!
+//! Programs emit few events, so their requests, response classes and log messages count too.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_events::event::{Event, EventKind};
 use holdover_events::identity::OperationId;
 use serde::{Deserialize, Serialize};
 
+use super::census::Census;
+use super::follow_ups::fingerprint;
 use crate::evidence::{EventName, Evidence};
 use crate::fault::FaultKind;
 use crate::world::{FiredFault, Record};
@@ -30,6 +34,8 @@ enum Seen {
     State(State),
     /// A custom event and its count, capped at [`MANY`].
     Own(EventName, usize),
+    /// The fingerprint of a program's request with the class of its response, or of a log message.
+    Traffic(u64),
 }
 
 /// The abstract state. Counts are capped at [`MANY`].
@@ -72,6 +78,18 @@ pub fn features(records: &[Record], faults_fired: &[FiredFault]) -> Vec<Feature>
     features.sort_unstable();
     features.dedup();
     features
+}
+
+/// The requests, response classes and log messages of a run with programs.
+pub(super) fn of_traffic(census: &Census) -> Vec<Feature> {
+    let exchanges = census
+        .moments
+        .iter()
+        .filter_map(|moment| Some((census.likeness(moment), &census.exchange(moment)?.class)));
+    let exchanges: BTreeSet<_> = exchanges.collect();
+    let messages = census.log_messages.iter().map(|message| fingerprint(message));
+    let all = exchanges.iter().map(|exchange| fingerprint(exchange)).chain(messages);
+    all.map(|seen| Feature { last_fault: None, state: Seen::Traffic(seen) }).collect()
 }
 
 /// Tracks the abstract state through a run's events.

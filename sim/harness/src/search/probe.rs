@@ -50,8 +50,9 @@ enum Probed {
 }
 
 impl Prober<'_> {
-    /// Finds a recovery that takes longer than the fault-free workload explains.
-    pub(super) fn recovery(&self) -> Result<Option<Recovery>, Box<HungPlan>> {
+    /// Finds a recovery that takes longer than the fault-free workload explains. `count` receives
+    /// the number of probes whose result was used, which does not depend on the number of jobs.
+    pub(super) fn recovery(&self, count: &mut u64) -> Result<Option<Recovery>, Box<HungPlan>> {
         let probes = if self.baseline.has_programs() { PROGRAM_PROBES } else { PROBES };
         let (mut blocked, mut longest) = (None, None::<Recovery>);
         let mut moments = self.moments();
@@ -63,6 +64,7 @@ impl Prober<'_> {
         let results = batches
             .flat_map(|batch| census::in_parallel(batch, |moment| self.probe(moment, HOLD_US)));
         for (moment, probed) in moments.iter().copied().zip(results) {
+            *count += 1;
             match probed? {
                 Probed::Recovered(new) => {
                     // A similar time is the same timeout, seen from a less promising moment.
@@ -80,10 +82,11 @@ impl Prober<'_> {
                 return Ok(longest);
             }
         }
-        if let Some(moment) = blocked.filter(|moment| self.is_replaceable(moment.host()))
-            && let Probed::Recovered(recovery) = self.probe(moment, LONG_HOLD_US)?
-        {
-            return Ok(Some(recovery));
+        if let Some(moment) = blocked.filter(|moment| self.is_replaceable(moment.host())) {
+            *count += 1;
+            if let Probed::Recovered(recovery) = self.probe(moment, LONG_HOLD_US)? {
+                return Ok(Some(recovery));
+            }
         }
         Ok(longest)
     }

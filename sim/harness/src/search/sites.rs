@@ -39,6 +39,11 @@ pub(super) struct Site<'a> {
 }
 
 impl Site<'_> {
+    /// The rank if no similar moment had come earlier.
+    pub(super) fn rank_as_first(&self) -> usize {
+        if self.is_commit { self.rank } else { self.rank.saturating_sub(REPEAT * self.repeats) }
+    }
+
     /// Whether the host acts on its own account, rather than responding or syncing.
     pub(super) fn is_step(&self) -> bool {
         self.is_request || matches!(self.moment, Moment::Event { .. } | Moment::Point { .. })
@@ -49,8 +54,15 @@ impl Site<'_> {
     }
 }
 
-/// The sites of a run, in the order of their moments.
+/// The sites of a run in the order of their moments, without the later of many similar ones.
 pub(super) fn of(census: &Census) -> Vec<Site<'_>> {
+    let mut sites = all(census);
+    sites.retain(|site| site.repeats < REPEATS_MAX);
+    sites
+}
+
+/// Every occurrence of every site.
+pub(super) fn all(census: &Census) -> Vec<Site<'_>> {
     let mut counts = BTreeMap::new();
     let mut sites = Vec::new();
     for (scene, moment) in census.moments.iter().enumerate() {
@@ -65,7 +77,6 @@ pub(super) fn of(census: &Census) -> Vec<Site<'_>> {
         sites.retain(|site| census.label(site.moment).is_none_or(|label| !label.is_continuation));
         rank_for_programs(&mut sites, census);
     }
-    sites.retain(|site| site.repeats < REPEATS_MAX);
     sites
 }
 

@@ -1,26 +1,28 @@
-//! The default guide's knowledge of a system: its fault targets and its longest timeout.
+//! The default guide's knowledge of a system: its fault targets, timeouts and core faults.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
 
 use super::census::{Census, Moment};
+use super::core_faults::catalogue::Catalogue;
+use super::core_faults::pauses::{ASSUMED_LEASE_US, Pauses};
+use super::core_faults::{CoreFaults, CoreSize, scenarios};
 use super::first_run::FirstRun;
+use super::mix::Mix;
 use super::probe::Prober;
 use super::profile::Profile;
 use super::targets::{Observed, WAIT_US_MAX};
 use super::ways::Ways;
-use super::{sites, upgrades};
+use super::{quiet, sites, upgrades};
 use crate::fault::{ExecutionUnit, Fault, PlannedFault, Trigger};
 use crate::plan::{Plan, PlanError};
 use crate::random::{between, choose};
 use crate::run::watchdog::HungPlan;
 use crate::system::AnySystem;
 use crate::world::machine;
-
-/// Faults on programs outlast this common lease duration even if no probe observes a lease.
-const ASSUMED_LEASE_US: u64 = 30_000_000;
 
 /// A timer counts only if waiting for it takes at most this many steps, far below a run's limit.
 const WAIT_STEPS_MAX: u64 = 200_000;
@@ -47,6 +49,11 @@ pub struct Survey {
     longest_us: Option<u64>,
     /// Plans derived from the probes.
     pub(super) releases: Vec<Plan>,
+    /// The number of probes.
+    pub(super) probes: u64,
+    /// Both exist if the system has programs and passes without faults.
+    pub(super) catalogue: Option<Catalogue>,
+    pub(super) core: Arc<CoreFaults>,
     /// The moments during a program's workload.
     busy_moments: Vec<Moment>,
     pub(super) hung: Option<HungPlan>,
@@ -73,6 +80,9 @@ impl Survey {
             timeout_us: None,
             longest_us: system.environment().longest_us(),
             releases: Vec::new(),
+            probes: 0,
+            catalogue: None,
+            core: Arc::default(),
             busy_moments: Vec::new(),
             hung,
         };
@@ -82,12 +92,19 @@ impl Survey {
             recovery_us = survey.probe(hang_after);
             timeout_us = timeout_us.max(recovery_us);
         }
+        let mut varied = Vec::new();
+        if survey.has_programs() && is_healthy && survey.hung.is_none() {
+            match scenarios::run(&survey.observed.system, hang_after) {
+                Ok(scenarios) => varied = scenarios,
+                Err(hung) => survey.hung = Some(*hung),
+            }
+        }
         // A cache that was made for the runs above must not outlive them.
         survey.observed.system = system.clone();
         if survey.has_programs() {
             timeout_us = timeout_us.max(Some(ASSUMED_LEASE_US));
             // Without a measured takeover, the length of a lease is only an assumption.
-            if recovery_us > Some(2 * survey.baseline.busy_until_us) {
+            if survey.lease_us(recovery_us).is_some() {
                 let longest_us = timeout_us.max(last_change_us);
                 survey.quiet_us = longest_us.map(|us| (us + us / 8).next_multiple_of(1_000_000));
             }
@@ -105,13 +122,66 @@ impl Survey {
             plan.heal_at_us = heal_at_us;
             system.set_quiet_us(&mut plan.work, survey.quiet_us);
         }
+        if survey.has_programs() && is_healthy {
+            survey.list_core_faults(&varied, recovery_us);
+        }
         Ok(survey)
+    }
+
+    /// A recovery time, if it is too long to be just the other hosts working through the backlog.
+    fn lease_us(&self, recovery_us: Option<u64>) -> Option<u64> {
+        recovery_us.filter(|us| *us > 2 * self.baseline.busy_until_us)
+    }
+
+    fn list_core_faults(&mut self, varied: &[(Plan, Census)], recovery_us: Option<u64>) {
+        let (system, heal_at_us) = (&self.observed.system, self.profile().heal_at_us());
+        let scenario = |mut plan: Plan, census: &Census| {
+            if census.has_passed {
+                plan.heal_at_us = heal_at_us;
+                system.set_quiet_us(&mut plan.work, self.quiet_us);
+            }
+            plan
+        };
+        let drawn = self.drawn.iter().map(|(work, census)| (quiet(work.clone()), census));
+        let all = [(quiet(system.simplest()), &self.baseline)].into_iter().chain(drawn);
+        let all = all.chain(varied.iter().map(|(plan, census)| (plan.clone(), census)));
+        let all: Vec<_> = all.map(|(plan, census)| (scenario(plan, census), census)).collect();
+
+        let long_us = self.hold_us().unwrap_or(ASSUMED_LEASE_US);
+        let lease_us = self.lease_us(recovery_us).unwrap_or(u64::MAX);
+        let short_us = (lease_us.min(ASSUMED_LEASE_US).min(long_us) / 4).next_multiple_of(1_000);
+        let waits_us = relevant_us(&self.baseline, &self.baseline.timeouts_us);
+        let leases_us: Vec<_> = recovery_us.into_iter().chain([ASSUMED_LEASE_US]).collect();
+        let catalogue = Catalogue {
+            environment: self.observed.environment(),
+            targets: self.observed.targets.clone(),
+            pauses: Pauses::new(waits_us, &leases_us, short_us, long_us),
+            grace_us: self.grace_us(),
+        };
+        self.core = Arc::new(CoreFaults::new(&catalogue, &all));
+        self.catalogue = Some(catalogue);
+    }
+
+    /// A grace period that outlasts the workload, so that a slow shutdown meets the lease's expiry.
+    pub(super) fn grace_us(&self) -> u64 {
+        self.profile().heal_at_us().next_multiple_of(1_000_000)
+    }
+
+    /// The size of the list of core faults, if the system has one, for a sweep with this mix.
+    pub(crate) fn core_size(&self, mix: Mix) -> Option<CoreSize> {
+        let mix = if mix.matrix > 0 { mix } else { Mix::PROGRAMS };
+        self.catalogue.as_ref().map(|_| CoreSize {
+            sites: self.core.sites_with_faults,
+            total: self.core.len(),
+            runs: mix.runs_with_cells(self.core.matrix_cells()),
+        })
     }
 
     /// Returns the time that the system takes to replace a host, if a probe reveals it.
     fn probe(&mut self, hang_after: Duration) -> Option<u64> {
         let prober = Prober { observed: &self.observed, baseline: &self.baseline, hang_after };
-        let recovery = prober.recovery().map_err(|hung| self.hung = Some(*hung)).ok()??;
+        let recovery =
+            prober.recovery(&mut self.probes).map_err(|hung| self.hung = Some(*hung)).ok()??;
         self.releases = recovery.releases;
         Some(recovery.took_us)
     }
@@ -217,12 +287,20 @@ fn last_change_us(census: &Census) -> u64 {
 
 /// The longest relevant wait of unmodified code in a fault-free run.
 fn longest_wait_us(census: &Census) -> Option<u64> {
+    relevant_us(census, &census.native_waits_us).max()
+}
+
+/// The waits that a fault should outlast.
+fn relevant_us<'a>(
+    census: &'a Census,
+    waits_us: &'a BTreeSet<(String, u64)>,
+) -> impl Iterator<Item = u64> + 'a {
     let sites = sites::of(census);
     let active: BTreeSet<_> =
         sites.iter().filter(|site| site.is_step()).map(|site| site.moment.host()).collect();
     // A program that only responds is a database, whose timers are for housekeeping.
-    let is_relevant = |host: &str| !census.programs.contains(host) || active.contains(host);
+    let is_relevant = move |host: &str| !census.programs.contains(host) || active.contains(host);
     let affordable_us = (census.simulated_us / census.steps.max(1)).saturating_mul(WAIT_STEPS_MAX);
-    let waits = census.native_waits_us.iter().filter(|(host, _)| is_relevant(host));
-    waits.map(|(_, us)| *us).filter(|us| *us <= WAIT_US_MAX.min(affordable_us)).max()
+    let waits = waits_us.iter().filter(move |(host, _)| is_relevant(host));
+    waits.map(|(_, us)| *us).filter(move |us| *us <= WAIT_US_MAX.min(affordable_us))
 }

@@ -18,8 +18,8 @@ use super::{Divergence, EndsAt, Failure, Outcome, Progress, Strikes, Sweep, Tall
 use crate::plan::Plan;
 use crate::run::{Activity, EVERYTHING_SETTLES, Finding, Run};
 use crate::search::novelty::Feature;
-use crate::search::{Mix, Origin, Release, Search, Shard};
-use crate::world::machine;
+use crate::search::{Feedback, FollowUp, Mix, NewSite, Origin, Search, Shard};
+use crate::world::{CLIENT_SUCCEEDS, machine};
 
 /// The result of a run, buffered until it can be counted.
 #[derive(Clone)]
@@ -34,9 +34,7 @@ pub(super) struct Summary {
     /// The indices of the situations reached.
     reached: Vec<usize>,
     activity: Activity,
-    /// The coverage features, if the search uses them.
-    features: Vec<Feature>,
-    releases: Vec<Release>,
+    feedback: Feedback,
     divergence: Option<Divergence>,
     /// A sentence for the report of the divergence.
     advice: Option<String>,
@@ -55,19 +53,17 @@ impl Summary {
         let struck = Strikes::in_run(&plan, &run);
         let Run { finding, digest, records, faults_fired, heard, .. } = run;
         let was_struck = !faults_fired.is_empty();
-        let (events, features) = (records.len() as u64, Vec::new());
         Self {
             origin,
             plan,
             digest,
-            events,
+            events: records.len() as u64,
             was_struck,
             struck,
             finding,
             reached,
             activity,
-            features,
-            releases: Vec::new(),
+            feedback: Feedback::default(),
             divergence,
             advice: None,
             heard,
@@ -78,8 +74,8 @@ impl Summary {
         Self::new(origin, plan, Run::hung(host, after), Default::default(), None)
     }
 
-    pub(super) fn with_feedback(self, features: Vec<Feature>, releases: Vec<Release>) -> Self {
-        Self { features, releases, ..self }
+    pub(super) fn with_feedback(self, feedback: Feedback) -> Self {
+        Self { feedback, ..self }
     }
 
     /// Marks a run whose finding did not recur.
@@ -93,6 +89,14 @@ impl Summary {
 
     fn is_failure(&self) -> bool {
         self.finding.is_some() || self.divergence.is_some()
+    }
+
+    /// Whether a fault only made a client fail or wait.
+    fn is_client_failure(&self) -> bool {
+        let class = self.finding.as_ref().map(Finding::class);
+        self.was_struck
+            && self.divergence.is_none()
+            && matches!(class, Some(EVERYTHING_SETTLES | CLIENT_SUCCEEDS))
     }
 
     /// Whether this run ends the sweep.
@@ -121,7 +125,10 @@ pub(super) struct Collected {
     pub(super) run_digests: Option<RunDigests>,
     /// This round's feedback for the search, in run order.
     lessons: Vec<(Plan, Vec<Feature>)>,
-    releases: Vec<Release>,
+    #[serde(rename = "releases")]
+    follow_ups: Vec<FollowUp>,
+    #[serde(default)]
+    new_sites: Vec<NewSite>,
 }
 
 impl Collected {
@@ -142,6 +149,8 @@ pub(super) struct Collector {
     pub(super) first_failures: Vec<Failure>,
     /// The number of runs that count after the first failing one, if limited.
     pub(super) runs_after_failure: Option<u64>,
+    /// Whether the system has rules of its own, which a client's failure must not keep from being checked.
+    pub(super) has_rules: bool,
     /// The number of runs that count, once that limit applies.
     runs_max: Option<u64>,
     // Only an `Outcome` uses these two, so a checkpoint omits them.
@@ -163,6 +172,7 @@ impl Collector {
             failed_out_of_turn: 0,
             first_failures: Vec::new(),
             runs_after_failure: None,
+            has_rules: false,
             runs_max: None,
             digests: Sha256::new(),
             divergences: Vec::new(),
@@ -206,8 +216,8 @@ impl Collector {
         while !self.is_full()
             && let Some((run, summary)) = self.out_of_turn.remove_entry(&self.collected.counts.runs)
         {
-            if summary.is_failure() {
-                self.failed_out_of_turn -= 1;
+            self.failed_out_of_turn -= usize::from(summary.is_failure());
+            if summary.is_failure() && !(self.has_rules && summary.is_client_failure()) {
                 self.runs_max =
                     self.runs_max.or(self.runs_after_failure.map(|more| run + 1 + more));
             }
@@ -223,9 +233,16 @@ impl Collector {
 
     fn count(&mut self, run: u64, summary: Summary) {
         let run = self.shard.run_in_sweep(self.mix, run);
-        let Summary { origin, plan, finding, features, digest, .. } = summary;
-        let Collected { counts, failures, divergences, run_digests, lessons, releases } =
-            &mut self.collected;
+        let Summary { origin, plan, finding, feedback, digest, .. } = summary;
+        let Collected {
+            counts,
+            failures,
+            divergences,
+            run_digests,
+            lessons,
+            follow_ups,
+            new_sites,
+        } = &mut self.collected;
         counts.add_subscriptions(summary.heard);
         counts.runs += 1;
         counts.random_runs += u64::from(matches!(origin, Origin::Seed(_)));
@@ -233,7 +250,10 @@ impl Collector {
         counts.runs_with_faults += u64::from(summary.was_struck);
         counts.faults.count(summary.struck, finding.is_some());
         counts.situations.count(run, origin, &summary.reached);
-        counts.situations.add_activity(summary.activity);
+        let mut activity = summary.activity;
+        activity.core_faults = feedback.is_core.into();
+        activity.follow_ups = feedback.is_follow_up.into();
+        counts.situations.add_activity(activity);
         self.digests.update(digest);
         if let Some(digests) = run_digests {
             digests.push(digest);
@@ -244,7 +264,9 @@ impl Collector {
             divergences.push((run, record));
             self.divergences.push(divergence);
         }
-        releases.extend(summary.releases);
+        follow_ups.extend(feedback.follow_ups);
+        new_sites.extend(feedback.new_sites);
+        let features = feedback.features;
         match finding {
             Some(finding) => failures.push(Failure { run, origin, plan, finding, digest }),
             // Only passing runs are mutated: a failing one has already found its bug.
@@ -258,7 +280,8 @@ impl Collector {
         for (plan, features) in self.collected.lessons.drain(..) {
             search.learn(&plan, &features);
         }
-        search.end_round(next_run, std::mem::take(&mut self.collected.releases));
+        let Collected { follow_ups, new_sites, .. } = &mut self.collected;
+        search.end_round(next_run, std::mem::take(follow_ups), std::mem::take(new_sites));
     }
 
     /// Moves the failures into an outcome. Runs that are buffered behind a hung one are included.

@@ -12,6 +12,7 @@ use super::outcome::first_of_each_finding;
 use super::results::{Definition, Ending, Results};
 use super::{Failure, Outcome, Progress, Sweep, round, save};
 use crate::plan::SavedPlan;
+use crate::run::Finding;
 use crate::run::watchdog::HungPlan;
 use crate::search::{Learned, Origin, Search, Shard};
 use crate::system::AnySystem;
@@ -124,8 +125,10 @@ impl<'a> Execution<'a> {
         planned_runs(self.sweep, self.shard)
     }
 
-    /// Ends the sweep this many runs after its first failing one, as if its time had run out.
+    /// Ends the sweep this many runs after its first failing one, as if its time had run out. If the
+    /// system has rules, a client that fails or hangs after a fault does not count.
     pub fn end_after_failure(&mut self, runs: u64) {
+        self.collector.has_rules = self.definition().rules.len() > Finding::always_demanded().len();
         self.collector.runs_after_failure = Some(runs);
     }
 
@@ -240,6 +243,8 @@ fn conclude(
         counts: collected.counts,
         divergences: collected.divergences,
         run_digests: collected.run_digests,
+        probes: search.probes(),
+        follow_ups_found: search.follow_ups_found(),
         ..Results::of(&outcome)
     };
     if let Some(part) = shard.zip(results.run_digests.as_ref()) {

@@ -74,12 +74,12 @@ pub use unshrunk::UnshrunkPlans;
 use crate::plan::{Plan, PlanError};
 use crate::random::Seed;
 use crate::run::{Activity, Finding, Run, run_with_activity, watchdog};
-use crate::search::{self, FirstRun, Guide, Mix, Profile, Search, Survey, Swarm};
+use crate::search::{self, CoreSize, FirstRun, Guide, Mix, Profile, Search, Survey, Swarm};
 use crate::situation::{Lookout, Situation};
 use crate::system::{AnySystem, Closure};
 use crate::world::{World, machine};
 
-/// The default number of runs with programs, which take about a second each.
+/// The least default number of runs with programs, which take about a second each.
 const PROGRAM_RUNS: u64 = 300;
 
 /// The configuration of a sweep.
@@ -168,7 +168,8 @@ pub struct Progress {
 
 impl Sweep {
     /// Creates a sweep of 1,000 runs with the default [`Mix`] on all cores. The system is run a few
-    /// times without faults to discover fault targets. With programs, the default is 300 runs.
+    /// times without faults to discover fault targets. With programs, the default is enough runs to try
+    /// every core fault, and at least 300.
     ///
     /// # Panics
     ///
@@ -191,7 +192,24 @@ impl Sweep {
     pub fn try_after(system: AnySystem, first: Option<FirstRun>) -> Result<Self, PlanError> {
         let (guide, profile) = observe(&system, watchdog::HANG_AFTER, first)?;
         let sweep = Self::guided(system, guide, profile);
-        Ok(if sweep.has_programs() { sweep.runs(PROGRAM_RUNS).mix(Mix::PROGRAMS) } else { sweep })
+        Ok(if sweep.has_programs() {
+            sweep.mix(Mix::PROGRAMS).runs(PROGRAM_RUNS).all_core_faults()
+        } else {
+            sweep
+        })
+    }
+
+    /// Raises the number of runs until the current mix tries every core fault. Only systems with
+    /// programs have core faults, and only a mix with a share of the matrix tries them.
+    #[must_use]
+    pub fn all_core_faults(self) -> Self {
+        let needed = self.core_size().filter(|_| self.mix.matrix > 0).map_or(0, |core| core.runs);
+        let runs = needed.max(self.run_count());
+        self.runs(runs)
+    }
+
+    fn core_size(&self) -> Option<CoreSize> {
+        self.guide.survey()?.core_size(self.mix)
     }
 
     /// Whether any host is a separate program. Such runs are expensive, so sweeps make fewer of them.

@@ -14,7 +14,7 @@ use super::records::{ClassRecord, DivergenceRecord, FailureRecord, ReplayRecord}
 use super::{Outcome, Replayed, Sweep};
 use crate::fault::FaultKind;
 use crate::run::Finding;
-use crate::search::{Mix, Shard};
+use crate::search::{CoreSize, Mix, Shard};
 
 /// The settings of a sweep, on which all of its shards agree.
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
@@ -24,6 +24,8 @@ pub(crate) struct Definition {
     pub(crate) mix: Mix,
     pub(crate) profile: String,
     pub(crate) matrix_cells: u64,
+    #[serde(default)]
+    pub(crate) core: Option<CoreSize>,
     pub(crate) checks_determinism: bool,
     pub(crate) assumptions: String,
     pub(crate) allowed_faults: Vec<FaultKind>,
@@ -50,6 +52,7 @@ impl Definition {
             mix: sweep.mix,
             profile: sweep.profile.to_string(),
             matrix_cells,
+            core: sweep.core_size(),
             checks_determinism: sweep.checks_determinism,
             assumptions: environment.to_string(),
             allowed_faults: FaultKind::ALL
@@ -104,6 +107,12 @@ pub struct Results {
     pub(crate) ending: Ending,
     pub(crate) wall: Duration,
     pub(crate) counts: Counts,
+    /// The number of runs with a fault that preceded the sweep.
+    #[serde(default)]
+    pub(crate) probes: u64,
+    /// The number of follow-ups that were derived, whether or not they ran.
+    #[serde(default)]
+    pub(crate) follow_ups_found: u64,
     pub(crate) failures: Vec<FailureRecord>,
     /// Each divergence, after the index of its run.
     pub(crate) divergences: Vec<(u64, DivergenceRecord)>,
@@ -132,6 +141,8 @@ impl Results {
             ending: Ending::Interrupted,
             wall: Duration::ZERO,
             counts: Counts::default(),
+            probes: 0,
+            follow_ups_found: 0,
             failures: Vec::new(),
             divergences: Vec::new(),
             corpus: Vec::new(),
@@ -193,6 +204,12 @@ impl Results {
     /// The shard, if other shards made the rest of the runs.
     pub(crate) fn part(&self) -> Option<Shard> {
         self.shard.filter(|shard| *shard != Shard::WHOLE)
+    }
+
+    /// The numbers of core faults and of follow-ups that were tried.
+    pub(crate) fn tried(&self) -> (u64, u64) {
+        let activity = self.counts.situations.activity();
+        activity.map_or((0, 0), |activity| (activity.core_faults, activity.follow_ups))
     }
 
     pub(crate) fn runs_per_second(&self) -> f64 {

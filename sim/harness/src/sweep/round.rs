@@ -10,7 +10,7 @@ use super::{Divergence, Sweep, divergence};
 use crate::plan::Plan;
 use crate::run::Finding;
 use crate::run::watchdog::{self, Busy, Watchdog};
-use crate::search::{self, Origin, Search};
+use crate::search::{Origin, Search};
 use crate::system::AnySystem;
 use crate::world::machine;
 
@@ -132,19 +132,19 @@ impl Shared {
     fn run(&self, number: u64, origin: Origin, plan: Plan, busy: &Busy<u64>) -> Summary {
         let sweep = &self.sweep;
         let run = |system: &AnySystem| {
-            let mut hold = None;
+            let mut recording = None;
             let (run, reached, activity) = sweep.run_plan(system, &plan, |world| {
                 busy.begin(number, world.pulse());
-                hold = self.search.observe(origin, &plan, world);
+                recording = self.search.observe(world);
             });
-            (run, reached, activity, hold)
+            (run, reached, activity, recording)
         };
         let watched = |system: &AnySystem| machine::on_its_own(|| run(system));
-        let (run, reached, mut activity, hold) = watched(&sweep.system);
+        let (run, reached, mut activity, recording) = watched(&sweep.system);
         if let (Origin::Seed(_), Some(boot_seed)) = (origin, sweep.system.boot_seed(&plan)) {
             activity.add_boot_seed(boot_seed);
         }
-        let releases = hold.map(|hold| hold.releases(number)).unwrap_or_default();
+        let feedback = self.search.feedback(number, (origin, &plan), &run, recording);
         // A failure must recur without boot images.
         let repeats =
             sweep.checks_determinism || run.finding.is_some() && sweep.system.has_restored();
@@ -156,9 +156,8 @@ impl Shared {
                 (sweep.hosts)(world, &plan);
             })
         });
-        let features = if self.search.is_learning() { search::features(&run) } else { Vec::new() };
         Summary::new(origin, plan, run, (reached, activity), divergence)
-            .with_feedback(features, releases)
+            .with_feedback(feedback)
             .with_advice(advice)
     }
 }

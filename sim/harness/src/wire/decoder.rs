@@ -5,8 +5,8 @@ use bytes::Bytes;
 use super::request::Decoded;
 use super::{http, json_rpc, postgres, resp};
 
-#[derive(Clone, Copy)]
-enum Protocol {
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Protocol {
     Http,
     Resp,
     Postgres,
@@ -16,7 +16,7 @@ enum Protocol {
 /// The decoder of one connection.
 #[derive(Default)]
 pub(super) struct Decoder {
-    protocol: Option<Protocol>,
+    pub(super) protocol: Option<Protocol>,
     postgres: postgres::Session,
 }
 

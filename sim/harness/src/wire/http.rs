@@ -35,8 +35,10 @@ fn request(bytes: &[u8]) -> Option<(usize, Request)> {
         (length, rest[..length].to_vec())
     };
     let (method, path) = (head.method?, head.path?.split('?').next()?);
-    let request = json_rpc::request(&body)
-        .unwrap_or_else(|| Request::new(format!("{method} {}", without_ids(path, "/")), false));
+    let request = json_rpc::request(&body).unwrap_or_else(|| Request {
+        writes: !["GET", "HEAD", "OPTIONS"].contains(&method),
+        ..Request::new(format!("{method} {}", without_ids(path, "/")), false)
+    });
     Some((head_length + body_length, request))
 }
 

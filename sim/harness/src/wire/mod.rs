@@ -5,11 +5,13 @@
 
 mod anchor;
 mod decoder;
+mod exchange;
 mod http;
 mod json_rpc;
 mod postgres;
 mod request;
 mod resp;
+mod response;
 mod site;
 mod sql;
 #[cfg(test)]
@@ -25,8 +27,10 @@ use crate::evidence::Secrets;
 use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::world::{SentPacket, Tapped, World};
 pub(crate) use anchor::{Anchors, schedule};
-use decoder::Decoder;
+use decoder::{Decoder, Protocol};
+pub(crate) use exchange::Exchange;
 pub(crate) use request::Request;
+pub(crate) use response::ResponseClass;
 pub(crate) use site::Site;
 
 /// The packets of a run, readable even while it hangs.
@@ -102,6 +106,8 @@ type PacketId = (Arc<str>, Arc<str>, u64);
 pub(crate) struct Labels {
     decoded: BTreeMap<PacketId, Label>,
     from_clients: BTreeSet<PacketId>,
+    /// Each exchange, by the first packet of its request.
+    exchanges: BTreeMap<PacketId, Exchange>,
     /// The packet number of each trigger that names a site.
     anchored: BTreeMap<Trigger, u64>,
 }
@@ -116,19 +122,34 @@ impl Labels {
         }
         let mut labels = Self::default();
         for packets in connections.values() {
-            labels.add_connection(packets);
+            let protocol = labels.add_connection(packets);
+            labels.add_exchanges(packets, protocol);
         }
         labels
     }
 
-    fn add_connection(&mut self, packets: &[(u64, &SentPacket)]) {
+    fn add_exchanges(&mut self, packets: &[(u64, &SentPacket)], protocol: Option<Protocol>) {
+        let Some((_, first)) = packets.iter().find(|(_, packet)| packet.is_from_client) else {
+            return;
+        };
+        let labelled = packets
+            .iter()
+            .map(|(nth, packet)| (*nth, *packet, self.get(&packet.from, &packet.to, *nth)));
+        for (nth, exchange) in exchange::of(&labelled.collect::<Vec<_>>(), protocol) {
+            self.exchanges.insert((Arc::clone(&first.from), Arc::clone(&first.to), nth), exchange);
+        }
+    }
+
+    /// Labels the packets of a connection, and returns its protocol.
+    fn add_connection(&mut self, packets: &[(u64, &SentPacket)]) -> Option<Protocol> {
         let sent = packets.iter().filter(|(_, packet)| packet.is_from_client);
         self.from_clients.extend(
             sent.clone().map(|(nth, packet)| (packet.from.clone(), packet.to.clone(), *nth)),
         );
         let stream =
             Bytes::from(sent.map(|(_, packet)| &*packet.data).collect::<Vec<_>>().concat());
-        let requests = Decoder::default().decode(&stream);
+        let mut decoder = Decoder::default();
+        let requests = decoder.decode(&stream);
         let decoded_bytes = requests.last().map_or(0, |(bytes, _)| bytes.end);
         let mut requests = requests.into_iter().peekable();
         let (mut offset, mut current) = (0, None);
@@ -140,7 +161,7 @@ impl Labels {
             if !is_response {
                 if offset >= decoded_bytes {
                     // The connection has switched to TLS or another protocol.
-                    return;
+                    break;
                 }
                 offset += burst.iter().map(|(_, packet)| packet.data.len()).sum::<usize>();
                 let started =
@@ -158,6 +179,12 @@ impl Labels {
                 is_continuation = true;
             }
         }
+        decoder.protocol
+    }
+
+    /// The exchange whose request starts with this packet.
+    pub(crate) fn exchange(&self, from: &str, to: &str, nth: u64) -> Option<&Exchange> {
+        self.exchanges.get(&(from.into(), to.into(), nth))
     }
 
     /// Whether the packet's sender opened its connection. This is known for any protocol.
@@ -177,10 +204,11 @@ impl Labels {
             }
             trigger => Site::of(trigger)?.0,
         };
-        let hits_packet = matches!(
-            planned.fault,
-            Fault::LoseRequest { .. } | Fault::LoseResponse { .. } | Fault::Late { .. }
-        );
+        let hits_packet = planned.fault.as_proxy().is_some()
+            || matches!(
+                planned.fault,
+                Fault::LoseRequest { .. } | Fault::LoseResponse { .. } | Fault::Late { .. }
+            );
         Some(match (is_response, is_continuation) {
             (false, true) => format!("during `{text}`"),
             (true, true) => format!("during the response to `{text}`"),

@@ -70,7 +70,7 @@ pub(super) fn decode(stream: &Bytes, session: &mut Session) -> Decoded {
 }
 
 /// Removes a message body that follows its length. The length includes itself.
-fn take_body<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
+pub(super) fn take_body<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     let length = usize::try_from(rest.try_get_u32().ok()?).ok()?;
     rest.split_off(..length.checked_sub(size_of::<u32>())?)
 }

@@ -18,11 +18,23 @@ pub(crate) struct Request {
     pub(super) shape: String,
     /// Whether it only sets up a connection or a schema.
     pub(crate) is_setup: bool,
+    /// Whether it may change the server's data.
+    pub(crate) writes: bool,
+    /// The last start or end of a transaction in it.
+    pub(super) boundary: Option<Boundary>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Boundary {
+    Begin,
+    Commit,
+    Rollback,
 }
 
 impl Request {
     pub(super) fn new(text: impl Into<String>, is_setup: bool) -> Self {
-        Self { text: text.into(), shape: String::new(), is_setup }
+        let (shape, writes) = (String::new(), !is_setup);
+        Self { text: text.into(), shape, is_setup, writes, boundary: None }
     }
 
     /// Combines requests that were sent together, and makes the label printable.
@@ -38,8 +50,10 @@ impl Request {
         if let Some((end, _)) = text.char_indices().nth(CHARS_MAX) {
             text.replace_range(end.., "...");
         }
+        let writes = parts.iter().any(|part| part.writes);
+        let boundary = parts.iter().rev().find_map(|part| part.boundary);
         let shape = parts.into_iter().map(|part| part.shape).collect();
-        Some(Self { text: one_line(&text), shape, is_setup })
+        Some(Self { text: one_line(&text), shape, is_setup, writes, boundary })
     }
 }
 

@@ -2,7 +2,7 @@
 
 use sql_lexer::Token;
 
-use super::request::Request;
+use super::request::{Boundary, Request};
 
 const SETUP: [&str; 7] = ["ALTER", "CREATE", "DEALLOCATE", "DISCARD", "LISTEN", "SET", "SHOW"];
 
@@ -37,14 +37,31 @@ fn statement(sql: &str) -> Option<Request> {
         spaced.split_whitespace().filter(|word| !word.eq_ignore_ascii_case("only")).collect();
     let verb = words.iter().find(|word| **word != "(")?.to_ascii_uppercase();
     let is_setup = SETUP.contains(&&*verb);
-    let text = match &*verb {
-        "WITH" | "INSERT" | "UPDATE" | "DELETE" | "MERGE" | "SELECT" => {
-            write(&words).or_else(|| read(&words)).unwrap_or(verb)
-        }
-        "CALL" | "COPY" | "EXECUTE" if words.len() > 1 => format!("{verb} {}", words[1]),
-        _ => verb,
+    let boundary = match &*verb {
+        "BEGIN" | "START" => Some(Boundary::Begin),
+        "COMMIT" | "END" => Some(Boundary::Commit),
+        // `ROLLBACK TO` returns to a savepoint.
+        "ROLLBACK" | "ABORT" if words.len() <= 2 => Some(Boundary::Rollback),
+        _ => None,
     };
-    Some(Request { text, shape: words.join(" "), is_setup })
+    let (text, writes) = match &*verb {
+        "WITH" | "INSERT" | "UPDATE" | "DELETE" | "MERGE" | "SELECT" => match write(&words) {
+            Some(text) => (text, true),
+            None => (read(&words).unwrap_or(verb), calls_function(&words)),
+        },
+        "CALL" | "COPY" | "EXECUTE" if words.len() > 1 => (format!("{verb} {}", words[1]), true),
+        "TRUNCATE" | "NOTIFY" | "DO" => (verb, true),
+        _ => (verb, false),
+    };
+    Some(Request { text, shape: words.join(" "), is_setup, writes, boundary })
+}
+
+/// Whether a query's rows come from a function. Job queues put their writes in such functions.
+fn calls_function(words: &[&str]) -> bool {
+    match words.iter().position(|word| word.eq_ignore_ascii_case("from")) {
+        Some(from) => matches!(words[from..], [_, name, "(", ..] if name != "("),
+        None => matches!(words, [_, name, "(", ..] if !name.starts_with("pg_catalog.")),
+    }
 }
 
 /// The first change to a table, which may be inside a common table expression.

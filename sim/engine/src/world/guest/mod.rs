@@ -66,6 +66,14 @@ pub trait IntoGuest<Marker> {
 #[doc(hidden)]
 pub struct Upgradable;
 
+/// Shown to watchers after each turn of a program that has more than one thread.
+#[derive(Debug)]
+#[doc(hidden)]
+pub enum SeveralTasks {
+    Threads,
+    Processes,
+}
+
 /// Shown to watchers for each line that a program prints.
 #[derive(Debug)]
 #[non_exhaustive]

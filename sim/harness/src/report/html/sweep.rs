@@ -5,8 +5,8 @@ use std::path::Path;
 
 use super::timeline;
 use crate::fault::FaultKind;
+use crate::report::count::counted;
 use crate::report::markup::escaped;
-use crate::report::summary::counted;
 use crate::search::Origin;
 use crate::sweep::{ClassRecord, Example, Outcome, Results, Tried};
 use crate::trace::Trace;

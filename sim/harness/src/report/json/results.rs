@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde::Serialize;
+use serde_json::Value;
 
 use super::{ClassReport, DivergenceReport, Examined, FailureReport, ReplayedReport, SweepReport};
 use crate::search::Origin;
@@ -15,7 +16,9 @@ use crate::sweep::shard::{ShardFile, ShardState};
 #[derive(Serialize)]
 struct Report<'a> {
     #[serde(flatten)]
-    sweep: SweepReport<'a>,
+    sweep: Value,
+    /// `None` for a system without programs.
+    core_faults: Option<CoreFaultsReport>,
     /// `None` for a passing shard, which does not decide the verdict.
     holds: Option<bool>,
     /// The reason why a sweep without failures did not pass.
@@ -32,6 +35,13 @@ struct Report<'a> {
     shard_problems: &'a [String],
     #[serde(flatten)]
     shard: Option<&'a dyn erased_serde::Serialize>,
+}
+
+#[derive(Serialize)]
+struct CoreFaultsReport {
+    sites: u64,
+    total: u64,
+    tried: u64,
 }
 
 #[derive(Serialize)]
@@ -75,8 +85,20 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
         report: PlanFile { file: &replay.file },
         examination: replay.examination.clone(),
     });
+    let sweep = sweep(results, findings, replayed, &unheard);
+    let mut sweep = serde_json::to_value(sweep).expect("a report is plain data");
+    // `FailureReport` is exhaustive too.
+    for (index, failure) in results.failures.iter().enumerate() {
+        sweep["failures"][index]["first_failing_run"] = (results.probes + failure.run + 1).into();
+    }
+    let core = results.definition.core;
     pretty(&Report {
-        sweep: sweep(results, findings, replayed, &unheard),
+        sweep,
+        core_faults: core.map(|core| CoreFaultsReport {
+            sites: core.sites,
+            total: core.total,
+            tried: results.tried().0,
+        }),
         holds: Some(results.holds()).filter(|holds| !holds || results.part().is_none()),
         shortfall: results.shortfall(),
         rules: results.own_rules().into_iter().map(|name| rule(results, name)).collect(),

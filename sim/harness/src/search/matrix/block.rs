@@ -40,9 +40,9 @@ impl Block {
         &self.plan
     }
 
-    /// The number of faults.
-    pub(super) fn singles(&self) -> u64 {
-        self.faults.len() as u64
+    /// The fault with this index.
+    pub(super) fn fault(&self, number: usize) -> &PlannedFault {
+        &self.faults[number].1
     }
 
     /// The number of pairs of faults with different triggers.

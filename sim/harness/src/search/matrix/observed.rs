@@ -1,6 +1,6 @@
 //! The default fault matrix, built from fault-free runs and runs that recover from one fault.
 
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -51,6 +51,7 @@ impl Observed {
             survey,
             hang_after,
             hung: OnceCell::new(),
+            probes: Cell::new(0),
             environment: self.environment(),
             ways: survey.map_or_else(|| self.ways(), Survey::ways),
             // Any two faults can be paired and one host must survive, so always fail the same one.
@@ -95,6 +96,7 @@ impl Observed {
         if make.programs().is_some() {
             matrix.singles_per_pair = PROGRAM_SINGLES_PER_PAIR;
         }
+        matrix.probes = make.probes.get();
         (matrix, make.hung.into_inner())
     }
 }
@@ -104,6 +106,7 @@ struct Maker<'a> {
     survey: Option<&'a Survey>,
     hang_after: Duration,
     hung: OnceCell<HungPlan>,
+    probes: Cell<u64>,
     environment: Environment,
     ways: Ways,
     losable: Option<String>,
@@ -120,6 +123,7 @@ impl Maker<'_> {
         if self.hung.get().is_some() {
             return Census::default();
         }
+        self.probes.set(self.probes.get() + u64::from(!plan.faults.is_empty()));
         // An invalid plan has no moments; the sweep reports the error.
         let system = self.observed.system.without_verdict();
         let Ok((run, census)) = census::within(&system, plan, self.hang_after) else {
@@ -160,8 +164,9 @@ impl Maker<'_> {
                 operating_system::disk_faults(&self.ways, moment, &self.observed.targets.disks);
             let ways = self.ways(moment, opens).into_iter().enumerate().chain(stops).chain(disk);
             let ways = ways.map(|(way, fault)| (general_rank + way, fault));
-            let ways = ways
-                .chain(self.survey.into_iter().flat_map(|survey| unmodified::faults(survey, site)));
+            let ways = ways.chain(
+                self.survey.into_iter().flat_map(|survey| unmodified::faults(survey, site, census)),
+            );
             let deployments = upgrades::at(moment, &census.upgradable, &plan);
             let ways = deployments.into_iter().map(|fault| (0, fault)).chain(ways);
             let fits = ways.filter_map(|(way, fault)| {
@@ -255,17 +260,15 @@ impl Maker<'_> {
     /// Scenarios that start with a high-priority fault, one per kind. They contribute only moments
     /// that fault-free runs lack, because pairs cover the rest.
     fn recoveries(&self, simplest: &Plan, quiet: &[Moment], first: &Use) -> Vec<Use> {
+        // Each scenario costs a run before the sweep starts. Follow-ups find these moments for free.
+        if self.programs().is_some() {
+            return Vec::new();
+        }
         let known: BTreeSet<_> = quiet.iter().cloned().collect();
         let mut ranked: Vec<_> = first.faults.iter().collect();
         ranked.sort_by_key(|candidate| candidate.rank);
         let mut kinds = BTreeSet::new();
         ranked.retain(|candidate| kinds.insert(candidate.fault.fault.kind()));
-        if let Some(survey) = self.programs() {
-            // Each scenario costs a run before the sweep starts. A kill exercises the most recovery code.
-            ranked.retain(|candidate| {
-                survey.baseline.has_passed && matches!(candidate.fault.fault, Fault::Kill { .. })
-            });
-        }
         let recovery = |candidate: &Candidate| {
             let plan = Plan { faults: vec![candidate.fault.clone()], ..simplest.clone() };
             let census = self.census(&plan);

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::Candidate;
-use crate::fault::{ExecutionUnit, Fault};
+use crate::fault::{ExecutionUnit, Fault, ProxyFault, ProxyFaultKind};
 use crate::plan::role_of;
-use crate::search::census::Moment;
+use crate::search::census::{Census, Moment};
 use crate::search::sites::{OUTSIDE_WORKLOAD, Site};
 use crate::search::survey::Survey;
 
@@ -16,10 +16,11 @@ pub(super) const GENERAL_RANK: usize = 4;
 const EVERY_KIND_RANK: usize = 3;
 
 /// The faults at a site, ranked relative to it.
-pub(super) fn faults(survey: &Survey, site: &Site<'_>) -> Vec<(usize, Fault)> {
+pub(super) fn faults(survey: &Survey, site: &Site<'_>, census: &Census) -> Vec<(usize, Fault)> {
     let mut faults = if site.is_step() { holds(survey, site) } else { Vec::new() };
     if survey.has_programs() {
         faults.extend(interruptions(survey, site));
+        faults.extend(of_proxy(site, census));
     } else {
         for (rank, _) in &mut faults {
             *rank = 2 * *rank + 1;
@@ -49,7 +50,7 @@ fn holds(survey: &Survey, site: &Site<'_>) -> Vec<(usize, Fault)> {
     if survey.baseline.threaded.contains(host) {
         faults.push((first + 1, freeze(ExecutionUnit::Thread)));
     }
-    if survey.baseline.programs.contains(host) {
+    if survey.baseline.forking.contains(host) {
         faults.push((first + 5, freeze(ExecutionUnit::Process)));
     }
     faults
@@ -59,8 +60,7 @@ fn holds(survey: &Survey, site: &Site<'_>) -> Vec<(usize, Fault)> {
 fn interruptions(survey: &Survey, site: &Site<'_>) -> Vec<(usize, Fault)> {
     let restart_after_us = survey.ways().boot_us;
     let kill = |host: &str| Fault::Kill { host: host.into(), restart_after_us };
-    // The grace period outlasts the workload, so that a slow shutdown meets the lease's expiry.
-    let grace_us = survey.profile().heal_at_us().next_multiple_of(1_000_000);
+    let grace_us = survey.grace_us();
     let drain = |host: &str| Fault::Terminate { host: host.into(), grace_us, restart_after_us };
     match site.moment {
         Moment::Packet { from, .. } if site.is_request => vec![(2, kill(from)), (3, drain(from))],
@@ -73,6 +73,24 @@ fn interruptions(survey: &Survey, site: &Site<'_>) -> Vec<(usize, Fault)> {
     }
 }
 
+/// Faults of the infrastructure between a client and its server.
+fn of_proxy(site: &Site<'_>, census: &Census) -> Vec<(usize, Fault)> {
+    let (Moment::Packet { from, to, .. }, Some(exchange)) =
+        (site.moment, census.exchange(site.moment))
+    else {
+        return Vec::new();
+    };
+    let mut kinds = vec![(6, ProxyFaultKind::ForgetConnection)];
+    if exchange.is_http {
+        kinds.extend([
+            (1, ProxyFaultKind::HttpErrorAfter(500)),
+            (3, ProxyFaultKind::DuplicateRequest),
+            (4, ProxyFaultKind::HttpErrorBefore(503)),
+        ]);
+    }
+    kinds.into_iter().map(|(rank, kind)| (rank, ProxyFault::new(from, to, kind).into())).collect()
+}
+
 /// Removes duplicates, and moves up the best candidate of each kind for each role.
 pub(super) fn diversify(candidates: &mut Vec<Candidate>, sites: &[Site<'_>]) {
     candidates.sort_by_key(|candidate| candidate.rank);
@@ -82,7 +100,7 @@ pub(super) fn diversify(candidates: &mut Vec<Candidate>, sites: &[Site<'_>]) {
         sites.iter().filter(|site| site.rank < OUTSIDE_WORKLOAD).map(|site| site.scene).collect();
     for Candidate { scene, rank, fault } in candidates {
         let role = fault.fault.hosts().first().map(|host| role_of(host).to_owned());
-        if busy.contains(scene) && kinds.insert((fault.fault.kind(), role)) {
+        if busy.contains(scene) && kinds.insert((fault.fault.name(), role)) {
             *rank = EVERY_KIND_RANK.min(*rank);
         }
     }

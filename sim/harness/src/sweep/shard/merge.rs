@@ -133,6 +133,7 @@ fn sum(shards: Vec<Results>) -> Option<Results> {
         whole.ending = whole.ending.max(part.ending);
         whole.wall = whole.wall.max(part.wall);
         whole.counts.add(part.counts);
+        whole.follow_ups_found += part.follow_ups_found;
         whole.failures.extend(part.failures);
         whole.divergences.extend(part.divergences);
         whole.corpus.extend(part.corpus);

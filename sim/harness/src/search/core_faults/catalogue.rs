@@ -1,0 +1,290 @@
+//! The core faults of one site, and how promising each is there.
+
+use std::collections::BTreeSet;
+
+use super::pauses::{ASSUMED_LEASE_US, Pauses};
+use super::site::Occurrence;
+use crate::fault::{ExecutionUnit, Fault, PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
+use crate::plan::role_of;
+use crate::search::census::{Census, Moment};
+use crate::search::sites::OUTSIDE_WORKLOAD;
+use crate::search::targets::Targets;
+use crate::search::ways::Ways;
+use crate::system::Environment;
+
+/// A request without a response for this long is a blocking call.
+const BLOCKING_US: u64 = 500_000;
+
+/// A kind of core fault. Ties in rank are broken in this order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(in crate::search) enum CoreFault {
+    LongPause,
+    ShortPause,
+    ErrorAfter(u16),
+    LoseResponse,
+    Forget,
+    Terminate,
+    KillAfter,
+    ThreadPause,
+    /// The indices of a pause and of a store that the host uses.
+    StorePause(usize, usize),
+    ShortDelay,
+    Duplicate,
+    KillBefore,
+    LongDelay,
+    ErrorBefore(u16),
+    /// The pause with this index, of the host itself.
+    TimeoutPause(usize),
+    /// The pause with this index, of every replica of the host's role.
+    ReplicasPause(usize),
+    Isolate,
+    LoseRequest,
+    ProcessPause,
+    PowerLoss,
+}
+
+/// A core fault at one occurrence.
+pub(in crate::search) struct Cell {
+    pub(in crate::search) kind: CoreFault,
+    /// Lower ranks run first.
+    pub(in crate::search) rank: usize,
+    pub(in crate::search) faults: Vec<PlannedFault>,
+    /// The time of the injection in the run that the occurrence is from.
+    pub(in crate::search) at_us: u64,
+}
+
+/// The facts about a system that decide its core faults.
+pub(in crate::search) struct Catalogue {
+    pub(in crate::search) environment: Environment,
+    pub(in crate::search) targets: Targets,
+    pub(in crate::search) pauses: Pauses,
+    /// It outlasts the workload, so that a slow shutdown meets the lease's expiry.
+    pub(in crate::search) grace_us: u64,
+}
+
+/// The cells of one occurrence, while they are collected.
+struct Cells<'a> {
+    environment: &'a Environment,
+    census: &'a Census,
+    rank: usize,
+    all: Vec<Cell>,
+}
+
+impl Cells<'_> {
+    fn add(&mut self, kind: CoreFault, rank: usize, moment: &Moment, fault: Fault) {
+        self.add_together(kind, rank, moment, vec![fault]);
+    }
+
+    /// Skips faults that the fault model excludes, or clamps to those of another cell.
+    fn add_together(&mut self, kind: CoreFault, rank: usize, moment: &Moment, faults: Vec<Fault>) {
+        let fit = |fault| self.environment.fit(PlannedFault { trigger: moment.trigger(), fault });
+        if let Some(faults) = faults.into_iter().map(fit).collect::<Option<Vec<_>>>()
+            && self.all.iter().all(|known| known.faults != faults)
+        {
+            let at_us = self.census.times_us[moment];
+            self.all.push(Cell { kind, rank: self.rank + rank, faults, at_us });
+        }
+    }
+}
+
+impl Catalogue {
+    /// The core faults of an occurrence.
+    pub(in crate::search) fn cells(
+        &self,
+        occurrence: &Occurrence<'_>,
+        census: &Census,
+        Place { is_landmark, is_covered }: Place,
+    ) -> Vec<Cell> {
+        let site = &occurrence.site;
+        let rank = site.rank_as_first() + if occurrence.is_idle() { 4 } else { 0 };
+        let mut cells = Cells { environment: &self.environment, census, rank, all: Vec::new() };
+        match site.moment {
+            Moment::Packet { to, .. } => self.at_request(&mut cells, occurrence, to),
+            Moment::Sync { host, .. } => {
+                let crash = Fault::Crash { host: host.clone(), restart_after_us: restart_us() };
+                cells.add(CoreFault::KillBefore, 0, site.moment, kill(host));
+                cells.add(CoreFault::PowerLoss, 3, site.moment, crash);
+            }
+            moment => {
+                let host = moment.host();
+                if !is_covered {
+                    self.pauses_of_host(&mut cells, moment, 1);
+                    cells.add(CoreFault::ShortPause, 4, moment, freeze(host, self.pauses.short_us));
+                    cells.add(CoreFault::KillBefore, 1, moment, kill(host));
+                }
+                cells.add(CoreFault::Terminate, 0, moment, self.terminate(host));
+            }
+        }
+        if is_landmark {
+            self.at_landmark(&mut cells, site.moment);
+        }
+        cells.all
+    }
+
+    /// Pauses of the acting host, given the rank of the long one.
+    fn pauses_of_host(&self, cells: &mut Cells<'_>, moment: &Moment, long: usize) {
+        let (host, Pauses { past_timeouts_us, long_us, .. }) = (moment.host(), &self.pauses);
+        cells.add(CoreFault::LongPause, long, moment, freeze(host, *long_us));
+        for (index, us) in past_timeouts_us.iter().enumerate() {
+            cells.add(CoreFault::TimeoutPause(index), long + 4, moment, freeze(host, *us));
+        }
+        // With one thread or process, these would repeat the pause of the host.
+        let one = |unit| Fault::FreezeOne { host: host.into(), unit, nth: None, for_us: *long_us };
+        let may_freeze = cells.all.iter().any(|cell| cell.kind == CoreFault::LongPause);
+        if cells.census.threaded.contains(host) || !may_freeze {
+            cells.add(CoreFault::ThreadPause, long + 2, moment, one(ExecutionUnit::Thread));
+        }
+        if cells.census.forking.contains(host) {
+            cells.add(CoreFault::ProcessPause, long + 5, moment, one(ExecutionUnit::Process));
+        }
+    }
+
+    fn at_request(&self, cells: &mut Cells<'_>, occurrence: &Occurrence<'_>, to: &str) {
+        let (request, census, exchange) =
+            (occurrence.site.moment, cells.census, occurrence.exchange);
+        let from = request.host();
+        let response = exchange.and_then(|exchange| exchange.response_nth).map(|nth| {
+            Moment::Packet { from: to.into(), to: from.into(), is_datagram: false, nth }
+        });
+        let writes = occurrence.writes();
+        let is_uncommitted = exchange.is_some_and(|exchange| exchange.is_uncommitted);
+        let holds_locks = exchange.is_some_and(|exchange| exchange.follows_write);
+        // An interruption matters most where an effect becomes durable, and a long pause where the
+        // first write of a transaction has not yet locked the others out.
+        let effect = if writes && !is_uncommitted { 0 } else { 4 };
+        let long = if writes && !holds_locks { 0 } else { 2 };
+        self.pauses_of_host(cells, request, long);
+        self.races(cells, occurrence, to);
+
+        let late = |extra_us| Fault::Late { from: from.into(), to: to.into(), extra_us };
+        cells.add(CoreFault::LongDelay, effect + 3, request, late(self.pauses.long_us));
+        cells.add(CoreFault::KillBefore, effect + 3, request, kill(from));
+        // A signal can interrupt the wait for a response that carries a job.
+        let after = response.as_ref().unwrap_or(request);
+        cells.add(CoreFault::Terminate, effect + 1, after, self.terminate(from));
+        let Some(exchange) = exchange else {
+            let (from, to, for_us) = (from.into(), to.into(), 1);
+            let lose = Fault::LoseDatagrams { from, to, percent: 100, for_us };
+            return cells.add(CoreFault::LoseRequest, 2, request, lose);
+        };
+        let lose = Fault::LoseRequest { from: from.into(), to: to.into() };
+        cells.add(CoreFault::LoseRequest, effect + 4, request, lose);
+        if let Some(response) = &response {
+            let lose = Fault::LoseResponse { from: from.into(), to: to.into() };
+            cells.add(CoreFault::LoseResponse, effect, response, lose);
+            cells.add(CoreFault::KillAfter, effect + 1, response, kill(from));
+        }
+        let proxy = |kind| Fault::from(ProxyFault::new(from, to, kind));
+        let waited_us = census.times_us[after] - census.times_us[request];
+        let forget = if waited_us >= BLOCKING_US { 0 } else { 7 };
+        cells.add(CoreFault::Forget, forget, request, proxy(ProxyFaultKind::ForgetConnection));
+        if exchange.is_http {
+            // Clients treat the statuses of one kind differently, so each has a cell.
+            for (place, status) in [500, 504, 502].into_iter().enumerate() {
+                let fault = proxy(ProxyFaultKind::HttpErrorAfter(status));
+                cells.add(CoreFault::ErrorAfter(status), effect + 3 * place, request, fault);
+            }
+            for (place, status) in [503, 429].into_iter().enumerate() {
+                let fault = proxy(ProxyFaultKind::HttpErrorBefore(status));
+                cells.add(CoreFault::ErrorBefore(status), effect + 3 + 2 * place, request, fault);
+            }
+            cells.add(
+                CoreFault::Duplicate,
+                effect + 2,
+                request,
+                proxy(ProxyFaultKind::DuplicateRequest),
+            );
+        }
+    }
+
+    /// Short pauses before a request, during which another host may change what the sender has read.
+    fn races(&self, cells: &mut Cells<'_>, occurrence: &Occurrence<'_>, to: &str) {
+        let (request, short_us) = (occurrence.site.moment, self.pauses.short_us);
+        let (from, writes) = (request.host(), occurrence.writes());
+        let is_commit = occurrence.exchange.is_some_and(|exchange| !exchange.commits.is_empty());
+        let follows_read = occurrence.exchange.is_some_and(|exchange| exchange.follows_read);
+        let rank = match (is_commit, writes, follows_read) {
+            (true, _, true) => 0,
+            // The other store already refers to data that is not committed yet.
+            (true, ..) if occurrence.follows_other_store => 0,
+            (true, ..) => 1,
+            (_, true, true) => 2,
+            (_, true, _) => 3,
+            _ => 6,
+        };
+        // A race needs no lease, so it is as likely far from any event, and in a client.
+        let usual = cells.rank;
+        if usual < OUTSIDE_WORKLOAD && !occurrence.is_idle() {
+            cells.rank = 0;
+        }
+        cells.add(CoreFault::ShortPause, rank, request, freeze(from, short_us));
+        // A server's rival may be another request to the same process, which a pause would stop too.
+        if writes && self.targets.conversations.iter().any(|(_, server)| server == from) {
+            let late = Fault::Late { from: from.into(), to: to.into(), extra_us: short_us };
+            cells.add(CoreFault::ShortDelay, rank + 1, request, late);
+        }
+        cells.rank = usual;
+    }
+
+    /// Faults of more than the acting host, while it is in the middle of its work.
+    fn at_landmark(&self, cells: &mut Cells<'_>, moment: &Moment) {
+        let (host, Pauses { past_timeouts_us, long_us, .. }) = (moment.host(), &self.pauses);
+        cells.add(CoreFault::Isolate, 3, moment, self.targets.isolate(host, *long_us));
+        let links = self.targets.conversations.iter();
+        let stores: BTreeSet<_> = links
+            .filter(|(client, _)| role_of(client) == role_of(host))
+            .map(|(_, server)| server)
+            .collect();
+        let hosts =
+            self.targets.hosts.iter().filter(|other| !self.targets.sometimes.contains(other));
+        let replicas: Vec<_> = hosts.filter(|other| role_of(other) == role_of(host)).collect();
+        let mut pauses_us: Vec<_> = past_timeouts_us.iter().chain([long_us]).collect();
+        pauses_us.sort_by_key(|us| us.abs_diff(ASSUMED_LEASE_US));
+        for (index, us) in pauses_us.into_iter().enumerate() {
+            for (number, store) in stores.iter().enumerate() {
+                let kind = CoreFault::StorePause(index, number);
+                cells.add(kind, 2 + index, moment, freeze(store, *us));
+            }
+            if replicas.len() > 1 {
+                let faults = replicas.iter().map(|replica| freeze(replica, *us)).collect();
+                cells.add_together(CoreFault::ReplicasPause(index), 4 + index, moment, faults);
+            }
+        }
+    }
+
+    fn terminate(&self, host: &str) -> Fault {
+        Fault::Terminate {
+            host: host.into(),
+            grace_us: self.grace_us,
+            restart_after_us: restart_us(),
+        }
+    }
+
+    /// A restart of `host` at a time, if the fault model allows one.
+    pub(in crate::search) fn restart(&self, host: &str, at_us: u64) -> Option<PlannedFault> {
+        let fit =
+            |fault| self.environment.fit(PlannedFault { trigger: Trigger::At { at_us }, fault });
+        fit(kill(host)).or_else(|| fit(self.terminate(host)))
+    }
+}
+
+/// The relation of an occurrence to the others of its run.
+#[derive(Clone, Copy, Default)]
+pub(in crate::search) struct Place {
+    /// Whether its role is in the middle of its work.
+    pub(super) is_landmark: bool,
+    /// Whether the host sends a request in the same instant, whose site has the same pauses and kill.
+    pub(super) is_covered: bool,
+}
+
+fn restart_us() -> u64 {
+    Ways::default().boot_us
+}
+
+fn kill(host: &str) -> Fault {
+    Fault::Kill { host: host.into(), restart_after_us: restart_us() }
+}
+
+fn freeze(host: &str, for_us: u64) -> Fault {
+    Fault::Freeze { host: host.into(), for_us }
+}

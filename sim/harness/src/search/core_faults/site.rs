@@ -1,0 +1,145 @@
+//! The distinct sites of a run with programs, each with its most promising occurrence.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use crate::plan::role_of;
+use crate::search::census::{Census, Likeness, Moment};
+use crate::search::sites::{self, Site};
+use crate::wire::{Exchange, Request, ResponseClass};
+
+/// The requests of an undecoded connection from this position on are one site.
+const POSITION_MAX: usize = 16;
+
+/// A server's syncs further than this before its response are one site.
+const COMMITS_MAX: usize = 6;
+
+/// The identity of a site in any run.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(in crate::search) struct SiteKey {
+    role: String,
+    /// The role that receives a request.
+    peer: Option<String>,
+    step: Step,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Step {
+    /// A decoded request. A commit is told apart by the writes of its transaction.
+    Request(Arc<Request>, Vec<Arc<Request>>),
+    /// Any request that sets up a connection or a schema.
+    Setup,
+    Undecoded {
+        position: usize,
+    },
+    /// The number of syncs from this one to the host's response, if it precedes one.
+    Sync(Option<usize>),
+    /// An event, a failpoint or a named message.
+    Named(String),
+}
+
+/// One occurrence of a site.
+pub(in crate::search) struct Occurrence<'a> {
+    pub(in crate::search) key: SiteKey,
+    pub(in crate::search) site: Site<'a>,
+    pub(super) exchange: Option<&'a Exchange>,
+    /// Whether the host's previous request was a write to another role.
+    pub(super) follows_other_store: bool,
+}
+
+impl<'a> Occurrence<'a> {
+    fn new(site: Site<'a>, census: &'a Census) -> Option<Self> {
+        let (moment, exchange) = (site.moment, census.exchange(site.moment));
+        let step = match (census.likeness(moment), exchange) {
+            (Likeness::Packet(.., Some(label)), Some(_)) if label.request.is_setup => Step::Setup,
+            (Likeness::Packet(.., Some(label)), Some(exchange)) => {
+                Step::Request(Arc::clone(&label.request), exchange.commits.clone())
+            }
+            (Likeness::Packet(..), Some(exchange)) => {
+                Step::Undecoded { position: exchange.position.min(POSITION_MAX) }
+            }
+            (Likeness::Packet(..), None) => {
+                let Moment::Packet { is_datagram: true, .. } = moment else { return None };
+                site.is_request.then_some(Step::Undecoded { position: 0 })?
+            }
+            (Likeness::Sync(_), _) => {
+                Step::Sync(site.is_commit.then_some(site.rank.min(COMMITS_MAX)))
+            }
+            (Likeness::Event(kind), _) => Step::Named(format!("event {kind}")),
+            (Likeness::Point(_, name) | Likeness::Message(.., name), _) => Step::Named(name.into()),
+        };
+        let peer = moment.hosts().get(1).map(|host| role_of(host).to_owned());
+        let key = SiteKey { role: role_of(moment.host()).into(), peer, step };
+        Some(Self { key, site, exchange, follows_other_store: false })
+    }
+
+    /// Whether the request found nothing to do, like most polls.
+    pub(in crate::search) fn is_idle(&self) -> bool {
+        self.exchange.is_some_and(|exchange| exchange.class == Some(ResponseClass::Empty))
+    }
+
+    /// Whether it may change a server's data, now or at a later commit.
+    pub(in crate::search) fn writes(&self) -> bool {
+        match &self.key.step {
+            Step::Request(request, commits) => request.writes || !commits.is_empty(),
+            Step::Undecoded { .. } => true,
+            _ => false,
+        }
+    }
+
+    /// Lower values are more promising.
+    pub(super) fn promise(&self) -> (bool, bool, usize) {
+        let rank = self.site.rank_as_first();
+        (rank >= sites::OUTSIDE_WORKLOAD, self.is_idle(), rank)
+    }
+}
+
+/// Every occurrence at which a fault can be injected, in order.
+pub(in crate::search) fn occurrences(census: &Census) -> impl Iterator<Item = Occurrence<'_>> {
+    let mut written = BTreeMap::new();
+    let sites = sites::all(census).into_iter();
+    let sites = sites.filter(|site| census.times_us[site.moment] <= census.injectable_until_us);
+    sites.filter_map(move |site| {
+        let mut one = Occurrence::new(site, census)?;
+        if let Some(peer) = &one.key.peer {
+            let previous =
+                written.insert(one.site.moment.host(), one.writes().then(|| peer.clone()));
+            one.follows_other_store = previous.flatten().is_some_and(|other| other != *peer);
+        }
+        Some(one)
+    })
+}
+
+/// The most promising occurrence of each site, in order.
+pub(in crate::search) fn distinct<'a>(
+    occurrences: impl Iterator<Item = Occurrence<'a>>,
+) -> Vec<Occurrence<'a>> {
+    let mut best = BTreeMap::<SiteKey, Occurrence<'a>>::new();
+    for occurrence in occurrences {
+        if best.get(&occurrence.key).is_none_or(|known| occurrence.promise() < known.promise()) {
+            best.insert(occurrence.key.clone(), occurrence);
+        }
+    }
+    let mut best: Vec<_> = best.into_values().collect();
+    best.sort_by_key(|occurrence| occurrence.site.scene);
+    best
+}
+
+/// The occurrences at which a role is in the middle of its work: its events, or else its best request.
+pub(super) fn landmarks(distinct: &[Occurrence<'_>]) -> BTreeSet<usize> {
+    let mut by_role = BTreeMap::<_, Vec<_>>::new();
+    for occurrence in distinct {
+        by_role.entry(&occurrence.key.role).or_default().push(occurrence);
+    }
+    let mut scenes = BTreeSet::new();
+    for steps in by_role.values() {
+        let requests = steps.iter().filter(|step| step.site.is_request);
+        let Some(best) = requests.min_by_key(|step| (step.promise(), !step.writes())) else {
+            continue;
+        };
+        let events: Vec<_> = steps.iter().filter(|step| step.site.is_event()).collect();
+        scenes.extend(events.iter().map(|event| event.site.scene));
+        scenes.extend(events.is_empty().then_some(best.site.scene));
+    }
+    scenes
+}

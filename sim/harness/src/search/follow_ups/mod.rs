@@ -1,0 +1,129 @@
+//! Follow-ups: plans that are derived from a run with a fault.
+//!
+//! Runs are deterministic, so a follow-up repeats its parent exactly until it differs in one of these
+//! ways:
+//!
+//! * A [hold](super::hold) ends between two reactions of the other hosts.
+//! * A replica of the held host restarts during the hold, and may then take over its work.
+//! * A request that only the fault caused, such as a retry, gets a core fault.
+
+mod queue;
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+
+use sha2::{Digest as _, Sha256};
+
+use super::census::{Census, Moment};
+use super::core_faults::catalogue::{Catalogue, Place};
+use super::core_faults::{CoreFaults, site, with_faults};
+use super::hold::{self, Reactions};
+use crate::fault::Fault;
+use crate::plan::{Plan, role_of};
+pub(super) use queue::Queue;
+pub(crate) use queue::{FollowUp, NewSite};
+
+/// A run's next follow-up ranks with the first follow-up of a run this many runs later.
+pub(super) const SPACING_RUNS: u64 = 16;
+
+/// The extra places that a release waits if no other host took over during the hold.
+const WITHOUT_TAKEOVER: u64 = 4;
+
+/// The time from the start of a hold to the restart of a replica.
+const RESTART_AFTER_US: u64 = 1_000_000;
+
+/// A request that occurs this many more times than without faults is periodic, not a retry.
+const REPEATS_MAX: usize = 3;
+
+/// A finished run, from which follow-ups are derived.
+pub(super) struct Parent<'a> {
+    /// The run's number, which is the rank of its best follow-up.
+    pub(super) run: u64,
+    pub(super) plan: &'a Plan,
+    pub(super) census: &'a Census,
+    pub(super) baseline: &'a Census,
+    pub(super) catalogue: &'a Catalogue,
+}
+
+impl Parent<'_> {
+    /// The follow-ups of a long hold: its releases, and restarts during it.
+    pub(super) fn of_hold(&self) -> Vec<FollowUp> {
+        let Some(mut first) = self.plan.faults.first().cloned() else { return Vec::new() };
+        let for_us = hold::held_us(&mut first.fault).copied();
+        let for_us = for_us.filter(|us| *us >= self.catalogue.pauses.long_us);
+        let is_restart =
+            |fault: &Fault| matches!(fault, Fault::Kill { .. } | Fault::Terminate { .. });
+        let Some(reactions) = for_us
+            .filter(|_| self.plan.faults[1..].iter().all(|other| is_restart(&other.fault)))
+            .and_then(|for_us| Reactions::of(self.census, for_us, self.baseline))
+        else {
+            return Vec::new();
+        };
+        let rank = |place: u64| self.run + place * SPACING_RUNS;
+        // A takeover that needed a restart has already waited for one follow-up.
+        let (release, restart) = match (reactions.has_takeover(), self.plan.faults.len()) {
+            (true, 1) => (rank(0), rank(3)),
+            (true, _) => (self.run / 2, 0),
+            (false, _) => (rank(WITHOUT_TAKEOVER), rank(0)),
+        };
+        let ranks = (release..).step_by(usize::try_from(SPACING_RUNS).expect("it is small"));
+        let releases = ranks.zip(reactions.releases(self.plan));
+        releases.chain(self.with_restart().map(|plan| (restart, plan))).collect()
+    }
+
+    /// The plan with a restart of another replica, if its only fault pauses a host.
+    fn with_restart(&self) -> Option<Plan> {
+        let [only] = &self.plan.faults[..] else { return None };
+        let Fault::Freeze { host, .. } = &only.fault else { return None };
+        let hosts = self.census.moments.iter().map(Moment::host);
+        let peer =
+            hosts.into_iter().find(|other| other != host && role_of(other) == role_of(host))?;
+        let at_us = (self.census.first_fault_us? + RESTART_AFTER_US).next_multiple_of(100_000);
+        Some(with_faults(self.plan, &[self.catalogue.restart(peer, at_us)?], at_us))
+    }
+
+    /// The core faults of the sites that followed the plan's only fault, and that no fault-free run has.
+    /// A write that is repeated, as in a retry or a takeover, is a new site too.
+    pub(super) fn new_sites(&self, core: &CoreFaults, queue: &Queue) -> Vec<NewSite> {
+        let Some(fault_us) = self.census.first_fault_us.filter(|_| self.plan.faults.len() == 1)
+        else {
+            return Vec::new();
+        };
+        let mut counts = BTreeMap::new();
+        let new: Vec<_> = site::occurrences(self.census)
+            .filter(|one| {
+                let count = counts.entry(one.key.clone()).or_insert(0);
+                *count += usize::from(!one.is_idle());
+                let is_repeat = |usual: &usize| one.writes() && !one.is_idle() && *count > *usual;
+                let at_us = self.census.times_us[one.site.moment];
+                core.sites.get(&one.key).is_none_or(is_repeat)
+                    && (fault_us + 1..self.plan.heal_at_us).contains(&at_us)
+            })
+            .collect();
+        let is_periodic =
+            |key| core.sites.get(key).is_some_and(|usual| counts[key] > usual + REPEATS_MAX);
+        let new = site::distinct(new.into_iter());
+        let new =
+            new.iter().filter(|one| !is_periodic(&one.key) && !queue.knows(fingerprint(&one.key)));
+        let follow_ups = |one: &site::Occurrence<'_>| {
+            let cells = self.catalogue.cells(one, self.census, Place::default()).into_iter();
+            let plans = cells.map(|cell| {
+                let rank = self.run + (1 + cell.rank as u64) * SPACING_RUNS;
+                (rank, with_faults(self.plan, &cell.faults, cell.at_us))
+            });
+            (fingerprint(&one.key), plans.collect())
+        };
+        new.map(follow_ups).collect()
+    }
+}
+
+/// A hash that is the same in every process.
+pub(super) fn fingerprint(value: &dyn Debug) -> u64 {
+    let hash = Sha256::digest(format!("{value:?}"));
+    u64::from_le_bytes(*hash.first_chunk().expect("a hash has 32 bytes"))
+}
+
+/// The fingerprint of a plan. Plans that differ only in their heal time repeat each other.
+pub(super) fn of_plan(plan: &Plan) -> u64 {
+    fingerprint(&(plan.seed, plan.link, plan.order, &plan.work, &plan.faults))
+}
