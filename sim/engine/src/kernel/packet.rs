@@ -82,6 +82,11 @@ impl Packet {
         matches!(self.payload, Payload::Segment(Segment { signal: Signal::Data { .. }, .. }))
     }
 
+    /// Whether it is a segment of the end that opened its connection.
+    pub(crate) fn is_from_opener(&self) -> bool {
+        matches!(self.payload, Payload::Segment(Segment { is_from_opener: true, .. }))
+    }
+
     /// Moves the first `length` bytes of a data segment into a segment of their own.
     pub(crate) fn split_to(&mut self, length: usize) -> Option<Self> {
         let Payload::Segment(segment) = &mut self.payload else { return None };

@@ -8,6 +8,7 @@ mod crash_loop;
 mod freeze_one;
 mod message;
 mod network;
+mod proxy;
 mod stall;
 mod stop;
 mod suspend;
@@ -160,6 +161,7 @@ impl Core {
         self.healed_plans = self.plans.planned.len();
         self.network.losses.clear();
         self.network.late.clear();
+        self.network.proxies.armed.clear();
         self.waiting = Waiting::default();
         self.heal_terminations();
         let active = std::mem::take(&mut self.active).into_iter();
@@ -242,7 +244,11 @@ impl Core {
                 let how = (*percent, extra_ns(*extra_us));
                 self.link_between(from, to).datagrams.reordering.push(how);
             }
-            Fault::LoseMessage { .. } | Fault::Redeliver { .. } => self.await_message(fault),
+            Fault::LoseMessage { .. } | Fault::Redeliver { .. } => match fault.check_proxy() {
+                Ok(Some(proxy)) => self.begin_proxy(&proxy, cause),
+                Ok(None) => self.await_message(fault),
+                Err(problem) => self.reject_proxy(fault, problem),
+            },
             Fault::Gone(fault) => return self.lose_for_good(fault),
             Fault::Throttle { host, by_us, .. } => self.throttle(self.host_of(host), *by_us),
             Fault::Kill { host, .. } => return self.kill(self.host_of(host)),

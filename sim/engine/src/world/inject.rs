@@ -81,6 +81,7 @@ impl World {
         let core = self.core.borrow();
         let is_armed = !(core.network.losses.is_empty()
             && core.network.late.is_empty()
+            && core.network.proxies.armed.is_empty()
             && core.waiting.stalls.is_empty()
             && core.waiting.messages.is_empty());
         let is_scheduled = core.queue.iter().any(|happening| {
@@ -95,7 +96,8 @@ impl World {
         }
         let starts_ns = core.hosts.iter().map(|host| host.lifecycle.started_ns);
         let times_ns = starts_ns.chain(core.fired.last().map(|fired| fired.at_ns));
-        let since = Duration::from_nanos(times_ns.fold(core.retried_by_ns, u64::max));
+        let ahead_ns = core.retried_by_ns.max(core.proxies_act_until_ns());
+        let since = Duration::from_nanos(times_ns.fold(ahead_ns, u64::max));
         (!self.has_lingering_faults()).then_some(since)
     }
 
@@ -124,9 +126,10 @@ impl Core {
         plan_index
     }
 
-    /// Adds a fault to the plan, and sees to the backups that it needs.
+    /// Adds a fault to the plan, and sets up the backups or the proxy that it needs.
     pub(super) fn keep(&mut self, planned: PlannedFault) -> usize {
         self.back_up_for(&planned.fault);
+        self.install_proxy_for(&planned.fault);
         let Self { hosts, plans, .. } = self;
         let host_of = |name: &str| {
             hosts.iter().position(|host| *host.name == *name).expect("the hosts of a plan exist")

@@ -117,6 +117,7 @@ mod orphans;
 pub mod own_panic;
 mod polling;
 mod process;
+mod proxy;
 mod pulse;
 mod queue;
 mod readiness;

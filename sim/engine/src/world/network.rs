@@ -14,6 +14,7 @@ use rand_chacha::ChaCha8Rng;
 
 use super::link::{DatagramFate, Link, LinkProfile};
 use super::order::{Order, Sent, Strategy};
+use super::proxy::Proxies;
 use crate::kernel::packet::{Packet, Payload};
 use crate::random::{Seed, between};
 
@@ -33,6 +34,7 @@ pub(super) struct Network {
     /// who receives.
     held_up: BTreeMap<(SocketAddr, SocketAddr), u64>,
     pub(super) aliases: BTreeMap<String, Alias>,
+    pub(super) proxies: Proxies,
 }
 
 /// The hosts that share a name.
@@ -102,6 +104,7 @@ impl Network {
             late: Vec::new(),
             held_up: BTreeMap::new(),
             aliases: BTreeMap::new(),
+            proxies: Proxies::default(),
         }
     }
 

@@ -142,7 +142,13 @@ impl Core {
         // A frozen process sends nothing, but its kernel answers what arrives.
         if host.frozen > 0 && (host.cut_off || packet.is_from_process()) {
             host.outbox.push_back((ends.1, packet));
-        } else if self.network.take_loss(ends, &packet) {
+        } else {
+            self.pass_proxies(ends, packet);
+        }
+    }
+
+    pub(super) fn transmit_unless_lost(&mut self, ends: (usize, usize), packet: Packet) {
+        if self.network.take_loss(ends, &packet) {
             self.reset_connection(ends, &packet);
         } else {
             self.transmit(ends, packet);

@@ -9,7 +9,8 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::fault::Fault;
+use crate::fault::ProxyFaultKind::HttpErrorBefore;
+use crate::fault::{Fault, ProxyFault};
 use crate::world::{Sight, SightKind, Watches, World};
 
 /// The interval at which the world is examined.
@@ -81,6 +82,9 @@ fn delay_of(fault: &Fault) -> Duration {
         | Fault::DnsDelay { extra_us: us, .. }
         | Fault::ReorderDatagrams { extra_us: us, .. }
         | Fault::Redeliver { after_us: us, .. } => Duration::from_micros(us).saturating_mul(2),
+        _ if fault.as_proxy().is_some_and(|proxy| matches!(proxy.kind, HttpErrorBefore(_))) => {
+            ProxyFault::RETRY_AFTER
+        }
         // Timeouts were measured with true clocks.
         Fault::ClockStep { .. } | Fault::ClockDrift { .. } => Duration::MAX,
         _ => Duration::ZERO,

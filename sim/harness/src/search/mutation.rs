@@ -168,6 +168,9 @@ fn step(nth: &mut u64, random: &mut ChaCha8Rng) {
 fn last_longer_or_shorter(planned: &mut PlannedFault, random: &mut ChaCha8Rng) {
     let doubles = is_heads(random);
     let scale = |us: &mut u64| *us = if doubles { us.saturating_mul(2) } else { (*us / 2).max(1) };
+    if planned.fault.as_proxy().is_some() {
+        return;
+    }
     match &mut planned.fault {
         Fault::Freeze { for_us, .. }
         | Fault::Stall { for_us, .. }

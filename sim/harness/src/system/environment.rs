@@ -8,7 +8,10 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use crate::fault::{DiskFault, Fault, FaultKind, Microseconds, PlannedFault};
+use super::proxy_model::ProxyModel;
+use crate::fault::{
+    DiskFault, Fault, FaultKind, Microseconds, PlannedFault, ProxyFault, ProxyFaultKind,
+};
 use crate::plan::edit::change_durations;
 use crate::world::{Filesystem, nanoseconds};
 
@@ -17,9 +20,9 @@ const DURATION_FIELDS: [&str; 4] = ["for_us", "restart_after_us", "down_us", "ex
 
 /// The fault model of a system.
 ///
-/// By default every fault is allowed except permanent host failures and restores from an old
-/// backup. Enable those with [`one_may_be_gone`](Self::one_may_be_gone) and
-/// [`may_be_restored`](Self::may_be_restored).
+/// By default every fault is allowed except permanent host failures, restores from an old
+/// backup and proxy faults. Enable those with [`one_may_be_gone`](Self::one_may_be_gone),
+/// [`may_be_restored`](Self::may_be_restored) and [`with_proxy_faults`](Self::with_proxy_faults).
 ///
 /// ```
 /// use holdover::fault::FaultKind;
@@ -42,6 +45,7 @@ pub struct Environment {
     restorable: BTreeSet<String>,
     filesystem: Filesystem,
     longest_us: Option<u64>,
+    proxies: ProxyModel,
 }
 
 /// One assumption of a fault model.
@@ -107,6 +111,10 @@ fn excludes(kinds: &BTreeSet<FaultKind>, kind: FaultKind) -> bool {
     kinds.contains(&kind) || kinds.contains(&general)
 }
 
+fn excludes_proxy(kinds: &BTreeSet<FaultKind>, kind: ProxyFaultKind) -> bool {
+    kind.general_kinds().iter().any(|general| kinds.contains(general))
+}
+
 /// A test that excludes `crash` assumes that its processes keep their memory.
 fn with_kills(kinds: impl IntoIterator<Item = FaultKind>) -> BTreeSet<FaultKind> {
     let mut kinds: BTreeSet<_> = kinds.into_iter().collect();
@@ -131,10 +139,14 @@ impl Environment {
     /// | --- | --- |
     /// | `freeze` | `freeze-one`, `suspend` |
     /// | `crash` | `disk.power-loss`, `kill`, `terminate` |
-    /// | `partition` | `dns-failure` |
+    /// | `partition` | `dns-failure`, `forget-connection` |
     /// | `delay` | `dns-delay` |
     /// | `disk.fail` | `disk.fail-sync`, `disk.fail-metadata` |
     /// | `disk.slow` | `disk.latency` |
+    /// | `lose-request` | `http-error-before` |
+    /// | `lose-response` | `http-error-after` |
+    /// | `redeliver` | `duplicate-request` |
+    /// | `reset` | `forget-connection` |
     #[must_use]
     pub fn without(self, kinds: impl IntoIterator<Item = FaultKind>) -> Self {
         self.with(Promise::Without(with_kills(kinds)))
@@ -175,7 +187,7 @@ impl Environment {
         self.with(Promise::Never { hosts: [host.into()].into(), kinds, meaning })
     }
 
-    /// Excludes partitions between these two hosts.
+    /// Excludes partitions and forgotten connections between these two hosts.
     #[must_use]
     pub fn never_apart(self, one: &str, other: &str) -> Self {
         self.with(Promise::NeverApart(one.into(), other.into()))
@@ -204,6 +216,51 @@ impl Environment {
     #[must_use]
     pub fn may_be_restored(mut self, host: &str) -> Self {
         self.restorable.insert(host.into());
+        self
+    }
+
+    /// Allows these [proxy faults](ProxyFault) with any status, in addition to the kinds of
+    /// [`only`](Self::only).
+    ///
+    /// ```
+    /// use holdover::fault::ProxyFaultKind::{self, DuplicateRequest, HttpErrorAfter};
+    /// use holdover::system::Environment;
+    ///
+    /// let environment = Environment::default()
+    ///     .with_proxy_faults(ProxyFaultKind::ALL.iter().copied())
+    ///     .never_proxy_faults("ledger", [DuplicateRequest]);
+    /// assert!(environment.has_proxy_fault(HttpErrorAfter(504)));
+    /// ```
+    #[must_use]
+    pub fn with_proxy_faults(mut self, kinds: impl IntoIterator<Item = ProxyFaultKind>) -> Self {
+        self.proxies.enabled.extend(kinds.into_iter().map(ProxyFaultKind::name));
+        self
+    }
+
+    /// Excludes these proxy faults, with any status.
+    #[must_use]
+    pub fn without_proxy_faults(mut self, kinds: impl IntoIterator<Item = ProxyFaultKind>) -> Self {
+        self.proxies.exclude(None, kinds);
+        self
+    }
+
+    /// Like [`without_proxy_faults`](Self::without_proxy_faults), for the connections to and from
+    /// one host.
+    #[must_use]
+    pub fn never_proxy_faults(
+        mut self,
+        host: &str,
+        kinds: impl IntoIterator<Item = ProxyFaultKind>,
+    ) -> Self {
+        self.proxies.exclude(Some(host), kinds);
+        self
+    }
+
+    /// Declares that the connections to this host stand for its standard streams, which pass through
+    /// no proxy. Its own requests still do.
+    #[must_use]
+    pub fn serves_stdio(mut self, host: &str) -> Self {
+        self.proxies.stdio_servers.insert(host.into());
         self
     }
 
@@ -279,6 +336,12 @@ impl Environment {
         is_possible && !is_excluded
     }
 
+    /// Whether this kind of proxy fault is allowed on any host.
+    pub fn has_proxy_fault(&self, kind: ProxyFaultKind) -> bool {
+        let is_excluded = |promise: &Promise| matches!(promise, Promise::Without(kinds) if excludes_proxy(kinds, kind));
+        self.proxies.has(kind) && !self.promises.iter().any(is_excluded)
+    }
+
     /// Checks a plan's faults against the fault model.
     ///
     /// # Errors
@@ -301,7 +364,45 @@ impl Environment {
         Ok(())
     }
 
+    fn admits_proxy(&self, fault: &ProxyFault) -> Result<(), String> {
+        let is_enabled = self.proxies.enabled.contains(fault.kind.name());
+        let violated = self.promises.iter().find(|promise| match promise {
+            Promise::Only(_) => !is_enabled,
+            Promise::Without(kinds) => excludes_proxy(kinds, fault.kind),
+            Promise::Never { hosts, kinds, .. } => {
+                excludes_proxy(kinds, fault.kind)
+                    && (hosts.contains(&fault.from) || hosts.contains(&fault.to))
+            }
+            Promise::NeverApart(one, other) => {
+                let is_link = |from, to| (&fault.from, &fault.to) == (from, to);
+                fault.kind == ProxyFaultKind::ForgetConnection
+                    && (is_link(one, other) || is_link(other, one))
+            }
+            Promise::DriftPpmMax(_) | Promise::StepUsMax(_) => false,
+        });
+        let violated = violated.map(|promise| self.describe(promise));
+        match violated.or_else(|| self.proxies.violated_by(fault)) {
+            Some(assumption) => Err(assumption),
+            None if is_enabled => Ok(()),
+            None => Err(format!(
+                "{} is not enabled; see `Environment::with_proxy_faults`",
+                fault.kind.name()
+            )),
+        }
+    }
+
+    /// Describes an assumption. The list of `only` includes the enabled proxy faults.
+    fn describe(&self, promise: &Promise) -> String {
+        let Promise::Only(kinds) = promise else { return promise.to_string() };
+        let names =
+            kinds.iter().map(|kind| kind.name()).chain(self.proxies.enabled.iter().copied());
+        format!("faults are limited to {}", names.collect::<Vec<_>>().join(", "))
+    }
+
     fn admits_one(&self, fault: &Fault) -> Result<(), String> {
+        if let Some(proxy) = fault.check_proxy()? {
+            return self.admits_proxy(&proxy);
+        }
         if let Some(host) = fault.takes_away()
             && !self.losable.iter().any(|group| group.contains(host))
         {
@@ -319,7 +420,7 @@ impl Environment {
             return Err(format!("the disk of {host} never loses synced data"));
         }
         match self.promises.iter().find(|promise| promise.is_broken_by(fault)) {
-            Some(promise) => Err(promise.to_string()),
+            Some(promise) => Err(self.describe(promise)),
             None => Ok(()),
         }
     }
@@ -429,7 +530,8 @@ impl fmt::Display for Promise {
 impl fmt::Display for Environment {
     /// Lists the assumptions on one line.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut said: Vec<_> = self.promises.iter().map(ToString::to_string).collect();
+        let mut said: Vec<_> = self.promises.iter().map(|promise| self.describe(promise)).collect();
+        said.extend(self.proxies.assumptions());
         said.extend(
             self.longest_us.map(|us| format!("a fault lasts at most {}", Microseconds(us))),
         );

@@ -39,6 +39,7 @@ mod closure;
 mod environment;
 mod isolation;
 mod probe;
+mod proxy_model;
 mod run_settings;
 
 use std::fmt::Debug;

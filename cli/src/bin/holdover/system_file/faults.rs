@@ -1,24 +1,34 @@
 //! The `[faults]` table as a fault model.
 
-use holdover::fault::FaultKind;
+use holdover::fault::ProxyFaultKind;
 use holdover::system::Environment;
 use holdover::world;
 
 use super::error::Invalid;
 use super::fault_name::Kind;
 use super::names::HostNames;
-use super::schema::{Faults, Filesystem, Time};
+use super::schema::{Filesystem, SystemFile, Time};
 
-pub(super) fn environment(faults: &Faults, names: &HostNames) -> Result<Environment, Invalid> {
+pub(super) fn environment(file: &SystemFile, names: &HostNames) -> Result<Environment, Invalid> {
     type Assume = fn(Environment, &str) -> Environment;
-    let mut environment = Environment::default();
+    let (faults, mut environment) = (&file.faults, Environment::default());
     match faults.only.as_deref() {
         Some([]) => return Err(Invalid::at("only", "`only` needs at least one kind of fault")),
-        Some(only) => environment = environment.only(kinds(only)),
-        None => {}
+        Some(only) => {
+            environment =
+                environment.only(Kind::plain(only)).with_proxy_faults(Kind::of_proxies(only))
+        }
+        None => environment = environment.with_proxy_faults(ProxyFaultKind::ALL.iter().copied()),
     }
-    if !faults.without.is_empty() {
-        environment = environment.without(kinds(&faults.without));
+    let without = Kind::plain(&faults.without);
+    if !without.is_empty() {
+        environment = environment.without(without);
+    }
+    environment = environment.without_proxy_faults(Kind::of_proxies(&faults.without));
+    for server in file.clients.values().filter_map(|client| client.mcp.as_ref()?.stdio.clone()) {
+        // The client's own table reports an unknown server.
+        let hosts = names.expand("stdio", &[server]).unwrap_or_default();
+        environment = hosts.into_iter().fold(environment, Environment::serves_stdio);
     }
     for (key, hosts, assume) in [
         ("never-crash", &faults.never_crash, Environment::never_crashes as Assume),
@@ -32,7 +42,11 @@ pub(super) fn environment(faults: &Faults, names: &HostNames) -> Result<Environm
         for host in
             names.expand(name, std::slice::from_ref(name)).map_err(|error| error.within("never"))?
         {
-            environment = environment.never(host, kinds(excluded));
+            let (plain, of_proxies) = (Kind::plain(excluded), Kind::of_proxies(excluded));
+            if !plain.is_empty() || of_proxies.is_empty() {
+                environment = environment.never(host, plain);
+            }
+            environment = environment.never_proxy_faults(host, of_proxies);
         }
     }
     for group in &faults.never_apart {
@@ -66,8 +80,4 @@ pub(super) fn environment(faults: &Faults, names: &HostNames) -> Result<Environm
         Some(Filesystem::Ext4) => world::Filesystem::Ext4,
         Some(Filesystem::Posix) | None => world::Filesystem::Posix,
     }))
-}
-
-fn kinds(kinds: &[Kind]) -> impl Iterator<Item = FaultKind> {
-    kinds.iter().map(|kind| kind.0)
 }

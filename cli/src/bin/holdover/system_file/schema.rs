@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use holdover::events::design::guarantee::Guarantee;
-use schemars::generate::SchemaSettings;
 use schemars::JsonSchema;
+use schemars::generate::SchemaSettings;
 use serde::Deserialize;
 
 use super::fault_name::Kind;

@@ -109,7 +109,7 @@ impl ProgramSystem {
         }
         let names = HostNames::of(file)?;
         let environment =
-            faults::environment(&file.faults, &names).map_err(|error| error.within("faults"))?;
+            faults::environment(file, &names).map_err(|error| error.within("faults"))?;
         let mut mapping = rules::mapping(&file.log).map_err(|error| error.within("log"))?;
         let event_rules =
             rules::over_events(&file.rules, &mut mapping).map_err(|error| error.within("rules"))?;

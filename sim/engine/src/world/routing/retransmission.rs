@@ -3,6 +3,7 @@
 use crate::kernel::packet::{Packet, Signal};
 use crate::kernel::socket::{Expiry, SocketId};
 use crate::world::engine::{Core, Happening};
+use crate::world::proxy::Probe;
 
 /// How often the timers of a suspended machine check whether it has resumed.
 const SUSPENDED_RETRY_NS: u64 = 1_000_000_000;
@@ -44,15 +45,21 @@ impl Core {
         self.wake_for_sockets(host);
     }
 
-    /// A peer that no longer knows the connection resets it.
+    /// A peer or NAT that no longer knows the connection resets it.
     fn answer_probe(&mut self, (from, to): (usize, usize), probe: &Packet) {
         let Some(reset) = probe.refusal(Signal::Reset) else { return };
+        let forwarded = match self.network.proxies.probe(self.now_ns, probe) {
+            Probe::Forwarded(forwarded) => forwarded,
+            Probe::Answered => return,
+            Probe::Reset => return self.transmit((to, from), reset),
+        };
+        let Some(reply) = forwarded.refusal(Signal::Reset) else { return };
         let peer = &self.hosts[to];
         // A socket can be gone while a freeze still holds its last data.
         let mut frozen =
             peer.partial_freezes.iter().flat_map(|freeze| &freeze.outbox).chain(&peer.outbox);
-        if peer.sockets.sender_of(&reset).is_none()
-            && !frozen.any(|(_, held)| has_same_ends(held, &reset))
+        if peer.sockets.sender_of(&reply).is_none()
+            && !frozen.any(|(_, held)| has_same_ends(held, &reply))
         {
             self.transmit((to, from), reset);
         }

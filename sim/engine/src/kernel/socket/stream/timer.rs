@@ -80,6 +80,12 @@ impl Sockets {
         }
     }
 
+    /// The scheduled deadline of the socket at the sending end of a segment's connection.
+    pub(crate) fn timer_of_sender(&self, sent: &Packet) -> Option<u64> {
+        let What::Stream(stream) = &self.all.get(self.sender_of(sent)?)?.what else { return None };
+        stream.timeouts.scheduled_ns
+    }
+
     /// The socket at the sending end of a segment's connection, if it still exists.
     pub(crate) fn sender_of(&self, sent: &Packet) -> Option<SocketId> {
         let id = *self.connections.get(&Ends::new(sent.source, sent.target))?;

@@ -1,0 +1,80 @@
+//! Arming proxy faults, and sending the packets of the [proxies](crate::world::proxy).
+
+use super::{Cause, Core, Happening};
+use crate::fault::{Fault, ProxyFault, ProxyFaultKind, Trigger};
+use crate::kernel::packet::Packet;
+use crate::world::RunEnd;
+use crate::world::proxy::{Flow, Output};
+
+/// The time for which a proxy reads a response that it discards. An event stream may never end.
+const DRAIN_NS: u64 = 60_000_000_000;
+
+impl Core {
+    /// Places an HTTP proxy on the link of a fault that needs one.
+    pub(in crate::world) fn install_proxy_for(&mut self, fault: &Fault) {
+        if let Some(ProxyFault { from, to, kind }) = fault.as_proxy()
+            && kind.is_http()
+        {
+            let link = (self.host_of(&from), self.host_of(&to));
+            self.network.proxies.watch(link);
+        }
+    }
+
+    pub(super) fn begin_proxy(&mut self, fault: &ProxyFault, cause: Cause) {
+        let link = (self.host_of(&fault.from), self.host_of(&fault.to));
+        let is_at_request = matches!(cause, Cause::Plan(index)
+            if matches!(&self.plans.planned[index].trigger, Trigger::BeforePacket { from, to, .. }
+                if (from, to) == (&fault.from, &fault.to)));
+        if fault.kind == ProxyFaultKind::ForgetConnection && !is_at_request {
+            self.forget_connections(link);
+            self.forget_connections((link.1, link.0));
+        } else {
+            self.network.proxies.armed.push((link, fault.kind));
+        }
+    }
+
+    /// Ends the run. The harness rejects such a plan earlier, but `World::plan` has no error for it.
+    pub(super) fn reject_proxy(&mut self, fault: &Fault, explanation: String) {
+        let (host, rule) = (fault.hosts()[0].to_owned(), "valid-plan".to_owned());
+        self.broken.get_or_insert(RunEnd::Broken { host, rule, explanation });
+    }
+
+    /// Forgets the connections to `peer` that `host` considers established.
+    fn forget_connections(&mut self, (host, peer): (usize, usize)) {
+        let addresses = self.hosts[peer].sockets.addresses();
+        for (own, other, serial, is_client) in self.hosts[host].sockets.open_connections() {
+            if addresses.contains(&other.ip()) {
+                let hosts = if is_client { (host, peer) } else { (peer, host) };
+                self.network.proxies.forget(Flow::new(own, other, serial, is_client), hosts);
+            }
+        }
+    }
+
+    /// Sends a packet that has left its host, or the packets with which a proxy replaces it.
+    pub(in crate::world) fn pass_proxies(&mut self, (from, to): (usize, usize), packet: Packet) {
+        let Some(Output { packets, abort }) =
+            self.network.proxies.intercept(self.now_ns, (from, to), &packet)
+        else {
+            return self.transmit_unless_lost((from, to), packet);
+        };
+        for sent in packets {
+            let is_onward = sent.is_from_opener() == packet.is_from_opener();
+            self.transmit_unless_lost(if is_onward { (from, to) } else { (to, from) }, sent);
+        }
+        if let Some(packet) = abort {
+            // The server ignores it if the connection has ended by then.
+            let at_ns = self.now_ns.saturating_add(DRAIN_NS);
+            self.queue.push(at_ns, Happening::Arrival { from, to: from, packet });
+        }
+    }
+
+    /// The time of the last effect of a proxy fault. It lies ahead if keepalive has yet to detect a
+    /// forgotten connection.
+    pub(in crate::world) fn proxies_act_until_ns(&self) -> u64 {
+        let proxies = &self.network.proxies;
+        let timers_ns = proxies
+            .forgotten_ends()
+            .filter_map(|(host, segment)| self.hosts[host].sockets.timer_of_sender(&segment));
+        timers_ns.fold(proxies.acted_ns, u64::max)
+    }
+}

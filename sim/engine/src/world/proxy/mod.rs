@@ -1,0 +1,155 @@
+//! The proxies and NATs between hosts, which exist only on links with a planned [proxy fault](ProxyFaultKind).
+//!
+//! They see each segment as it leaves its host. Their own segments travel like any others, so they
+//! are subject to latency and partitions. Like the kernel, this is plain data.
+
+mod drain;
+mod flow;
+mod http;
+mod nat;
+mod relay;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(super) use self::flow::Flow;
+use self::nat::{Nat, Verdict};
+pub(super) use self::relay::Output;
+use self::relay::Relay;
+use crate::fault::ProxyFaultKind;
+use crate::kernel::packet::{Packet, Signal};
+
+/// The proxy's own connections use the ports from here up to the hosts' ephemeral ones.
+const FIRST_PORT: u16 = 32_768;
+const PORTS: usize = 16_384;
+
+#[derive(Default)]
+pub(super) struct Proxies {
+    /// The clients and servers whose connections pass through a relay.
+    links: BTreeSet<(usize, usize)>,
+    /// The faults that wait for a request from one host to another.
+    pub(super) armed: Vec<((usize, usize), ProxyFaultKind)>,
+    /// By the client's connection.
+    relays: BTreeMap<Flow, Relay>,
+    /// The client's connection for each one that a relay has opened.
+    opened: BTreeMap<Flow, Flow>,
+    nat: Nat,
+    /// The last time at which a fault took a request or reset a connection.
+    pub(super) acted_ns: u64,
+}
+
+/// The fate of a keepalive probe.
+pub(super) enum Probe {
+    /// It reaches the other end as this packet.
+    Forwarded(Packet),
+    Answered,
+    Reset,
+}
+
+impl Proxies {
+    /// Follows the HTTP messages of a link, so that a later fault finds the start of a request.
+    pub(super) fn watch(&mut self, link: (usize, usize)) {
+        self.links.insert(link);
+    }
+
+    /// Forgets an established connection between a client and a server.
+    pub(super) fn forget(&mut self, flow: Flow, hosts: (usize, usize)) {
+        self.nat.forget(self.client_flow(flow), hosts);
+    }
+
+    /// A segment of each end of each forgotten connection, with the host of that end.
+    pub(super) fn forgotten_ends(&self) -> impl Iterator<Item = (usize, Packet)> {
+        self.nat.ends()
+    }
+
+    fn client_flow(&self, flow: Flow) -> Flow {
+        self.opened.get(&flow).copied().unwrap_or(flow)
+    }
+
+    /// Returns the packets that replace one from `from` to `to`, or `None` if it travels as it is.
+    pub(super) fn intercept(
+        &mut self,
+        now_ns: u64,
+        (from, to): (usize, usize),
+        packet: &Packet,
+    ) -> Option<Output> {
+        if self.links.is_empty() && self.armed.is_empty() && self.nat.is_empty() {
+            return None;
+        }
+        let (flow, segment) = Flow::of(packet)?;
+        let client_flow = self.client_flow(flow);
+        let hosts = if segment.is_from_opener { (from, to) } else { (to, from) };
+        let is_forget = |kind| kind == ProxyFaultKind::ForgetConnection;
+        if packet.has_data()
+            && self.take_armed(now_ns, (from, to), is_forget).is_some()
+            && !self.nat.contains(client_flow)
+        {
+            self.nat.forget_after(client_flow, hosts, segment);
+        }
+        let mut out = Output::default();
+        match self.nat.judge(now_ns, client_flow, segment) {
+            Verdict::Pass if self.links.contains(&hosts) => {}
+            Verdict::Pass => return None,
+            Verdict::Drop => return Some(out),
+            Verdict::Reset => {
+                self.acted_ns = now_ns;
+                out.packets.extend(packet.refusal(Signal::Reset));
+                return Some(out);
+            }
+        }
+        let mut relay = self.relays.remove(&client_flow).unwrap_or_else(|| Relay::new(flow));
+        if segment.is_from_opener {
+            if !self.armed.is_empty()
+                && relay.can_take(packet.data())
+                && let Some(kind) = self.take_armed(now_ns, hosts, |kind| !is_forget(kind))
+            {
+                relay.take(kind, &mut out);
+            }
+            relay.receive_from_client(segment.signal.clone(), &mut out);
+        } else {
+            let spare = self.spare(flow);
+            relay.receive_from_server(flow, segment.signal.clone(), spare, &mut out);
+            if relay.upstream() == spare {
+                self.opened.insert(spare, client_flow);
+            }
+        }
+        self.relays.insert(client_flow, relay);
+        Some(out)
+    }
+
+    fn take_armed(
+        &mut self,
+        now_ns: u64,
+        link: (usize, usize),
+        is_wanted: impl Fn(ProxyFaultKind) -> bool,
+    ) -> Option<ProxyFaultKind> {
+        let index = self.armed.iter().position(|armed| armed.0 == link && is_wanted(armed.1))?;
+        self.acted_ns = now_ns;
+        Some(self.armed.remove(index).1)
+    }
+
+    /// An unused connection between the same hosts. Kernels count their serial numbers upwards.
+    fn spare(&self, mut flow: Flow) -> Flow {
+        let count = self.opened.len();
+        flow.client.set_port(FIRST_PORT + u16::try_from(count % PORTS).unwrap_or(0));
+        flow.serial = u32::MAX - u32::try_from(count).unwrap_or(0);
+        flow
+    }
+
+    pub(super) fn probe(&mut self, now_ns: u64, probe: &Packet) -> Probe {
+        let Some((flow, segment)) = Flow::of(probe) else { return Probe::Answered };
+        let client_flow = self.client_flow(flow);
+        if self.nat.contains(client_flow) {
+            self.acted_ns = now_ns;
+            return Probe::Reset;
+        }
+        let signal = segment.signal.clone();
+        match self.relays.get(&client_flow) {
+            None => Probe::Forwarded(probe.clone()),
+            Some(relay) if relay.terminates(flow, segment.is_from_opener) => Probe::Answered,
+            Some(relay) if segment.is_from_opener => {
+                Probe::Forwarded(relay.upstream().to_server(signal))
+            }
+            Some(_) => Probe::Forwarded(client_flow.to_client(signal)),
+        }
+    }
+}

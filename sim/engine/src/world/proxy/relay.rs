@@ -1,0 +1,273 @@
+//! One client connection through an HTTP proxy.
+//!
+//! A relay follows its connection from the start and forwards it unchanged, until a fault takes a
+//! request. Only a request on an idle connection is taken, so the next response belongs to it.
+
+use std::collections::VecDeque;
+
+use bytes::Bytes;
+
+use super::drain::Drain;
+use super::flow::{FIN, Flow, credit, data};
+use super::http::{Head, Message, Method, Reader, error_response, starts_request};
+use crate::fault::ProxyFaultKind;
+use crate::kernel::packet::{Packet, Signal};
+
+/// The size of the segments that the proxy forwards from its own buffer.
+const SEGMENT_BYTES: usize = 1_460;
+
+pub(super) struct Relay {
+    /// The connection as the client knows it.
+    client: Flow,
+    /// The connection as the server knows it, which differs after a duplicate.
+    upstream: Flow,
+    mode: Mode,
+    requests: Reader,
+    responses: Reader,
+    /// The requests that await the head of their final response.
+    pending: VecDeque<Method>,
+    /// The connection on which the server receives the taken request, while that is incomplete.
+    unfinished: Option<Flow>,
+    /// The client's segments that a new upstream connection will receive once it is open.
+    backlog: Option<Vec<Signal>>,
+    drains: Vec<Drain>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    Forward,
+    /// Awaits the request's head, to respond with this status.
+    Reject(u16),
+    /// Awaits the response's head, to replace it with this status.
+    Replace(u16),
+    /// Awaits the response's head, to send the request again.
+    Duplicate,
+    /// Awaits the head of the response to the second delivery.
+    Retry,
+    /// The client has received an error. The connection closes once its request is complete, because
+    /// some clients report a failed write instead of the response.
+    Failed,
+    Closed,
+}
+
+/// The packets that a relay sends.
+#[derive(Default)]
+pub(in crate::world) struct Output {
+    pub(in crate::world) packets: Vec<Packet>,
+    /// The reset for a server whose discarded response has not ended, to be delivered later.
+    pub(in crate::world) abort: Option<Packet>,
+}
+
+impl Relay {
+    pub(super) fn new(flow: Flow) -> Self {
+        Self {
+            client: flow,
+            upstream: flow,
+            mode: Mode::Forward,
+            requests: Reader::default(),
+            responses: Reader::default(),
+            pending: VecDeque::new(),
+            unfinished: None,
+            backlog: None,
+            drains: Vec::new(),
+        }
+    }
+
+    pub(super) fn upstream(&self) -> Flow {
+        self.upstream
+    }
+
+    /// Whether the proxy, rather than the other end, answers a keepalive probe on `flow`.
+    pub(super) fn terminates(&self, flow: Flow, is_from_client: bool) -> bool {
+        self.backlog.is_some() && self.mode == Mode::Retry
+            || matches!(self.mode, Mode::Failed | Mode::Closed)
+            || !is_from_client && flow != self.upstream
+    }
+
+    /// Whether a fault can take the request that these bytes of the client start.
+    pub(super) fn can_take(&self, bytes: &[u8]) -> bool {
+        self.mode == Mode::Forward
+            && self.pending.is_empty()
+            && self.requests.is_between_messages()
+            && self.responses.is_between_messages()
+            && starts_request(bytes)
+    }
+
+    /// Applies a fault to the request that starts with the client's next segment.
+    pub(super) fn take(&mut self, kind: ProxyFaultKind, out: &mut Output) {
+        self.unfinished = Some(self.upstream);
+        self.mode = match kind {
+            ProxyFaultKind::HttpErrorBefore(status) => {
+                let mut drain = Drain::new(self.upstream, Reader::default());
+                drain.close(&mut out.packets);
+                self.drains.push(drain);
+                Mode::Reject(status)
+            }
+            ProxyFaultKind::HttpErrorAfter(status) => Mode::Replace(status),
+            _ => {
+                self.backlog = Some(Vec::new());
+                Mode::Duplicate
+            }
+        };
+    }
+
+    /// Handles a segment of the client.
+    pub(super) fn receive_from_client(&mut self, signal: Signal, out: &mut Output) {
+        let is_to_upstream = matches!(self.mode, Mode::Replace(_) | Mode::Duplicate);
+        let is_forwarded = matches!(self.mode, Mode::Forward | Mode::Retry);
+        let unfinished = self.unfinished.filter(|flow| !self.has_closed(*flow));
+        // A server that has responded early still learns that its request was abandoned.
+        let ends_to = if is_to_upstream { Some(self.upstream) } else { unfinished };
+        match &signal {
+            Signal::Data { bytes, is_last } => {
+                let taken = self.read_requests(bytes.clone());
+                let sent = unfinished.zip(data(taken)).map(|(flow, taken)| flow.to_server(taken));
+                let sent_bytes = sent.as_ref().map_or(0, |packet| packet.data().len());
+                out.packets.extend(sent);
+                if *is_last && (self.unfinished.take().is_some() || is_to_upstream) {
+                    out.packets.extend(ends_to.map(|flow| flow.to_server(FIN)));
+                }
+                if !is_forwarded {
+                    let unread = bytes.len() - if is_to_upstream { sent_bytes } else { 0 };
+                    out.packets.extend(credit(unread).map(|credit| self.client.to_client(credit)));
+                }
+            }
+            Signal::Reset => out.packets.extend(ends_to.map(|flow| flow.to_server(Signal::Reset))),
+            _ if is_to_upstream => out.packets.push(self.upstream.to_server(signal.clone())),
+            _ => {}
+        }
+        match &mut self.backlog {
+            Some(backlog) => backlog.push(signal),
+            None if is_forwarded => out.packets.push(self.upstream.to_server(signal)),
+            None => {}
+        }
+        if let Mode::Reject(status) = self.mode
+            && (!self.pending.is_empty() || self.unfinished.is_none())
+        {
+            self.fail(status, true, out);
+        }
+        self.close_if_done(out);
+    }
+
+    fn has_closed(&self, flow: Flow) -> bool {
+        self.drains.iter().any(|drain| drain.flow == flow && !drain.is_open())
+    }
+
+    /// Follows the client's stream, and returns the part that belongs to the taken request.
+    fn read_requests(&mut self, bytes: Bytes) -> Bytes {
+        let (mut rest, mut taken) = (bytes.clone(), 0);
+        while !rest.is_empty() {
+            let head = self.requests.read(&mut rest, Message::Request);
+            self.pending.extend(head.map(|head| head.method));
+            if self.unfinished.is_some() {
+                taken = bytes.len() - rest.len();
+                self.unfinished = self.unfinished.filter(|_| !self.requests.is_between_messages());
+            }
+        }
+        bytes.slice(..taken)
+    }
+
+    /// Handles a segment of the server on `flow`. A duplicate would use the connection `spare`.
+    pub(super) fn receive_from_server(
+        &mut self,
+        flow: Flow,
+        signal: Signal,
+        spare: Flow,
+        out: &mut Output,
+    ) {
+        if let Some(drain) = self.drains.iter_mut().find(|drain| drain.flow == flow) {
+            return drain.receive(&signal, &mut out.packets);
+        }
+        match signal {
+            Signal::Accept if self.mode == Mode::Retry => {
+                let signals = self.backlog.take().into_iter().flatten();
+                let signals = std::iter::once(Signal::Confirm).chain(signals);
+                out.packets.extend(signals.map(|signal| flow.to_server(signal)));
+            }
+            Signal::Data { bytes, is_last } if self.mode != Mode::Forward => {
+                self.await_head(bytes, is_last, spare, out);
+            }
+            signal => {
+                if let Signal::Data { bytes, .. } = &signal {
+                    self.read_responses(bytes.clone());
+                }
+                out.packets.push(self.client.to_client(signal));
+            }
+        }
+    }
+
+    fn read_response(&mut self, bytes: &mut Bytes) -> Option<Head> {
+        let method = self.pending.front().copied().unwrap_or_default();
+        self.responses.read(bytes, Message::ResponseTo(method))
+    }
+
+    fn read_responses(&mut self, mut bytes: Bytes) {
+        while !bytes.is_empty() {
+            if self.read_response(&mut bytes).is_some_and(|head| !head.is_interim) {
+                self.pending.pop_front();
+            }
+        }
+    }
+
+    /// Withholds the server's bytes until the head of its final response is complete.
+    fn await_head(&mut self, mut bytes: Bytes, is_last: bool, spare: Flow, out: &mut Output) {
+        out.packets.extend(credit(bytes.len()).map(|credit| self.upstream.to_server(credit)));
+        while !bytes.is_empty() {
+            match (self.read_response(&mut bytes), self.mode) {
+                // The client has already received the first delivery's `100 Continue`.
+                (None, _) | (Some(Head { is_interim: true, .. }), Mode::Retry) => {}
+                (Some(head), _) if head.is_interim => self.send_to_client(head.bytes, out),
+                (Some(head), Mode::Retry) => {
+                    self.mode = Mode::Forward;
+                    self.pending.pop_front();
+                    self.read_responses(bytes.clone());
+                    self.send_to_client([head.bytes, bytes].concat().into(), out);
+                    break;
+                }
+                (Some(_), _) => {
+                    return self.discard_response(&Signal::Data { bytes, is_last }, spare, out);
+                }
+            }
+        }
+        if is_last {
+            out.packets.push(self.client.to_client(FIN));
+        }
+    }
+
+    /// Detaches the server's connection after the head of its response. `rest` followed that head.
+    fn discard_response(&mut self, rest: &Signal, spare: Flow, out: &mut Output) {
+        let mut drain = Drain::new(self.upstream, std::mem::take(&mut self.responses));
+        drain.receive(rest, &mut out.packets);
+        out.abort = drain.is_open().then(|| self.upstream.to_server(Signal::Reset));
+        self.drains.push(drain);
+        if let Mode::Replace(status) = self.mode {
+            self.fail(status, false, out);
+            // The server's window updates no longer reach the client.
+            out.packets.push(self.client.to_client(Signal::Read(u32::MAX)));
+            self.close_if_done(out);
+        } else {
+            (self.upstream, self.mode) = (spare, Mode::Retry);
+            out.packets.push(spare.to_server(Signal::Open));
+        }
+    }
+
+    fn fail(&mut self, status: u16, has_retry_after: bool, out: &mut Output) {
+        let method = self.pending.front().copied().unwrap_or_default();
+        self.send_to_client(error_response(status, method, has_retry_after), out);
+        self.mode = Mode::Failed;
+    }
+
+    fn close_if_done(&mut self, out: &mut Output) {
+        if self.mode == Mode::Failed && (self.unfinished.is_none() || self.requests.has_finished())
+        {
+            self.mode = Mode::Closed;
+            out.packets.push(self.client.to_client(FIN));
+        }
+    }
+
+    fn send_to_client(&self, mut bytes: Bytes, out: &mut Output) {
+        while let Some(segment) = data(bytes.split_to(bytes.len().min(SEGMENT_BYTES))) {
+            out.packets.push(self.client.to_client(segment));
+        }
+    }
+}
