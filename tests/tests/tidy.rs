@@ -88,6 +88,7 @@ const BANS: &[Ban] = &[
         folders: SIMULATED,
         exceptions: &[
             ("sim/engine/src/time.rs", "unix_now outside of a simulation"),
+            ("sim/engine/src/world/setup.rs", "the type of a start time"),
             ("sim/engine/src/fs/file.rs", "the type in which files have their times"),
             ("sim/engine/src/fs/metadata.rs", "the type in which files have their times"),
             ("sim/engine/src/fs/mod.rs", "the type in which files have their times"),

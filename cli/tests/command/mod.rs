@@ -19,6 +19,7 @@ mod repairs;
 mod rollouts;
 mod runs;
 mod shards;
+mod start_times;
 mod system_files;
 mod usage;
 mod verdicts;

@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 use holdover_engine::world::guest::{Guest, IntoGuest, Kernel, OutputLine, Upgradable};
 use holdover_engine::world::isolation::Main;
-use holdover_engine::world::{World, nanoseconds};
+use holdover_engine::world::{START_UNIX_NS, World, nanoseconds};
 
 use crate::affinity::Pin;
 use crate::cache::{BootCache, Station};
@@ -32,6 +32,8 @@ struct ProgramHost {
     program: Program,
     /// Runs in place of the program's executable.
     closure: Option<Main>,
+    /// The reason why a service has no data for this start time.
+    data_error: Option<String>,
     tracer: Option<Tracer<Station>>,
     /// The cache that takes the tracer after the run, and the identity of its boot.
     cache: Option<(BootCache, Hash)>,
@@ -62,6 +64,16 @@ impl Guest for ProgramHost {
 
     fn is_program(&self) -> bool {
         self.closure.is_none()
+    }
+
+    fn set_start_time(&mut self, unix_ns: u64) {
+        let Program { data: Some(data), mounts, .. } = &mut self.program else { return };
+        if unix_ns != START_UNIX_NS {
+            match data.source.prepare(unix_ns) {
+                Ok(prepared) => (mounts[data.mount].0, data.key) = prepared,
+                Err(reason) => self.data_error = Some(reason),
+            }
+        }
     }
 
     fn has_printed(&self) -> Option<bool> {
@@ -154,6 +166,7 @@ impl ProgramHost {
         Self {
             program,
             closure,
+            data_error: None,
             tracer: None,
             cache: None,
             pin: None,
@@ -167,6 +180,7 @@ impl ProgramHost {
     }
 
     fn launch(&mut self, kernel: &Kernel) -> Result<(), String> {
+        self.data_error.clone().map_or(Ok(()), Err)?;
         let advise = |error: std::io::Error| format!("{error}{SEE_DOCTOR}");
         let boot = launch::plan(&self.program, self.closure.as_ref(), kernel)?;
         self.pin = Pin::acquire();

@@ -14,6 +14,7 @@ mod affinity;
 mod bytecode;
 mod cache;
 mod cpu_time;
+mod data;
 mod doctor;
 mod events;
 mod export;

@@ -11,6 +11,7 @@ use std::{env, fmt, fs};
 
 use holdover_logs::Mapping;
 
+use crate::data::Data;
 use crate::export::Export;
 use crate::fingerprint::{self, Hash};
 
@@ -43,8 +44,7 @@ pub struct Program {
     pub(crate) directory: PathBuf,
     /// Each real directory, and its path on the host.
     pub(crate) mounts: Vec<(PathBuf, PathBuf)>,
-    /// Identifies the data that a service preset has mounted.
-    pub(crate) data_hash: Option<Hash>,
+    pub(crate) data: Option<Data>,
     pub(crate) export: Option<Export>,
     pub(crate) readiness: Readiness,
     pub(crate) stdio_port: Option<u16>,
@@ -115,7 +115,7 @@ impl Program {
             next_arguments: None,
             directory: ".".into(),
             mounts: Vec::new(),
-            data_hash: None,
+            data: None,
             export: None,
             readiness: Readiness::Started,
             stdio_port: None,
@@ -236,7 +236,7 @@ impl Program {
                 .ok()?;
             Some((path.file_name()?.to_string_lossy().into(), hash))
         });
-        files.chain(self.data_hash.map(|hash| ("initial data".into(), hash))).collect()
+        files.chain(self.data.as_ref().map(|data| ("initial data".into(), data.key))).collect()
     }
 
     /// The working directory as an absolute path without links.

@@ -5,6 +5,7 @@ use std::io::Write as _;
 use std::path::PathBuf;
 
 use holdover::events::text::shell_word;
+use jiff::Timestamp;
 
 use crate::{Problem, Verdict, say, system_file};
 
@@ -36,7 +37,7 @@ pub(crate) fn run(Arguments { file, schema: only_schema }: &Arguments) -> Result
     }
     let file = if file.is_dir() { file.join(DEFAULT_FILE) } else { file.clone() };
     File::create_new(&file)
-        .and_then(|mut created| created.write_all(include_bytes!("init.toml")))
+        .and_then(|mut created| created.write_all(template(Timestamp::now()).as_bytes()))
         .map_err(|error| format!("cannot create {}: {error}", file.display()))?;
     let schema_file = file.with_file_name(SCHEMA_FILE);
     fs::write(&schema_file, schema)
@@ -48,4 +49,24 @@ pub(crate) fn run(Arguments { file, schema: only_schema }: &Arguments) -> Result
         shell_word(&file.to_string_lossy())
     ));
     Ok(Verdict::Holds)
+}
+
+/// Runs start late today, so that a certificate is valid even if it is made after the file.
+fn template(now: Timestamp) -> String {
+    let now = now.strftime("%FT%TZ").to_string();
+    let evening = format!("{now:.10}T23:00:00Z");
+    include_str!("init.toml").replace("$TODAY", &now.max(evening))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_start_time_is_today_and_not_in_the_past() {
+        for (now, start) in [("08:15:35.5", "23:00:00"), ("23:30:10", "23:30:10")] {
+            let text = template(format!("2027-03-04T{now}Z").parse().unwrap());
+            assert!(text.contains(&format!("start-time = \"2027-03-04T{start}Z\"")), "{text}");
+        }
+    }
 }

@@ -11,13 +11,18 @@
 //! Deadlines use [`MachineClock::monotonic_ns`], which starts at zero and continues across reboots.
 //! Programs see it relative to an origin that differs for each host and boot.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use holdover_events::lease::Timestamp;
 use tokio::time::Instant;
 
-/// The wall-clock time of every host at the start of a run: 2026-01-01T00:00:00Z.
+/// The default wall-clock time of every host at the start of a run: 2026-01-01T00:00:00Z.
 pub const START_UNIX_NS: u64 = 1_767_225_600_000_000_000;
+
+/// The years 1971 to 2199. Hosts have booted after 1970, and signed nanoseconds last until 2262.
+#[doc(hidden)]
+pub const START_TIMES_UNIX_S: Range<u64> = 31_536_000..7_258_118_400;
 
 /// A rate is given in millionths.
 const MILLION: i64 = 1_000_000;
@@ -151,8 +156,8 @@ impl MachineClock {
     }
 
     /// What the wall clock shows at a world time.
-    pub(super) fn wall(&self, now_ns: u64) -> Timestamp {
-        let unix_ns = START_UNIX_NS
+    pub(super) fn wall(&self, start_unix_ns: u64, now_ns: u64) -> Timestamp {
+        let unix_ns = start_unix_ns
             .saturating_add(self.oscillator_ns(now_ns))
             .saturating_add_signed(self.stepped_ns);
         Timestamp { unix_ns }
@@ -220,7 +225,7 @@ mod tests {
         let clock = MachineClock::default();
         assert_eq!(clock.monotonic_ns(1_234_567), 1_234_567);
         assert_eq!(clock.world_ns(1_234_567), 1_234_567);
-        assert_eq!(clock.wall(5).unix_ns, START_UNIX_NS + 5);
+        assert_eq!(clock.wall(START_UNIX_NS, 5).unix_ns, START_UNIX_NS + 5);
     }
 
     #[test]
@@ -274,7 +279,7 @@ mod tests {
         let mut clock = MachineClock::default();
         clock.step(-5_000);
         clock.step(1_000);
-        assert_eq!(clock.wall(0).unix_ns, START_UNIX_NS - 4_000_000);
+        assert_eq!(clock.wall(START_UNIX_NS, 0).unix_ns, START_UNIX_NS - 4_000_000);
         assert_eq!(clock.monotonic_ns(7), 7);
     }
 }

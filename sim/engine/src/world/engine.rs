@@ -142,6 +142,7 @@ pub(crate) struct Core {
     pub(super) watched: Watches,
     pub(super) taps: Taps,
     pub(super) secrets: Secrets,
+    pub(super) start_unix_ns: u64,
     pub(super) guest_settings: super::guest::Settings,
     /// An observer has seen enough.
     pub(super) stopped: bool,
@@ -205,6 +206,7 @@ impl Core {
             watched: Watches::NOTHING,
             taps: Taps::default(),
             secrets: Secrets::default(),
+            start_unix_ns: super::clock::START_UNIX_NS,
             guest_settings: super::guest::Settings::default(),
             stopped: false,
             broken: None,

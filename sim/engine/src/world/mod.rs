@@ -156,7 +156,7 @@ pub use client::CLIENT_SUCCEEDS;
 pub use client::Ended;
 pub use clock::START_UNIX_NS;
 #[doc(hidden)]
-pub use clock::nanoseconds;
+pub use clock::{START_TIMES_UNIX_S, nanoseconds};
 pub use config::{HostOptions, RunEnd, WorldConfig};
 pub use disk::{SYNC, WRITE};
 #[doc(hidden)]

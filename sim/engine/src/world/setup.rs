@@ -2,13 +2,42 @@
 
 use std::future::Future;
 use std::rc::Rc;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::host::Host;
 use super::process::Boot;
-use super::{HostOptions, Machine, RestartPolicy, World, request};
+use super::{HostOptions, Machine, RestartPolicy, START_TIMES_UNIX_S, World, nanoseconds, request};
 use crate::kernel::socket::Sockets;
 
 impl World {
+    /// Sets the wall clock of every host at the start of the run. The default is
+    /// [2026-01-01](super::START_UNIX_NS). To test several times, make them part of the workload.
+    ///
+    /// ```
+    /// # use std::time::{Duration, UNIX_EPOCH};
+    /// let shop = holdover::system("shop", |world| {
+    ///     // 2028-02-29T00:00:00Z
+    ///     world.set_start_time(UNIX_EPOCH + Duration::from_secs(1_835_395_200));
+    ///     world.client("buyer", || async {
+    ///         assert_eq!(holdover::time::unix_now().unix_ms() / 86_400_000, 21_243);
+    ///     });
+    /// });
+    /// assert!(shop.sweep().runs(1).run().found_nothing());
+    /// ```
+    ///
+    /// # Panics
+    ///
+    /// Panics if the year is not from 1971 to 2199, or if a host has already been added.
+    pub fn set_start_time(&mut self, time: SystemTime) {
+        assert!(self.machines.is_empty(), "call `set_start_time` before adding a host");
+        let since_1970 = time.duration_since(UNIX_EPOCH).unwrap_or_default();
+        assert!(
+            START_TIMES_UNIX_S.contains(&since_1970.as_secs()),
+            "the start time {time:?} is out of range; expected a year from 1971 to 2199"
+        );
+        self.core.borrow_mut().start_unix_ns = nanoseconds(since_1970);
+    }
+
     /// Adds a host.
     ///
     /// `boot` creates its main task, at the start and after each crash. Spawned tasks keep running

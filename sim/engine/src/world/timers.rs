@@ -49,7 +49,7 @@ impl Core {
     }
 
     pub(crate) fn wall_clock(&self, host: usize) -> Timestamp {
-        self.hosts[host].clock.wall(self.local_ns(host))
+        self.hosts[host].clock.wall(self.start_unix_ns, self.local_ns(host))
     }
 
     pub(super) fn monotonic_ns(&self, host: usize) -> u64 {

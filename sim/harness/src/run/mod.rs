@@ -15,6 +15,7 @@
 //! ```
 
 mod activity;
+mod certificate;
 mod crash_loop;
 mod finding;
 mod own_panic;
@@ -37,6 +38,7 @@ use crate::rule::{AddClient, Broken, Inspection, Rules};
 use crate::system::AnySystem;
 use crate::wire;
 use crate::world::{self, FiredFault, HostFacts, Moment, Record, RunEnd, World, WorldConfig};
+use certificate::CertificateWatch;
 pub(crate) use finding::EVERYTHING_SETTLES;
 use quiet::Quiet;
 
@@ -171,9 +173,11 @@ pub(crate) fn run_with_activity(
     }
     let settles_within = settle_time(system, plan, &world);
     system.prepare_boots(&mut world, plan, settles_within);
+    let certificates = CertificateWatch::new(&mut world);
     let mut course = Course::new(world, rules);
     let finding =
         own_panic::catch(|| course.take(system, plan, settles_within, &inspections)).err();
+    let finding = finding.map(|finding| certificates.advise(finding, system.is_from_file()));
     let Course { world, bench, settled_at, activity, .. } = course;
     let activity = activity.unwrap_or_else(|| Activity::of(&world, &bench.rules.borrow()));
     let heard = bench.rules.borrow().heard();

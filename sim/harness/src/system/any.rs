@@ -385,6 +385,9 @@ impl AnySystem {
             let _ = write!(told, ", {order}");
         }
         let _ = writeln!(told, "; everything heals at {}", Microseconds(*heal_at_us));
+        if let Some(time) = work["start_time"].as_str().filter(|_| self.is_from_file()) {
+            let _ = writeln!(told, "start-time: {time}");
+        }
         let work = self.erased.tell(work).unwrap_or_else(|| by_fields(work, &self.fixed()));
         told.push_str(&work);
         if !work.is_empty() && !work.ends_with('\n') {

@@ -278,7 +278,7 @@ pub trait System: Send + Sync + 'static {
     }
 
     /// Whether a system file defines the system. Messages then name its keys, not Rust items.
-    /// Its workload has the optional fields `boot_seed` and `quiet_us`.
+    /// Its workload has the optional fields `boot_seed`, `quiet_us` and `start_time`.
     #[doc(hidden)]
     fn is_from_file(&self) -> bool {
         false

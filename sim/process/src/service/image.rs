@@ -2,21 +2,22 @@
 //!
 //! The server's own tools prepare a directory inside a simulated world. Its identifiers and
 //! timestamps are therefore reproducible, the tools never run as root, and an init script is as
-//! contained as any other program.
+//! contained as any other program. A script may read the clock, so it runs once for each start time.
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{self, Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use std::{env, io, panic, thread};
 
 use holdover_engine::fault::{Fault, PlannedFault, Trigger};
 use holdover_engine::random::Seed;
-use holdover_engine::world::{Pulse, RunEnd, World, WorldConfig};
+use holdover_engine::world::{Pulse, RunEnd, START_UNIX_NS, World, WorldConfig};
 
 use super::error::ServiceError;
+use crate::data::{Data, DataSource};
 use crate::export::Export;
 use crate::fingerprint::{self, Hash};
 use crate::program::{Limits, Program};
@@ -36,21 +37,16 @@ const HEAD_START_US: i64 = 1_000_000;
 static FAILURES: Mutex<BTreeMap<Hash, ServiceError>> = Mutex::new(BTreeMap::new());
 
 /// A data directory in the cache.
+#[derive(Debug)]
 pub(super) struct Image {
     directory: PathBuf,
     key: Hash,
 }
 
-impl Image {
-    /// Shows the data to `program` at `target`.
-    pub(super) fn mount(self, target: &str, program: Program) -> Program {
-        Program { data_hash: Some(self.key), ..program.mount(self.directory, target) }
-    }
-}
-
-pub(super) struct Recipe<'a> {
+#[derive(Debug)]
+pub(super) struct Recipe {
     pub(super) service: &'static str,
-    pub(super) server: &'a Path,
+    pub(super) server: PathBuf,
     /// The initial contents of the directory.
     pub(super) base: Option<Image>,
     /// Fills `$DATA`. It finds `scripts` in `/run/init`.
@@ -58,17 +54,33 @@ pub(super) struct Recipe<'a> {
     pub(super) scripts: Vec<(String, Vec<u8>)>,
 }
 
-impl Recipe<'_> {
+impl DataSource for Recipe {
+    fn prepare(&self, start_unix_ns: u64) -> Result<(PathBuf, Hash), String> {
+        let start_unix_ns = if self.scripts.is_empty() { START_UNIX_NS } else { start_unix_ns };
+        let image = self.image(start_unix_ns).map_err(|error| error.to_string())?;
+        Ok((image.directory, image.key))
+    }
+}
+
+impl Recipe {
+    /// Shows the data for the default start time to `program` at `target`.
+    pub(super) fn mount(self, target: &str, program: Program) -> Result<Program, ServiceError> {
+        let Image { directory, key } = self.image(START_UNIX_NS)?;
+        let data = Data { key, mount: program.mounts.len(), source: Arc::new(self) };
+        Ok(Program { data: Some(data), ..program.mount(directory, target) })
+    }
+
     /// Returns the cached image, which is built first if necessary.
-    pub(super) fn image(&self) -> Result<Image, ServiceError> {
-        let (key, cache) = (self.key()?, cache_directory()?);
+    pub(super) fn image(&self, start_unix_ns: u64) -> Result<Image, ServiceError> {
+        let (key, cache) = (self.key(start_unix_ns)?, cache_directory()?);
+        let start = UNIX_EPOCH + Duration::from_nanos(start_unix_ns);
         let directory = cache.join(format!("{}-{}", self.service, hex::encode(&key[..12])));
         if !directory.is_dir() {
             let failures = || FAILURES.lock().unwrap_or_else(PoisonError::into_inner);
             if let Some(failure) = failures().get(&key) {
                 return Err(failure.clone());
             }
-            let built = Pulse::unwatched(|| self.build(&cache, &directory)).map_err(|error| {
+            let built = Pulse::unwatched(|| self.build(&cache, &directory, start)).map_err(|error| {
                 ServiceError::new(format!("cannot write to the cache `{}`: {error}; set HOLDOVER_CACHE to another directory", cache.display()))
             })?;
             if let Err(reason) = built {
@@ -82,24 +94,30 @@ impl Recipe<'_> {
         Ok(Image { directory, key })
     }
 
-    fn key(&self) -> Result<Hash, ServiceError> {
+    fn key(&self, start_unix_ns: u64) -> Result<Hash, ServiceError> {
         let server =
-            fingerprint::of_file(self.server).map_err(ServiceError::unreadable(self.server))?;
+            fingerprint::of_file(&self.server).map_err(ServiceError::unreadable(&self.server))?;
         let base = self.base.as_ref().map(|base| base.key).unwrap_or_default();
         let arguments = self.program.arguments.iter().map(|argument| argument.as_encoded_bytes());
         let scripts = self.scripts.iter().map(|(_, content)| &content[..]);
         let version = env!("CARGO_PKG_VERSION").as_bytes();
-        Ok(fingerprint::of_parts([
-            version,
-            &server,
-            &base,
-            &fingerprint::of_parts(arguments),
-            &fingerprint::of_parts(scripts),
-        ]))
+        let (arguments, scripts) =
+            (fingerprint::of_parts(arguments), fingerprint::of_parts(scripts));
+        // Saved plans record the key, so the default time must not change it.
+        let start = start_unix_ns.to_le_bytes();
+        let start = (start_unix_ns != START_UNIX_NS).then_some(&start[..]);
+        Ok(fingerprint::of_parts(
+            [version, &server, &base, &arguments, &scripts].into_iter().chain(start),
+        ))
     }
 
     /// The outer error is the cache's, and the inner one is the program's.
-    fn build(&self, cache: &Path, directory: &Path) -> io::Result<Result<(), String>> {
+    fn build(
+        &self,
+        cache: &Path,
+        directory: &Path,
+        start: SystemTime,
+    ) -> io::Result<Result<(), String>> {
         let create = |path: &Path| DirBuilder::new().recursive(true).mode(0o700).create(path);
         create(cache)?;
         let lock = File::create(cache.join(self.service).with_extension("lock"))?;
@@ -127,11 +145,15 @@ impl Recipe<'_> {
             .mount(scripts, "/run/init")
             .limits(limits);
         let program = Program {
-            export: Some(Export { source: DATA.into(), real_target: output.clone() }),
+            export: Some(Export {
+                source: DATA.into(),
+                real_target: output.clone(),
+                modified: start,
+            }),
             ..program
         };
         // The calling thread may be building a world of its own.
-        let result = thread::spawn(|| run(program))
+        let result = thread::spawn(move || run(program, start))
             .join()
             .unwrap_or_else(|panic| panic::resume_unwind(panic));
         if result.is_ok() {
@@ -142,8 +164,9 @@ impl Recipe<'_> {
     }
 }
 
-fn run(program: Program) -> Result<(), String> {
+fn run(program: Program, start: SystemTime) -> Result<(), String> {
     let mut world = World::new(Seed(0), WorldConfig::default());
+    world.set_start_time(start);
     world.program_client(HOST, program);
     let fault = Fault::ClockStep { host: HOST.into(), by_us: -HEAD_START_US };
     world

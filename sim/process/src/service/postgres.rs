@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::PathBuf;
 
+use holdover_engine::world::START_UNIX_NS;
+
 use super::error::ServiceError;
 use super::image::Recipe;
 use super::options::{Init, Options, beside, shell};
@@ -120,15 +122,19 @@ impl Postgres {
         let (server, scripts) = (&self.locate()?, self.0.read_init()?);
         let settings =
             || self.0.settings_over(SETTINGS).map(|(name, value)| format!("-c{name}={value}"));
-        let image = |base, program, scripts| {
-            Recipe { service: "postgres", server, base, program, scripts }.image()
+        let recipe = |base, program, scripts| Recipe {
+            service: "postgres",
+            server: server.clone(),
+            base,
+            program,
+            scripts,
         };
-        let empty = image(None, shell(CREATE).arg(beside(server, "initdb")?), Vec::new())?;
+        let create = shell(CREATE).arg(beside(server, "initdb")?);
+        let empty = recipe(None, create, Vec::new()).image(START_UNIX_NS)?;
         let initialize =
             shell(INITIALIZE).arg(beside(server, "psql")?).arg(server).args(settings());
-        let data = image(Some(empty), initialize, scripts)?;
-        Ok(data
-            .mount(DATA, shell(START))
+        Ok(recipe(Some(empty), initialize, scripts)
+            .mount(DATA, shell(START))?
             .arg(server)
             .args(settings())
             .env("PGDATA", DATA)

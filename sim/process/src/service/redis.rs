@@ -106,9 +106,10 @@ impl Redis {
         };
         let program =
             shell(INITIALIZE).arg(beside(server, "redis-cli")?).arg(server).args(settings());
-        let data = Recipe { service: "redis", server, base: None, program, scripts }.image()?;
-        Ok(data
-            .mount(DATA, shell(START))
+        let recipe =
+            Recipe { service: "redis", server: server.clone(), base: None, program, scripts };
+        Ok(recipe
+            .mount(DATA, shell(START))?
             .arg(beside(server, "redis-check-aof")?)
             .arg(server)
             .args(settings())

@@ -121,6 +121,7 @@ impl Supervisor {
             (&machine.procfs.boot_id, machine.interfaces.is_some()),
             (streams, self.turn_calls_mean, machine.tasks.last_visible_id),
             (kernel.clocks(), machine.clock.now_ns(), machine.disk.initial_tmp),
+            kernel.start_unix_ns(),
         );
         let key = fingerprint::of_parts([&self.sandbox.identity, format!("{inputs:?}").as_bytes()]);
         let fits = |needed: Usage| {

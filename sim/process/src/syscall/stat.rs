@@ -66,7 +66,7 @@ fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Re
             log.inodes.add(&disk.view, &status, path);
         }
     }
-    call.machine.disk.stamps.normalize(&mut status);
+    call.machine.disk.stamps.normalize(&mut status, call.kernel.start_unix_ns());
     Ok(status)
 }
 

@@ -61,7 +61,11 @@ impl Agents {
 
         let (hosts, groups) = (names.replicas(name).to_vec(), groups.to_vec());
         let (absent, secrets, boots) = (hosts.clone(), variables.clone(), boots.cloned());
+        let start_time = file.start_time.0.first().copied();
         let install = move |world: &mut World| {
+            if let Some(time) = start_time {
+                world.set_start_time(time.into());
+            }
             Boots::start_as_first_run(boots.as_ref(), world);
             secrets.add_to(world);
             for group in &groups[..] {

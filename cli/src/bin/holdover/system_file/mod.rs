@@ -14,6 +14,7 @@ mod rules;
 mod schema;
 mod secrets;
 mod selector;
+mod start_time;
 mod system;
 
 use std::path::Path;

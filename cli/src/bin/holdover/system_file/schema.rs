@@ -12,6 +12,7 @@ use schemars::generate::SchemaSettings;
 use serde::Deserialize;
 
 use super::fault_name::Kind;
+use super::start_time::StartTimes;
 
 /// Programs to run in a holdover simulation, and the rules to check.
 #[derive(Deserialize, JsonSchema)]
@@ -21,6 +22,10 @@ pub(super) struct SystemFile {
     pub(super) name: String,
     /// Simulated time for the workload to finish after faults have stopped. The default is "5m".
     pub(super) settle_timeout: Option<Time>,
+    /// The wall-clock time at the start of a run, such as "2026-10-24T12:00:00Z", or a list of which each run takes one. The default is 2026-01-01.
+    #[serde(default)]
+    #[schemars(with = "Option<Names>")]
+    pub(super) start_time: StartTimes,
     /// Servers and workers, by host name.
     #[serde(default)]
     pub(super) hosts: BTreeMap<String, Host>,

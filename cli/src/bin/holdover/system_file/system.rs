@@ -22,6 +22,7 @@ use super::names::HostNames;
 use super::rules::CommandRule;
 use super::schema::SystemFile;
 use super::secrets::Variables;
+use super::start_time::StartTime;
 use super::{faults, rules};
 
 /// Outlasts a 60-second lease and the retry after it.
@@ -33,6 +34,7 @@ pub(super) struct ProgramSystem {
     /// The text of the file and the values of its secrets, which identify a sweep.
     pub(super) source: Arc<str>,
     work: Work,
+    start_times: Vec<StartTime>,
     variables: Variables,
     groups: Arc<[Group]>,
     pub(super) agents: Option<Agents>,
@@ -60,6 +62,10 @@ pub(super) struct Work {
     /// The time without any activity after which the run may end before its faults heal.
     #[serde(skip_serializing_if = "Option::is_none")]
     quiet_us: Option<u64>,
+    /// A plan keeps it when the file changes, because the failure may depend on it. Without one, a
+    /// plan takes the file's first.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    start_time: Option<StartTime>,
     /// The tool calls of each MCP agent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     calls: Vec<Vec<Call>>,
@@ -143,8 +149,10 @@ impl ProgramSystem {
                 system_file: Some(relative.unwrap_or(path).to_string_lossy().into_owned().into()),
                 // The search replaces it in random and mutated plans.
                 boot_seed: Some(0),
+                start_time: file.start_time.0.first().copied(),
                 ..Work::default()
             },
+            start_times: file.start_time.0.clone(),
             variables,
             groups: groups.into(),
             agents,
@@ -168,12 +176,23 @@ impl System for ProgramSystem {
     fn work(&self) -> impl Strategy<Value = Work> {
         let work = self.work.clone();
         let calls = self.agents.as_ref().map_or_else(|| Just(Vec::new()).boxed(), Agents::calls);
-        calls.prop_map(move |calls| Work { calls, ..work.clone() })
+        let times = self.start_times.clone();
+        let time = (0..times.len().max(1)).prop_map(move |index| times.get(index).copied());
+        (calls, time).prop_map(move |(calls, start_time)| Work {
+            start_time,
+            calls,
+            ..work.clone()
+        })
     }
 
     fn simplest(&self) -> Work {
         let calls = self.agents.iter().flat_map(Agents::simplest).collect();
         Work { calls, ..self.work.clone() }
+    }
+
+    fn variants(&self) -> Vec<Work> {
+        let further = self.start_times.iter().skip(1);
+        further.map(|time| Work { start_time: Some(*time), ..self.simplest() }).collect()
     }
 
     fn admit(&self, work: &Work) -> Result<(), String> {
@@ -185,6 +204,9 @@ impl System for ProgramSystem {
     }
 
     fn build(&self, world: &mut World, work: &Work) {
+        if let Some(time) = work.start_time.or(self.work.start_time) {
+            world.set_start_time(time.into());
+        }
         self.variables.add_to(world);
         self.groups.iter().for_each(|group| group.add_to(world));
         if let Some(agents) = &self.agents {
@@ -234,6 +256,6 @@ impl System for ProgramSystem {
     }
 
     fn fixed(&self) -> &[&str] {
-        &["system_file", "system", "boot_seed", "quiet_us"]
+        &["system_file", "system", "boot_seed", "quiet_us", "start_time"]
     }
 }

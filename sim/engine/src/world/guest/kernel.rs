@@ -81,6 +81,11 @@ impl Kernel {
         self.core.borrow().guest_settings.cache.clone()
     }
 
+    /// The wall-clock time at which the run started.
+    pub fn start_unix_ns(&self) -> u64 {
+        self.core.borrow().start_unix_ns
+    }
+
     /// Reads the clocks.
     pub fn clocks(&self) -> Clocks {
         let core = self.core.borrow();

@@ -40,6 +40,9 @@ pub trait Guest {
     /// The last output lines, as a suffix for a finding.
     fn last_output(&self) -> String;
 
+    /// Receives the world's start time when the host is added.
+    fn set_start_time(&mut self, _unix_ns: u64) {}
+
     /// Whether it has printed a line. `None` if it is not expected to print events.
     fn has_printed(&self) -> Option<bool> {
         None
@@ -182,7 +185,9 @@ impl World {
     }
 
     /// Runs `guest` in place of the host's closure.
-    pub(super) fn set_guest(&mut self, host: usize, guest: Box<dyn Guest>) {
+    pub(super) fn set_guest(&mut self, host: usize, mut guest: Box<dyn Guest>) {
+        let start_unix_ns = self.core.borrow().start_unix_ns;
+        guest.set_start_time(start_unix_ns);
         let state = &mut self.core.borrow_mut().hosts[host];
         (state.is_guest, state.plain_timers) = (true, false);
         state.lifecycle.is_program = guest.is_program();

@@ -9,7 +9,6 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::{fs, io};
 
-use holdover_engine::world::START_UNIX_NS;
 use nix::fcntl::AT_FDCWD;
 use nix::sys::stat::{FileStat, UtimensatFlags, futimens, utimensat};
 use nix::sys::time::TimeSpec;
@@ -62,8 +61,8 @@ impl Stamps {
         (self.numbers, self.count) = Default::default();
     }
 
-    /// Replaces everything that differs between runs.
-    pub(crate) fn normalize(&mut self, status: &mut FileStat) {
+    /// Replaces everything that differs between runs. Directories date from the start of the run.
+    pub(crate) fn normalize(&mut self, status: &mut FileStat, start_unix_ns: u64) {
         let kind = status.st_mode & libc::S_IFMT;
         let time = if status.st_atime >= MARK_S {
             (status.st_atime - MARK_S, status.st_atime_nsec)
@@ -74,7 +73,7 @@ impl Stamps {
             // Python's and Java's caches are valid only with the real time of their sources.
             (status.st_mtime, status.st_mtime_nsec)
         } else {
-            ((START_UNIX_NS / SECOND_NS) as i64, 0)
+            ((start_unix_ns / SECOND_NS) as i64, 0)
         };
         (status.st_atime, status.st_atime_nsec) = time;
         (status.st_mtime, status.st_mtime_nsec) = time;

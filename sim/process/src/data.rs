@@ -1,0 +1,22 @@
+//! The initial data of a service, which depends on the time at which the run starts.
+
+use std::fmt::Debug;
+use std::panic::RefUnwindSafe;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use crate::fingerprint::Hash;
+
+pub(crate) trait DataSource: Debug + Send + Sync + RefUnwindSafe {
+    /// Returns the directory for runs that start at this time, and its identity.
+    fn prepare(&self, start_unix_ns: u64) -> Result<(PathBuf, Hash), String>;
+}
+
+/// The data that a service preset has mounted.
+#[derive(Clone, Debug)]
+pub(crate) struct Data {
+    pub(crate) key: Hash,
+    /// The index among the program's mounts.
+    pub(crate) mount: usize,
+    pub(crate) source: Arc<dyn DataSource>,
+}
