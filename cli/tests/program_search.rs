@@ -2,6 +2,7 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use holdover::fault::{FaultKind, Trigger};
@@ -67,6 +68,17 @@ fn the_first_cells_skip_the_startup() {
         |trigger: &Trigger| matches!(trigger, Trigger::BeforePacket { nth: ..=SETUP_REQUESTS, .. });
     assert!(!faults.iter().any(|planned| is_setup(&planned.trigger)), "{faults:#?}");
     assert!(faults.iter().any(|planned| planned.fault.kind() == FaultKind::FreezeOne));
+}
+
+#[test]
+fn core_faults_vary_the_latency_and_repeat_no_plan() {
+    let search = compacting_store().search();
+    let plans: Vec<_> = (0..200).map(|cell| search.matrix().plan(cell).unwrap()).collect();
+    let latencies: BTreeSet<_> = plans.iter().map(|plan| plan.link.latency_us_max).collect();
+    assert_eq!(latencies.len(), 3);
+    let distinct: BTreeSet<_> =
+        plans.iter().map(|plan| (plan.link.latency_us_max, &plan.faults)).collect();
+    assert_eq!(distinct.len(), plans.len());
 }
 
 #[test]

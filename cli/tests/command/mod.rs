@@ -7,6 +7,7 @@ mod ablation;
 mod acceptance;
 mod audits;
 mod cases;
+mod core_faults;
 mod designs;
 mod documented;
 mod interrupts;

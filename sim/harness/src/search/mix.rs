@@ -154,6 +154,15 @@ mod tests {
     }
 
     #[test]
+    fn the_runs_for_some_cells_end_with_the_last_of_them() {
+        for mix in [Mix::PROGRAMS, Mix::default(), Mix { matrix: 1, swarm: 7, mutation: 0 }] {
+            for cells in 1..30 {
+                assert_eq!(mix.slot(mix.runs_with_cells(cells) - 1), (Slot::Matrix, cells - 1));
+            }
+        }
+    }
+
+    #[test]
     fn what_is_not_a_mix_is_refused_with_what_would_be_one() {
         for text in
             ["", "matrix", "matrix=-1", "matrix=101", "swarm=0", "swarms=1", "matrix=1;swarm=2"]

@@ -201,3 +201,75 @@ fn undecoded_traffic_keeps_its_packet_number() {
     assert_eq!(anchors(&[b"\x01\x02", b""]), ["-", "-"]);
     assert_eq!(anchors(&[TLS_REQUEST, b"\x16\x03\x01\0\0", b""])[1..], ["-", "-"]);
 }
+
+/// The exchange of each request of a conversation, whose parts alternate between client and server.
+fn exchanges(parts: &[&[u8]]) -> Vec<Exchange> {
+    let address = ([10, 0, 0, 1], 80).into();
+    let packets = (0..).zip(parts).map(|(at_ns, data)| {
+        let is_from_client = at_ns % 2 == 0;
+        let (from, to) = if is_from_client { ("worker", "db") } else { ("db", "worker") };
+        let (connection, data) = (Some((address, address, 0)), Bytes::copy_from_slice(data));
+        SentPacket { at_ns, from: from.into(), to: to.into(), connection, is_from_client, data }
+    });
+    let labels = Labels::of(&packets.collect::<Vec<_>>());
+    (1..).map_while(|nth| labels.exchange("worker", "db", nth).cloned()).collect()
+}
+
+#[test]
+fn a_commit_lists_the_statements_that_changed_rows() {
+    let mut parts = vec![STARTUP.to_vec(), message(b'Z', "I")];
+    for (query, tag) in [
+        ("BEGIN", "BEGIN"),
+        ("SELECT state FROM jobs", "SELECT 1"),
+        ("UPDATE jobs SET state = 'done'", "UPDATE 1"),
+        ("DELETE FROM locks", "DELETE 0"),
+        ("COMMIT", "COMMIT"),
+        ("BEGIN", "BEGIN"),
+        ("COMMIT", "COMMIT"),
+    ] {
+        parts.extend([message(b'Q', &format!("{query}\0")), message(b'C', &format!("{tag}\0"))]);
+    }
+    let all = exchanges(&parts.iter().map(Vec::as_slice).collect::<Vec<_>>());
+    let [_, _, _, update, delete, commit, _, empty_commit] = &all[..] else { panic!("{all:?}") };
+    assert!(update.follows_read && update.is_uncommitted && !update.follows_write);
+    assert!(delete.follows_write && delete.class == Some(ResponseClass::Empty));
+    assert_eq!(Vec::from_iter(commit.commits.iter().map(|one| &*one.text)), ["UPDATE jobs"]);
+    assert!(commit.follows_read && !commit.is_uncommitted);
+    assert!(empty_commit.commits.is_empty() && !empty_commit.follows_read);
+}
+
+#[test]
+fn responses_are_classified_without_their_values() {
+    let class = |parts: &[&[u8]]| exchanges(parts).pop().unwrap().class;
+    let error = |code: &str| Some(ResponseClass::Error(code.into()));
+    let get = b"GET / HTTP/1.1\r\n\r\n";
+    assert_eq!(class(&[get, b"HTTP/1.1 409 Conflict\r\nServer: a\r\n\r\n"]), error("409"));
+    assert_eq!(class(&[get, b"HTTP/1.0 201 Created\r\n\r\n"]), Some(ResponseClass::Success));
+    assert_eq!(class(&[get]), None);
+    let aborted = b"+OK\r\n+QUEUED\r\n*-1\r\n";
+    assert_eq!(class(&[TRANSACTION, aborted]), Some(ResponseClass::Empty));
+    assert_eq!(class(&[TRANSACTION, b"-WRONGTYPE job:7\r\n"]), error("WRONGTYPE"));
+    let (query, failure) = (message(b'Q', "COMMIT\0"), message(b'E', "SERROR\0C40001\0Mretry\0\0"));
+    assert_eq!(class(&[STARTUP, b"R", &query, &failure]), error("40001"));
+}
+
+#[test]
+fn undecoded_requests_have_positions() {
+    let all = exchanges(&[b"\x01", b"\x02", b"\x03", b"\x04"]);
+    let found: Vec<_> = all.iter().map(|one| (one.position, one.response_nth)).collect();
+    assert_eq!(found, [(0, Some(1)), (1, Some(2))]);
+}
+
+#[test]
+fn a_query_writes_if_it_changes_a_table_or_calls_a_function() {
+    for (query, writes) in [
+        ("SELECT count(*) FROM jobs FOR UPDATE", false),
+        ("SELECT a FROM (SELECT 1) b", false),
+        ("SELECT * FROM queue.fetch_job($1)", true),
+        ("SELECT finish_job(1)", true),
+        ("BEGIN; DELETE FROM jobs; COMMIT", true),
+        ("COMMIT", false),
+    ] {
+        assert_eq!(sql::request(query.as_bytes()).writes, writes, "{query}");
+    }
+}

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use super::timeline;
 use crate::fault::FaultKind;
+use crate::report::core_faults;
 use crate::report::count::counted;
 use crate::report::markup::escaped;
 use crate::search::Origin;
@@ -77,6 +78,12 @@ fn summary(page: &mut String, results: &Results) {
              confidence). A failing schedule may still exist.</p>",
             rate * 100.0
         );
+    }
+    if results.part().is_none() {
+        let tried = core_faults::tried(results).map(|tried| format!("Tried {tried}"));
+        for line in tried.into_iter().chain(core_faults::remaining(results)) {
+            let _ = writeln!(page, "<p>{}.</p>", escaped(&line));
+        }
     }
     for problem in &results.shard_problems {
         let _ = writeln!(page, "<p><strong>Incomplete:</strong> {}</p>", escaped(problem));

@@ -12,9 +12,6 @@ use crate::search::targets::Targets;
 use crate::search::ways::Ways;
 use crate::system::Environment;
 
-/// A request without a response for this long is a blocking call.
-const BLOCKING_US: u64 = 500_000;
-
 /// A kind of core fault. Ties in rank are broken in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(in crate::search) enum CoreFault {
@@ -140,12 +137,9 @@ impl Catalogue {
     }
 
     fn at_request(&self, cells: &mut Cells<'_>, occurrence: &Occurrence<'_>, to: &str) {
-        let (request, census, exchange) =
-            (occurrence.site.moment, cells.census, occurrence.exchange);
+        let (request, exchange) = (occurrence.site.moment, occurrence.exchange);
         let from = request.host();
-        let response = exchange.and_then(|exchange| exchange.response_nth).map(|nth| {
-            Moment::Packet { from: to.into(), to: from.into(), is_datagram: false, nth }
-        });
+        let response = occurrence.response();
         let writes = occurrence.writes();
         let is_uncommitted = exchange.is_some_and(|exchange| exchange.is_uncommitted);
         let holds_locks = exchange.is_some_and(|exchange| exchange.follows_write);
@@ -175,8 +169,8 @@ impl Catalogue {
             cells.add(CoreFault::KillAfter, effect + 1, response, kill(from));
         }
         let proxy = |kind| Fault::from(ProxyFault::new(from, to, kind));
-        let waited_us = census.times_us[after] - census.times_us[request];
-        let forget = if waited_us >= BLOCKING_US { 0 } else { 7 };
+        // A client that expects long waits rarely has a read timeout.
+        let forget = if occurrence.may_block { 0 } else { 6 };
         cells.add(CoreFault::Forget, forget, request, proxy(ProxyFaultKind::ForgetConnection));
         if exchange.is_http {
             // Clients treat the statuses of one kind differently, so each has a cell.

@@ -14,6 +14,9 @@ const POSITION_MAX: usize = 16;
 /// A server's syncs further than this before its response are one site.
 const COMMITS_MAX: usize = 6;
 
+/// A request without a response for this long is a blocking call.
+const BLOCKING_US: u64 = 500_000;
+
 /// The identity of a site in any run.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(in crate::search) struct SiteKey {
@@ -45,6 +48,8 @@ pub(in crate::search) struct Occurrence<'a> {
     pub(super) exchange: Option<&'a Exchange>,
     /// Whether the host's previous request was a write to another role.
     pub(super) follows_other_store: bool,
+    /// Whether the server kept this request, or another of its site, waiting.
+    pub(super) may_block: bool,
 }
 
 impl<'a> Occurrence<'a> {
@@ -70,7 +75,17 @@ impl<'a> Occurrence<'a> {
         };
         let peer = moment.hosts().get(1).map(|host| role_of(host).to_owned());
         let key = SiteKey { role: role_of(moment.host()).into(), peer, step };
-        Some(Self { key, site, exchange, follows_other_store: false })
+        let mut one = Self { key, site, exchange, follows_other_store: false, may_block: false };
+        let answered_us = one.response().and_then(|response| census.times_us.get(&response));
+        one.may_block = answered_us.is_some_and(|us| us - census.times_us[moment] >= BLOCKING_US);
+        Some(one)
+    }
+
+    /// The moment at which the response to this request starts.
+    pub(super) fn response(&self) -> Option<Moment> {
+        let Moment::Packet { from, to, .. } = self.site.moment else { return None };
+        let nth = self.exchange?.response_nth?;
+        Some(Moment::Packet { from: to.clone(), to: from.clone(), is_datagram: false, nth })
     }
 
     /// Whether the request found nothing to do, like most polls.
@@ -115,10 +130,13 @@ pub(in crate::search) fn distinct<'a>(
     occurrences: impl Iterator<Item = Occurrence<'a>>,
 ) -> Vec<Occurrence<'a>> {
     let mut best = BTreeMap::<SiteKey, Occurrence<'a>>::new();
-    for occurrence in occurrences {
-        if best.get(&occurrence.key).is_none_or(|known| occurrence.promise() < known.promise()) {
-            best.insert(occurrence.key.clone(), occurrence);
+    for mut occurrence in occurrences {
+        if let Some(known) = best.remove(&occurrence.key) {
+            let may_block = known.may_block || occurrence.may_block;
+            occurrence = std::cmp::min_by_key(known, occurrence, Occurrence::promise);
+            occurrence.may_block = may_block;
         }
+        best.insert(occurrence.key.clone(), occurrence);
     }
     let mut best: Vec<_> = best.into_values().collect();
     best.sort_by_key(|occurrence| occurrence.site.scene);

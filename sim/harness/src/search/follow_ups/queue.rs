@@ -68,3 +68,21 @@ impl Queue {
 fn places(slots: u64) -> u64 {
     slots - slots / MUTATION_ONE_IN
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::search::quiet;
+
+    #[test]
+    fn each_follow_up_runs_once_and_leaves_room_for_mutations() {
+        let follow_up = |number: u64| (number, quiet(number.into()));
+        let mut queue = Queue::default();
+        queue.end_round(0, [3, 1, 1, 0, 2, 5].map(follow_up).into(), vec![(9, vec![follow_up(4)])]);
+        let work = |queue: &Queue, slot| queue.get(slot).and_then(|plan| plan.work.as_u64());
+        assert_eq!([0, 1, 2].map(|slot| work(&queue, slot)), [0, 1, 2].map(Some));
+        queue.end_round(3, vec![follow_up(0)], vec![(9, vec![follow_up(6)])]);
+        let rest = [3, 4, 5, 6, 7].map(|slot| work(&queue, slot));
+        assert_eq!((rest, queue.found), ([Some(3), None, Some(4), Some(5), None], 6));
+    }
+}

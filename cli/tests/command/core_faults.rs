@@ -1,0 +1,110 @@
+//! Core faults and their follow-ups: the verdict's counts, and bugs that each kind finds.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+use super::system_files::output;
+use super::{folder, holdover, is_refused, json};
+
+/// A system of the store and more hosts, each with the arguments of its program.
+fn shop(hosts: &[(&str, &str)], faults: &str, is_fixed: bool) -> TempDir {
+    let mut text = format!("name = 'shop'\n[faults]\n{faults}\n");
+    for (table, arguments) in [("[hosts.store]\nready.port = 80", "'store'")].iter().chain(hosts) {
+        let after = if *arguments == "'store'" { "" } else { "after = ['store']" };
+        let fixed = if is_fixed { "1" } else { "" };
+        text.extend([format!(
+            "{table}\n{after}\nenv.FIXED = '{fixed}'\n\
+             command = ['/usr/bin/python3', '-S', 'shop.py', {arguments}]\n"
+        )]);
+    }
+    text += "[[rules]]\nname = 'once'\nunique = { event = 'stored', by = ['key'] }\n";
+    let folder = folder();
+    fs::write(folder.path().join("holdover.toml"), text).unwrap();
+    fs::write(folder.path().join("shop.py"), include_str!("core_faults/shop.py")).unwrap();
+    folder
+}
+
+fn sweep(folder: &Path, options: &str) -> Value {
+    let arguments = format!("sweep --json --no-shrink {options}");
+    json(&holdover(folder, &arguments.split_whitespace().collect::<Vec<_>>()))
+}
+
+/// Finds the bug, and checks that the fix passes as many runs and more. Returns the saved plan.
+#[track_caller]
+fn find(hosts: &[(&str, &str)], faults: &str, runs: u64) -> String {
+    let broken = shop(hosts, faults, false);
+    let report = sweep(broken.path(), &format!("--seeds {runs} --fail-fast"));
+    let failure = &report["failures"][0];
+    assert_eq!(failure["finding"], "once", "{report:#}");
+    assert!(!failure["origin"].as_str().unwrap().starts_with("seed"), "{report:#}");
+    let runs = failure["run"].as_u64().unwrap() + 4;
+    let fixed = sweep(shop(hosts, faults, true).path(), &format!("--seeds {runs}"));
+    assert_eq!(fixed["holds"], true, "{fixed:#}");
+    fs::read_to_string(broken.path().join(failure["saved"].as_str().unwrap())).unwrap()
+}
+
+const BOOKINGS: [(&str, &str); 2] =
+    [("[clients.anna]", "'book', 'anna', '0'"), ("[clients.bert]", "'book', 'bert', '0.1'")];
+
+#[test]
+fn the_verdict_counts_core_faults_and_names_the_budget_that_finishes_them() {
+    let folder = shop(&BOOKINGS, "only = ['lose-request', 'lose-response']", true);
+    let path = folder.path();
+    // Anna reads and writes, and Bert only reads.
+    let report = output(path, "sweep --seeds 4", 0);
+    assert!(report.contains("HOLDS shop: 2 of 6 core faults at 3 sites, "), "{report}");
+    assert!(report.contains("NOT TRIED: 4 core faults. --seeds 12 would try them all"), "{report}");
+    let tried = |report: Value| report["core_faults"]["tried"].clone();
+    assert_eq!(tried(sweep(path, "--seeds 11 --first-seed 7")), 5);
+
+    for shard in ["1/2", "2/2"] {
+        output(path, &format!("sweep --seeds 12 --shard {shard} --store shards"), 0);
+    }
+    let report = output(path, "merge shards", 0);
+    assert!(report.contains("HOLDS shop: all 6 core faults at 3 sites"), "{report}");
+    assert!(!report.contains("NOT TRIED"), "{report}");
+    let merged = json(&holdover(path, &["merge", "shards", "--json"]));
+    assert_eq!(merged["core_faults"], serde_json::json!({ "sites": 3, "total": 6, "tried": 6 }));
+
+    assert!(output(path, "sweep --seeds 0..4", 0).contains("NOT TRIED: 6 core faults. With the"));
+    is_refused(path, &["sweep", "--seeds", "0..4", "--first-seed", "1"], &["use --seeds N"]);
+}
+
+#[test]
+fn a_short_pause_between_a_read_and_its_write_finds_a_race() {
+    let plan = find(&BOOKINGS, "only = ['freeze']", 8);
+    assert!(plan.contains("PUT /seat"), "{plan}");
+}
+
+#[test]
+fn a_request_that_only_a_fault_causes_gets_its_core_faults() {
+    let faults = "only = ['lose-response']\nlongest = '1s'";
+    let plan = find(&[("[clients.payer]", "'pay'")], faults, 40);
+    assert!(plan.contains("PUT /seat") && plan.contains("GET /seat"), "{plan}");
+}
+
+#[test]
+fn a_replica_restarts_during_a_pause() {
+    let hosts = [("[hosts.worker]\nreplicas = 2", "'work'"), ("[clients.idle]", "'emit', 'idle'")];
+    let faults = "only = ['freeze', 'kill']\nnever-crash = ['store']\nlongest = '10s'";
+    let plan = find(&hosts, faults, 48);
+    assert!(plan.contains("freeze") && plan.contains("kill"), "{plan}");
+}
+
+#[test]
+fn a_failing_client_does_not_end_the_sweep_before_a_rule_is_broken() {
+    let faults = "only = ['freeze', 'lose-request', 'lose-response']";
+    let report = sweep(shop(&[("[clients.guest]", "'give_up'")], faults, false).path(), "");
+    let failures = report["failures"].as_array().unwrap();
+    let first = |rule| failures.iter().find(|failure| failure["finding"] == rule).unwrap();
+    let run = |rule| first(rule)["run"].as_u64().unwrap();
+    assert!(run("client-succeeds") < run("once"), "{report:#}");
+    assert_eq!(report["runs"], run("once") + 25, "{report:#}");
+    // Three probes find no takeover.
+    assert_eq!(first("once")["first_failing_run"], run("once") + 4);
+}
