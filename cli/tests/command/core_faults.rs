@@ -9,7 +9,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use super::system_files::output;
-use super::{folder, holdover, is_refused, json};
+use super::{folder, holdover, json};
 
 /// A system of the store and more hosts, each with the arguments of its program.
 fn shop(hosts: &[(&str, &str)], faults: &str, is_fixed: bool) -> TempDir {
@@ -34,18 +34,17 @@ fn sweep(folder: &Path, options: &str) -> Value {
     json(&holdover(folder, &arguments.split_whitespace().collect::<Vec<_>>()))
 }
 
-/// Finds the bug, and checks that the fix passes as many runs and more. Returns the saved plan.
+/// The first run that can be a follow-up: the first mutation of the second round.
+const FIRST_FOLLOW_UP: u64 = 26;
+
+/// Checks that the last of `runs` finds the bug, and that the fix passes them. Returns the fix's verdict.
 #[track_caller]
-fn find(hosts: &[(&str, &str)], faults: &str, runs: u64) -> String {
-    let broken = shop(hosts, faults, false);
-    let report = sweep(broken.path(), &format!("--seeds {runs} --fail-fast"));
-    let failure = &report["failures"][0];
-    assert_eq!(failure["finding"], "once", "{report:#}");
-    assert!(!failure["origin"].as_str().unwrap().starts_with("seed"), "{report:#}");
-    let runs = failure["run"].as_u64().unwrap() + 4;
-    let fixed = sweep(shop(hosts, faults, true).path(), &format!("--seeds {runs}"));
-    assert_eq!(fixed["holds"], true, "{fixed:#}");
-    fs::read_to_string(broken.path().join(failure["saved"].as_str().unwrap())).unwrap()
+fn finds_in_last_of(runs: u64, hosts: &[(&str, &str)], faults: &str) -> String {
+    let report = sweep(shop(hosts, faults, false).path(), &format!("--seeds {runs}"));
+    let last = report["failures"].as_array().unwrap().last();
+    let last = last.map(|failure| (failure["finding"].as_str(), failure["run"].as_u64()));
+    assert_eq!(last, Some((Some("once"), Some(runs - 1))), "{report:#}");
+    output(shop(hosts, faults, true).path(), &format!("sweep --seeds {runs}"), 0)
 }
 
 const BOOKINGS: [(&str, &str); 2] =
@@ -72,28 +71,26 @@ fn the_verdict_counts_core_faults_and_names_the_budget_that_finishes_them() {
     assert_eq!(merged["core_faults"], serde_json::json!({ "sites": 3, "total": 6, "tried": 6 }));
 
     assert!(output(path, "sweep --seeds 0..4", 0).contains("NOT TRIED: 6 core faults. With the"));
-    is_refused(path, &["sweep", "--seeds", "0..4", "--first-seed", "1"], &["use --seeds N"]);
+    assert!(output(path, "sweep --seeds 0..4 --first-seed 1", 2).contains("use --seeds N"));
 }
 
 #[test]
-fn a_short_pause_between_a_read_and_its_write_finds_a_race() {
-    let plan = find(&BOOKINGS, "only = ['freeze']", 8);
-    assert!(plan.contains("PUT /seat"), "{plan}");
+fn a_pause_between_a_read_and_its_write_finds_a_race() {
+    finds_in_last_of(1, &BOOKINGS, "only = ['freeze']");
 }
 
 #[test]
 fn a_request_that_only_a_fault_causes_gets_its_core_faults() {
     let faults = "only = ['lose-response']\nlongest = '1s'";
-    let plan = find(&[("[clients.payer]", "'pay'")], faults, 40);
-    assert!(plan.contains("PUT /seat") && plan.contains("GET /seat"), "{plan}");
+    let verdict = finds_in_last_of(FIRST_FOLLOW_UP + 1, &[("[clients.payer]", "'pay'")], faults);
+    assert!(verdict.contains("all 1 core fault at 1 site, 1 follow-up and"), "{verdict}");
 }
 
 #[test]
 fn a_replica_restarts_during_a_pause() {
     let hosts = [("[hosts.worker]\nreplicas = 2", "'work'"), ("[clients.idle]", "'emit', 'idle'")];
     let faults = "only = ['freeze', 'kill']\nnever-crash = ['store']\nlongest = '10s'";
-    let plan = find(&hosts, faults, 48);
-    assert!(plan.contains("freeze") && plan.contains("kill"), "{plan}");
+    finds_in_last_of(FIRST_FOLLOW_UP + 1, &hosts, faults);
 }
 
 #[test]

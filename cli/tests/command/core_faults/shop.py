@@ -5,6 +5,7 @@ import os
 import socket
 import sys
 import time
+from threading import Thread
 
 FIXED = bool(os.getenv("FIXED"))
 
@@ -13,22 +14,24 @@ def emit(event, **fields):
     print(json.dumps({"event": event, **fields}), flush=True)
 
 
-def store():
+def serve(connection, values):
     """Serves GET /KEY, PUT /KEY?VALUE, and POST /KEY?VALUE, which stores only a key's first value."""
-    values = {}
-    server = socket.create_server(("", 80))
+    with connection:
+        try:
+            method, target, *_ = connection.recv(999).decode().split()
+            key, _, value = target[1:].partition("?")
+            if method == "PUT" or (method == "POST" and key not in values):
+                values[key] = value
+                emit("stored", key=key, value=value)
+            connection.sendall(f"HTTP/1.0 200 OK\r\n\r\n{values.get(key, '')}".encode())
+        except (OSError, ValueError):
+            pass
+
+
+def store():
+    server, values = socket.create_server(("", 80)), {}
     while True:
-        connection, _ = server.accept()
-        with connection:
-            try:
-                method, target, *_ = connection.recv(999).decode().split()
-                key, _, value = target[1:].partition("?")
-                if method == "PUT" or (method == "POST" and key not in values):
-                    values[key] = value
-                    emit("stored", key=key, value=value)
-                connection.sendall(f"HTTP/1.0 200 OK\r\n\r\n{values.get(key, '')}".encode())
-            except (OSError, ValueError):
-                pass
+        Thread(target=serve, args=(server.accept()[0], values)).start()
 
 
 def call(method, target):

@@ -4,7 +4,18 @@ use sql_lexer::Token;
 
 use super::request::{Boundary, Request};
 
-const SETUP: [&str; 7] = ["ALTER", "CREATE", "DEALLOCATE", "DISCARD", "LISTEN", "SET", "SHOW"];
+const SETUP: [&str; 10] = [
+    "ALTER",
+    "COMMENT",
+    "CREATE",
+    "DEALLOCATE",
+    "DISCARD",
+    "DROP",
+    "GRANT",
+    "LISTEN",
+    "SET",
+    "SHOW",
+];
 
 pub(super) fn request(query: &[u8]) -> Request {
     let statements = without_values(query).split(';').filter_map(statement).collect();
