@@ -18,6 +18,7 @@ mod released_programs;
 mod repairs;
 mod rollouts;
 mod runs;
+mod same_result;
 mod shards;
 mod start_times;
 mod system_files;

@@ -15,16 +15,30 @@ pub struct Pulse {
     beats: AtomicU64,
     host: AtomicUsize,
     hosts: Mutex<Vec<Arc<str>>>,
+    followed: Mutex<Option<Arc<Self>>>,
 }
 
 impl Pulse {
     /// Returns the current count.
     pub fn beats(&self) -> u64 {
-        self.beats.load(Ordering::Relaxed)
+        self.beats.load(Ordering::Relaxed) + self.followed().map_or(0, |other| other.beats())
+    }
+
+    /// Reports the progress of another world for as long as this one waits for it.
+    #[doc(hidden)]
+    pub fn follow(&self, other: Option<Arc<Self>>) {
+        *self.followed.lock().expect("the lock is never poisoned") = other;
+    }
+
+    fn followed(&self) -> Option<Arc<Self>> {
+        self.followed.lock().expect("the lock is never poisoned").clone()
     }
 
     /// Returns the host that ran last, if any.
     pub fn host(&self) -> Option<Arc<str>> {
+        if let Some(other) = self.followed() {
+            return other.host();
+        }
         let hosts = self.hosts.lock().expect("nobody panics while holding it");
         if self.beats() == 0 { None } else { hosts.get(self.host.load(Ordering::Relaxed)).cloned() }
     }
@@ -53,6 +67,6 @@ impl Pulse {
 
     /// Only the world's own thread calls this, so no addition can get lost.
     pub(super) fn beat(&self) {
-        self.beats.store(self.beats() + 1, Ordering::Relaxed);
+        self.beats.store(self.beats.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
     }
 }

@@ -22,6 +22,7 @@
 //! assert_eq!(rule.name(), "charged-once");
 //! ```
 
+mod comparison;
 mod fields;
 mod ground;
 mod invariants;
@@ -36,6 +37,7 @@ use std::pin::Pin;
 use holdover_events::invariant::Subject;
 use serde::de::DeserializeOwned;
 
+pub(crate) use comparison::Reference;
 pub use fields::fields_of;
 #[cfg(feature = "model")]
 pub(crate) use ground::fewest;
@@ -75,6 +77,15 @@ pub(crate) type Inspection = Pin<Box<dyn Future<Output = Result<(), String>>>>;
 /// Adds a client of the given name to a world.
 pub(crate) type AddClient = Box<dyn FnOnce(&mut World, &str)>;
 
+/// Like [`AddClient`], for a command that may run several times.
+pub(crate) type ResultCommand = Box<dyn Fn(&mut World, &str)>;
+
+/// The entry of [`Judge::heard`] for a rule that compares results.
+#[doc(hidden)]
+pub fn comparable_output(rule: &str) -> String {
+    format!("{rule}: output to compare")
+}
+
 /// The rules that one run is checked against.
 #[derive(Default)]
 pub struct Rules(Vec<Box<dyn Judge>>);
@@ -102,6 +113,11 @@ pub trait Judge {
 
     /// Takes the program to run at the end, with the name of its rule.
     fn final_program(&mut self) -> Option<(String, AddClient)> {
+        None
+    }
+
+    /// Takes the program whose output is compared at the end, with the name of its rule.
+    fn result_command(&mut self) -> Option<(String, ResultCommand)> {
         None
     }
 
@@ -203,6 +219,10 @@ impl Rules {
         self.0.iter_mut().filter_map(|judge| judge.final_program()).collect()
     }
 
+    pub(crate) fn result_commands(&mut self) -> Vec<(String, ResultCommand)> {
+        self.0.iter_mut().filter_map(|judge| judge.result_command()).collect()
+    }
+
     /// Whether every liveness goal is met.
     pub(crate) fn are_settled(&self) -> bool {
         self.0.iter().all(|judge| judge.is_settled() != Some(false))
@@ -274,6 +294,8 @@ pub struct Rule<S> {
     goal: Option<Goal<S>>,
     look: Option<Look<S>>,
     program: Option<AddClient>,
+    result_command: Option<ResultCommand>,
+    compares_results: bool,
     /// The indices of the steps that select events by name.
     named_steps: Vec<usize>,
     allows_absent: bool,
@@ -292,6 +314,8 @@ impl<S: 'static> Rule<S> {
             goal: None,
             look: None,
             program: None,
+            result_command: None,
+            compares_results: false,
             named_steps: Vec::new(),
             allows_absent: false,
         }
@@ -493,6 +517,27 @@ impl<S: 'static> Rule<S> {
         self
     }
 
+    /// Like [`afterwards_run`](Self::afterwards_run), and the program's standard output must also equal
+    /// that of a fault-free run of the same workload.
+    ///
+    /// Several fault-free runs show which values vary anyway, such as generated ids and times. Those
+    /// are ignored, and the sweep's [caveats](crate::sweep::Outcome::caveats) list them. If nothing
+    /// else remains, the rule is not checked. After a difference, the program runs again until
+    /// [`settles_within`](crate::system::System::settles_within) has passed, so it should only read.
+    ///
+    /// ```ignore
+    /// Rule::new("same-books", "Faults do not change the books.", ()).same_result(["python3", "dump.py"])
+    /// ```
+    #[must_use]
+    pub fn same_result<Marker>(
+        mut self,
+        command: impl IntoGuest<Marker> + Clone + 'static,
+    ) -> Self {
+        self.result_command =
+            Some(Box::new(move |world, name| world.program_client(name, command.clone())));
+        Self { compares_results: true, ..self }
+    }
+
     /// The rule's name.
     pub fn name(&self) -> &str {
         &self.name
@@ -544,11 +589,16 @@ impl<S: 'static> Judge for Rule<S> {
         self.program.take().map(|program| (self.name.clone(), program))
     }
 
+    fn result_command(&mut self) -> Option<(String, ResultCommand)> {
+        self.result_command.take().map(|command| (self.name.clone(), command))
+    }
+
     fn heard(&self) -> Vec<(String, bool)> {
         let heard = |(event, _, was_heard): &(Cow<'_, str>, Step<S>, bool)| {
             (format!("{}: {event}", self.name), *was_heard)
         };
-        self.steps.iter().map(heard).collect()
+        let output = self.compares_results.then(|| (comparable_output(&self.name), false));
+        self.steps.iter().map(heard).chain(output).collect()
     }
 
     fn absence(&self) -> Absence {

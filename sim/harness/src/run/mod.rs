@@ -20,6 +20,7 @@ mod crash_loop;
 mod finding;
 mod own_panic;
 mod quiet;
+mod same_result;
 #[doc(hidden)]
 pub mod watchdog;
 
@@ -41,6 +42,7 @@ use crate::world::{self, FiredFault, HostFacts, Moment, Record, RunEnd, World, W
 use certificate::CertificateWatch;
 pub(crate) use finding::EVERYTHING_SETTLES;
 use quiet::Quiet;
+use same_result::Purpose;
 
 /// How long a run continues after the workload finishes, to catch delayed effects.
 const WATCH_FOR: Duration = Duration::from_millis(1500);
@@ -150,6 +152,15 @@ pub(crate) fn run_with_activity(
     plan: &Plan,
     prepare: impl FnOnce(&mut World),
 ) -> Result<(Run, Activity), PlanError> {
+    execute(system, plan, prepare, Purpose::Compare)
+}
+
+fn execute(
+    system: &AnySystem,
+    plan: &Plan,
+    prepare: impl FnOnce(&mut World),
+    purpose: Purpose<'_>,
+) -> Result<(Run, Activity), PlanError> {
     system.admits_all_but_work(plan)?;
     let config = WorldConfig {
         link: plan.link,
@@ -176,11 +187,14 @@ pub(crate) fn run_with_activity(
     let certificates = CertificateWatch::new(&mut world);
     let mut course = Course::new(world, rules);
     let finding =
-        own_panic::catch(|| course.take(system, plan, settles_within, &inspections)).err();
+        own_panic::catch(|| course.take(system, plan, settles_within, &inspections, purpose)).err();
     let finding = finding.map(|finding| certificates.advise(finding, system.is_from_file()));
-    let Course { world, bench, settled_at, activity, .. } = course;
+    let Course { world, bench, settled_at, activity, compared, .. } = course;
     let activity = activity.unwrap_or_else(|| Activity::of(&world, &bench.rules.borrow()));
-    let heard = bench.rules.borrow().heard();
+    let mut heard = bench.rules.borrow().heard();
+    for (subscription, was_received) in &mut heard {
+        *was_received |= compared.contains(subscription);
+    }
     let (secrets, mut records) = (world.secrets(), world.records().to_vec());
     for record in &mut records {
         record.event.mask(&secrets);
@@ -253,6 +267,10 @@ struct Course {
     settled_at: Duration,
     /// The activity until the final checks began.
     activity: Option<Activity>,
+    /// The number of hosts that have run a rule's program.
+    rule_hosts: usize,
+    /// The subscriptions of the rules that have compared a result.
+    compared: Vec<String>,
 }
 
 impl Course {
@@ -265,7 +283,15 @@ impl Course {
         let observer = Rc::clone(&bench);
         world.observe(move |record| observer.observe(record));
         let has_clients = !world.busy_clients().is_empty();
-        Self { world, bench, has_clients, settled_at: Duration::ZERO, activity: None }
+        Self {
+            world,
+            bench,
+            has_clients,
+            settled_at: Duration::ZERO,
+            activity: None,
+            rule_hosts: 0,
+            compared: Vec::new(),
+        }
     }
 
     fn take(
@@ -274,6 +300,7 @@ impl Course {
         plan: &Plan,
         settles_within: Duration,
         inspections: &Inspections,
+        purpose: Purpose<'_>,
     ) -> Result<(), Finding> {
         let heal_at = Duration::from_micros(plan.heal_at_us);
         self.world.heal_at(heal_at);
@@ -316,7 +343,12 @@ impl Course {
             return self.part(|world| world.run_for(WATCH_FOR));
         }
         let programs = self.bench.rules.borrow_mut().final_programs();
-        let watch_for = if programs.is_empty() || is_quiet { WATCH_FOR } else { RECOVER_FOR };
+        let commands = self.bench.rules.borrow_mut().result_commands();
+        let watch_for = if programs.is_empty() && commands.is_empty() || is_quiet {
+            WATCH_FOR
+        } else {
+            RECOVER_FOR
+        };
         while self.bench.rules.borrow().are_settled() {
             self.part(|world| world.run_for(watch_for))?;
             if self.bench.rules.borrow().are_settled() || self.world.now() >= deadline {
@@ -336,6 +368,7 @@ impl Course {
         }
         self.bench.rules.borrow_mut().end().map_err(Finding::Broken)?;
         self.run_final_programs(programs, settles_within)?;
+        self.check_results(&commands, (system, plan), purpose, settles_within)?;
         // Rules that have ended must receive no more events.
         let rules = self.bench.rules.take();
         let end = crash_loop::watch(&mut self.world, healed_at, settles_within);
@@ -372,26 +405,37 @@ impl Course {
         programs: Vec<(String, AddClient)>,
         within: Duration,
     ) -> Result<(), Finding> {
-        for ((rule, add), number) in programs.into_iter().zip(1..) {
-            add(&mut self.world, &format!("{RULE_HOST}{number}"));
-            let deadline = self.world.now().saturating_add(within);
-            let end = self.part(|world| world.run_until_clients_end(deadline));
-            match end.and_then(|()| self.has_ended(within)) {
-                Err(Finding::Broken(broken))
-                    if [world::CLIENT_SUCCEEDS, EVERYTHING_SETTLES].contains(&&*broken.rule) =>
-                {
-                    let explanation = broken.explanation.replacen("the client", "the command", 1);
-                    return Err(Finding::Broken(Broken {
-                        rule,
-                        explanation,
-                        host: None,
-                        ..broken
-                    }));
-                }
-                other => other?,
-            }
+        for (rule, add) in programs {
+            let host = self.next_rule_host();
+            add(&mut self.world, &host);
+            self.finish_command(&rule, within)?;
         }
         Ok(())
+    }
+
+    fn next_rule_host(&mut self) -> String {
+        self.rule_hosts += 1;
+        format!("{RULE_HOST}{}", self.rule_hosts)
+    }
+
+    /// Waits for a rule's program, whose failure breaks that rule.
+    fn finish_command(&mut self, rule: &str, within: Duration) -> Result<(), Finding> {
+        let deadline = self.world.now().saturating_add(within);
+        let end = self.part(|world| world.run_until_clients_end(deadline));
+        match end.and_then(|()| self.has_ended(within)) {
+            Err(Finding::Broken(broken))
+                if [world::CLIENT_SUCCEEDS, EVERYTHING_SETTLES].contains(&&*broken.rule) =>
+            {
+                let explanation = broken.explanation.replacen("the client", "the command", 1);
+                Err(Finding::Broken(Broken {
+                    rule: rule.into(),
+                    explanation,
+                    host: None,
+                    ..broken
+                }))
+            }
+            other => other,
+        }
     }
 
     /// Waits until every client has finished and every liveness goal is met.

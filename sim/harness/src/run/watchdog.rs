@@ -104,6 +104,12 @@ impl HungPlan {
     }
 }
 
+/// Runs `work` on a new thread, and waits for it.
+pub(super) fn on_another_thread<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+    thread::scope(|scope| scope.spawn(work).join())
+        .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}
+
 /// Runs a plan on its own thread, and abandons it if it hangs.
 ///
 /// # Errors

@@ -12,6 +12,7 @@ impl Outcome {
     pub fn caveats(&self) -> Vec<String> {
         let is_in_process = has_in_process_hosts(&self.sweep.system);
         let mut caveats = if is_in_process { process_caveats() } else { Vec::new() };
+        caveats.extend(self.sweep.system.comparison_notes());
         if self.found_nothing()
             && (machine::is_interposed() || !is_in_process || self.sweep.has_programs())
         {
@@ -50,7 +51,9 @@ fn has_in_process_hosts(system: &AnySystem) -> bool {
 
 /// The caveats that apply to every run of `system`.
 pub(crate) fn system_caveats(system: &AnySystem) -> Vec<String> {
-    if has_in_process_hosts(system) { process_caveats() } else { Vec::new() }
+    let mut caveats = if has_in_process_hosts(system) { process_caveats() } else { Vec::new() };
+    caveats.extend(system.comparison_notes());
+    caveats
 }
 
 /// The caveats that apply to in-process hosts.

@@ -5,7 +5,7 @@
 
 use super::results::{Ending, Results};
 use super::{Outcome, PlanStatus};
-use crate::rule::{Closest, is_subscription_of};
+use crate::rule::{Closest, comparable_output, is_subscription_of};
 use crate::run::Finding;
 
 /// The rule of three bounds nothing with fewer seeds.
@@ -139,7 +139,9 @@ impl Results {
         let subscriptions = self.counts.subscriptions.iter();
         let own = subscriptions.filter(|(event, _)| is_subscription_of(event, rule));
         let has_event = own.map(|(_, was_received)| *was_received).max();
-        if has_event == Some(false) {
+        if self.counts.subscriptions.get(&comparable_output(rule)) == Some(&false) {
+            Some("its command had no stable output to compare".into())
+        } else if has_event == Some(false) {
             Some("it never received its event".into())
         } else if self.counts.runs == 0 {
             Some("no run was completed".into())

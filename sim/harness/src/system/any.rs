@@ -9,6 +9,7 @@ use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::boots::RunSettings;
+use super::calibrations::Calibrations;
 use super::{Environment, System, isolation, probe};
 use crate::fault::{Microseconds, PlannedFault};
 use crate::plan::{DAY_US, Misfit, Plan, PlanError, SavedPlan, as_data, misfit};
@@ -23,10 +24,11 @@ use crate::world::{LinkProfile, World, WorldConfig};
 #[derive(Clone)]
 pub struct AnySystem {
     erased: Arc<dyn Erased>,
-    is_isolated: bool,
+    pub(super) is_isolated: bool,
     /// Whether each run has the boot seed of its seed. A system file keeps it in the workload instead.
     pub(super) shares_boots: bool,
     pub(super) settings: RunSettings,
+    pub(super) calibrations: Calibrations,
 }
 
 /// A variant of a system with one added safeguard. See [`System::safeguards`].
@@ -158,7 +160,13 @@ impl<S: System> Erased for S {
 impl<S: System> From<S> for AnySystem {
     fn from(system: S) -> Self {
         let settings = RunSettings::default();
-        Self { erased: Arc::new(system), is_isolated: false, shares_boots: false, settings }
+        Self {
+            erased: Arc::new(system),
+            is_isolated: false,
+            shares_boots: false,
+            settings,
+            calibrations: Calibrations::default(),
+        }
     }
 }
 

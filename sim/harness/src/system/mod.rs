@@ -35,6 +35,7 @@
 
 mod any;
 pub(crate) mod boots;
+pub(crate) mod calibrations;
 mod closure;
 mod environment;
 mod isolation;

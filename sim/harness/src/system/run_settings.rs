@@ -1,14 +1,16 @@
 //! A system's boot seeds, its cache, and the other settings that make its runs cheaper.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
 
 use super::any::AnySystem;
 use super::boots::{self, Boots};
+use super::calibrations::Calibration;
 use crate::plan::Plan;
 use crate::random::Seed;
-use crate::world::World;
+use crate::world::{Pulse, World};
 
 /// The fields of a system file's workload that the search sets.
 const BOOT_SEED: &str = "boot_seed";
@@ -133,6 +135,35 @@ impl AnySystem {
             Some(value) => fields.insert(name.into(), value.into()),
             None => fields.remove(name),
         };
+    }
+
+    /// Reuses the fault-free results of `earlier`, which must have the same hosts and commands.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_calibrations_of(mut self, earlier: &Self) -> Self {
+        self.calibrations = earlier.calibrations.clone();
+        self
+    }
+
+    /// The fault-free results of a workload, which `make` provides the first time.
+    pub(crate) fn calibration(
+        &self,
+        work: &Value,
+        pulse: &Pulse,
+        make: impl FnOnce(&Pulse) -> Calibration,
+    ) -> Arc<Calibration> {
+        self.calibrations.get(self.calibration_key(work.clone()), pulse, make)
+    }
+
+    /// Says what the rules that compare results have ignored, or why they compared nothing.
+    #[doc(hidden)]
+    pub fn comparison_notes(&self) -> Vec<String> {
+        self.calibrations.notes(|| self.calibration_key(self.simplest()))
+    }
+
+    fn calibration_key(&self, mut work: Value) -> String {
+        self.set_boot_seed(&mut work, None);
+        format!("{} {} {work}", self.is_isolated, self.shares_boots)
     }
 
     /// Applies a plan's boot seed and the cache to its world.

@@ -43,7 +43,8 @@ fn row(step: &Situation, evidence: &str) -> Row {
     )
 }
 
-pub(super) fn of(sweep: Sweep) -> Acceptance {
+/// The rows of the `uncompared` rules are never exercised.
+pub(super) fn of(sweep: Sweep, uncompared: &[&str]) -> Acceptance {
     let work = sweep.system.simplest();
     let demands = sweep.system.rules(&work).unwrap_or_default().demands();
     let invariants = holdover::events::invariant::InvariantId::ALL.iter().map(ToString::to_string);
@@ -59,7 +60,13 @@ pub(super) fn of(sweep: Sweep) -> Acceptance {
     ];
     for demand in &demands {
         let exercised = sweep.situations.iter().find(|situation| situation.name() == demand.name);
-        let step = exercised.cloned().unwrap_or_else(|| any_run(&demand.name));
+        let step = if uncompared.contains(&&*demand.name) {
+            Situation::new(&demand.name, "The command has a stable output.", || {
+                |_: &Sight<'_>| false
+            })
+        } else {
+            exercised.cloned().unwrap_or_else(|| any_run(&demand.name))
+        };
         rows.push(row(&step, &demand.meaning).unless_broken([&demand.name]).in_section("Rules"));
     }
 

@@ -9,6 +9,7 @@ use std::time::Duration;
 use holdover::events::text::{one_line, shell_word};
 use holdover::plan::{Plan, PlanError};
 use holdover::process::{Assertion, Launcher, LauncherWatch};
+use holdover::rule::comparable_output;
 use holdover::search::{FirstRun, Guide, Matrix, Mix, Profile, Targets};
 use holdover::sweep::Sweep;
 use holdover::system::{AnySystem, Environment};
@@ -21,7 +22,7 @@ const TAIL_LINES: usize = 20;
 const LINE_CHARS_MAX: usize = 300;
 
 pub(super) struct Baseline {
-    system: AnySystem,
+    pub(super) system: AnySystem,
     pub(super) first: FirstRun,
     seen: Seen,
     launchers: Vec<Launcher>,
@@ -84,11 +85,25 @@ impl Baseline {
         Some(text)
     }
 
+    /// The `same-result` rules that had nothing to compare.
+    pub(super) fn uncompared_rules(&self) -> Vec<&str> {
+        let unheard = self.first.run.heard.iter().filter(|(_, is_heard)| !is_heard);
+        unheard.filter_map(|(entry, _)| entry.strip_suffix(&comparable_output(""))).collect()
+    }
+
+    /// Warns of those rules, with the reasons.
+    pub(super) fn comparison_warnings(&self) -> Vec<String> {
+        let (rules, mut notes) = (self.uncompared_rules(), self.system.comparison_notes());
+        notes.retain(|note| rules.iter().any(|rule| note.starts_with(&format!("{rule} is not"))));
+        notes.iter().map(|note| one_line(&format!("warning: {note}"))).collect()
+    }
+
     /// Warns of rules without events, so that a typo does not cost a whole sweep.
     pub(super) fn warning(&self) -> Option<String> {
         let unheard =
             self.first.run.heard.iter().filter(|(rule, is_heard)| !is_heard && rule.contains(": "));
-        // The agents have warnings of their own.
+        // Comparisons and agents have warnings of their own.
+        let unheard = unheard.filter(|(rule, _)| !rule.ends_with(&comparable_output("")));
         let unheard = unheard.filter(|(rule, _)| {
             ![OWN_ANSWER, DONE_ONCE].iter().any(|name| rule.starts_with(&format!("{name}: ")))
         });

@@ -110,14 +110,14 @@ pub(crate) fn accept(
     if let Some(failure) = baseline.failure() {
         note(&failure);
         let situations = System::situations(&system);
-        let table = acceptance::of(baseline.sweep().situations(situations));
+        let table = acceptance::of(baseline.sweep().situations(situations), &[]);
         holdover_cli::accept::run_table(&arguments.without_seeds(), table)?;
         return Ok(Verdict::Found);
     }
     warnings(&baseline, &system).for_each(|warning| note(&warning));
     holdover_cli::accept::run_table(
         &arguments,
-        acceptance::of(sweep_after(&baseline, system, erase)?),
+        acceptance::of(sweep_after(&baseline, system, erase)?, &baseline.uncompared_rules()),
     )
 }
 
@@ -127,6 +127,7 @@ fn warnings(baseline: &Baseline, system: &ProgramSystem) -> impl Iterator<Item =
         .iter()
         .flat_map(agents::Agents::warnings)
         .chain(baseline.warning())
+        .chain(baseline.comparison_warnings())
         .chain(baseline.launcher_warnings())
 }
 
@@ -141,11 +142,14 @@ fn sweep_after(
     system.assertions = rules.iter().map(|rule| rule.message.clone()).collect();
     let required = rules.iter().filter(|rule| rule.must_be_reached);
     let of_agents = system.agent_situations();
-    Ok(Sweep::try_after(erase(system), Some(baseline.first.clone()))?
-        .situations(required.map(|rule| satisfied(&rule.message)))
-        .require_all()
-        .situations(of_agents)
-        .situations(goals.iter().map(|goal| satisfied(&goal.message))))
+    Ok(Sweep::try_after(
+        erase(system).with_calibrations_of(&baseline.system),
+        Some(baseline.first.clone()),
+    )?
+    .situations(required.map(|rule| satisfied(&rule.message)))
+    .require_all()
+    .situations(of_agents)
+    .situations(goals.iter().map(|goal| satisfied(&goal.message))))
 }
 
 /// The situation in which a program reaches an assertion and it is true.

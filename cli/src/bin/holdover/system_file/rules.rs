@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use holdover::process::{Mapping, Program};
+use holdover::rule::Rules;
 use holdover::run::Finding;
 
 use super::error::Invalid;
@@ -17,8 +18,23 @@ const COMMANDS_MAX: usize = 16;
 
 /// A rule that a program checks after recovery.
 pub(super) struct CommandRule {
-    pub(super) name: String,
-    pub(super) program: Program,
+    name: String,
+    program: Program,
+    compares_results: bool,
+}
+
+impl CommandRule {
+    pub(super) fn checker(&self) -> Rules {
+        let rule = |meaning| holdover::rule::Rule::new(&self.name, meaning, ());
+        if self.compares_results {
+            // The output is data, even if a row has a column named `event`.
+            rule("The command's output after recovery equals that of a fault-free run.")
+                .same_result(self.program.clone().without_events())
+                .into()
+        } else {
+            rule("The command succeeds after recovery.").afterwards_run(self.program.clone()).into()
+        }
+    }
 }
 
 pub(super) fn mapping(log: &Log) -> Result<Mapping, Invalid> {
@@ -91,17 +107,18 @@ fn event_rule(rule: &Rule, mapping: &mut Mapping) -> Result<Option<EventRule>, I
         let form = Form::Eventually { then: select("eventually", then, &no_filter)? };
         forms.push((select("eventually", event, filter)?, by.to_vec(), form));
     }
-    if forms.len() + usize::from(rule.command.is_some()) != 1 {
-        let message = "a rule needs exactly one of `unique`, `never`, `monotonic`, `maps-to-one`, `eventually` and `command`";
+    let commands = rule.command.iter().chain(&rule.same_result).count();
+    if forms.len() + commands != 1 {
+        let message = "a rule needs exactly one of `unique`, `never`, `monotonic`, `maps-to-one`, `eventually`, `command` and `same-result`";
         return Err(Invalid::at("name", message));
     }
-    if rule.command.is_none() && !rule.env.is_empty() {
-        return Err(Invalid::at("env", "`env` needs a `command`"));
+    if commands == 0 && !rule.env.is_empty() {
+        return Err(Invalid::at("env", "`env` needs a `command` or `same-result`"));
     }
-    if rule.command.is_some() && rule.allow_absent {
+    if commands > 0 && rule.allow_absent {
         return Err(Invalid::at(
             "allow-absent",
-            "`allow-absent` applies to rules over events, not to a `command`",
+            "`allow-absent` applies to rules over events, not to a `command` or `same-result`",
         ));
     }
     for (key, tracked) in [("monotonic", &rule.monotonic), ("maps-to-one", &rule.maps_to_one)] {
@@ -120,16 +137,22 @@ fn event_rule(rule: &Rule, mapping: &mut Mapping) -> Result<Option<EventRule>, I
 
 pub(super) fn commands(rules: &[Rule], context: &Context<'_>) -> Result<Vec<CommandRule>, Invalid> {
     let mut all = Vec::new();
-    for (index, rule) in rules.iter().enumerate().filter(|(_, rule)| rule.command.is_some()) {
+    for (index, rule) in rules.iter().enumerate() {
+        let Some(command) = rule.command.as_ref().or(rule.same_result.as_ref()) else { continue };
         if all.len() == COMMANDS_MAX {
             return Err(Invalid::at(
                 index,
                 format!("at most {COMMANDS_MAX} rules can be commands"),
             ));
         }
-        let host = Host { command: rule.command.clone(), env: rule.env.clone(), ..Host::default() };
+        let host =
+            Host { command: Some(command.clone()), env: rule.env.clone(), ..Host::default() };
         let program = context.program(&host).map_err(|error| error.within(index))?;
-        all.push(CommandRule { name: rule.name.clone(), program });
+        all.push(CommandRule {
+            name: rule.name.clone(),
+            program,
+            compares_results: rule.same_result.is_some(),
+        });
     }
     Ok(all)
 }

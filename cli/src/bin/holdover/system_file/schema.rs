@@ -207,6 +207,8 @@ pub(super) struct Rule {
     pub(super) eventually: Option<Eventually>,
     /// A program that runs on its own host after recovery and must exit with 0.
     pub(super) command: Option<Command>,
+    /// A program that runs like `command`, and whose output must equal that of a fault-free run.
+    pub(super) same_result: Option<Command>,
     /// Environment variables of the command.
     #[serde(default)]
     pub(super) env: BTreeMap<String, Scalar>,

@@ -216,10 +216,7 @@ impl System for ProgramSystem {
 
     fn rules(&self, _: &Work) -> Rules {
         let events = self.event_rules.iter().map(EventRule::checker);
-        let commands = self.command_rules.iter().map(|CommandRule { name, program }| {
-            let rule = Rule::new(name, "The command succeeds after recovery.", ());
-            rule.afterwards_run(program.clone()).into()
-        });
+        let commands = self.command_rules.iter().map(CommandRule::checker);
         let assertions =
             self.assertions.iter().map(|name| Rule::new(name, "The assertion holds.", ()).into());
         let built_in = Rules::custom(AuditedInvariants::new(self.guarantee));

@@ -1,0 +1,333 @@
+//! Comparison of an output with those of fault-free runs, apart from what varies among them.
+//!
+//! Only values and the order of rows are ever ignored. Every row counts, so a duplicated or missing
+//! one is a difference whatever it contains.
+
+mod row;
+mod serial;
+#[cfg(test)]
+mod tests;
+mod tree;
+mod value;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+use std::ops::Range;
+
+use diffy::{DiffOptions, Line};
+
+use row::{Row, shape};
+use serial::Serial;
+use tree::{Node, all_equal, divide};
+use value::Kind;
+
+/// The bounds of a reported difference.
+const DIFF_LINES_MAX: usize = 24;
+const LINE_CHARS_MAX: usize = 240;
+
+/// Finding the shortest diff is quadratic, so it covers this many rows from the first difference.
+const DIFF_ROWS_MAX: usize = 2_000;
+
+/// The number of masked rows that are quoted as examples.
+const EXAMPLES_MAX: usize = 3;
+
+/// What the outputs of fault-free runs have in common.
+#[derive(Debug)]
+pub(crate) struct Reference {
+    masks: Masks,
+    expected: Masked,
+    /// The ranges of rows whose order varies.
+    unordered: Vec<Range<usize>>,
+    has_replica_names: bool,
+}
+
+#[derive(Debug)]
+struct Masks {
+    replicas: Vec<String>,
+    by_shape: BTreeMap<String, (Vec<Serial>, Node)>,
+}
+
+/// An output after masking.
+#[derive(Default, Debug)]
+struct Masked {
+    lines: Vec<String>,
+    shapes: Vec<String>,
+    /// How often each masked value occurs. A race may decide which row wins, but not how many do.
+    totals: BTreeMap<Total, usize>,
+    /// The first row of each shape that has a mask.
+    examples: BTreeMap<String, String>,
+    has_unmasked_value: bool,
+    /// The number of masked values that are neither times nor ids.
+    other_masks: usize,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct Total {
+    shape: String,
+    /// `None` counts a value in all columns.
+    column: Option<usize>,
+    value: String,
+}
+
+impl Reference {
+    /// Compares the `outputs` of fault-free runs, of which there must be at least one. `replicas` are
+    /// host names such as `worker-1`. `shifted` are outputs from runs whose clocks were set. The
+    /// system may have acted differently then, so each counts only if just times and ids have moved.
+    ///
+    /// Fails with a diff if the outputs do not have the same rows.
+    pub(crate) fn learn(
+        outputs: &[&str],
+        shifted: &[&str],
+        replicas: &[String],
+    ) -> Result<Self, String> {
+        let mut outputs = outputs.to_vec();
+        let mut reference = Self::of(&outputs, replicas)?;
+        for output in shifted {
+            outputs.push(output);
+            match Self::of(&outputs, replicas) {
+                Ok(wider) if wider.expected.other_masks <= reference.expected.other_masks => {
+                    reference = wider;
+                }
+                _ => drop(outputs.pop()),
+            }
+        }
+        Ok(reference)
+    }
+
+    fn of(outputs: &[&str], replicas: &[String]) -> Result<Self, String> {
+        let mut masks = Masks { replicas: replicas.into(), by_shape: BTreeMap::new() };
+        let samples = outputs.iter().map(|output| masks.parse(output)).collect();
+        for (shape, mut samples) in divide(samples, |row| shape(row)) {
+            if let Some(other) = samples.iter().find(|rows| rows.len() != samples[0].len()) {
+                let lines = |rows: &[Row]| Vec::from_iter(rows.iter().map(|row| row::text(row)));
+                return Err(diff(&lines(&samples[0]), &lines(other)));
+            }
+            let serials = Serial::find(&samples);
+            for (serial, rows) in
+                serials.iter().flat_map(|one| (0..outputs.len()).map(move |run| (one, run)))
+            {
+                serial.renumber(&mut samples[rows]);
+            }
+            masks.by_shape.insert(shape, (serials, Node::learn(samples, 0)));
+        }
+        let mut all: Vec<_> = outputs.iter().map(|output| masks.apply(output)).collect();
+        let unordered = unordered(&all);
+        let mut expected = all.swap_remove(0);
+        expected
+            .totals
+            .retain(|total, count| all.iter().all(|one| one.totals.get(total) == Some(count)));
+        let has_replica_names = outputs.iter().any(|output| masks.hide_replicas(output) != *output);
+        Ok(Self { masks, expected, unordered, has_replica_names })
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.expected.lines.is_empty()
+    }
+
+    /// Whether any value is compared, apart from the names of fields and the number of rows.
+    pub(crate) fn has_stable_value(&self) -> bool {
+        self.expected.has_unmasked_value
+            || self.expected.totals.keys().any(|total| total.value != serial::MASK)
+    }
+
+    /// Describes each part that is not compared.
+    pub(crate) fn ignored(&self) -> Vec<String> {
+        let examples = &self.expected.examples;
+        let quoted = examples.values().take(EXAMPLES_MAX);
+        let mut parts: Vec<_> =
+            quoted.map(|line| format!("the values in <> in `{line:.LINE_CHARS_MAX$}`")).collect();
+        if examples.len() > EXAMPLES_MAX {
+            parts.push(format!("values in {} more kinds of row", examples.len() - EXAMPLES_MAX));
+        }
+        let has_serials = self.masks.by_shape.values().any(|(serials, _)| !serials.is_empty());
+        let others = [
+            (has_serials, "gaps in serial ids"),
+            (self.has_replica_names, "which replica is named"),
+            (!self.unordered.is_empty(), "the order of rows"),
+        ];
+        parts.extend(others.iter().filter(|(applies, _)| *applies).map(|(_, part)| (*part).into()));
+        parts
+    }
+
+    /// Fails with a description of the difference, which continues "the output ".
+    pub(crate) fn compare(&self, output: &str) -> Result<(), String> {
+        const DIFFERS: &str = "differs from that of a fault-free run";
+        let (expected, actual) = (&self.expected, self.masks.apply(output));
+        let everything = 0..expected.lines.len().max(actual.lines.len());
+        let sorted = |masked: &Masked| sort(&masked.lines, std::slice::from_ref(&everything));
+        if sorted(expected) != sorted(&actual) {
+            let diff = if self.unordered.is_empty() {
+                diff(&expected.lines, &actual.lines)
+            } else {
+                diff(&sorted(expected), &sorted(&actual))
+            };
+            return Err(format!("{DIFFERS} (- without faults, + this run):{diff}"));
+        }
+        let [before, after] = [expected, &actual].map(|one| sort(&one.lines, &self.unordered));
+        if before != after {
+            return Err(format!(
+                "{DIFFERS} only in the order of its rows. If that does not matter, sort them by a \
+                 value that faults do not change (- without faults, + this run):{}",
+                diff(&before, &after)
+            ));
+        }
+        for (total @ Total { shape, value, .. }, wanted) in &expected.totals {
+            let count = actual.totals.get(total).copied().unwrap_or(0);
+            if count != *wanted {
+                let value = if value == serial::MASK { "distinct ids" } else { value };
+                return Err(format!(
+                    "{DIFFERS}: the count of {value:.LINE_CHARS_MAX$} is {count} instead of \
+                     {wanted} in rows such as\n    {:.LINE_CHARS_MAX$}",
+                    expected.examples[shape]
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Masks {
+    /// One replica may win every fault-free run, and another takes over after a fault.
+    fn hide_replicas(&self, output: &str) -> String {
+        self.replicas.iter().fold(output.into(), |text, name| {
+            let (mut hidden, mut rest) = (String::new(), &*text);
+            while let Some((before, after)) = rest.split_once(name.as_str()) {
+                let is_whole = !before.ends_with(char::is_alphanumeric)
+                    && !after.starts_with(char::is_alphanumeric);
+                let role = name.trim_end_matches(char::is_numeric);
+                hidden.extend(if is_whole { [before, role, "N"] } else { [before, name, ""] });
+                rest = after;
+            }
+            hidden + rest
+        })
+    }
+
+    fn parse(&self, output: &str) -> Vec<Row> {
+        let mut rows = row::parse(&self.hide_replicas(output));
+        // A document such as `[]` is as empty as no output.
+        if let [only] = &rows[..]
+            && matches!(&*row::text(only), "[]" | "{}")
+        {
+            rows.clear();
+        }
+        rows
+    }
+
+    fn apply(&self, output: &str) -> Masked {
+        let rows = self.parse(output);
+        let shapes: Vec<_> = rows.iter().map(|row| shape(row)).collect();
+        let mut groups = BTreeMap::<_, (Vec<_>, Vec<_>)>::new();
+        for (index, row) in rows.into_iter().enumerate() {
+            groups.entry(&shapes[index]).or_default().extend([(index, row)]);
+        }
+        let mut masked = Masked { lines: vec![String::new(); shapes.len()], ..Masked::default() };
+        let unknown = (Vec::new(), Node::Masks(Vec::new()));
+        for (shape, (indices, mut rows)) in groups {
+            let (serials, node) = self.by_shape.get(shape).unwrap_or(&unknown);
+            for (index, serial) in serials.iter().enumerate() {
+                let total =
+                    Total { shape: shape.clone(), column: Some(index), value: serial::MASK.into() };
+                masked.totals.extend(serial.renumber(&mut rows).map(|count| (total, count)));
+            }
+            for (index, row) in indices.into_iter().zip(rows) {
+                masked.lines[index] = masked.add(shape, node, row);
+            }
+        }
+        Masked { shapes, ..masked }
+    }
+}
+
+impl Masked {
+    /// Masks a row, takes note of its values, and returns its text.
+    fn add(&mut self, shape: &str, node: &Node, row: Row) -> String {
+        let (row, replaced) = node.apply(row);
+        let line = row::text(&row);
+        if !replaced.is_empty() || line.contains(serial::MASK) {
+            self.examples.entry(shape.into()).or_insert_with(|| line.clone());
+        }
+        let is_value = |cell: &&row::Cell| {
+            cell.value.contains(char::is_alphanumeric)
+                && cell.value != serial::MASK
+                && !cell.is_named_id
+        };
+        let masks = replaced.iter().filter(|(cell, _)| !cell.is_named_id).count();
+        self.has_unmasked_value |= row.iter().filter(is_value).count() > masks;
+        for (cell, mask) in replaced {
+            self.other_masks += usize::from(!mask.is_time_or_id);
+            let columns = match Kind::of(&cell.value) {
+                Kind::Time => &[][..],
+                // Unrelated columns share small numbers.
+                Kind::Number => &[Some(cell.origin)],
+                _ => &[Some(cell.origin), None],
+            };
+            for &column in columns {
+                let total = Total { shape: shape.into(), column, value: cell.value.clone() };
+                *self.totals.entry(total).or_default() += 1;
+            }
+        }
+        line
+    }
+}
+
+/// The ranges in which runs order their rows differently. A range ends where the shape changes and
+/// all runs have had the same rows, so that a row cannot move to another table unnoticed.
+fn unordered(all: &[Masked]) -> Vec<Range<usize>> {
+    let (mut ranges, mut start) = (Vec::new(), 0);
+    // For each run, the rows that it has had more often than the first, and those it still lacks.
+    let mut balances = vec![BTreeMap::<&str, isize>::new(); all.len()];
+    for end in 1..=all[0].lines.len() {
+        for (one, balance) in all.iter().zip(&mut balances) {
+            for (line, change) in [(&*one.lines[end - 1], 1), (&*all[0].lines[end - 1], -1)] {
+                let count = balance.entry(line).or_default();
+                *count += change;
+                if *count == 0 {
+                    balance.remove(line);
+                }
+            }
+        }
+        let edges: BTreeSet<_> =
+            all.iter().map(|one| (one.shapes.get(end - 1), one.shapes.get(end))).collect();
+        let is_edge = edges.len() == 1 && edges.iter().all(|(last, next)| last != next);
+        if end == all[0].lines.len() || is_edge && balances.iter().all(BTreeMap::is_empty) {
+            if !all_equal(&Vec::from_iter(all.iter().map(|one| &one.lines[start..end]))) {
+                ranges.push(start..end);
+            }
+            start = end;
+        }
+    }
+    ranges
+}
+
+fn sort(lines: &[String], ranges: &[Range<usize>]) -> Vec<String> {
+    let mut lines = lines.to_vec();
+    for range in ranges {
+        let end = range.end.min(lines.len());
+        lines[range.start..end].sort();
+    }
+    lines
+}
+
+/// The changed lines with one line of context, each after a line break.
+fn diff(before: &[String], after: &[String]) -> String {
+    let common = before.iter().zip(after).take_while(|(one, other)| one == other).count();
+    let [before, after] = [before, after].map(|lines| {
+        let window = lines.iter().skip(common.saturating_sub(1)).take(DIFF_ROWS_MAX);
+        window.flat_map(|line| [line, "\n"]).collect::<String>()
+    });
+    let patch = DiffOptions::new().set_context_len(1).create_patch(&before, &after);
+    let mut lines = patch.hunks().iter().flat_map(diffy::Hunk::lines);
+    let mut text = String::new();
+    for line in lines.by_ref().take(DIFF_LINES_MAX) {
+        let (sign, line) = match line {
+            Line::Context(line) => (' ', line.trim_end()),
+            Line::Delete(line) => ('-', line.trim_end()),
+            Line::Insert(line) => ('+', line.trim_end()),
+        };
+        let cut = if line.chars().count() > LINE_CHARS_MAX { "..." } else { "" };
+        let _ = write!(text, "\n  {sign} {line:.LINE_CHARS_MAX$}{cut}");
+    }
+    if lines.next().is_some() {
+        text.push_str("\n    ...");
+    }
+    text
+}

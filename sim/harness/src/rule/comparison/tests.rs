@@ -1,0 +1,285 @@
+//! Examples and seeded properties of the comparison.
+
+use rand_chacha::ChaCha8Rng;
+use rand_core::Rng as _;
+
+use super::Reference;
+use super::value::{Kind, time_length};
+use crate::random::{Seed, between, choose};
+
+const RUNS: u64 = 6;
+
+fn uuid(random: &mut ChaCha8Rng) -> String {
+    let hex = format!("{:016x}{:016x}", random.next_u64(), random.next_u64());
+    [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-")
+}
+
+/// Replaces each `$uuid`, `$time`, `$unix` and `$token` with a new value.
+fn fill(template: &str, seed: u64) -> String {
+    let random = &mut Seed(seed).stream("values");
+    let mut pieces = template.split('$');
+    let mut text = pieces.next().unwrap().to_owned();
+    for piece in pieces {
+        let (name, rest) =
+            piece.split_at(piece.find(|c: char| !c.is_alphabetic()).unwrap_or(piece.len()));
+        let second = between(random, 0, 59);
+        text += &match name {
+            "uuid" => uuid(random),
+            "time" => {
+                format!("2026-01-01 00:{:02}:{second:02}.{}+00", seed % 60, random.next_u32())
+            }
+            "unix" => (1_767_225_600 + seed * 60 + second).to_string(),
+            _ => (0..21).map(|_| char::from(*choose(random, b"abcdefXYZ0123456789-_"))).collect(),
+        };
+        text += rest;
+    }
+    text
+}
+
+/// Learns from the templates, which the runs take in turn.
+fn learn(templates: &[&str]) -> Reference {
+    let outputs: Vec<_> =
+        (0..RUNS).zip(templates.iter().cycle()).map(|(seed, one)| fill(one, seed)).collect();
+    let outputs: Vec<_> = outputs.iter().map(String::as_str).collect();
+    Reference::learn(&outputs, &[], &["worker-1".into(), "worker-2".into()]).unwrap()
+}
+
+#[track_caller]
+fn check(templates: &[&str], same: &[&str], different: &[&str]) {
+    let reference = learn(templates);
+    assert!(reference.has_stable_value());
+    for output in templates.iter().chain(same) {
+        assert_eq!(reference.compare(&fill(output, 40)), Ok(()), "{output}");
+    }
+    for output in different {
+        assert!(reference.compare(&fill(output, 40)).is_err(), "{output} passes {reference:#?}");
+    }
+}
+
+#[test]
+fn times_are_single_values() {
+    for time in [
+        "2026-01-01",
+        "2026-01-01T00:00:03.5Z",
+        "2026-01-01 00:00:03.5+01:00",
+        "2026-01-01 00:00:03 +0000 UTC",
+        "Thu Jan  1 00:00:03 2026",
+        "Thu, 01 Jan 2026 00:00:03 GMT",
+        "0:00:03.000120",
+    ] {
+        assert_eq!(Kind::of(time), Kind::Time, "{time}");
+        assert_eq!(time_length(&format!("{time} 17 paid")), Some(time.len()), "{time}");
+    }
+    for other in ["May", "May 5", "2026", "1-2-3", "é:00", ""] {
+        assert_eq!(time_length(other), None, "{other}");
+    }
+}
+
+#[test]
+fn a_value_is_masked_only_in_the_rows_where_it_varies() {
+    check(&["balance 100\ncreated $unix"], &[], &["balance 200\ncreated $unix"]);
+    check(&["100\n$unix\n$uuid"], &[], &["200\n$unix\n$uuid"]);
+    check(&["a|$time\nb|2020-01-01"], &[], &["a|$time\nb|2020-01-02"]);
+}
+
+#[test]
+fn only_the_varying_part_of_a_value_is_masked() {
+    check(&["order-7-$uuid"], &[], &["order-8-$uuid"]);
+    check(&["$uuid/7"], &[], &["$uuid/8"]);
+    check(&[r#"["paid 5 at $time"]"#], &[], &[r#"["paid 6 at $time"]"#]);
+    check(&[r#"{"key": "ch_$token"}"#], &[], &[r#"{"key": "re_$token"}"#]);
+}
+
+#[test]
+fn a_masked_value_keeps_its_kind() {
+    let row = |id: &str, at: &str| format!(r#"{{"order": 7, "charge": {id}, "at": {at}}}"#);
+    let (id, at) = (r#""$uuid""#, r#""$time""#);
+    check(&[&row(id, at)], &[], &[&row("null", at), &row(id, "null"), &row(r#""error""#, at)]);
+    check(&["7 won", "7 lost"], &[], &["7 failed"]);
+}
+
+#[test]
+fn a_race_decides_which_row_wins_but_not_how_many() {
+    check(&["a won\nb lost", "a lost\nb won"], &[], &["a won\nb won"]);
+    check(&["('a', 'b')", "('b', 'a')"], &[], &["('a', 'a')"]);
+}
+
+#[test]
+fn order_is_ignored_only_where_it_varies() {
+    let difference = learn(&["a\nb"]).compare("b\na").unwrap_err();
+    assert!(difference.contains("only in the order"), "{difference}");
+    check(
+        &[
+            r#"{"done": ["a", "b", "c"], "log": [1, 2]}"#,
+            r#"{"done": ["b", "a", "c"], "log": [1, 2]}"#,
+        ],
+        &[r#"{"log": [1, 2], "done": ["c", "b", "a"]}"#],
+        &[r#"{"done": ["a", "b", "c"], "log": [2, 1]}"#],
+    );
+    check(
+        &["done:\na\nb\nfailed:\nc", "done:\nb\na\nfailed:\nc"],
+        &[],
+        &["done:\na\nc\nfailed:\nb"],
+    );
+}
+
+#[test]
+fn a_nested_record_stays_with_its_parent() {
+    let orders = |one: u8, other: u8| {
+        let order = |name, cents| {
+            format!(r#""$uuid": {{"name": "{name}", "charges": [{{"cents": {cents}}}]}}"#)
+        };
+        format!("{{{}, {}}}", order("a", one), order("b", other))
+    };
+    check(&[&orders(5, 9)], &[], &[&orders(9, 5)]);
+}
+
+#[test]
+fn serial_ids_may_skip() {
+    check(
+        &["id=1 a\nid=2 b"],
+        &["id=2 a\nid=5 b", "id=3 a\nid=2 b"],
+        &["id=1 a\nid=1 b", "id=0 a\nid=1 b"],
+    );
+    check(&[" id | job\n----+----\n  1 | a"], &[" id | job\n-----+----\n 33 | a"], &[]);
+    check(&["id,cents\n1,90\n2,110"], &["id,cents\n1,90\n3,110"], &["id,cents\n2,90\n1,110"]);
+}
+
+#[test]
+fn other_consecutive_numbers_may_not_skip() {
+    check(&["1|failed\n2|paid"], &[], &["1|failed\n3|paid"]);
+    check(&[r#"{"id": 1, "charges": 1}"#], &[], &[r#"{"id": 1, "charges": 2}"#]);
+}
+
+#[test]
+fn any_replica_may_be_named() {
+    check(&["a by worker-1"], &["a by worker-2"], &["a by worker-12", "a by cron"]);
+    assert_eq!(learn(&["a by worker-1"]).ignored(), ["which replica is named"]);
+}
+
+#[test]
+fn a_shifted_clock_explains_only_times() {
+    let learn = |shifted| Reference::learn(&["2026-01-01 5"; 3], &[shifted], &[]).unwrap();
+    assert_eq!(learn("2025-12-31 5").compare("2026-01-02 5"), Ok(()));
+    assert!(learn("2025-12-31 0").compare("2026-01-01 0").is_err());
+}
+
+#[test]
+fn an_output_without_a_stable_value_is_recognised() {
+    for empty in ["", "\n\n", "[]", "{}"] {
+        assert!(learn(&[empty]).is_empty(), "{empty}");
+        assert!(learn(&[empty]).compare("a").is_err());
+    }
+    for varying in ["$uuid $time", r#"[{"id": 1, "at": $unix}, {"id": 2, "at": $unix}]"#] {
+        assert!(!learn(&[varying]).has_stable_value(), "{varying}");
+    }
+    assert!(Reference::learn(&["a", "a\na"], &[], &[]).unwrap_err().contains("+ a"));
+}
+
+#[test]
+fn a_difference_is_a_short_diff_of_masked_rows() {
+    let reference = learn(&["a $uuid\nb $uuid"]);
+    assert_eq!(reference.ignored(), ["the values in <> in `a <uuid>`"]);
+    let difference = reference.compare(&fill("a $uuid\nb $uuid\nb $uuid", 9)).unwrap_err();
+    assert!(difference.ends_with("this run):\n    b <uuid>\n  + b <uuid>"), "{difference}");
+    let flood = format!("{}\n", "é".repeat(1_000)).repeat(200);
+    assert!(reference.compare(&flood).unwrap_err().chars().count() < 7_000);
+}
+
+/// Prints rows of an order, an amount, an id and a time in one of several notations.
+fn print(rows: &[(u64, u64)], notation: u64) -> String {
+    let rows = rows.iter().map(|(order, cents)| match notation {
+        0 | 1 => format!(r#"{{"id": "$uuid", "order": {order}, "cents": {cents}, "at": "$time"}}"#),
+        2 => format!(" $uuid | order {order} | {cents} | $time"),
+        3 => format!("('$uuid', 'order-{order}', {cents}, $unix)"),
+        4 => format!("at=$unix key=$uuid/{order} cents={cents}"),
+        _ => format!(r#""$uuid": [[{order}, {cents}, "$token"]]"#),
+    });
+    let rows: Vec<_> = rows.collect();
+    match notation {
+        0 => format!("[{}]", rows.join(",\n")),
+        5 => format!("{{{}}}", rows.join(", ")),
+        _ => rows.join("\n"),
+    }
+}
+
+#[test]
+fn generated_values_never_hide_a_duplicated_missing_or_changed_row() {
+    for seed in 0..300 {
+        let random = &mut Seed(seed).stream("rows");
+        let notation = seed % 6;
+        let count = if notation == 5 { between(random, 5, 8) } else { between(random, 1, 8) };
+        let rows: Vec<_> = (0..count).map(|order| (order, between(random, 1, 3) * 100)).collect();
+        let output = |rows: &[(u64, u64)], run: u64| {
+            let mut rows = rows.to_vec();
+            // Half of the systems have a race that reverses their rows.
+            if seed % 12 < 6 && run % 2 == 1 {
+                rows.reverse();
+            }
+            fill(&print(&rows, notation), seed * 100 + run)
+        };
+        let outputs: Vec<_> = (0..RUNS).map(|run| output(&rows, run)).collect();
+        let outputs: Vec<_> = outputs.iter().map(String::as_str).collect();
+        let reference = Reference::learn(&outputs, &[], &[]).unwrap();
+        assert!(reference.has_stable_value(), "seed {seed}");
+        for run in RUNS..RUNS + 4 {
+            assert_eq!(reference.compare(&output(&rows, run)), Ok(()), "seed {seed}");
+            let index = usize::try_from(between(random, 0, count - 1)).unwrap();
+            let mut wrong = [rows.clone(), rows.clone(), rows.clone(), rows.clone()];
+            wrong[0].push(rows[index]);
+            wrong[1].remove(index);
+            wrong[2][index].1 += 100;
+            wrong[3][index].0 += 1;
+            for rows in wrong {
+                assert!(reference.compare(&output(&rows, run)).is_err(), "seed {seed}: {rows:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn any_text_equals_the_outputs_that_it_was_learned_from() {
+    let tokens = [
+        "a",
+        "é",
+        "1",
+        "2",
+        "id",
+        "=",
+        ":",
+        " ",
+        "|",
+        "\t",
+        "-",
+        "\"",
+        "[",
+        "]",
+        "{",
+        "}",
+        ",",
+        "\n",
+        "Jan",
+        "00:00",
+        "2026-01-01",
+        "null",
+        "worker-1",
+        "18446744073709551615",
+        "\0",
+    ];
+    for seed in 0..3_000 {
+        let random = &mut Seed(seed).stream("text");
+        let base: Vec<_> = (0..between(random, 1, 14)).map(|_| *choose(random, &tokens)).collect();
+        let mut vary = || {
+            let pick =
+                |token| if between(random, 0, 9) == 0 { *choose(random, &tokens) } else { token };
+            base.iter().copied().map(pick).collect::<String>()
+        };
+        let [one, two, three, other] = [vary(), vary(), vary(), vary()];
+        if let Ok(reference) = Reference::learn(&[&one, &two, &three], &[], &["worker-1".into()]) {
+            for output in [&one, &two, &three] {
+                assert_eq!(reference.compare(output), Ok(()), "seed {seed}");
+            }
+            assert!(reference.compare(&format!("{other}\nextra (row)")).is_err(), "seed {seed}");
+        }
+    }
+}

@@ -1,0 +1,285 @@
+//! The last phase of a run with [`same_result`](crate::rule::Rule::same_result) rules, and the
+//! fault-free runs with which it compares.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::finding::Finding;
+use super::{Course, execute, watchdog};
+use crate::fault::{Fault, PlannedFault, Trigger};
+use crate::plan::Plan;
+use crate::random::Seed;
+use crate::rule::{Broken, Reference, ResultCommand, comparable_output};
+use crate::system::AnySystem;
+use crate::system::calibrations::{Calibration, gap};
+use crate::world::guest::OutputLine;
+use crate::world::{HostFacts, LinkProfile, Order, Pulse, Sight, SightKind, Watches, World};
+
+/// The time that a fault-free run gives jobs which outlast their clients.
+const WAIT: Duration = Duration::from_secs(60);
+
+/// The longer time for systems whose output still changes after that. The settle timeout limits both.
+const LONG_WAIT: Duration = Duration::from_secs(300);
+
+/// Fewer runs do not show what varies.
+const RUNS_MIN: usize = 3;
+
+/// How a fault-free run differs from the others, apart from its seeds.
+#[derive(Clone, Copy)]
+enum Timing {
+    /// The largest latency.
+    Latency(u64),
+    /// The clients start late, one after another.
+    LateClients { is_reversed: bool },
+    /// All clocks are set, as far as a long fault or a clock step would move a timestamp.
+    Clocks { by_us: i64 },
+}
+
+const TIMINGS: [Timing; 8] = [
+    Timing::Latency(2_000),
+    Timing::Latency(1_000),
+    Timing::Latency(10_000),
+    Timing::Latency(20_000),
+    Timing::LateClients { is_reversed: false },
+    Timing::LateClients { is_reversed: true },
+    Timing::Clocks { by_us: 4_033_300_000 },
+    Timing::Clocks { by_us: -67_700_000 },
+];
+
+/// The standard output of each rule's command.
+pub(super) type Outputs = BTreeMap<String, String>;
+
+/// What a run does with the outputs.
+pub(super) enum Purpose<'a> {
+    Compare,
+    /// Waits, and then collects them for a calibration.
+    Collect {
+        wait: Duration,
+        outputs: &'a mut Outputs,
+    },
+}
+
+impl Course {
+    pub(super) fn check_results(
+        &mut self,
+        commands: &[(String, ResultCommand)],
+        (system, plan): (&AnySystem, &Plan),
+        purpose: Purpose<'_>,
+        settles_within: Duration,
+    ) -> Result<(), Finding> {
+        if commands.is_empty() || system.skips_verdict() {
+            return Ok(());
+        }
+        if let Purpose::Collect { wait, outputs } = purpose {
+            self.part(|world| world.run_for(wait))?;
+            for (rule, command) in commands {
+                outputs.insert(rule.clone(), self.output(rule, command, settles_within)?);
+            }
+            return Ok(());
+        }
+        for (rule, command) in commands {
+            let output = self.output(rule, command, settles_within)?;
+            let calibration = system.calibration(&plan.work, &self.world.pulse(), |pulse| {
+                let rules: Vec<_> = commands.iter().map(|(rule, _)| rule.clone()).collect();
+                let hosts = self.world.hosts();
+                calibrate(
+                    &Runs { system: system.uncached(), plan, hosts: &hosts, pulse },
+                    &rules,
+                    settles_within,
+                )
+            });
+            let Some(reference) = calibration.get(rule) else { continue };
+            if gap(reference).is_none() {
+                self.compared.push(comparable_output(rule));
+            }
+            let Ok(reference) = reference else { continue };
+            let mut result = reference.compare(&output);
+            // A job may still wait for a lease to expire, so a difference has to last.
+            for wait in [settles_within / 5, settles_within * 4 / 5] {
+                if result.is_ok() {
+                    break;
+                }
+                match self.part(|world| world.run_for(wait)) {
+                    Err(Finding::OutOfSteps { .. } | Finding::OutOfMemory { .. }) => break,
+                    other => other?,
+                }
+                result = reference.compare(&self.output(rule, command, settles_within)?);
+            }
+            result.map_err(|difference| {
+                Finding::Broken(Broken {
+                    rule: rule.clone(),
+                    host: None,
+                    explanation: format!("the output {difference}"),
+                    subject: Box::default(),
+                })
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Runs a command on a new host. Its secrets are already masked when a watcher sees a line.
+    fn output(
+        &mut self,
+        rule: &str,
+        add: &ResultCommand,
+        within: Duration,
+    ) -> Result<String, Finding> {
+        let (name, output) = (self.next_rule_host(), Rc::new(RefCell::new(String::new())));
+        add(&mut self.world, &name);
+        let lines = Rc::clone(&output);
+        self.world.watch_only(Watches::of(&[SightKind::Shown]), move |sight| {
+            if let Sight::Shown { host, what, .. } = *sight
+                && host == name
+                && let Some(OutputLine { text, is_error: false, .. }) = what.downcast_ref()
+            {
+                lines.borrow_mut().extend([text, "\n"]);
+            }
+        });
+        self.finish_command(rule, within)?;
+        Ok(output.take())
+    }
+}
+
+/// The fault-free runs of one workload. Of the plan and its hosts, they use only what the workload
+/// determines.
+struct Runs<'a> {
+    system: AnySystem,
+    plan: &'a Plan,
+    hosts: &'a [HostFacts],
+    pulse: &'a Pulse,
+}
+
+fn calibrate(runs: &Runs<'_>, rules: &[String], settles_within: Duration) -> Calibration {
+    let [wait, long_wait] = [WAIT, LONG_WAIT].map(|wait| wait.min(settles_within));
+    let calibration = runs.learn(rules, wait);
+    let is_final = wait == long_wait
+        || runs.run(0, long_wait).is_ok_and(|late| {
+            calibration.iter().all(|(rule, reference)| {
+                reference.as_ref().is_ok_and(|reference| reference.compare(&late[rule]).is_ok())
+            })
+        });
+    if is_final { calibration } else { runs.learn(rules, long_wait) }
+}
+
+impl Runs<'_> {
+    fn learn(&self, rules: &[String], wait: Duration) -> Calibration {
+        // Different waits reveal values that keep changing, such as a heartbeat.
+        let run = |index: u8| self.run(index, wait + Duration::from_millis(1_300) * index.into());
+        let runs: Vec<_> = (0..).zip(TIMINGS).map(|(index, timing)| (timing, run(index))).collect();
+        let replicas = self.replicas();
+        let learn = |rule: &String| {
+            let outputs = |is_shifted: bool| {
+                let runs = runs
+                    .iter()
+                    .filter(|(timing, _)| matches!(timing, Timing::Clocks { .. }) == is_shifted);
+                Vec::from_iter(runs.filter_map(|(_, run)| Some(&*run.as_ref().ok()?[rule])))
+            };
+            if let Some(failure) = runs.iter().find_map(|(_, run)| run.as_ref().err())
+                && outputs(false).len() < RUNS_MIN
+            {
+                return Err(format!("most fault-free runs fail, the first with {failure}."));
+            }
+            Reference::learn(&outputs(false), &outputs(true), &replicas).map_err(|diff| {
+                let diff = Vec::from_iter(
+                    diff.lines().map(str::trim).filter(|line| line.starts_with(['+', '-'])).take(4),
+                );
+                format!(
+                    "fault-free runs print different rows, such as `{}`. That is a race, or the \
+                     command should leave those rows out.",
+                    diff.join("` and `")
+                )
+            })
+        };
+        rules.iter().map(|rule| (rule.clone(), learn(rule))).collect()
+    }
+
+    /// The servers with names such as `worker-1` and `worker-2`. Clients are not interchangeable.
+    fn replicas(&self) -> Vec<String> {
+        let servers = || self.hosts.iter().filter(|host| !host.is_client).map(|host| &host.name);
+        let role = |name: &str| {
+            name.rsplit_once('-')
+                .filter(|(_, number)| number.parse::<u32>().is_ok())
+                .map(|(role, _)| role.to_owned())
+        };
+        let has_twin = |name: &&String| {
+            role(name).is_some()
+                && servers().any(|other| other != *name && role(other) == role(name))
+        };
+        servers().filter(has_twin).cloned().collect()
+    }
+
+    /// Returns the outputs, or the rule that the run broke.
+    fn run(&self, index: u8, wait: Duration) -> Result<Outputs, String> {
+        // Seeds this far apart share no boot seed.
+        let (seed, timing) = (Seed(u64::from(index) * 1_000), TIMINGS[usize::from(index)]);
+        let mut work: Value = self.plan.work.clone();
+        self.system.set_boot_seed(&mut work, None);
+        self.system.set_boot_seed(&mut work, Some(seed));
+        let latency_us_max = if let Timing::Latency(us) = timing { us } else { 5_000 };
+        let faults = self.shifts(timing);
+        let plan = Plan {
+            seed,
+            // Healing would end a delay early.
+            heal_at_us: faults.iter().map(delay_us).max().unwrap_or(0) + 1,
+            order: if index % 2 == 0 { Order::Uniform } else { Order::Race },
+            link: LinkProfile { latency_us_min: latency_us_max / 10, latency_us_max },
+            work,
+            faults: Vec::new(),
+        };
+        // A thread has one world at a time, and the caller's is still alive.
+        watchdog::on_another_thread(|| {
+            let mut outputs = Outputs::new();
+            let prepare = |world: &mut World| {
+                self.pulse.follow(Some(world.pulse()));
+                for fault in faults {
+                    // An unknown host is one that the caller's run has added for itself.
+                    let _ = world.plan(fault);
+                }
+            };
+            let purpose = Purpose::Collect { wait, outputs: &mut outputs };
+            let (run, _) = execute(&self.system, &plan, prepare, purpose)
+                .map_err(|error| error.to_string())?;
+            run.finding.map_or(Ok(outputs), |finding| Err(format!("`{}`", finding.class())))
+        })
+    }
+
+    /// The pauses and clock steps that produce a timing.
+    fn shifts(&self, timing: Timing) -> Vec<PlannedFault> {
+        let hosts = self.hosts.iter().filter(|host| !super::is_inspector(&host.name));
+        let at_start = |fault| PlannedFault { trigger: Trigger::After { at_us: None }, fault };
+        match timing {
+            Timing::Latency(_) => Vec::new(),
+            Timing::LateClients { is_reversed } => {
+                let mut clients: Vec<_> = hosts.filter(|host| host.is_client).collect();
+                if is_reversed {
+                    clients.reverse();
+                }
+                let first_us = if is_reversed { 3_400_000 } else { 61_200_000 };
+                let freeze = |(place, host): (u64, &HostFacts)| {
+                    at_start(Fault::Freeze {
+                        host: host.name.clone(),
+                        for_us: first_us + place * 1_100_000,
+                    })
+                };
+                (0..).zip(clients).map(freeze).collect()
+            }
+            Timing::Clocks { by_us } => {
+                let steps =
+                    hosts.map(|host| at_start(Fault::ClockStep { host: host.name.clone(), by_us }));
+                // Only a clock step moves a timestamp back, and the fault model may exclude it.
+                let environment = self.system.environment();
+                steps
+                    .filter_map(|step| if by_us > 0 { Some(step) } else { environment.fit(step) })
+                    .collect()
+            }
+        }
+    }
+}
+
+fn delay_us(planned: &PlannedFault) -> u64 {
+    if let Fault::Freeze { for_us, .. } = planned.fault { for_us } else { 0 }
+}
