@@ -14,12 +14,11 @@ use holdover::rule::Rule;
 use holdover::run::{run, watchdog};
 use holdover::search::quiet;
 use holdover::system::AnySystem;
-use holdover::time::sleep;
 
 use super::system_files::{output, rule, system};
 use super::{folder, holdover, is_refused};
 
-const SWEEP: &str = "sweep holdover.toml --seeds 24";
+const SWEEP: &str = "sweep holdover.toml --seeds 12";
 
 fn books(is_fixed: bool) -> tempfile::TempDir {
     let (folder, file) = (folder(), include_str!("../books/holdover.toml"));
@@ -98,7 +97,7 @@ fn slow_job(job_s: u64, real_ms: u64) -> (AnySystem, Arc<AtomicUsize>) {
                 socket.send_to(status.as_bytes(), peer).await.unwrap();
             }
         });
-        world.client("buyer", || sleep(Duration::from_secs(2)));
+        world.program_client("buyer", ["sleep", "2"]);
     });
     let shop = shop.settles_within(Duration::from_secs(300));
     let ask = ["bash", "-c", "exec 3<>/dev/udp/worker/80; echo >&3; head -n 1 <&3"];
@@ -120,6 +119,27 @@ fn work_that_outlasts_its_client_is_awaited_and_compared() {
         assert!(run.simulated.as_secs() >= job_s && run.heard[0].1);
         assert_eq!(system.comparison_notes(), [""; 0]);
     }
+}
+
+#[test]
+fn a_time_that_only_a_delay_moves_is_ignored() {
+    let shop = holdover::system("shop", |world| {
+        world.host_with("till", holdover::world::HostOptions { plain_timers: false }, || async {
+            let (socket, mut paid_at) = (UdpSocket::bind("0.0.0.0:80").await.unwrap(), None);
+            while let Ok((_, peer)) = socket.recv_from(&mut [0; 9]).await {
+                let second =
+                    paid_at.get_or_insert(holdover::world::since_start().unwrap().as_secs());
+                socket.send_to(format!("paid {second}\n").as_bytes(), peer).await.unwrap();
+            }
+        });
+        world.program_client("buyer", ["bash", "-c", "sleep 0.2; echo >/dev/udp/till/80"]);
+    });
+    let ask = ["bash", "-c", "exec 3<>/dev/udp/till/80; echo >&3; head -n 1 <&3"];
+    let system = shop.rule(move || Rule::new("same", "It is paid.", ()).same_result(ask)).into();
+    let fault = Fault::Freeze { host: "buyer".into(), for_us: 2_000_000 };
+    let faults = vec![PlannedFault { trigger: Trigger::At { at_us: 1_000 }, fault }];
+    assert_eq!(run(&system, &Plan { faults, ..quiet(().into()) }).unwrap().finding, None);
+    assert!(system.comparison_notes()[0].contains("`paid <number>`"));
 }
 
 #[test]

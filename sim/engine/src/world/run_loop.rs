@@ -20,6 +20,15 @@ impl World {
         self.run_until_ns(now_ns.saturating_add(nanoseconds(duration)))
     }
 
+    /// Like [`run_for`](Self::run_for), but the time also passes if the world is idle.
+    #[doc(hidden)]
+    pub fn wait_for(&mut self, duration: Duration) -> RunEnd {
+        let until_ns = self.core.borrow().now_ns.saturating_add(nanoseconds(duration));
+        // A look at a host's timers has no effect unless one is due.
+        self.core.borrow_mut().queue.push(until_ns, super::engine::Happening::Timers { host: 0 });
+        self.run_until_ns(until_ns)
+    }
+
     /// Runs until `at` since the start, unless the run ends earlier.
     pub fn run_until(&mut self, at: Duration) -> RunEnd {
         self.run_until_ns(nanoseconds(at))

@@ -75,7 +75,7 @@ impl Course {
             return Ok(());
         }
         if let Purpose::Collect { wait, outputs } = purpose {
-            self.part(|world| world.run_for(wait))?;
+            self.part(|world| world.wait_for(wait))?;
             for (rule, command) in commands {
                 outputs.insert(rule.clone(), self.output(rule, command, settles_within)?);
             }
@@ -103,7 +103,7 @@ impl Course {
                 if result.is_ok() {
                     break;
                 }
-                match self.part(|world| world.run_for(wait)) {
+                match self.part(|world| world.wait_for(wait)) {
                     Err(Finding::OutOfSteps { .. } | Finding::OutOfMemory { .. }) => break,
                     other => other?,
                 }
