@@ -156,12 +156,13 @@ struct Runs<'a> {
 fn calibrate(runs: &Runs<'_>, rules: &[String], settles_within: Duration) -> Calibration {
     let [wait, long_wait] = [WAIT, LONG_WAIT].map(|wait| wait.min(settles_within));
     let calibration = runs.learn(rules, wait);
-    let is_final = wait == long_wait
-        || runs.run(0, long_wait).is_ok_and(|late| {
-            calibration.iter().all(|(rule, reference)| {
-                reference.as_ref().is_ok_and(|reference| reference.compare(&late[rule]).is_ok())
-            })
-        });
+    // Hosts with plain timers can use up the step limit in a long wait, which then shows nothing.
+    let late = (long_wait > wait).then(|| runs.run(0, long_wait).ok()).flatten();
+    let is_final = late.is_none_or(|late| {
+        calibration.iter().all(|(rule, reference)| {
+            reference.as_ref().is_ok_and(|reference| reference.compare(&late[rule]).is_ok())
+        })
+    });
     if is_final { calibration } else { runs.learn(rules, long_wait) }
 }
 
@@ -176,7 +177,7 @@ impl Runs<'_> {
                 let runs = runs
                     .iter()
                     .filter(|(timing, _)| matches!(timing, Timing::Clocks { .. }) == is_shifted);
-                Vec::from_iter(runs.filter_map(|(_, run)| Some(&*run.as_ref().ok()?[rule])))
+                runs.filter_map(|(_, run)| Some(&*run.as_ref().ok()?[rule])).collect::<Vec<_>>()
             };
             if let Some(failure) = runs.iter().find_map(|(_, run)| run.as_ref().err())
                 && outputs(false).len() < RUNS_MIN
@@ -184,9 +185,12 @@ impl Runs<'_> {
                 return Err(format!("most fault-free runs fail, the first with {failure}."));
             }
             Reference::learn(&outputs(false), &outputs(true), &replicas).map_err(|diff| {
-                let diff = Vec::from_iter(
-                    diff.lines().map(str::trim).filter(|line| line.starts_with(['+', '-'])).take(4),
-                );
+                let diff: Vec<_> = diff
+                    .lines()
+                    .map(str::trim)
+                    .filter(|line| line.starts_with(['+', '-']))
+                    .take(4)
+                    .collect();
                 format!(
                     "fault-free runs print different rows, such as `{}`. That is a race, or the \
                      command should leave those rows out.",
@@ -225,7 +229,7 @@ impl Runs<'_> {
             seed,
             // Healing would end a delay early.
             heal_at_us: faults.iter().map(delay_us).max().unwrap_or(0) + 1,
-            order: if index % 2 == 0 { Order::Uniform } else { Order::Race },
+            order: if index.is_multiple_of(2) { Order::Uniform } else { Order::Race },
             link: LinkProfile { latency_us_min: latency_us_max / 10, latency_us_max },
             work,
             faults: Vec::new(),

@@ -71,7 +71,7 @@ impl Calibrations {
             for (rule, reference) in calibration.iter() {
                 match (gap(reference), reference) {
                     (Some(gap), _) if is_main => {
-                        notes.push(format!("{rule} is not checked, because {gap}"))
+                        notes.push(format!("{rule} is not checked, because {gap}"));
                     }
                     (Some(_), _) => drop(gaps.insert(rule.clone())),
                     (None, Ok(reference)) if is_main && !reference.ignored().is_empty() => notes

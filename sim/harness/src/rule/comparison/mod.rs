@@ -99,7 +99,8 @@ impl Reference {
         let samples = outputs.iter().map(|output| masks.parse(output)).collect();
         for (shape, mut samples) in divide(samples, |row| shape(row)) {
             if let Some(other) = samples.iter().find(|rows| rows.len() != samples[0].len()) {
-                let lines = |rows: &[Row]| Vec::from_iter(rows.iter().map(|row| row::text(row)));
+                let lines =
+                    |rows: &[Row]| rows.iter().map(|row| row::text(row)).collect::<Vec<_>>();
                 return Err(diff(&lines(&samples[0]), &lines(other)));
             }
             let serials = Serial::find(&samples);
@@ -289,7 +290,7 @@ fn unordered(all: &[Masked]) -> Vec<Range<usize>> {
             all.iter().map(|one| (one.shapes.get(end - 1), one.shapes.get(end))).collect();
         let is_edge = edges.len() == 1 && edges.iter().all(|(last, next)| last != next);
         if end == all[0].lines.len() || is_edge && balances.iter().all(BTreeMap::is_empty) {
-            if !all_equal(&Vec::from_iter(all.iter().map(|one| &one.lines[start..end]))) {
+            if !all_equal(&all.iter().map(|one| &one.lines[start..end]).collect::<Vec<_>>()) {
                 ranges.push(start..end);
             }
             start = end;

@@ -223,7 +223,7 @@ fn add_fields<'a>(
             Value::Array(items) if !items.is_empty() => nested.push((name, value)),
             Value::Object(entries) if is_keyed_by_values(entries) => nested.push((name, value)),
             Value::Object(inner) if !inner.is_empty() => {
-                add_fields(inner, &(name + "."), row, nested)
+                add_fields(inner, &(name + "."), row, nested);
             }
             _ => {
                 let cell = Cell::new(format!(", {name}: "), value.to_string(), 0);

@@ -23,7 +23,7 @@ fn fill(template: &str, seed: u64) -> String {
         let (name, rest) =
             piece.split_at(piece.find(|c: char| !c.is_alphabetic()).unwrap_or(piece.len()));
         let second = between(random, 0, 59);
-        text += &match name {
+        let value = match name {
             "uuid" => uuid(random),
             "time" => {
                 format!("2026-01-01 00:{:02}:{second:02}.{}+00", seed % 60, random.next_u32())
@@ -31,7 +31,7 @@ fn fill(template: &str, seed: u64) -> String {
             "unix" => (1_767_225_600 + seed * 60 + second).to_string(),
             _ => (0..21).map(|_| char::from(*choose(random, b"abcdefXYZ0123456789-_"))).collect(),
         };
-        text += rest;
+        text.extend([&value, rest]);
     }
     text
 }
