@@ -13,6 +13,7 @@ mod interrupts;
 mod launchers;
 mod mcp;
 mod pictures;
+mod proxy_faults;
 mod released;
 mod released_programs;
 mod repairs;

@@ -7,7 +7,7 @@
 use holdover_model::check::Budget;
 
 use crate::stack::{Effect, Forgery, Intervention, Misuse};
-use holdover_engine::fault::FaultKind;
+use holdover_engine::fault::{FaultKind, ProxyFaultKind};
 
 /// How the checker models a fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -88,6 +88,12 @@ pub fn of_fault(kind: FaultKind) -> Counterpart {
     }
 }
 
+/// Returns the counterpart of a proxy fault, which is that of the fault whose special case it is.
+/// The checker's roles treat an error status and a timeout alike: the outcome is unknown.
+pub fn of_proxy_fault(kind: ProxyFaultKind) -> Counterpart {
+    of_fault(kind.general_kinds()[0])
+}
+
 /// Returns the counterpart of a misuse.
 pub fn of_misuse(misuse: Misuse) -> Counterpart {
     match misuse {
@@ -121,6 +127,9 @@ pub fn of_intervention(intervention: Intervention) -> Counterpart {
 /// Lists every fault, misuse and intervention with its counterpart.
 pub fn all() -> Vec<(String, Counterpart)> {
     let faults = FaultKind::ALL.iter().map(|kind| (format!("fault `{kind}`"), of_fault(*kind)));
+    let of_proxy =
+        |kind: &ProxyFaultKind| (format!("fault `{}`", kind.name()), of_proxy_fault(*kind));
+    let faults = faults.chain(ProxyFaultKind::ALL.iter().map(of_proxy));
     let misuses = [
         ("claimed-at-once", Misuse::ClaimedAtOnce { times: 2 }),
         ("id-reused", Misuse::IdReused { changed: crate::stack::Change::Payload }),

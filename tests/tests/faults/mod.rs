@@ -8,6 +8,7 @@ mod gone;
 mod message;
 mod network;
 mod process;
+mod proxy;
 pub(crate) mod sample;
 mod scene;
 mod stop;

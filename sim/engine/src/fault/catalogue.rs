@@ -5,7 +5,7 @@
 
 use std::fmt::Write as _;
 
-use super::FaultKind;
+use super::{FaultKind, ProxyFaultKind};
 
 /// The inclusive range from which generated plans sample a fault parameter.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -45,6 +45,10 @@ pub const MESSAGES: Range = Range { min: 1, max: 4 };
 pub const SPLIT_US: Range = Range { min: 100, max: 20_000 };
 /// The extra time of a slow DNS lookup.
 pub const DNS_US: Range = Range { min: 20_000, max: 5_000_000 };
+/// The statuses with which a proxy rejects a request.
+pub const STATUSES_BEFORE: &[u16] = &[429, 503];
+/// The statuses with which a proxy replaces a response.
+pub const STATUSES_AFTER: &[u16] = &[500, 502, 504];
 
 /// The number of bytes of a torn write that survive.
 pub const TORN_BYTES: Range = Range { min: 1, max: 256 };
@@ -120,6 +124,16 @@ pub fn entry(kind: FaultKind) -> Entry {
     }
 }
 
+/// Returns the entry for a proxy fault.
+pub fn proxy_entry(kind: ProxyFaultKind) -> Entry {
+    match kind {
+        ProxyFaultKind::HttpErrorBefore(_) => HTTP_ERROR_BEFORE,
+        ProxyFaultKind::HttpErrorAfter(_) => HTTP_ERROR_AFTER,
+        ProxyFaultKind::DuplicateRequest => DUPLICATE_REQUEST,
+        ProxyFaultKind::ForgetConnection => FORGET_CONNECTION,
+    }
+}
+
 /// Renders the catalogue as `docs/faults.md`.
 #[doc(hidden)]
 pub fn to_markdown() -> String {
@@ -131,11 +145,14 @@ pub fn to_markdown() -> String {
          are in\nmicroseconds (`_us`). Handwritten plans may exceed the ranges.\n\n\
          Faults named `gone.*` are permanent: the workload must complete without the host. A plan \
          may remove at most\none host, and only one that the environment declares expendable.\n\n\
+         The last four faults are those of [proxies and NATs](network.md#proxies-and-nats). System \
+         files enable them\nby default, and a Rust system with `Environment::with_proxy_faults`.\n\n\
          This page is generated from `sim/engine/src/fault/catalogue.rs`: `HOLDOVER_RENDER=1 cargo test -p \
          holdover-tests\n--test world faults::data`.\n",
     );
-    for kind in FaultKind::ALL {
-        let Entry { meaning, ranges, real_case } = entry(*kind);
+    let plain = FaultKind::ALL.iter().map(|kind| (kind.name(), entry(*kind)));
+    let of_proxies = ProxyFaultKind::ALL.iter().map(|kind| (kind.name(), proxy_entry(*kind)));
+    for (kind, Entry { meaning, ranges, real_case }) in plain.chain(of_proxies) {
         let _ = write!(page, "\n## `{kind}`\n\n{meaning}\n\n");
         for (field, Range { min, max }) in ranges {
             let _ = writeln!(page, "* `{field}`: {min} to {max}");
@@ -480,4 +497,35 @@ const GONE_STALL: Entry = Entry {
     real_case: "A job deadlocks or makes a call without a timeout while a separate thread keeps \
                 renewing its lease (ablative-io/aion#221, NousResearch/hermes-agent#100971, \
                 atlanhq/application-sdk#2746).",
+};
+
+const HTTP_ERROR_BEFORE: Entry = Entry {
+    meaning: "Responds to the next HTTP/1 request with an error status and `Retry-After: 1`. The \
+              server never sees the request. Generated plans use 429 and 503.",
+    ranges: &[],
+    real_case: "A rate limiter, or a load balancer without a healthy backend.",
+};
+
+const HTTP_ERROR_AFTER: Entry = Entry {
+    meaning: "Delivers the next HTTP/1 request, and replaces its response with an error status. \
+              The server has processed the request. Generated plans use 500, 502 and 504.",
+    ranges: &[],
+    real_case: "A gateway that times out or loses its backend's response, or a handler that fails \
+                after its commit.",
+};
+
+const DUPLICATE_REQUEST: Entry = Entry {
+    meaning: "Delivers the next HTTP/1 request, discards its response, and delivers the request \
+              again over a new connection. The client receives only the second response.",
+    ranges: &[],
+    real_case: "The automatic retry of a reverse proxy or service mesh.",
+};
+
+const FORGET_CONNECTION: Entry = Entry {
+    meaning: "Delivers the request that triggers it, and then drops its TCP connection without \
+              notice. An end that sends data, a close or a keepalive probe receives a reset. With \
+              any other trigger, it drops all established connections between the two hosts. \
+              Healing does not restore them.",
+    ranges: &[],
+    real_case: "The idle timeout or restart of a NAT gateway, firewall or load balancer.",
 };

@@ -41,6 +41,7 @@ mod describe;
 mod disk;
 mod gone;
 mod kind;
+mod name;
 mod past;
 mod proxy;
 #[doc(hidden)]
@@ -55,6 +56,7 @@ pub use describe::{FOR_EVER_US, Microseconds};
 pub use disk::DiskFault;
 pub use gone::GoneFault;
 pub use kind::FaultKind;
+pub use name::FaultName;
 pub use proxy::{ProxyFault, ProxyFaultKind};
 pub use trigger::Trigger;
 pub use unit::ExecutionUnit;
@@ -255,6 +257,8 @@ pub enum Fault {
 
     // Messages, where the code under test says what they are. See `crate::message`.
     /// Silently drops the next [messages](crate::message) of one kind. The connection stays open.
+    ///
+    /// Kinds that start with `proxy: ` are reserved for [`ProxyFault`].
     LoseMessage {
         /// The sender.
         from: String,

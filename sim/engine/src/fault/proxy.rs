@@ -53,7 +53,7 @@ impl ProxyFaultKind {
     ];
 
     /// Returns the kind with this [name](Self::name), with a typical status.
-    pub fn named(name: &str) -> Option<Self> {
+    pub(super) fn named(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|kind| kind.name() == name)
     }
 

@@ -5,11 +5,14 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::fault::{FaultKind, simpler};
+use crate::fault::{FaultKind, FaultName, simpler};
 use crate::plan::Plan;
 
 /// The finding that is saved for a passing run.
 pub const NOTHING: &str = "none";
+
+/// The start of an entry of [`Class::roles`] that names a proxy fault.
+const PROXY: &str = "proxy: ";
 
 /// Returns a host's role: its name without a trailing number or one-letter suffix.
 ///
@@ -31,9 +34,10 @@ pub fn role_of(host: &str) -> &str {
 pub struct Class {
     /// The name of the broken rule, or another finding such as `panic`.
     pub finding: String,
-    /// The kinds of fault in the plan.
+    /// The kinds of fault in the plan, apart from proxy faults. See [`fault_names`](Self::fault_names).
     pub faults: BTreeSet<FaultKind>,
-    /// The roles that the faults affect.
+    /// The roles that the faults affect, and an entry such as `proxy: http-error-after` for each
+    /// kind of proxy fault.
     pub roles: BTreeSet<String>,
 }
 
@@ -41,11 +45,28 @@ impl Class {
     /// Classifies a run of `plan` that produced `finding`.
     pub fn new<W>(finding: &str, plan: &Plan<W>) -> Self {
         let hosts = plan.faults.iter().flat_map(|planned| planned.fault.hosts());
+        let names = || plan.faults.iter().map(|planned| FaultName::of(&planned.fault));
+        let proxies =
+            names().filter(|name| name.kind().is_none()).map(|name| format!("{PROXY}{name}"));
         Self {
             finding: finding.into(),
-            faults: plan.faults.iter().map(|planned| planned.fault.kind()).collect(),
-            roles: hosts.map(|host| role_of(host).to_owned()).collect(),
+            faults: names().filter_map(FaultName::kind).collect(),
+            roles: hosts.map(|host| role_of(host).to_owned()).chain(proxies).collect(),
         }
+    }
+
+    /// Returns the names of the kinds of fault, proxy faults included.
+    pub fn fault_names(&self) -> Vec<&'static str> {
+        let is_present = |name: &FaultName| match name.kind() {
+            Some(kind) => self.faults.contains(&kind),
+            None => self.roles.contains(&format!("{PROXY}{name}")),
+        };
+        FaultName::all().filter(is_present).map(FaultName::name).collect()
+    }
+
+    /// Returns the roles of the affected hosts.
+    pub fn host_roles(&self) -> impl Iterator<Item = &str> {
+        self.roles.iter().map(String::as_str).filter(|role| !role.starts_with(PROXY))
     }
 
     /// Returns the class with this finding and no faults or roles.
@@ -65,11 +86,11 @@ impl Class {
 
 impl fmt::Display for Class {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.faults.is_empty() {
+        let faults = self.fault_names();
+        if faults.is_empty() {
             return write!(f, "{} without any fault", self.finding);
         }
-        let faults: Vec<_> = self.faults.iter().map(|kind| kind.name()).collect();
-        let roles: Vec<_> = self.roles.iter().map(String::as_str).collect();
+        let roles: Vec<_> = self.host_roles().collect();
         let found = match self.finding.as_str() {
             NOTHING => "nothing in spite of".to_owned(),
             finding => format!("{finding} by"),
@@ -88,6 +109,21 @@ mod tests {
             faults: faults.iter().copied().collect(),
             roles: roles.iter().map(|role| (*role).to_owned()).collect(),
         }
+    }
+
+    #[test]
+    fn proxy_faults_have_classes_of_their_own() {
+        use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
+
+        let of = |kind| {
+            let fault = ProxyFault::new("shop-1", "bank", kind).into();
+            let faults = vec![PlannedFault { trigger: Trigger::At { at_us: 0 }, fault }];
+            Class::new("paid-once", &Plan { faults, ..crate::search::quiet(().into()) })
+        };
+        let class = of(ProxyFaultKind::HttpErrorAfter(500));
+        assert_eq!(class.to_string(), "paid-once by http-error-after on bank, shop");
+        assert_eq!(class, of(ProxyFaultKind::HttpErrorAfter(504)));
+        assert!(!class.covers(&of(ProxyFaultKind::DuplicateRequest)));
     }
 
     #[test]

@@ -137,8 +137,8 @@ pub struct ClassReport {
 impl ClassReport {
     fn new(example: &ClassRecord) -> Self {
         Self {
-            fault_kinds: example.class.faults.iter().map(|kind| kind.name()).collect(),
-            roles: example.class.roles.iter().cloned().collect(),
+            fault_kinds: example.class.fault_names(),
+            roles: example.class.host_roles().map(str::to_owned).collect(),
             count: example.count,
             faults: example.size.faults,
             work: serde_json::from_str(&example.workload).unwrap_or_default(),

@@ -92,7 +92,7 @@ fn faults(results: &Results) -> String {
     let struck: Vec<_> = results
         .counts
         .faults
-        .of_kinds()
+        .of_names()
         .map(|(kind, tried)| format!("{} {}", kind.name(), tried.runs))
         .collect();
     if struck.is_empty() {

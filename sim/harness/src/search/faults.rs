@@ -391,7 +391,7 @@ impl Draw<'_> {
         Trigger::Point { host, name, nth: self.between_log(1, 4) }
     }
 
-    fn trigger(&mut self, from: &str, to: &str) -> Trigger {
+    pub(super) fn trigger(&mut self, from: &str, to: &str) -> Trigger {
         let Targets { points, events, .. } = self.targets;
         let ways = [true, !points.is_empty(), !from.is_empty(), !events.is_empty()];
         let ways: Vec<_> = (0..ways.len()).filter(|way| ways[*way]).collect();

@@ -34,6 +34,7 @@ pub(crate) mod nearby;
 pub mod novelty;
 mod probe;
 mod profile;
+mod proxy_faults;
 mod releases;
 mod scheduler;
 mod shard;
@@ -196,7 +197,7 @@ impl Guide for Survey {
 
 /// The plan of a random seed.
 pub(crate) fn random_plan(swarm: &Swarm, guide: &dyn Guide, seed: Seed, profile: &Profile) -> Plan {
-    let mut plan = swarm.plan(seed, profile);
+    let mut plan = swarm.plan_near(guide.survey().map(|survey| &survey.baseline), seed, profile);
     if let Some(survey) = guide.survey() {
         survey.aim(&mut plan);
     }

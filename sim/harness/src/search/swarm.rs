@@ -7,8 +7,10 @@
 
 use rand_chacha::ChaCha8Rng;
 
+use super::census::Census;
+use super::proxy_faults::http_requests;
 use super::{Profile, Style, Targets};
-use crate::fault::{FaultKind, PlannedFault};
+use crate::fault::{FaultKind, PlannedFault, ProxyFaultKind};
 use crate::plan::Plan;
 use crate::random::{Seed, between, choose};
 use crate::system::{AnySystem, Environment};
@@ -44,6 +46,16 @@ pub struct Swarm {
 impl Swarm {
     /// Generates the plan of a seed.
     pub fn plan(&self, seed: Seed, profile: &Profile) -> Plan {
+        self.plan_near(None, seed, profile)
+    }
+
+    /// Like [`plan`](Self::plan), with HTTP faults at the requests of a fault-free run.
+    pub(super) fn plan_near(
+        &self,
+        baseline: Option<&Census>,
+        seed: Seed,
+        profile: &Profile,
+    ) -> Plan {
         let kinds = self.targets.kinds(&self.environment);
         let (for_good, passing): (Vec<_>, Vec<_>) =
             kinds.into_iter().partition(|kind| kind.is_for_good());
@@ -60,6 +72,11 @@ impl Swarm {
             passing.len(),
             &mut faults,
         );
+        if ProxyFaultKind::ALL.iter().any(|kind| self.environment.has_proxy_fault(*kind)) {
+            let requests = baseline.map(http_requests).unwrap_or_default();
+            let others = passing.len() + substitutes.len();
+            self.draw(seed, "proxies", profile).add_proxy_faults(&requests, others, &mut faults);
+        }
         self.draw(seed, "losses", profile).add_permanent_failure(&for_good, &mut faults);
         let mut plan = Plan {
             seed,

@@ -12,7 +12,7 @@ use super::digests::RunDigests;
 use super::outcome;
 use super::records::{ClassRecord, DivergenceRecord, FailureRecord, ReplayRecord};
 use super::{Outcome, Replayed, Sweep};
-use crate::fault::FaultKind;
+use crate::fault::FaultName;
 use crate::run::Finding;
 use crate::search::{Mix, Shard};
 
@@ -26,7 +26,7 @@ pub(crate) struct Definition {
     pub(crate) matrix_cells: u64,
     pub(crate) checks_determinism: bool,
     pub(crate) assumptions: String,
-    pub(crate) allowed_faults: Vec<FaultKind>,
+    pub(crate) allowed_faults: Vec<FaultName>,
     /// The name and meaning of each rule and built-in check.
     pub(crate) rules: Vec<(String, String)>,
     /// Groups of rules, of which at least one each must be checked.
@@ -52,11 +52,7 @@ impl Definition {
             matrix_cells,
             checks_determinism: sweep.checks_determinism,
             assumptions: environment.to_string(),
-            allowed_faults: FaultKind::ALL
-                .iter()
-                .copied()
-                .filter(|kind| environment.has(*kind))
-                .collect(),
+            allowed_faults: FaultName::all().filter(|name| environment.has_named(*name)).collect(),
             rules: demands.map(|demand| (demand.name, demand.meaning)).collect(),
             required_rules: rules.required(),
             is_from_file: system.is_from_file(),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::fault::{FaultKind, Trigger};
+use crate::fault::{FaultKind, FaultName, Trigger};
 use crate::plan::Plan;
 use crate::run::Run;
 
@@ -20,19 +20,19 @@ pub struct Tried {
 /// The faults injected during a sweep.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Strikes {
-    kinds: BTreeMap<FaultKind, Tried>,
-    moments: BTreeMap<String, BTreeMap<FaultKind, Tried>>,
+    kinds: BTreeMap<FaultName, Tried>,
+    moments: BTreeMap<String, BTreeMap<FaultName, Tried>>,
 }
 
 /// The distinct triggers and fault kinds of one run.
-pub(super) type Struck = Vec<(String, FaultKind)>;
+pub(super) type Struck = Vec<(String, FaultName)>;
 
 impl Strikes {
     /// The planned faults that were injected in a run.
     pub(super) fn in_run(plan: &Plan, run: &Run) -> Struck {
         let planned = run.faults_fired.iter().filter_map(|fired| {
             let trigger = &plan.faults.get(fired.plan_index?)?.trigger;
-            Some((moment(trigger), fired.fault.kind()))
+            Some((moment(trigger), FaultName::of(&fired.fault)))
         });
         let mut struck: Struck = planned.collect();
         struck.sort_unstable();
@@ -58,7 +58,7 @@ impl Strikes {
 
     /// Adds the counts of another shard.
     pub(super) fn add(&mut self, other: Self) {
-        let add = |kinds: &mut BTreeMap<FaultKind, Tried>, more: BTreeMap<FaultKind, Tried>| {
+        let add = |kinds: &mut BTreeMap<FaultName, Tried>, more: BTreeMap<FaultName, Tried>| {
             for (kind, Tried { runs, failed }) in more {
                 let total = kinds.entry(kind).or_default();
                 total.runs += runs;
@@ -71,21 +71,36 @@ impl Strikes {
         }
     }
 
-    /// The counts for each kind of fault that was injected.
+    /// The counts for each fault that was injected, proxy faults included.
+    pub fn of_names(&self) -> impl Iterator<Item = (FaultName, Tried)> {
+        self.kinds.iter().map(|(name, tried)| (*name, *tried))
+    }
+
+    /// Like [`of_names`](Self::of_names), without the proxy faults.
     pub fn of_kinds(&self) -> impl Iterator<Item = (FaultKind, Tried)> {
-        self.kinds.iter().map(|(kind, tried)| (*kind, *tried))
+        self.of_names().filter_map(|(name, tried)| Some((name.kind()?, tried)))
     }
 
     /// The counts for one trigger and kind of fault.
     pub fn at(&self, moment: &str, kind: FaultKind) -> Tried {
-        self.moments.get(moment).and_then(|kinds| kinds.get(&kind)).copied().unwrap_or_default()
+        self.at_name(moment, kind.into())
     }
 
-    /// The counts for each trigger and kind of fault, summed over the trigger's occurrences.
-    pub fn of_moments(&self) -> impl Iterator<Item = ((&str, FaultKind), Tried)> {
-        self.moments.iter().flat_map(|(moment, kinds)| {
-            kinds.iter().map(|(kind, tried)| ((moment.as_str(), *kind), *tried))
+    pub(crate) fn at_name(&self, moment: &str, name: FaultName) -> Tried {
+        self.moments.get(moment).and_then(|names| names.get(&name)).copied().unwrap_or_default()
+    }
+
+    /// The counts for each trigger and fault, summed over the trigger's occurrences.
+    pub fn of_moments_and_names(&self) -> impl Iterator<Item = ((&str, FaultName), Tried)> {
+        self.moments.iter().flat_map(|(moment, names)| {
+            names.iter().map(|(name, tried)| ((moment.as_str(), *name), *tried))
         })
+    }
+
+    /// Like [`of_moments_and_names`](Self::of_moments_and_names), without the proxy faults.
+    pub fn of_moments(&self) -> impl Iterator<Item = ((&str, FaultKind), Tried)> {
+        let counts = self.of_moments_and_names();
+        counts.filter_map(|((moment, name), tried)| Some(((moment, name.kind()?), tried)))
     }
 }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use super::proxy_model::ProxyModel;
 use crate::fault::{
-    DiskFault, Fault, FaultKind, Microseconds, PlannedFault, ProxyFault, ProxyFaultKind,
+    DiskFault, Fault, FaultKind, FaultName, Microseconds, PlannedFault, ProxyFault, ProxyFaultKind,
 };
 use crate::plan::edit::change_durations;
 use crate::world::{Filesystem, nanoseconds};
@@ -342,6 +342,12 @@ impl Environment {
         self.proxies.has(kind) && !self.promises.iter().any(is_excluded)
     }
 
+    /// Whether the faults with this name are allowed on any host.
+    pub(crate) fn has_named(&self, name: FaultName) -> bool {
+        name.kind().is_some_and(|kind| self.has(kind))
+            || name.proxy_kind().is_some_and(|kind| self.has_proxy_fault(kind))
+    }
+
     /// Checks a plan's faults against the fault model.
     ///
     /// # Errors
@@ -649,6 +655,42 @@ mod tests {
         let full = [PlannedFault { trigger: Trigger::At { at_us: 0 }, fault: Fault::Disk(full) }];
         assert!(Environment::default().admits(&full).is_ok());
         assert!(Environment::default().disk_never_fails("till").admits(&full).is_err());
+    }
+
+    #[test]
+    fn proxy_faults_are_opt_in_and_follow_their_general_kinds() {
+        use ProxyFaultKind::{DuplicateRequest, ForgetConnection, HttpErrorAfter, HttpErrorBefore};
+
+        let all = || Environment::default().with_proxy_faults(ProxyFaultKind::ALL.iter().copied());
+        let admits = |environment: &Environment, to: &str, kind| {
+            environment.fit(planned(ProxyFault::new("a", to, kind).into())).is_some()
+        };
+        assert!(!admits(&Environment::default(), "b", ForgetConnection));
+        assert!(admits(&all().without([FaultKind::LoseMessage]), "b", ForgetConnection));
+        assert!(admits(&all().only([FaultKind::Crash]), "b", ForgetConnection));
+        for (environment, excluded, kept) in [
+            (all().without([FaultKind::LoseResponse]), HttpErrorAfter(500), HttpErrorBefore(503)),
+            (all().without([FaultKind::LoseRequest]), HttpErrorBefore(429), HttpErrorAfter(500)),
+            (all().without([FaultKind::Redeliver]), DuplicateRequest, ForgetConnection),
+            (all().without([FaultKind::Partition]), ForgetConnection, DuplicateRequest),
+            (
+                all().without_proxy_faults([HttpErrorAfter(502)]),
+                HttpErrorAfter(500),
+                DuplicateRequest,
+            ),
+        ] {
+            assert!(!admits(&environment, "b", excluded) && !environment.has_proxy_fault(excluded));
+            assert!(admits(&environment, "b", kept) && environment.has_proxy_fault(kept));
+        }
+        for environment in [
+            all().never("b", [FaultKind::Reset]),
+            all().never_proxy_faults("b", [ForgetConnection]),
+            all().never_apart("b", "a"),
+            all().serves_stdio("b"),
+        ] {
+            assert!(!admits(&environment, "b", ForgetConnection), "{environment}");
+            assert!(admits(&environment, "c", ForgetConnection), "{environment}");
+        }
     }
 
     #[test]

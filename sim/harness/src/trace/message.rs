@@ -14,7 +14,7 @@ use super::fault_span::{Effect, Strike};
 use super::identity::Finder;
 use super::journal::Note;
 use crate::evidence::Secrets;
-use crate::fault::Fault;
+use crate::fault::{Fault, ProxyFaultKind};
 use crate::run::Run;
 use crate::wire::{Label, Labels};
 use crate::world::{What, nanoseconds};
@@ -317,6 +317,11 @@ impl Circumstances<'_> {
                 self.struck_by(draft, |fault| matches!(fault, Fault::DuplicateDatagrams { .. })),
             );
         }
+        if draft.arrives_ns.len() > 1
+            && let Some(cause) = self.struck_by(draft, is_duplicate_request)
+        {
+            return (Fate::Doubled, Some(cause));
+        }
         if let Some(strike) = held_by {
             return (Fate::Held, Some(text(strike)));
         }
@@ -344,7 +349,11 @@ fn is_loss(fault: &Fault) -> bool {
     matches!(
         fault,
         Fault::LoseRequest { .. } | Fault::LoseResponse { .. } | Fault::LoseDatagrams { .. }
-    )
+    ) || fault.as_proxy().is_some()
+}
+
+fn is_duplicate_request(fault: &Fault) -> bool {
+    fault.as_proxy().is_some_and(|proxy| proxy.kind == ProxyFaultKind::DuplicateRequest)
 }
 
 fn is_delay(fault: &Fault) -> bool {

@@ -28,7 +28,6 @@ pub(super) enum Message {
 
 /// The head of a message, or the bytes that turned out not to be one.
 pub(super) struct Head {
-    pub(super) bytes: Bytes,
     pub(super) method: Method,
     /// Whether it is a response such as `100 Continue`, which another one follows.
     pub(super) is_interim: bool,
@@ -94,10 +93,9 @@ impl Reader {
         };
         let Parsed { length, next, method, is_interim } = parsed;
         data.advance(length.saturating_sub(known));
-        self.partial.truncate(length);
-        let bytes = std::mem::take(&mut self.partial).into();
+        self.partial = Vec::new();
         let was_head = std::mem::replace(&mut self.state, next) == State::Head;
-        was_head.then_some(Head { bytes, method, is_interim })
+        was_head.then_some(Head { method, is_interim })
     }
 }
 

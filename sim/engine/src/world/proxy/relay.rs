@@ -13,9 +13,6 @@ use super::http::{Head, Message, Method, Reader, error_response, starts_request}
 use crate::fault::ProxyFaultKind;
 use crate::kernel::packet::{Packet, Signal};
 
-/// The size of the segments that the proxy forwards from its own buffer.
-const SEGMENT_BYTES: usize = 1_460;
-
 pub(super) struct Relay {
     /// The connection as the client knows it.
     client: Flow,
@@ -30,6 +27,8 @@ pub(super) struct Relay {
     unfinished: Option<Flow>,
     /// The client's segments that a new upstream connection will receive once it is open.
     backlog: Option<Vec<Signal>>,
+    /// The server's segments of an incomplete head.
+    withheld: Vec<Bytes>,
     drains: Vec<Drain>,
 }
 
@@ -69,6 +68,7 @@ impl Relay {
             pending: VecDeque::new(),
             unfinished: None,
             backlog: None,
+            withheld: Vec::new(),
             drains: Vec::new(),
         }
     }
@@ -213,20 +213,25 @@ impl Relay {
     fn await_head(&mut self, mut bytes: Bytes, is_last: bool, spare: Flow, out: &mut Output) {
         out.packets.extend(credit(bytes.len()).map(|credit| self.upstream.to_server(credit)));
         while !bytes.is_empty() {
-            match (self.read_response(&mut bytes), self.mode) {
+            let mut piece = bytes.clone();
+            let head = self.read_response(&mut bytes);
+            let is_final = head.as_ref().is_some_and(|head| !head.is_interim);
+            if is_final && self.mode != Mode::Retry {
+                self.withheld.clear();
+                return self.discard_response(&Signal::Data { bytes, is_last }, spare, out);
+            }
+            if is_final {
+                self.mode = Mode::Forward;
+                self.pending.pop_front();
+                self.read_responses(std::mem::take(&mut bytes));
+            }
+            piece.truncate(piece.len() - bytes.len());
+            self.withheld.push(piece);
+            if head.is_some() {
                 // The client has already received the first delivery's `100 Continue`.
-                (None, _) | (Some(Head { is_interim: true, .. }), Mode::Retry) => {}
-                (Some(head), _) if head.is_interim => self.send_to_client(head.bytes, out),
-                (Some(head), Mode::Retry) => {
-                    self.mode = Mode::Forward;
-                    self.pending.pop_front();
-                    self.read_responses(bytes.clone());
-                    self.send_to_client([head.bytes, bytes].concat().into(), out);
-                    break;
-                }
-                (Some(_), _) => {
-                    return self.discard_response(&Signal::Data { bytes, is_last }, spare, out);
-                }
+                let pieces = self.withheld.drain(..).filter(|_| self.mode != Mode::Retry);
+                out.packets
+                    .extend(pieces.filter_map(data).map(|piece| self.client.to_client(piece)));
             }
         }
         if is_last {
@@ -253,7 +258,8 @@ impl Relay {
 
     fn fail(&mut self, status: u16, has_retry_after: bool, out: &mut Output) {
         let method = self.pending.front().copied().unwrap_or_default();
-        self.send_to_client(error_response(status, method, has_retry_after), out);
+        let bytes = error_response(status, method, has_retry_after);
+        out.packets.push(self.client.to_client(Signal::Data { bytes, is_last: false }));
         self.mode = Mode::Failed;
     }
 
@@ -262,12 +268,6 @@ impl Relay {
         {
             self.mode = Mode::Closed;
             out.packets.push(self.client.to_client(FIN));
-        }
-    }
-
-    fn send_to_client(&self, mut bytes: Bytes, out: &mut Output) {
-        while let Some(segment) = data(bytes.split_to(bytes.len().min(SEGMENT_BYTES))) {
-            out.packets.push(self.client.to_client(segment));
         }
     }
 }

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use super::timeline;
-use crate::fault::FaultKind;
+use crate::fault::FaultName;
 use crate::report::markup::escaped;
 use crate::report::summary::counted;
 use crate::search::Origin;
@@ -147,8 +147,8 @@ fn found(page: &mut String, results: &Results) {
 /// The matrix of triggers and faults, coloured by failure rate.
 fn moments(page: &mut String, results: &Results) {
     let mut moments: Vec<(&str, Tried)> = Vec::new();
-    let mut kinds: Vec<FaultKind> = Vec::new();
-    for ((moment, kind), tried) in results.counts.faults.of_moments() {
+    let mut kinds: Vec<FaultName> = Vec::new();
+    for ((moment, kind), tried) in results.counts.faults.of_moments_and_names() {
         match moments.last_mut().filter(|(known, _)| *known == moment) {
             Some((_, all)) => {
                 all.runs += tried.runs;
@@ -178,7 +178,7 @@ fn moments(page: &mut String, results: &Results) {
     }
 }
 
-fn matrix(page: &mut String, results: &Results, moments: &[(&str, Tried)], kinds: &[FaultKind]) {
+fn matrix(page: &mut String, results: &Results, moments: &[(&str, Tried)], kinds: &[FaultName]) {
     page.push_str("<div class=\"wide\"><table class=\"matrix\">\n<thead><tr><th>trigger</th>");
     for kind in kinds {
         let _ = write!(page, "<th scope=\"col\">{}</th>", kind.name());
@@ -187,7 +187,7 @@ fn matrix(page: &mut String, results: &Results, moments: &[(&str, Tried)], kinds
     for (moment, _) in moments.iter().take(MOMENTS_MAX) {
         let _ = write!(page, "<tr><th scope=\"row\">{}</th>", escaped(moment));
         for kind in kinds {
-            let tried = results.counts.faults.at(moment, *kind);
+            let tried = results.counts.faults.at_name(moment, *kind);
             let _ = match tried {
                 Tried { runs: 0, .. } => write!(page, "<td></td>"),
                 Tried { runs, failed: 0 } => write!(page, "<td class=\"held\">{runs}</td>"),
@@ -204,7 +204,7 @@ fn matrix(page: &mut String, results: &Results, moments: &[(&str, Tried)], kinds
 }
 
 fn faults(page: &mut String, results: &Results) {
-    let mut kinds: Vec<_> = results.counts.faults.of_kinds().collect();
+    let mut kinds: Vec<_> = results.counts.faults.of_names().collect();
     let most = kinds.iter().map(|(_, tried)| tried.runs).max().unwrap_or(0);
     page.push_str("<h2>Faults</h2>\n");
     if !kinds.is_empty() {
@@ -222,9 +222,9 @@ fn faults(page: &mut String, results: &Results) {
         }
         page.push_str("</tbody></table>\n");
     }
-    let struck: Vec<_> = results.counts.faults.of_kinds().map(|(kind, _)| kind).collect();
-    let missed = FaultKind::ALL.iter().filter(|kind| !struck.contains(kind));
-    let (never, promised): (Vec<&FaultKind>, Vec<_>) =
+    let struck: Vec<_> = results.counts.faults.of_names().map(|(kind, _)| kind).collect();
+    let missed = FaultName::all().filter(|kind| !struck.contains(kind));
+    let (never, promised): (Vec<_>, Vec<_>) =
         missed.partition(|kind| results.definition.allowed_faults.contains(kind));
     listed(page, "Never injected", never.iter().map(|kind| kind.name()));
     listed(page, "Excluded by the fault model", promised.iter().map(|kind| kind.name()));

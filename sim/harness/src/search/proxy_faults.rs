@@ -1,0 +1,95 @@
+//! Sampling of proxy faults. They have their own random stream, so the plans of a system without
+//! them do not change.
+
+use super::census::{Census, Moment};
+use super::swarm::Draw;
+use crate::fault::ProxyFaultKind::{HttpErrorAfter, HttpErrorBefore};
+use crate::fault::catalogue::{STATUSES_AFTER, STATUSES_BEFORE};
+use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
+use crate::wire::Label;
+
+/// The most attempts to sample a fault that the fault model allows.
+const TRIES: usize = 20;
+
+impl Draw<'_> {
+    /// The proxy faults that have a target and that the fault model allows.
+    fn proxy_kinds(&self, http_requests: &[&Moment]) -> Vec<ProxyFaultKind> {
+        let has_target = |kind: &ProxyFaultKind| {
+            !(self.targets.conversations.is_empty() || kind.is_http() && http_requests.is_empty())
+        };
+        let kinds = ProxyFaultKind::ALL.iter().copied().filter(has_target);
+        kinds.filter(|kind| self.environment.has_proxy_fault(*kind)).collect()
+    }
+
+    /// Replaces faults so that each proxy fault is about as frequent as each of `others` kinds. If
+    /// there are no others, it samples all of a plan's faults.
+    pub(super) fn add_proxy_faults(
+        &mut self,
+        http_requests: &[&Moment],
+        others: usize,
+        faults: &mut Vec<PlannedFault>,
+    ) {
+        let kinds = self.proxy_kinds(http_requests);
+        if kinds.is_empty() {
+            return;
+        }
+        if others == 0 && self.between(1, self.profile.control_one_in.max(1)) > 1 {
+            for _ in 0..self.between(self.profile.faults_min, self.profile.faults_max) {
+                faults.extend(self.proxy_fault_that_fits(&kinds, http_requests));
+            }
+            return;
+        }
+        for planned in faults {
+            if self.between(1, (kinds.len() + others) as u64) <= kinds.len() as u64
+                && let Some(fault) = self.proxy_fault_that_fits(&kinds, http_requests)
+            {
+                *planned = fault;
+            }
+        }
+    }
+
+    fn proxy_fault_that_fits(
+        &mut self,
+        kinds: &[ProxyFaultKind],
+        http_requests: &[&Moment],
+    ) -> Option<PlannedFault> {
+        let kind = match self.pick(kinds) {
+            HttpErrorBefore(_) => HttpErrorBefore(self.pick(STATUSES_BEFORE)),
+            HttpErrorAfter(_) => HttpErrorAfter(self.pick(STATUSES_AFTER)),
+            kind => kind,
+        };
+        (0..TRIES).find_map(|_| {
+            let (from, to, mut trigger) = if kind.is_http() {
+                let request = self.pick(http_requests);
+                let Moment::Packet { from, to, .. } = request else { return None };
+                (from.clone(), to.clone(), request.trigger())
+            } else {
+                let (from, to) = self.pick_one(&self.targets.conversations);
+                let trigger = self.trigger(&from, &to);
+                (from, to, trigger)
+            };
+            if self.is_uniform() {
+                trigger = Trigger::At { at_us: self.between(0, self.profile.heal_at_us()) };
+            }
+            let fault = ProxyFault::new(from, to, kind).into();
+            self.environment.fit(PlannedFault { trigger, fault })
+        })
+    }
+}
+
+/// The first packet of each HTTP request in a run.
+pub(super) fn http_requests(census: &Census) -> Vec<&Moment> {
+    let starts_request =
+        |label: &Label| !label.is_response && !label.is_continuation && is_http(label);
+    census
+        .moments
+        .iter()
+        .filter(|moment| census.label(moment).is_some_and(starts_request))
+        .collect()
+}
+
+/// Routes and MCP methods have a slash. Statements and commands do not.
+fn is_http(label: &Label) -> bool {
+    let text = &label.request.text;
+    text.contains(" /") || text.split(' ').next().is_some_and(|word| word.contains('/'))
+}
