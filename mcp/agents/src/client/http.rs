@@ -71,7 +71,11 @@ impl Channel {
         }
         let exchange = exchange(self.address.clone(), head, message.to_string());
         let Some(id) = message.get("method").and(message.get("id")).cloned() else {
-            return exchange.await.map(drop);
+            // After a proxy's error, the server may not have seen the message.
+            return match exchange.await?.status().as_u16() {
+                status @ (429 | 500..) => Err(RequestError::Unanswered(format!("HTTP {status}"))),
+                _ => Ok(()),
+            };
         };
         let inbox = self.inbox.0.clone();
         self.exchanges.spawn(async move {
