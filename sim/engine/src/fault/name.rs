@@ -1,7 +1,6 @@
 //! The names under which faults are counted, reported and excluded.
 
 use std::fmt;
-use std::sync::LazyLock;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
@@ -75,10 +74,14 @@ impl Serialize for FaultName {
 
 impl<'de> Deserialize<'de> for FaultName {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        static NAMES: LazyLock<Vec<&str>> =
-            LazyLock::new(|| FaultName::all().map(FaultName::name).collect());
         let text = String::deserialize(deserializer)?;
         let found = Self::all().find(|one| one.name() == text);
-        found.ok_or_else(|| de::Error::unknown_variant(&text, &NAMES))
+        found.ok_or_else(|| {
+            let names: Vec<_> = Self::all().map(|name| format!("`{name}`")).collect();
+            de::Error::custom(format!(
+                "unknown variant `{text}`, expected one of {}",
+                names.join(", ")
+            ))
+        })
     }
 }

@@ -25,10 +25,11 @@ impl Draw<'_> {
     /// there are no others, it samples all of a plan's faults.
     pub(super) fn add_proxy_faults(
         &mut self,
-        http_requests: &[&Moment],
+        baseline: Option<&Census>,
         others: usize,
         faults: &mut Vec<PlannedFault>,
     ) {
+        let http_requests = &baseline.map(http_requests).unwrap_or_default();
         let kinds = self.proxy_kinds(http_requests);
         if kinds.is_empty() {
             return;
@@ -78,7 +79,7 @@ impl Draw<'_> {
 }
 
 /// The first packet of each HTTP request in a run.
-pub(super) fn http_requests(census: &Census) -> Vec<&Moment> {
+fn http_requests(census: &Census) -> Vec<&Moment> {
     let starts_request =
         |label: &Label| !label.is_response && !label.is_continuation && is_http(label);
     census

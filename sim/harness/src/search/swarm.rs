@@ -8,7 +8,6 @@
 use rand_chacha::ChaCha8Rng;
 
 use super::census::Census;
-use super::proxy_faults::http_requests;
 use super::{Profile, Style, Targets};
 use crate::fault::{FaultKind, PlannedFault, ProxyFaultKind};
 use crate::plan::Plan;
@@ -73,9 +72,8 @@ impl Swarm {
             &mut faults,
         );
         if ProxyFaultKind::ALL.iter().any(|kind| self.environment.has_proxy_fault(*kind)) {
-            let requests = baseline.map(http_requests).unwrap_or_default();
             let others = passing.len() + substitutes.len();
-            self.draw(seed, "proxies", profile).add_proxy_faults(&requests, others, &mut faults);
+            self.draw(seed, "proxies", profile).add_proxy_faults(baseline, others, &mut faults);
         }
         self.draw(seed, "losses", profile).add_permanent_failure(&for_good, &mut faults);
         let mut plan = Plan {
