@@ -75,7 +75,7 @@ async fn http_server(diary: Diary) {
     };
     loop {
         let stream = TokioIo::new(listener.accept().await.unwrap().0);
-        let service = hyper::service::service_fn(|request| handle(request));
+        let service = hyper::service::service_fn(&handle);
         let mut builder = hyper::server::conn::http1::Builder::new();
         builder.auto_date_header(false).half_close(true);
         let _ = builder.serve_connection(stream, service).await;

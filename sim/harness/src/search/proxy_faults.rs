@@ -6,7 +6,6 @@ use super::swarm::Draw;
 use crate::fault::ProxyFaultKind::{HttpErrorAfter, HttpErrorBefore};
 use crate::fault::catalogue::{STATUSES_AFTER, STATUSES_BEFORE};
 use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
-use crate::wire::Label;
 
 /// The most attempts to sample a fault that the fault model allows.
 const TRIES: usize = 20;
@@ -80,17 +79,7 @@ impl Draw<'_> {
 
 /// The first packet of each HTTP request in a run.
 fn http_requests(census: &Census) -> Vec<&Moment> {
-    let starts_request =
-        |label: &Label| !label.is_response && !label.is_continuation && is_http(label);
-    census
-        .moments
-        .iter()
-        .filter(|moment| census.label(moment).is_some_and(starts_request))
-        .collect()
-}
-
-/// Routes and MCP methods have a slash. Statements and commands do not.
-fn is_http(label: &Label) -> bool {
-    let text = &label.request.text;
-    text.contains(" /") || text.split(' ').next().is_some_and(|word| word.contains('/'))
+    let is_http =
+        |moment: &&Moment| census.exchange(moment).is_some_and(|exchange| exchange.is_http);
+    census.moments.iter().filter(is_http).collect()
 }

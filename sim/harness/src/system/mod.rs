@@ -248,6 +248,13 @@ pub trait System: Send + Sync + 'static {
         tree.current()
     }
 
+    /// The workloads that every sweep must run besides the [simplest](Self::simplest). For a system
+    /// file, they are the simplest workload at each further start time.
+    #[doc(hidden)]
+    fn variants(&self) -> Vec<Self::Work> {
+        Vec::new()
+    }
+
     /// Runs each host in a process of its own. See [`Closure::isolated`].
     ///
     /// Register the event types that rules read with [`World::event`], in [`build`](Self::build).
@@ -272,7 +279,7 @@ pub trait System: Send + Sync + 'static {
     }
 
     /// Whether a system file defines the system. Messages then name its keys, not Rust items.
-    /// Its workload has the optional fields `boot_seed` and `quiet_us`.
+    /// Its workload has the optional fields `boot_seed`, `quiet_us` and `start_time`.
     #[doc(hidden)]
     fn is_from_file(&self) -> bool {
         false

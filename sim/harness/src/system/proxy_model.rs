@@ -63,7 +63,7 @@ impl ProxyModel {
 
 impl Exclusion {
     fn describe(&self) -> String {
-        let names = Vec::from_iter(self.names.iter().copied()).join(", ");
+        let names = self.names.iter().copied().collect::<Vec<_>>().join(", ");
         match &self.host {
             Some(host) => format!("{host} is exempt from {names}"),
             None => format!("faults exclude {names}"),

@@ -120,7 +120,7 @@ impl Relay {
         let ends_to = if is_to_upstream { Some(self.upstream) } else { unfinished };
         match &signal {
             Signal::Data { bytes, is_last } => {
-                let taken = self.read_requests(bytes.clone());
+                let taken = self.read_requests(bytes);
                 let sent = unfinished.zip(data(taken)).map(|(flow, taken)| flow.to_server(taken));
                 let sent_bytes = sent.as_ref().map_or(0, |packet| packet.data().len());
                 out.packets.extend(sent);
@@ -154,7 +154,7 @@ impl Relay {
     }
 
     /// Follows the client's stream, and returns the part that belongs to the taken request.
-    fn read_requests(&mut self, bytes: Bytes) -> Bytes {
+    fn read_requests(&mut self, bytes: &Bytes) -> Bytes {
         let (mut rest, mut taken) = (bytes.clone(), 0);
         while !rest.is_empty() {
             let head = self.requests.read(&mut rest, Message::Request);
