@@ -1,0 +1,259 @@
+#!/usr/bin/env python3
+"""Measures how soon the default search finds each bug of cases.toml.
+
+Each sweep is stopped as soon as it reports one of the case's rules, whatever else it has found.
+Runs count from 1 and include probes. CPU time is the sweep's own count, which includes its
+programs, its preparation and the run that the stop interrupts.
+
+The exit code is 1 if a bug is missed, if its first failure has none of its causes, or if a fix
+does not pass all its core faults.
+"""
+
+import argparse
+import json
+import math
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import tomllib
+from dataclasses import dataclass
+from pathlib import Path
+from statistics import median
+from typing import Any
+
+HERE = Path(__file__).resolve().parent
+FIELD = HERE.parent
+
+# Each base is in a different block of boot seeds.
+BASES = [0, 1000, 2000]
+
+FOUND = re.compile(r"found (\S+) in ")
+CPU_TIME = re.compile(r"^CPU time: ([\d.]+) s", re.MULTILINE)
+
+
+@dataclass(frozen=True)
+class Case:
+    name: str
+    directory: Path
+    # The bug's and the fix's system file or, for a package, version.
+    variants: list[str]
+    is_package: bool
+    rules: list[str]
+    causes: set[str]
+    node: int
+
+
+@dataclass(frozen=True)
+class Sweep:
+    report: dict[str, Any]
+    cpu_s: float
+
+
+@dataclass(frozen=True)
+class FirstFailure:
+    """Both costs are infinite for a bug that was missed."""
+
+    runs: float
+    cpu_s: float
+    faults: list[str]
+    has_cause: bool
+
+
+def read_cases() -> dict[str, Case]:
+    manifest = tomllib.loads((HERE / "cases.toml").read_text())
+    groups = manifest["groups"]
+    return {
+        name: Case(
+            name=name,
+            directory=(HERE / case["directory"]).resolve(),
+            variants=case.get("versions") or case["files"],
+            is_package="versions" in case,
+            rules=case["rules"],
+            causes={kind for cause in case["causes"] for kind in groups.get(cause, [cause])},
+            node=case.get("node", 0),
+        )
+        for name, case in manifest["cases"].items()
+    }
+
+
+def node_version() -> int:
+    return int(subprocess.check_output(["node", "-p", "parseInt(process.versions.node)"]))
+
+
+class Subject:
+    """The bug or the fix of one case, installed under field/target."""
+
+    def __init__(self, case: Case, fixed: bool, holdover: str, jobs: int) -> None:
+        variant = case.variants[fixed]
+        self.name, self.jobs = case.name, jobs
+        self.directory = FIELD / "target/known-bugs/cases" / case.name
+        self.directory.mkdir(parents=True, exist_ok=True)
+        self.environment = {**os.environ, "HOLDOVER": holdover}
+        if case.is_package:
+            harness = str(case.directory.relative_to(FIELD))
+            self.command = [str(FIELD / "sweep-package"), harness, variant]
+            # The script installs the package before it reads the options.
+            self.prepare(*self.command, "--help")
+        else:
+            self.command = [holdover, "sweep", variant]
+            self.environment["PYTHONPATH"] = str(self.directory / "packages")
+            self.install(case.directory)
+
+    def prepare(self, *command: str) -> None:
+        subprocess.run(
+            command, cwd=self.directory, env=self.environment, stdout=subprocess.DEVNULL, check=True
+        )
+
+    def install(self, source: Path) -> None:
+        for file in source.iterdir():
+            if file.is_file():
+                shutil.copy(file, self.directory)
+        installed = self.directory / "installed"
+        if (source / "requirements.txt").exists() and not installed.exists():
+            pip = ["python3", "-m", "pip", "install", "--quiet", "--upgrade"]
+            self.prepare(*pip, "--target=packages", "--requirement=requirements.txt")
+        if (source / "package.json").exists():
+            if not installed.exists():
+                self.prepare("npm", "install", "--no-audit", "--no-fund")
+            self.prepare("npm", "run", "--if-present", "build")
+        installed.touch()
+
+    def sweep(self, flags: list[str], stop_at: list[str], plans: str) -> Sweep:
+        command = [*self.command, *flags, f"--jobs={self.jobs}", f"--save={plans}"]
+        command += ["--json", "--no-shrink", "--hang-after=120"]
+        messages, stopped = "", False
+        with tempfile.TemporaryFile() as report:
+            with subprocess.Popen(
+                command,
+                cwd=self.directory,
+                env=self.environment,
+                stdout=report,
+                stderr=subprocess.PIPE,
+                text=True,
+            ) as process:
+                for line in process.stderr or []:
+                    messages += line
+                    # A second signal would end the sweep without a report.
+                    if not stopped and (found := FOUND.match(line)) and found[1] in stop_at:
+                        process.terminate()
+                        stopped = True
+            report.seek(0)
+            text = report.read()
+        if not text or not (cpu_time := CPU_TIME.search(messages)):
+            sys.exit(f"{self.name}: the sweep exited with {process.returncode}:\n{messages}")
+        return Sweep(json.loads(text), float(cpu_time[1]))
+
+
+def first_failure(case: Case, subject: Subject, base: int, limit: int) -> FirstFailure:
+    with tempfile.TemporaryDirectory() as plans:
+        # With a number of runs, the sweep continues after a failure of another rule.
+        sweep = subject.sweep([f"--first-seed={base}", f"--seeds={limit}"], case.rules, plans)
+        failures = [each for each in sweep.report["failures"] if each["finding"] in case.rules]
+        if not failures:
+            return FirstFailure(math.inf, math.inf, [], False)
+        first = min(failures, key=lambda failure: failure["first_failing_run"])
+        plan = tomllib.loads(Path(first["saved"]).read_text())
+    faults = plan["expected"].get("fault_kinds", [])
+    has_cause = not case.causes or not case.causes.isdisjoint(faults)
+    return FirstFailure(first["first_failing_run"], sweep.cpu_s, faults, has_cause)
+
+
+def row(*cells: object) -> None:
+    print(f"| {' | '.join(map(str, cells))} |", flush=True)
+
+
+def header(*titles: str) -> None:
+    row(*titles)
+    row(*["---"] * len(titles))
+
+
+def cost(value: float) -> str:
+    return "missed" if math.isinf(value) else f"{round(value, 1):g}"
+
+
+def costs(values: list[float]) -> list[str]:
+    return [", ".join(map(cost, values)), cost(median(values)), cost(max(values))]
+
+
+def measure_bugs(cases: list[Case], arguments: argparse.Namespace) -> bool:
+    bases = arguments.base or BASES
+    runs_title = f"Runs from seed {', '.join(map(str, bases))}"
+    header("Case", runs_title, "Median", "Worst", "CPU s", "Median", "Worst", "Faults")
+    everything: list[FirstFailure] = []
+    for case in cases:
+        subject = Subject(case, False, arguments.holdover, arguments.jobs)
+        found = [first_failure(case, subject, base, arguments.runs) for base in bases]
+        faults = dict.fromkeys(
+            (" + ".join(each.faults) or "none") + ("" if each.has_cause else " (another cause)")
+            for each in found
+            if math.isfinite(each.runs)
+        )
+        runs, cpu_s = [each.runs for each in found], [each.cpu_s for each in found]
+        row(case.name, *costs(runs), *costs(cpu_s), "; ".join(faults))
+        everything += found
+    runs, cpu_s = [each.runs for each in everything], [each.cpu_s for each in everything]
+    row("All", "", *costs(runs)[1:], "", *costs(cpu_s)[1:], "")
+    return all(each.has_cause for each in everything)
+
+
+def check_fixes(cases: list[Case], arguments: argparse.Namespace) -> bool:
+    header("Fix", "Seed", "Verdict", "Runs", "Core faults tried", "CPU s")
+    passed = True
+    for case in cases:
+        subject = Subject(case, True, arguments.holdover, arguments.jobs)
+        for base in arguments.base or BASES[:1]:
+            with tempfile.TemporaryDirectory() as plans:
+                sweep = subject.sweep([f"--first-seed={base}"], [], plans)
+            report, core = sweep.report, sweep.report["core_faults"]
+            if report["failures"]:
+                verdict = "breaks " + ", ".join(each["finding"] for each in report["failures"])
+            elif report["holds"] and core["tried"] == core["total"]:
+                verdict = "holds"
+            else:
+                verdict = "incomplete"
+            tried = f"{core['tried']} of {core['total']}"
+            row(case.name, base, verdict, report["runs"], tried, cost(sweep.cpu_s))
+            passed &= verdict == "holds"
+    return passed
+
+
+def main() -> None:
+    known = read_cases()
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("cases", nargs="*", metavar="CASE", help=f"any of {', '.join(known)}")
+    parser.add_argument(
+        "--base",
+        action="append",
+        type=int,
+        help=f"a first seed; repeatable; the default is {BASES}, or 0 with --fixed",
+    )
+    parser.add_argument("--fixed", action="store_true", help="sweep the fixes instead")
+    parser.add_argument("--runs", type=int, default=200, help="miss a bug after this many runs")
+    parser.add_argument("--jobs", type=int, default=1, help="more jobs waste runs at the stop")
+    parser.add_argument("--holdover", default=os.getenv("HOLDOVER", "holdover"), help="the binary")
+    arguments = parser.parse_args()
+    if unknown := [name for name in arguments.cases if name not in known]:
+        parser.error(f"unknown case {unknown[0]}; expected any of {', '.join(known)}")
+    if not (holdover := shutil.which(arguments.holdover)):
+        parser.error(f"{arguments.holdover} is not an executable; build it, or set --holdover")
+    arguments.holdover = os.path.abspath(holdover)
+
+    cases = []
+    for case in [known[name] for name in arguments.cases or known]:
+        if not case.node or node_version() >= case.node:
+            cases.append(case)
+        elif arguments.cases:
+            parser.error(f"{case.name} needs Node {case.node} or later")
+        else:
+            print(f"skipping {case.name}, which needs Node {case.node} or later", file=sys.stderr)
+    passed = (check_fixes if arguments.fixed else measure_bugs)(cases, arguments)
+    sys.exit(0 if passed else 1)
+
+
+if __name__ == "__main__":
+    main()
