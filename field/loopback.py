@@ -1,0 +1,126 @@
+"""Real servers, processes and a faulty proxy on loopback, for confirming findings without the simulator."""
+
+import os
+import select
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Callable
+from contextlib import ExitStack, suppress
+
+HOST = "127.0.0.1"
+
+
+def free_port() -> int:
+    with socket.create_server((HOST, 0)) as listener:
+        return int(listener.getsockname()[1])
+
+
+def wait_until(condition: Callable[[], object], seconds: float) -> bool:
+    deadline = time.monotonic() + seconds
+    while not condition():
+        if time.monotonic() > deadline:
+            return False
+        time.sleep(0.05)
+    return True
+
+
+def check(holds: object, claim: str) -> None:
+    """Prints one step of a confirmation, and exits if it did not happen."""
+    if not holds:
+        sys.exit(f"NOT CONFIRMED: {claim}")
+    print(f"confirmed: {claim}", flush=True)
+
+
+class Process:
+    """A program in a process group of its own, which is killed when `stack` closes."""
+
+    def __init__(self, stack: ExitStack, *command: str, **env: str) -> None:
+        self.output = ""
+        self.child = subprocess.Popen(
+            command,
+            env={**os.environ, **env},
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            start_new_session=True,
+        )
+        stack.callback(self.kill)
+        threading.Thread(target=self._collect, daemon=True).start()
+
+    def _collect(self) -> None:
+        for line in self.child.stdout or []:
+            self.output += line
+
+    def prints(self, text: str, seconds: float = 30) -> bool:
+        return wait_until(lambda: text in self.output, seconds)
+
+    def send(self, number: signal.Signals) -> None:
+        if self.is_running():
+            os.killpg(self.child.pid, number)
+
+    def is_running(self) -> bool:
+        return self.child.poll() is None
+
+    def kill(self) -> None:
+        self.send(signal.SIGKILL)
+        self.child.wait()
+
+
+class Redis:
+    """A server that syncs each write, as the simulator's does."""
+
+    def __init__(self, stack: ExitStack) -> None:
+        self.stack, self.port = stack, free_port()
+        self.directory = stack.enter_context(tempfile.TemporaryDirectory())
+        self.start()
+
+    def start(self) -> None:
+        address = ["--bind", HOST, "--port", str(self.port)]
+        storage = ["--dir", self.directory, "--appendonly", "yes", "--appendfsync", "always"]
+        self.process = Process(self.stack, "redis-server", *address, *storage)
+        if not self.process.prints("Ready to accept connections"):
+            sys.exit(self.process.output)
+
+    def query(self, *command: str) -> str:
+        client = ["redis-cli", "-h", HOST, "-p", str(self.port)]
+        return subprocess.check_output([*client, *command], text=True).strip()
+
+
+class Proxy:
+    """Forwards TCP to `target`, but closes one connection instead of forwarding a response.
+
+    That response is the first to contain `response` and to follow a request that contains `request`.
+    """
+
+    def __init__(self, target: int, request: bytes = b"", response: bytes = b"") -> None:
+        self.target, self.request, self.response = target, request, response
+        self.has_dropped = False
+        self.listener = socket.create_server((HOST, 0))
+        self.port = int(self.listener.getsockname()[1])
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def _accept(self) -> None:
+        while True:
+            client, _ = self.listener.accept()
+            threading.Thread(target=self._forward, args=[client], daemon=True).start()
+
+    def _forward(self, client: socket.socket) -> None:
+        last_request = b""
+        with suppress(OSError), client, socket.create_connection((HOST, self.target)) as server:
+            while True:
+                if client in select.select([client, server], [], [])[0]:
+                    if not (last_request := client.recv(65536)):
+                        return
+                    server.sendall(last_request)
+                    continue
+                if not (data := server.recv(65536)):
+                    return
+                if not self.has_dropped and self.request in last_request and self.response in data:
+                    self.has_dropped = True
+                    return
+                client.sendall(data)
