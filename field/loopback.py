@@ -2,6 +2,7 @@
 
 import os
 import select
+import shutil
 import signal
 import socket
 import subprocess
@@ -11,6 +12,7 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
+from pathlib import Path
 
 HOST = "127.0.0.1"
 
@@ -89,6 +91,29 @@ class Redis:
     def query(self, *command: str) -> str:
         client = ["redis-cli", "-h", HOST, "-p", str(self.port)]
         return subprocess.check_output([*client, *command], text=True).strip()
+
+
+class Postgres:
+    """A new cluster. PostgreSQL refuses to run as root, so root runs it as `postgres`."""
+
+    def __init__(self, stack: ExitStack) -> None:
+        directory, port = stack.enter_context(tempfile.TemporaryDirectory()), free_port()
+        programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
+        user = "postgres" if os.getuid() == 0 else None
+        if user:
+            shutil.chown(directory, user)
+
+        def run(name: str, *arguments: str) -> None:
+            command = [str(programs / name), f"--pgdata={directory}", *arguments]
+            subprocess.run(command, user=user, cwd=directory, stdout=subprocess.DEVNULL, check=True)
+
+        run("initdb", "--username=postgres", "--auth=trust", "--no-sync")
+        run("pg_ctl", "start", f"--options=-h {HOST} -p {port} -k {directory}")
+        stack.callback(run, "pg_ctl", "stop", "--mode=immediate")
+        self.url = f"postgres://postgres@{HOST}:{port}/postgres"
+
+    def query(self, sql: str) -> str:
+        return subprocess.check_output(["psql", "-XAtc", sql, self.url], text=True).strip()
 
 
 class Proxy:
