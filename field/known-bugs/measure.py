@@ -147,6 +147,16 @@ class Subject:
         return Sweep(json.loads(text), float(cpu_time[1]))
 
 
+def fault_names(saved: dict[str, Any]) -> list[str]:
+    """A plan stores each proxy fault as `lose-message`, with a kind such as `proxy: NAME STATUS`."""
+    names = [name for name in saved["expected"].get("fault_kinds", []) if name != "lose-message"]
+    for planned in saved["plan"].get("faults", []):
+        if lost := planned["fault"].get("lose-message"):
+            proxy = re.match(r"proxy: (\S+)", lost["kind"])
+            names.append(proxy[1] if proxy else "lose-message")
+    return list(dict.fromkeys(names))
+
+
 def first_failure(case: Case, subject: Subject, base: int, limit: int) -> FirstFailure:
     with tempfile.TemporaryDirectory() as plans:
         # With a number of runs, the sweep continues after a failure of another rule.
@@ -156,7 +166,7 @@ def first_failure(case: Case, subject: Subject, base: int, limit: int) -> FirstF
             return FirstFailure(math.inf, math.inf, [], False)
         first = min(failures, key=lambda failure: failure["first_failing_run"])
         plan = tomllib.loads(Path(first["saved"]).read_text())
-    faults = plan["expected"].get("fault_kinds", [])
+    faults = fault_names(plan)
     has_cause = not case.causes or not case.causes.isdisjoint(faults)
     return FirstFailure(first["first_failing_run"], sweep.cpu_s, faults, has_cause)
 
