@@ -120,11 +120,14 @@ class Proxy:
     """Forwards TCP to `target`, but closes one connection instead of forwarding a response.
 
     That response is the first to contain `response` and to follow a request that contains `request`.
+    With `delivers=False`, the server never receives that request.
     """
 
-    def __init__(self, target: int, request: bytes = b"", response: bytes = b"") -> None:
+    def __init__(
+        self, target: int, request: bytes = b"", response: bytes = b"", delivers: bool = True
+    ) -> None:
         self.target, self.request, self.response = target, request, response
-        self.has_dropped = False
+        self.delivers, self.has_dropped = delivers, False
         self.listener = socket.create_server((HOST, 0))
         self.port = int(self.listener.getsockname()[1])
         threading.Thread(target=self._accept, daemon=True).start()
@@ -140,6 +143,9 @@ class Proxy:
             while True:
                 if client in select.select([client, server], [], [])[0]:
                     if not (last_request := client.recv(65536)):
+                        return
+                    if not self.delivers and not self.has_dropped and self.request in last_request:
+                        self.has_dropped = True
                         return
                     server.sendall(last_request)
                     continue
