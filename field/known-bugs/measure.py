@@ -148,13 +148,10 @@ class Subject:
 
 
 def fault_names(saved: dict[str, Any]) -> list[str]:
-    """A plan stores each proxy fault as `lose-message`, with a kind such as `proxy: NAME STATUS`."""
-    names = [name for name in saved["expected"].get("fault_kinds", []) if name != "lose-message"]
-    for planned in saved["plan"].get("faults", []):
-        if lost := planned["fault"].get("lose-message"):
-            proxy = re.match(r"proxy: (\S+)", lost["kind"])
-            names.append(proxy[1] if proxy else "lose-message")
-    return list(dict.fromkeys(names))
+    """A plan lists each proxy fault among its roles, as `proxy: NAME`."""
+    roles = saved["expected"].get("roles", [])
+    proxies = [role.removeprefix("proxy: ") for role in roles if role.startswith("proxy: ")]
+    return [*saved["expected"].get("fault_kinds", []), *proxies]
 
 
 def first_failure(case: Case, subject: Subject, base: int, limit: int) -> FirstFailure:
@@ -216,10 +213,13 @@ def check_fixes(cases: list[Case], arguments: argparse.Namespace) -> bool:
         subject = Subject(case, True, arguments.holdover, arguments.jobs)
         for base in arguments.base or BASES[:1]:
             with tempfile.TemporaryDirectory() as plans:
-                sweep = subject.sweep([f"--first-seed={base}"], [], plans)
+                flags = [f"--first-seed={base}", "--mix=matrix=1"]
+                total = subject.sweep([*flags, "--seeds=1"], [], plans).report["core_faults"]["total"]
+                # Four of every five matrix cells are core faults.
+                sweep = subject.sweep([*flags, f"--seeds={total + total // 4}"], [], plans)
             report, core = sweep.report, sweep.report["core_faults"]
             if report["failures"]:
-                verdict = "breaks " + ", ".join(each["finding"] for each in report["failures"])
+                verdict = "breaks " + ", ".join({each["finding"] for each in report["failures"]})
             elif report["holds"] and core["tried"] == core["total"]:
                 verdict = "holds"
             else:
@@ -242,7 +242,7 @@ def main() -> None:
         type=int,
         help=f"a first seed; repeatable; the default is {BASES}, or 0 with --fixed",
     )
-    parser.add_argument("--fixed", action="store_true", help="sweep the fixes instead")
+    parser.add_argument("--fixed", action="store_true", help="try the core faults of the fixes")
     parser.add_argument("--runs", type=int, default=200, help="miss a bug after this many runs")
     parser.add_argument("--jobs", type=int, default=1, help="more jobs waste runs at the stop")
     parser.add_argument("--holdover", default=os.getenv("HOLDOVER", "holdover"), help="the binary")

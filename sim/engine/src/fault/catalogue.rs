@@ -225,8 +225,7 @@ const TERMINATE: Entry = Entry {
 const FREEZE_ONE: Entry = Entry {
     meaning: "Pauses one thread or process (`unit`) while the rest of the host keeps running. \
               `nth` selects it in creation order, from 1. Without `nth` it is the one that ran \
-              last; at a packet trigger, its packet is held too. Sweeps do not generate this \
-              fault.",
+              last; at a packet trigger, its packet is held too.",
     ranges: &[("for_us", LASTS_US)],
     real_case: "A worker thread waits for a page from swap while its heartbeat thread keeps \
                 running.",

@@ -148,8 +148,8 @@ impl Survey {
         let all: Vec<_> = all.map(|(plan, census)| (scenario(plan, census), census)).collect();
 
         let long_us = self.hold_us().unwrap_or(ASSUMED_LEASE_US);
-        let lease_us = self.lease_us(recovery_us).unwrap_or(u64::MAX);
-        let short_us = (lease_us.min(ASSUMED_LEASE_US).min(long_us) / 4).next_multiple_of(1_000);
+        let measured_us = self.lease_us(recovery_us).unwrap_or(u64::MAX);
+        let short_us = (measured_us.min(ASSUMED_LEASE_US).min(long_us) / 4).next_multiple_of(1_000);
         let waits_us = relevant_us(&self.baseline, &self.baseline.timeouts_us);
         let leases_us: Vec<_> = recovery_us.into_iter().chain([ASSUMED_LEASE_US]).collect();
         let catalogue = Catalogue {

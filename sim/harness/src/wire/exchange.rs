@@ -10,6 +10,7 @@ use crate::world::SentPacket;
 
 /// A request and its response. In undecoded traffic, each turn of the client is a request.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
 pub(crate) struct Exchange {
     /// The number of earlier requests on its connection.
     pub(crate) position: usize,

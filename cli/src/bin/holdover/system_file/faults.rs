@@ -16,7 +16,7 @@ pub(super) fn environment(file: &SystemFile, names: &HostNames) -> Result<Enviro
         Some([]) => return Err(Invalid::at("only", "`only` needs at least one kind of fault")),
         Some(only) => {
             environment =
-                environment.only(Kind::plain(only)).with_proxy_faults(Kind::of_proxies(only))
+                environment.only(Kind::plain(only)).with_proxy_faults(Kind::of_proxies(only));
         }
         None => environment = environment.with_proxy_faults(ProxyFaultKind::ALL.iter().copied()),
     }

@@ -18,15 +18,17 @@ use super::census::{Census, Moment};
 use super::core_faults::catalogue::{Catalogue, Place};
 use super::core_faults::{CoreFaults, site, with_faults};
 use super::hold::{self, Reactions};
-use crate::fault::Fault;
+use crate::fault::{Fault, Trigger};
 use crate::plan::{Plan, role_of};
+use crate::wire::ResponseClass;
 pub(super) use queue::Queue;
 pub(crate) use queue::{FollowUp, NewSite};
 
 /// A run's next follow-up ranks with the first follow-up of a run this many runs later.
 pub(super) const SPACING_RUNS: u64 = 16;
 
-/// The extra places that a release waits if no other host took over during the hold.
+/// The extra places that a release waits if no other host took over during the hold, and that a restart
+/// waits if one did.
 const WITHOUT_TAKEOVER: u64 = 4;
 
 /// The time from the start of a hold to the restart of a replica.
@@ -59,25 +61,42 @@ impl Parent<'_> {
         else {
             return Vec::new();
         };
-        let rank = |place: u64| self.run + place * SPACING_RUNS;
-        // A takeover that needed a restart has already waited for one follow-up.
-        let (release, restart) = match (reactions.has_takeover(), self.plan.faults.len()) {
-            (true, 1) => (rank(0), rank(3)),
-            (true, _) => (self.run / 2, 0),
-            (false, _) => (rank(WITHOUT_TAKEOVER), rank(0)),
+        let has_takeover = reactions.has_takeover() || self.repeats_held_write(&first.trigger);
+        let after = |places: u64| self.run + places * SPACING_RUNS;
+        let (first_rank, spacing) = match (has_takeover, self.plan.faults.len()) {
+            (false, _) => (after(WITHOUT_TAKEOVER), SPACING_RUNS),
+            (true, 1) => (after(0), SPACING_RUNS),
+            // A takeover that needed a restart has already waited for one follow-up.
+            (true, _) => (self.run / 2, SPACING_RUNS / 4),
         };
-        let ranks = (release..).step_by(usize::try_from(SPACING_RUNS).expect("it is small"));
-        let releases = ranks.zip(reactions.releases(self.plan));
-        releases.chain(self.with_restart().map(|plan| (restart, plan))).collect()
+        let ranks = (0..).map(|place| first_rank + place * spacing);
+        let restart_rank = after(if has_takeover { WITHOUT_TAKEOVER } else { 0 });
+        let restart = self.with_restart().map(|plan| (restart_rank, plan));
+        ranks.zip(reactions.releases(self.plan)).chain(restart).collect()
+    }
+
+    /// Whether the write at which a host was held occurred more often than without faults. A replacement
+    /// that resumes recorded work may show in no event.
+    fn repeats_held_write(&self, trigger: &Trigger) -> bool {
+        let Some(held) = self.census.moments.iter().find(|one| one.trigger() == *trigger) else {
+            return false;
+        };
+        let likeness = self.census.likeness(held);
+        let count = |census: &Census| {
+            let alike = census.moments.iter().filter(|one| census.likeness(one) == likeness);
+            let classes = alike.filter_map(|one| census.exchange(one)).map(|one| &one.class);
+            classes.filter(|class| **class != Some(ResponseClass::Empty)).count()
+        };
+        self.census.label(held).is_some_and(|label| label.request.writes)
+            && count(self.census) > count(self.baseline)
     }
 
     /// The plan with a restart of another replica, if its only fault pauses a host.
     fn with_restart(&self) -> Option<Plan> {
         let [only] = &self.plan.faults[..] else { return None };
         let Fault::Freeze { host, .. } = &only.fault else { return None };
-        let hosts = self.census.moments.iter().map(Moment::host);
-        let peer =
-            hosts.into_iter().find(|other| other != host && role_of(other) == role_of(host))?;
+        let mut hosts = self.census.moments.iter().map(Moment::host);
+        let peer = hosts.find(|other| other != host && role_of(other) == role_of(host))?;
         let at_us = (self.census.first_fault_us? + RESTART_AFTER_US).next_multiple_of(100_000);
         Some(with_faults(self.plan, &[self.catalogue.restart(peer, at_us)?], at_us))
     }

@@ -17,7 +17,8 @@ pub(crate) type NewSite = (u64, Vec<FollowUp>);
 
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(in crate::search) struct Queue {
-    queue: Vec<FollowUp>,
+    #[serde(rename = "queue")]
+    waiting: Vec<FollowUp>,
     /// The number of mutation slots in earlier rounds.
     slots_before: u64,
     /// The fingerprints of the new sites and plans that have been queued or run.
@@ -41,7 +42,7 @@ impl Queue {
     /// The plan for a mutation slot, if enough are waiting.
     pub(in crate::search) fn get(&self, slot: u64) -> Option<&Plan> {
         let index = places(slot).checked_sub(places(self.slots_before))?;
-        let (_, plan) = self.queue.get(usize::try_from(index).ok()?)?;
+        let (_, plan) = self.waiting.get(usize::try_from(index).ok()?)?;
         (places(slot + 1) > places(slot)).then_some(plan)
     }
 
@@ -54,13 +55,13 @@ impl Queue {
         sites: Vec<NewSite>,
     ) {
         let used = usize::try_from(places(slots) - places(self.slots_before)).unwrap_or(usize::MAX);
-        self.queue.drain(..used.min(self.queue.len()));
+        self.waiting.drain(..used.min(self.waiting.len()));
         self.slots_before = slots;
         new.extend(sites.into_iter().filter(|(site, _)| self.note(*site)).flat_map(|(_, all)| all));
         new.retain(|(_, plan)| self.note(super::of_plan(plan)));
         self.found += new.len() as u64;
-        self.queue.extend(new);
-        self.queue.sort_by_key(|(rank, _)| *rank);
+        self.waiting.extend(new);
+        self.waiting.sort_by_key(|(rank, _)| *rank);
     }
 }
 
