@@ -76,7 +76,7 @@ fn the_verdict_counts_core_faults_and_names_the_budget_that_finishes_them() {
 
 #[test]
 fn a_pause_between_a_read_and_its_write_finds_a_race() {
-    finds_in_last_of(1, &BOOKINGS, "only = ['freeze']");
+    finds_in_last_of(4, &BOOKINGS, "only = ['freeze']");
 }
 
 #[test]

@@ -233,7 +233,7 @@ fn a_commit_lists_the_statements_that_changed_rows() {
     let [_, _, _, update, delete, commit, _, empty_commit] = &all[..] else { panic!("{all:?}") };
     assert!(update.follows_read && update.is_uncommitted && !update.follows_write);
     assert!(delete.follows_write && delete.class == Some(ResponseClass::Empty));
-    assert_eq!(Vec::from_iter(commit.commits.iter().map(|one| &*one.text)), ["UPDATE jobs"]);
+    assert_eq!(commit.commits.iter().map(|one| &*one.text).collect::<Vec<_>>(), ["UPDATE jobs"]);
     assert!(commit.follows_read && !commit.is_uncommitted);
     assert!(empty_commit.commits.is_empty() && !empty_commit.follows_read);
 }

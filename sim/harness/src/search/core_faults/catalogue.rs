@@ -229,9 +229,7 @@ impl Catalogue {
             .filter(|(client, _)| role_of(client) == role_of(host))
             .map(|(_, server)| server)
             .collect();
-        let hosts =
-            self.targets.hosts.iter().filter(|other| !self.targets.sometimes.contains(other));
-        let replicas: Vec<_> = hosts.filter(|other| role_of(other) == role_of(host)).collect();
+        let replicas: Vec<_> = self.replicas(host).collect();
         let mut pauses_us: Vec<_> = past_timeouts_us.iter().chain([long_us]).collect();
         pauses_us.sort_by_key(|us| us.abs_diff(ASSUMED_LEASE_US));
         for (index, us) in pauses_us.into_iter().enumerate() {
@@ -244,6 +242,14 @@ impl Catalogue {
                 cells.add_together(CoreFault::ReplicasPause(index), 4 + index, moment, faults);
             }
         }
+    }
+
+    /// The hosts with the role of `host`, itself included, that every workload has.
+    pub(in crate::search) fn replicas(&self, host: &str) -> impl Iterator<Item = &String> {
+        let Targets { hosts, sometimes, .. } = &self.targets;
+        hosts
+            .iter()
+            .filter(move |other| role_of(other) == role_of(host) && !sometimes.contains(other))
     }
 
     fn terminate(&self, host: &str) -> Fault {

@@ -59,8 +59,8 @@ mod tests {
 
     #[test]
     fn each_timeout_has_a_pause_just_past_it() {
-        let waits_ms = [200, 1_000, 4_137, 5_000, 9_998, 10_000, 11_000, 70_000];
-        let waits_us = waits_ms.into_iter().map(|ms| ms * 1_000);
+        let millis = [200, 1_000, 4_137, 5_000, 9_998, 10_000, 11_000, 70_000];
+        let waits_us = millis.into_iter().map(|ms| ms * 1_000);
         let pauses = Pauses::new(waits_us, &[30_000_000], 7_000_000, 105_000_000);
         // The short pause is just past 5 s, and one pause is just past both 10 s and 11 s.
         assert_eq!(pauses.past_timeouts_us, [1_200_000, 12_900_000, 35_000_000, 81_700_000]);

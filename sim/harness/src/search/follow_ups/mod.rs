@@ -14,12 +14,12 @@ use std::fmt::Debug;
 
 use sha2::{Digest as _, Sha256};
 
-use super::census::{Census, Moment};
+use super::census::Census;
 use super::core_faults::catalogue::{Catalogue, Place};
 use super::core_faults::{CoreFaults, site, with_faults};
 use super::hold::{self, Reactions};
 use crate::fault::{Fault, Trigger};
-use crate::plan::{Plan, role_of};
+use crate::plan::Plan;
 use crate::wire::ResponseClass;
 pub(super) use queue::Queue;
 pub(crate) use queue::{FollowUp, NewSite};
@@ -95,8 +95,7 @@ impl Parent<'_> {
     fn with_restart(&self) -> Option<Plan> {
         let [only] = &self.plan.faults[..] else { return None };
         let Fault::Freeze { host, .. } = &only.fault else { return None };
-        let mut hosts = self.census.moments.iter().map(Moment::host);
-        let peer = hosts.find(|other| other != host && role_of(other) == role_of(host))?;
+        let peer = self.catalogue.replicas(host).find(|replica| *replica != host)?;
         let at_us = (self.census.first_fault_us? + RESTART_AFTER_US).next_multiple_of(100_000);
         Some(with_faults(self.plan, &[self.catalogue.restart(peer, at_us)?], at_us))
     }
