@@ -1,5 +1,8 @@
 """Pays for one order. Its arguments name its safeguards: status, key, timeout and keepalive."""
-import http.client, socket, sys, time
+import http.client
+import socket
+import sys
+import time
 
 has = set(sys.argv[1:])
 
