@@ -105,3 +105,19 @@ fn a_failing_client_does_not_end_the_sweep_before_a_rule_is_broken() {
     // Three probes find no takeover.
     assert_eq!(first("once")["first_failing_run"], run("once") + 4);
 }
+
+#[test]
+fn any_start_time_that_fails_without_faults_is_the_first_run() {
+    for place in 1..4 {
+        let mut times = [1, 2, 3, 4].map(|day| format!("2026-10-0{day}T12:00:00Z"));
+        times[place] = "2027-02-28T12:00:00Z".into();
+        let text = format!(
+            "name = 'clock'\nstart-time = {times:?}\n[clients.date]\ncommand = ['date', '+event=day year=%Y']\n\
+             [[rules]]\nname = 'early'\nnever = {{ event = 'day', where = {{ year = 2027 }} }}\n"
+        );
+        let folder = folder();
+        fs::write(folder.path().join("holdover.toml"), text).unwrap();
+        let report = sweep(folder.path(), "--seeds 1");
+        assert_eq!(report["failures"][0]["finding"], "early", "{report:#}");
+    }
+}

@@ -10,7 +10,7 @@ use super::census::{Census, Moment};
 use super::core_faults::catalogue::Catalogue;
 use super::core_faults::pauses::{ASSUMED_LEASE_US, Pauses};
 use super::core_faults::{CoreFaults, CoreSize, scenarios};
-use super::first_run::FirstRun;
+use super::first_run::{FirstRun, PROGRAM_WORKLOAD_US};
 use super::mix::Mix;
 use super::probe::Prober;
 use super::profile::Profile;
@@ -39,7 +39,7 @@ pub struct Survey {
     pub(super) observed: Observed,
     /// The fault-free run of the simplest workload.
     pub(super) baseline: Census,
-    /// The fault-free runs of a system file's other workloads.
+    /// The fault-free runs of other workloads: those of a system file, and any that failed.
     pub(super) drawn: Vec<(Value, Census)>,
     /// The time without any activity after which a run with programs may end, if a probe has shown it.
     pub(super) quiet_us: Option<u64>,
@@ -68,10 +68,15 @@ impl Survey {
         let (observed, mut drawn, hung) = Observed::within(&system.cached(), hang_after, first)?;
         let censuses = || drawn.iter().map(|(_, census)| census);
         let mut timeout_us = censuses().filter_map(longest_wait_us).max();
-        let is_healthy = censuses().all(|census| census.has_passed);
+        // With programs, another workload that fails is reported from the first cells of the matrix.
+        let is_healthy = if drawn[0].1.has_programs() {
+            drawn[0].1.has_passed && hung.is_none()
+        } else {
+            censuses().all(|census| census.has_passed)
+        };
         let last_change_us = censuses().map(last_change_us).max();
         let (_, baseline) = drawn.remove(0);
-        drawn.retain(|_| system.is_from_file() && is_healthy);
+        drawn.retain(|(_, census)| is_healthy && (system.is_from_file() || !census.has_passed));
         let mut survey = Self {
             observed,
             baseline,
@@ -142,7 +147,9 @@ impl Survey {
             }
             plan
         };
-        let drawn = self.drawn.iter().map(|(work, census)| (quiet(work.clone()), census));
+        let drawn = self.drawn.iter().map(|(work, census)| {
+            (Plan { heal_at_us: PROGRAM_WORKLOAD_US, ..quiet(work.clone()) }, census)
+        });
         let all = [(quiet(system.simplest()), &self.baseline)].into_iter().chain(drawn);
         let all = all.chain(varied.iter().map(|(plan, census)| (plan.clone(), census)));
         let all: Vec<_> = all.map(|(plan, census)| (scenario(plan, census), census)).collect();
