@@ -7,7 +7,7 @@ use std::process::{Command, ExitStatus};
 use std::rc::Rc;
 
 use holdover_engine::world::guest::{
-    Guest, IntoGuest, Kernel, OutputLine, SeveralTasks, Upgradable,
+    Guest, IntoGuest, Kernel, OutputLine, SeveralTasks, SourceLine, Upgradable,
 };
 use holdover_engine::world::isolation::Main;
 use holdover_engine::world::{START_UNIX_NS, World, nanoseconds};
@@ -152,6 +152,12 @@ impl Guest for ProgramHost {
             }
         }
         all
+    }
+
+    fn source_lines(&mut self) -> Vec<SourceLine> {
+        let Some(tracer) = &mut self.tracer else { return Vec::new() };
+        let lines = |supervisor: &mut Supervisor| supervisor.source_lines(&self.program);
+        tracer.run(|station| station.supervisor.as_mut().map(lines).unwrap_or_default())
     }
 
     fn last_output(&self) -> String {

@@ -321,7 +321,7 @@ impl Acceptance {
             world.watch(move |sight| {
                 watchers.borrow_mut().iter_mut().for_each(|judge| judge.sees(sight));
             });
-            move || {
+            move |_: &mut crate::world::World, _: &Run| {
                 (judges.borrow().iter().map(|judge| judge.verdict()).collect(), lookout.reached())
             }
         })?;

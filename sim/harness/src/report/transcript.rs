@@ -45,7 +45,9 @@ impl Transcript {
             capture.attach(world);
             let watcher = Rc::clone(&output);
             world.watch(move |sight| watcher.borrow_mut().observe(sight));
-            move || (capture.labels_for(&faults), output.take().into_lines())
+            move |_: &mut crate::world::World, _: &crate::run::Run| {
+                (capture.labels_for(&faults), output.take().into_lines())
+            }
         });
         let (labels, output) = observed.ok().filter(|(run, _)| run.digest == digest)?.1?;
         let positions = plan.faults.iter().map(|planned| labels.position(planned)).collect();

@@ -152,7 +152,23 @@ pub(crate) fn run_with_activity(
     plan: &Plan,
     prepare: impl FnOnce(&mut World),
 ) -> Result<(Run, Activity), PlanError> {
-    execute(system, plan, prepare, Purpose::Compare)
+    execute(system, plan, prepare, Purpose::Compare, |_, _| ())
+}
+
+/// Like [`run_with`], but `prepare` returns an epilogue, which receives the world as the run has left it.
+/// The epilogue may let the world continue. That changes nothing in the [`Run`].
+pub(crate) fn run_with_epilogue<T, Epilogue: FnOnce(&mut World, &Run) -> T>(
+    system: &AnySystem,
+    plan: &Plan,
+    prepare: impl FnOnce(&mut World) -> Epilogue,
+) -> Result<(Run, T), PlanError> {
+    let (epilogue, mut result) = (Cell::new(None), None);
+    let prepare = |world: &mut World| epilogue.set(Some(prepare(world)));
+    let finish = |world: &mut World, run: &Run| {
+        result = epilogue.take().map(|epilogue| epilogue(world, run));
+    };
+    let (run, _) = execute(system, plan, prepare, Purpose::Compare, finish)?;
+    Ok((run, result.expect("a run that has ended was prepared")))
 }
 
 fn execute(
@@ -160,6 +176,7 @@ fn execute(
     plan: &Plan,
     prepare: impl FnOnce(&mut World),
     purpose: Purpose<'_>,
+    epilogue: impl FnOnce(&mut World, &Run),
 ) -> Result<(Run, Activity), PlanError> {
     system.admits_all_but_work(plan)?;
     let config = WorldConfig {
@@ -189,7 +206,7 @@ fn execute(
     let finding =
         own_panic::catch(|| course.take(system, plan, settles_within, &inspections, purpose)).err();
     let finding = finding.map(|finding| certificates.advise(finding, system.is_from_file()));
-    let Course { world, bench, settled_at, activity, compared, .. } = course;
+    let Course { mut world, bench, settled_at, activity, compared, .. } = course;
     let activity = activity.unwrap_or_else(|| Activity::of(&world, &bench.rules.borrow()));
     let mut heard = bench.rules.borrow().heard();
     for (subscription, was_received) in &mut heard {
@@ -211,6 +228,9 @@ fn execute(
         steps: world.steps(),
         trace: world.trace(),
     };
+    // The rules have given their verdict, and must not stop the world again.
+    bench.rules.take();
+    epilogue(&mut world, &run);
     // Closing the hosts' descriptors runs the simulated kernel once more.
     let teardown = own_panic::catch(|| {
         drop(world);

@@ -245,7 +245,7 @@ impl Runs<'_> {
                 }
             };
             let purpose = Purpose::Collect { wait, outputs: &mut outputs };
-            let (run, _) = execute(&self.system, &plan, prepare, purpose)
+            let (run, _) = execute(&self.system, &plan, prepare, purpose, |_, _| ())
                 .map_err(|error| error.to_string())?;
             run.finding.map_or(Ok(outputs), |finding| Err(format!("`{}`", finding.class())))
         })

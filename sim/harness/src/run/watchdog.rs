@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::{Finding, Run, run_with};
+use super::{Finding, Run, run_with_epilogue};
 use crate::plan::{Plan, PlanError};
 use crate::system::AnySystem;
 use crate::world::{Pulse, World};
@@ -123,13 +123,14 @@ pub fn run(
 ) -> Result<Run, PlanError> {
     let prepare = |world: &mut World| {
         prepare(world);
-        || ()
+        |_: &mut World, _: &Run| ()
     };
     observe(system, plan, hang_after, prepare).map(|(run, _)| run)
 }
 
-/// Like [`run`], but `prepare` returns a function that collects its observations. A hung run has none.
-pub(crate) fn observe<T: Send + 'static, Collect: FnOnce() -> T>(
+/// Like [`run`], but `prepare` returns an [epilogue](run_with_epilogue) that collects its observations.
+/// A hung run has none.
+pub(crate) fn observe<T: Send + 'static, Collect: FnOnce(&mut World, &Run) -> T>(
     system: &AnySystem,
     plan: &Plan,
     hang_after: Duration,
@@ -142,12 +143,11 @@ pub(crate) fn observe<T: Send + 'static, Collect: FnOnce() -> T>(
         let (busy, system, plan) = (Arc::clone(&busy), system.clone(), plan.clone());
         move || {
             let _running = running;
-            let mut collect = None;
-            let run = run_with(&system, &plan, |world| {
+            let (run, observations) = run_with_epilogue(&system, &plan, |world| {
                 busy.begin((), world.pulse());
-                collect = Some(prepare(world));
+                prepare(world)
             })?;
-            Ok((run, collect.map(|collect| collect())))
+            Ok((run, Some(observations)))
         }
     });
     let mut watchdog = Watchdog::new(hang_after);

@@ -236,7 +236,7 @@ pub(super) fn prepared(
     let (run, census) = watchdog::observe(system, plan, hang_after, move |world| {
         prepare(world);
         let recorder = Recorder::attach(world);
-        move || recorder.finish()
+        move |_: &mut World, _: &Run| recorder.finish()
     })?;
     let census = census.unwrap_or_default().after(&run);
     Ok((run, census))

@@ -3,6 +3,7 @@
 mod last_events;
 mod lifecycle;
 mod snapshot;
+mod source;
 mod spin;
 mod startup;
 mod turn;

@@ -4,6 +4,7 @@
 
 mod kernel;
 mod settings;
+mod source;
 
 use std::any::Any;
 use std::rc::Rc;
@@ -17,6 +18,7 @@ use super::{HostOptions, World};
 use crate::random::Seed;
 pub use kernel::{Clocks, Kernel};
 pub(super) use settings::Settings;
+pub use source::{FaultLocation, SourceLine};
 
 /// The processes of one host.
 pub trait Guest {
@@ -39,6 +41,12 @@ pub trait Guest {
 
     /// The last output lines, as a suffix for a finding.
     fn last_output(&self) -> String;
+
+    /// The user's source lines at which the threads stand, the most recently active one first. Reading
+    /// them is slow, and does not change the run.
+    fn source_lines(&mut self) -> Vec<SourceLine> {
+        Vec::new()
+    }
 
     /// Receives the world's start time when the host is added.
     fn set_start_time(&mut self, _unix_ns: u64) {}
