@@ -48,7 +48,13 @@ impl World {
     /// Calls `tap` for every data packet and for the waits of unmodified in-process code.
     #[doc(hidden)]
     pub fn tap(&mut self, tap: impl FnMut(&super::Tapped) + 'static) {
-        self.core.borrow_mut().taps.0.push(Box::new(tap));
+        self.core.borrow_mut().taps.senders.push(Box::new(tap));
+    }
+
+    /// Calls `tap` for the data and the end of each connection between two hosts, as they arrive.
+    #[doc(hidden)]
+    pub fn tap_arrivals(&mut self, tap: impl FnMut(&super::ArrivedPacket) + 'static) {
+        self.core.borrow_mut().taps.arrivals.push(Box::new(tap));
     }
 
     /// Like `watch`, but guarantees only the `wanted` kinds.

@@ -129,6 +129,7 @@ mod run_loop;
 mod setup;
 mod shutdown;
 mod sight;
+mod status;
 mod step;
 #[doc(hidden)]
 pub mod syscall;
@@ -188,7 +189,9 @@ pub use shutdown::{exit, sigterm};
 pub use sight::Watches;
 pub use sight::{Sight, SightKind};
 #[doc(hidden)]
-pub use tap::{SentPacket, Tapped};
+pub use status::{HalfOpen, HostStatus, OpenConnection};
+#[doc(hidden)]
+pub use tap::{ArrivedPacket, SentPacket, StreamEnd, Tapped};
 pub use trace::{Moment, What};
 
 /// A simulated world. See the [module documentation](self).

@@ -26,6 +26,10 @@ impl Core {
             }
             return self.gives_up(from, given_up);
         }
+        if !self.taps.arrivals.is_empty() && from != to {
+            let names = [&self.hosts[from].name, &self.hosts[to].name];
+            self.taps.report_arrival(self.now_ns, names, &packet);
+        }
         self.sockets(to).deliver(packet);
         self.wake_for_sockets(to);
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::kernel::packet::{Packet, Payload};
+use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 
 /// An observation passed to [`World::tap`](super::World::tap).
 #[doc(hidden)]
@@ -55,15 +55,50 @@ impl SentPacket {
     }
 }
 
+/// The data or the end of a connection, as it reaches the kernel of another host.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ArrivedPacket {
+    /// Its time is that of the arrival. A proxy's packets have the sender on whose behalf it acts.
+    pub packet: SentPacket,
+    pub end: Option<StreamEnd>,
+}
+
+/// The way in which a peer ends a connection.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum StreamEnd {
+    Closed,
+    Reset,
+}
+
 type Tap = Box<dyn FnMut(&Tapped)>;
+type ArrivalTap = Box<dyn FnMut(&ArrivedPacket)>;
 
 #[derive(Default)]
-pub(super) struct Taps(pub(super) Vec<Tap>);
+pub(super) struct Taps {
+    pub(super) senders: Vec<Tap>,
+    pub(super) arrivals: Vec<ArrivalTap>,
+}
 
 impl Taps {
     pub(super) fn report(&mut self, observation: impl Fn() -> Tapped) {
-        for tap in &mut self.0 {
+        for tap in &mut self.senders {
             tap(&observation());
+        }
+    }
+
+    pub(super) fn report_arrival(&mut self, at_ns: u64, hosts: [&Arc<str>; 2], packet: &Packet) {
+        for tap in &mut self.arrivals {
+            let Payload::Segment(Segment { signal, .. }) = &packet.payload else { return };
+            let end = match signal {
+                Signal::Data { is_last, .. } => is_last.then_some(StreamEnd::Closed),
+                Signal::Reset => Some(StreamEnd::Reset),
+                _ => return,
+            };
+            tap(&ArrivedPacket { packet: SentPacket::new(at_ns, hosts, packet), end });
         }
     }
 }

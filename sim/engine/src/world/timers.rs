@@ -123,7 +123,7 @@ impl Core {
     pub(super) fn note_thread_wait(&mut self, host: usize, until_ns: u64) {
         /// How long an idle thread of tokio's blocking pool waits for work.
         const KEEP_ALIVE: Duration = Duration::from_secs(10);
-        if self.taps.0.is_empty() {
+        if self.taps.senders.is_empty() {
             return;
         }
         let timeout = Duration::from_nanos(until_ns.saturating_sub(self.monotonic_ns(host)));

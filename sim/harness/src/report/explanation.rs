@@ -7,6 +7,7 @@ use std::time::Duration;
 use holdover_events::event::Event;
 use holdover_events::resource::ResourceId;
 
+use super::race::{self, Clause, list};
 use super::transcript::Transcript;
 use super::{filesystem, past};
 use crate::fault::{Fault, GoneFault, Trigger};
@@ -15,13 +16,11 @@ use crate::run::{Finding, Run, watchdog};
 use crate::sweep::{Shown, Sweep};
 use crate::system::{AnySystem, Safeguard};
 use crate::trace::Trace;
+use crate::trace::conversation::{EPISODES_MAX, nearest_faults};
 use crate::world::{FiredFault, Record};
 
 /// The most events described: the first and the last ones.
 const EVENTS_MAX: usize = 5;
-
-/// The most faults described.
-const FAULTS_MAX: usize = 3;
 
 /// The watchdog timeout for a run with an added safeguard or another filesystem.
 const HANG_AFTER: Duration = Duration::from_secs(5);
@@ -32,7 +31,9 @@ pub fn of(system: &AnySystem, shown: &Shown) -> Vec<String> {
     if shown.run.finding.is_none() {
         return Vec::new();
     }
-    with_grounds(system, shown, &Transcript::of(system, shown)).1
+    let grounds = grounds(system, shown);
+    let transcript = Transcript::of(system, shown, &grounds);
+    [sentences(system, shown, &transcript, &grounds), transcript.stuck].concat()
 }
 
 /// Reruns a plan with the sweep's hosts to record a trace with an explanation.
@@ -45,16 +46,14 @@ pub(crate) fn trace(sweep: &Sweep, shown: &Shown) -> Result<Trace, PlanError> {
     Ok(Trace { explanation: of(&sweep.system, shown), ..trace })
 }
 
-/// Returns the [grounds] and the explanation.
-pub(super) fn with_grounds(
+/// The explanation without the hosts that are stuck.
+pub(super) fn sentences(
     system: &AnySystem,
     shown: &Shown,
     transcript: &Transcript,
-) -> (Vec<usize>, Vec<String>) {
-    let grounds = grounds(system, shown);
-    let told =
-        Story::new(system, shown, transcript, &grounds).map_or_else(Vec::new, |story| story.told());
-    (grounds, told)
+    grounds: &[usize],
+) -> Vec<String> {
+    Story::new(system, shown, transcript, grounds).map_or_else(Vec::new, |story| story.told())
 }
 
 /// The indices, in the run's records, of the events that are evidence for the finding.
@@ -71,6 +70,16 @@ struct Story<'a> {
     finding: &'a Finding,
     /// The evidence, or else the last event of the failing host.
     events: Vec<&'a Record>,
+    /// The indices of the faults that are described.
+    faults: Vec<usize>,
+}
+
+/// A part of the course of a run.
+enum Step<'a> {
+    Fault(usize),
+    /// An event, after its position in the evidence.
+    Event(usize, &'a Record),
+    Clause(String),
 }
 
 impl<'a> Story<'a> {
@@ -93,7 +102,10 @@ impl<'a> Story<'a> {
             places.dedup();
             places.into_iter().map(|place| &run.records[place]).collect()
         };
-        Some(Self { system, plan, run, transcript, finding, events })
+        let mut faults = nearest_faults(run, grounds, &transcript.fault_ends_ns);
+        faults.truncate(EPISODES_MAX);
+        faults.sort_unstable();
+        Some(Self { system, plan, run, transcript, finding, events, faults })
     }
 
     /// The resource involved, if there is exactly one.
@@ -133,44 +145,78 @@ impl<'a> Story<'a> {
         (!who.is_empty()).then(|| format!("{} requested a change to {}.", list(who), list(what)))
     }
 
-    /// The faults and the evidence, in order.
+    /// The faults, the requests around the nearest one, and the evidence, in order.
     fn course(&self) -> Vec<String> {
         let left_out = self.events.len().saturating_sub(EVENTS_MAX);
         let is_told = |place: usize| place == 0 || place > left_out;
         let events = self.events.iter().enumerate().filter(|(place, _)| is_told(*place));
-        let events =
-            events.map(|(place, record)| (record.at_ns, record.sequence, Ok((place, *record))));
+        let events = events
+            .map(|(place, record)| (record.at_ns, record.sequence, Step::Event(place, record)));
         let fired = &self.run.faults_fired;
-        let faults = fired.iter().take(FAULTS_MAX);
-        let faults = faults.map(|fired| (fired.at_ns, fired.after_events, Err(fired)));
+        let faults = self
+            .faults
+            .iter()
+            .map(|index| (fired[*index].at_ns, fired[*index].after_events, Step::Fault(*index)));
+        let mut course: Vec<_> = faults.collect();
+        let mut background = None;
+        if let Some(conversation) = &self.transcript.conversation
+            && let Some(episode) = conversation.episodes.first()
+        {
+            let FiredFault { at_ns: fault_ns, after_events, .. } = fired[episode.fault];
+            for clause in race::clauses(conversation, episode) {
+                match clause {
+                    Clause::Background(text) => background = Some((episode.fault, text)),
+                    Clause::At(at_ns, text) => {
+                        course.push((at_ns.max(fault_ns), after_events, Step::Clause(text)))
+                    }
+                }
+            }
+        }
         // The sort is stable, so a fault stays before the event that followed it.
-        let mut course: Vec<_> = faults.chain(events).collect();
+        course.extend(events);
         course.sort_by_key(|(at_ns, sequence, _)| (*at_ns, *sequence));
 
         let (mut told, mut before, mut last_ns) = (Vec::new(), None, None);
-        for (at_ns, _, what) in course {
-            let what = match what {
-                Ok((place, record)) => {
+        for (at_ns, _, step) in course {
+            let background = background
+                .take_if(|(fault, _)| matches!(step, Step::Fault(index) if index == *fault));
+            let what = match step {
+                Step::Event(place, record) => {
                     let said = past::said(record, self.about());
                     before = Some(record.sequence);
                     let is_first_of_many = place == 0 && left_out > 0;
                     let more = format!(", and {left_out} more such events followed");
                     if is_first_of_many { said + &more } else { said }
                 }
-                Err(fired) => fired.fault.past() + &self.when(fired, before),
+                Step::Fault(index) => {
+                    fired[index].fault.past()
+                        + &self.when(&fired[index], before)
+                        + &self.location(index)
+                }
+                Step::Clause(text) => text,
             };
             let when = match last_ns.replace(at_ns) {
                 Some(last_ns) if last_ns == at_ns => "Then".to_owned(),
                 _ => format!("At {}", milliseconds(at_ns)),
             };
             told.push(sentence(&format!("{when} {what}")));
+            told.extend(background.map(|(_, text)| sentence(&text)));
         }
         if fired.is_empty() {
             told.push("The run fails without any fault.".into());
-        } else if let more @ 1.. = fired.len().saturating_sub(FAULTS_MAX) {
-            told.push(format!("The timeline shows the remaining faults ({more})."));
+        } else if let more @ 1.. = fired.len() - self.faults.len() {
+            told.push(format!("The other faults ({more}) are further from the evidence."));
         }
         told
+    }
+
+    /// The line of code at which a fault found a program.
+    fn location(&self, fired_index: usize) -> String {
+        let Some((host, line)) = self.transcript.location(fired_index) else {
+            return String::new();
+        };
+        let is_named = self.run.faults_fired[fired_index].fault.hosts() == [host];
+        format!("; {} was at {}", if is_named { "it" } else { host }, race::code(line))
     }
 
     /// Describes a fault's trigger. `before` is the event that was described last.
@@ -256,16 +302,6 @@ fn grant_before(records: &[Record], place: usize) -> Option<usize> {
         _ => false,
     };
     records[..place].iter().position(is_it)
-}
-
-/// Joins names with commas and a final "and".
-fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
-    let names: Vec<_> = names.into_iter().collect();
-    match names.split_last() {
-        Some((last, before @ [_, ..])) => format!("{} and {last}", before.join(", ")),
-        Some((only, [])) => (*only).to_owned(),
-        None => String::new(),
-    }
 }
 
 /// Adds a full stop if there is none.

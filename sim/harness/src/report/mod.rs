@@ -22,12 +22,15 @@ mod filesystem;
 pub mod html;
 pub mod json;
 pub mod junit;
+mod locks;
 #[doc(hidden)]
 pub mod markup;
 mod page;
 mod past;
 pub mod perfetto;
+mod race;
 pub mod receipts;
+mod stuck;
 mod summary;
 #[doc(hidden)]
 pub mod table;

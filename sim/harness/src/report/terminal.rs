@@ -19,6 +19,19 @@ use crate::sweep::{
     Divergence, Example, Outcome, Replayed, Results, Shown, Standing, Sweep, system_caveats,
 };
 use crate::system::AnySystem;
+use crate::trace::conversation::{EPISODES_MAX, nearest_faults};
+
+/// The lines of a failure's report that has requests or output.
+const REPORT_LINES_MAX: usize = 60;
+
+/// The lines around a story, apart from the finding: headings, the digest and the replay instructions.
+const FRAME_LINES: usize = 11;
+
+/// The lines that a timeline gets, however long the rest of its report is.
+const TIMELINE_LINES_MIN: usize = 14;
+
+/// The most faults listed in a failure's plan.
+const FAULTS_MAX: usize = 6;
 
 /// The first line of a sweep's output: the system, the number of runs and the first seed.
 pub fn headline(sweep: &Sweep) -> String {
@@ -161,20 +174,52 @@ pub(super) fn failure_story(system: &AnySystem, shown: &Shown, page: Page) -> St
 
 /// The plan, explanation and timeline of a run.
 fn story(system: &AnySystem, shown: &Shown, page: Page) -> String {
-    let transcript = Transcript::of(system, shown);
-    let plan = indented(&system.describe(&shown.saved.plan, &transcript.labels));
-    let mut text = format!("plan\n{}\n", page.lines(&plan));
-    let (grounds, sentences) = explanation::with_grounds(system, shown, &transcript);
+    let grounds = explanation::grounds(system, shown);
+    let transcript = Transcript::of(system, shown, &grounds);
+    let mut text =
+        format!("plan\n{}\n", page.lines(&plan_by_relevance(system, shown, &transcript, &grounds)));
+    let sentences = explanation::sentences(system, shown, &transcript, &grounds);
     if !sentences.is_empty() {
         let sentences = page.paragraph("  ", &sentences.join(" "));
         let _ = writeln!(text, "what happened\n{sentences}");
     }
-    let _ = writeln!(
-        text,
-        "timeline\n{}",
-        timeline::in_report(&shown.run, &grounds, &transcript, page)
-    );
-    text
+    if !transcript.stuck.is_empty() {
+        let _ = writeln!(text, "stuck\n{}", page.lines(&indented(&transcript.stuck.join("\n"))));
+    }
+    let finding =
+        shown.run.finding.as_ref().map(|finding| page.paragraph("", &finding.explanation()));
+    let other_lines =
+        text.lines().count() + finding.unwrap_or_default().lines().count() + FRAME_LINES;
+    let lines_max = REPORT_LINES_MAX.saturating_sub(other_lines).max(TIMELINE_LINES_MIN);
+    let timeline = timeline::in_report(&shown.run, &grounds, &transcript, page, lines_max);
+    format!("{text}timeline\n{timeline}\n")
+}
+
+/// Describes a plan. If it has more faults than an explanation covers, only the nearest to the evidence are
+/// listed.
+fn plan_by_relevance(
+    system: &AnySystem,
+    shown: &Shown,
+    transcript: &Transcript,
+    grounds: &[usize],
+) -> String {
+    let (plan, run) = (&shown.saved.plan, &shown.run);
+    if plan.faults.len() <= EPISODES_MAX || run.finding.is_none() {
+        return indented(&system.describe(plan, &transcript.labels));
+    }
+    let nearest = nearest_faults(run, grounds, &transcript.fault_ends_ns);
+    let mut order: Vec<_> = (0..plan.faults.len()).collect();
+    order.sort_by_key(|index| {
+        let place =
+            nearest.iter().position(|fired| run.faults_fired[*fired].plan_index == Some(*index));
+        place.unwrap_or(usize::MAX)
+    });
+    let faults = order.iter().take(FAULTS_MAX).map(|index| plan.faults[*index].clone()).collect();
+    let mut text = system.describe(&Plan { faults, ..plan.clone() }, &transcript.labels);
+    if let more @ 1.. = plan.faults.len().saturating_sub(FAULTS_MAX) {
+        let _ = writeln!(text, "and {}, further from the evidence", counted(more, "more fault"));
+    }
+    indented(&text)
 }
 
 /// Reports a nondeterministic run and its likely causes.

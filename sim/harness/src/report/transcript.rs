@@ -1,61 +1,79 @@
-//! The packet labels and program output of a run, for text reports. Sweeps record neither, so they
-//! come from running the plan again.
+//! The requests, output and source lines of a run, for text reports. Sweeps record none of these, so
+//! they come from running the plan again.
 
-use std::cell::RefCell;
-use std::rc::Rc;
-
-use crate::fault::Trigger;
+use super::stuck::Standstill;
 use crate::plan::Plan;
-use crate::run::{Finding, watchdog};
+use crate::run::{Finding, Run, watchdog};
 use crate::sweep::Shown;
 use crate::system::AnySystem;
-use crate::trace::output::{Output, PrintedLine};
-use crate::wire::{Capture, Labels, Site};
-use crate::world::FiredFault;
+use crate::trace::conversation::{Conversation, Recorder};
+use crate::wire::Labels;
+use crate::world::guest::{FaultLocation, SourceLine};
+use crate::world::{FiredFault, World};
 
 #[derive(Default)]
 pub(super) struct Transcript {
     pub(super) labels: Labels,
-    pub(super) output: Vec<PrintedLine>,
+    /// `None` if the run has neither programs nor decoded requests.
+    pub(super) conversation: Option<Conversation>,
+    /// For a liveness failure, a line on each host that has something to report.
+    pub(super) stuck: Vec<String>,
+    /// The end of each injected fault.
+    pub(super) fault_ends_ns: Vec<u64>,
     /// The labelled position of each planned fault.
     positions: Vec<Option<String>>,
+    locations: Vec<FaultLocation>,
 }
 
 impl Transcript {
-    /// Empty if the run cannot be reproduced.
-    pub(super) fn of(system: &AnySystem, shown: &Shown) -> Self {
-        let plan = &shown.saved.plan;
+    /// Empty if the run cannot be reproduced. `grounds` are the indices of the evidence.
+    pub(super) fn of(system: &AnySystem, shown: &Shown, grounds: &[usize]) -> Self {
         if shown.divergence.is_some() || matches!(shown.run.finding, Some(Finding::Hang { .. })) {
             return Self::default();
         }
-        let has_packet_trigger = plan.faults.iter().any(|one| {
-            matches!(one.trigger, Trigger::BeforePacket { .. }) || Site::of(&one.trigger).is_some()
-        });
-        if has_packet_trigger || system.rehearse(plan).is_ok_and(|world| !world.guests().is_empty())
-        {
-            return Self::record(system, plan, shown.run.digest).unwrap_or_default();
-        }
-        Self::default()
+        Self::record(system, &shown.saved.plan, &shown.run, grounds).unwrap_or_default()
     }
 
-    fn record(system: &AnySystem, plan: &Plan, digest: [u8; 32]) -> Option<Self> {
-        let faults = plan.faults.clone();
+    fn record(system: &AnySystem, plan: &Plan, run: &Run, grounds: &[usize]) -> Option<Self> {
+        let open_rules = run.open_rules(system, &plan.work);
+        let (own_plan, grounds) = (plan.clone(), grounds.to_vec());
         let observed = watchdog::observe(system, plan, watchdog::HANG_AFTER, move |world| {
-            let (capture, output) = (Capture::default(), Rc::new(RefCell::new(Output::default())));
-            capture.attach(world);
-            let watcher = Rc::clone(&output);
-            world.watch(move |sight| watcher.borrow_mut().observe(sight));
-            move |_: &mut crate::world::World, _: &crate::run::Run| {
-                (capture.labels_for(&faults), output.take().into_lines())
+            let recorder = Recorder::default();
+            recorder.attach(world);
+            world.locate_faults();
+            move |world: &mut World, run: &Run| {
+                recorder.finish(world);
+                let labels = recorder.capture.labels_for(&own_plan.faults);
+                let history = recorder.take_history(run, &labels);
+                let (fault_ends_ns, has_content) =
+                    (history.fault_ends_ns.clone(), history.has_content());
+                let conversation = Conversation::new(history, &own_plan, run, &grounds, &labels);
+                let locations = world.fault_locations();
+                let stuck = open_rules.map(|open_rules| {
+                    Standstill::inspect(world, &conversation).describe(run, &open_rules)
+                });
+                let positions = own_plan.faults.iter().map(|planned| labels.position(planned));
+                Self {
+                    positions: positions.collect(),
+                    labels,
+                    fault_ends_ns,
+                    conversation: has_content.then_some(conversation),
+                    stuck: stuck.unwrap_or_default(),
+                    locations,
+                }
             }
         });
-        let (labels, output) = observed.ok().filter(|(run, _)| run.digest == digest)?.1?;
-        let positions = plan.faults.iter().map(|planned| labels.position(planned)).collect();
-        Some(Self { labels, output, positions })
+        observed.ok().filter(|(again, _)| again.digest == run.digest)?.1
     }
 
     /// See [`Labels::position`].
     pub(super) fn position(&self, fired: &FiredFault) -> Option<&str> {
         self.positions.get(fired.plan_index?)?.as_deref()
+    }
+
+    /// The host and the line at which a program stood when the fault with this index was injected.
+    pub(super) fn location(&self, fired_index: usize) -> Option<(&str, &SourceLine)> {
+        let location = self.locations.iter().find(|one| one.fired_index == fired_index)?;
+        Some((&location.host, &location.line))
     }
 }

@@ -25,7 +25,7 @@ impl Rules {
             asked += places.len() + 1;
             asked <= ASKED_MAX
                 && quietly(|| rules().only(&broken.rule).say(records, places)).is_some_and(|said| {
-                    said.explanation == broken.explanation && said.rule == broken.rule
+                    said.own_explanation() == broken.own_explanation() && said.rule == broken.rule
                 })
         };
         fewest(records.len(), suffices).unwrap_or_default()

@@ -71,6 +71,21 @@ pub struct Broken {
     pub subject: Box<Subject>,
 }
 
+impl Broken {
+    /// Adds the clients that have not finished to the explanation of an open liveness goal.
+    pub(crate) fn with_stuck_clients(self, clients: &str) -> Self {
+        Self { explanation: format!("{}{STUCK_CLIENTS}{clients}", self.explanation), ..self }
+    }
+
+    /// The explanation that the rule itself has given.
+    pub(crate) fn own_explanation(&self) -> &str {
+        self.explanation.rsplit_once(STUCK_CLIENTS).map_or(&self.explanation, |(own, _)| own)
+    }
+}
+
+/// Precedes the clients that are stuck while a liveness goal is open.
+const STUCK_CLIENTS: &str = "; in addition, ";
+
 /// A check that queries the system at the end of a run.
 pub(crate) type Inspection = Pin<Box<dyn Future<Output = Result<(), String>>>>;
 
@@ -226,6 +241,12 @@ impl Rules {
     /// Whether every liveness goal is met.
     pub(crate) fn are_settled(&self) -> bool {
         self.0.iter().all(|judge| judge.is_settled() != Some(false))
+    }
+
+    /// The violations of the rules whose liveness goal is not met.
+    pub(crate) fn open_goals(&mut self) -> Vec<Broken> {
+        let open = self.0.iter_mut().filter(|judge| judge.is_settled() == Some(false));
+        open.filter_map(|judge| judge.ends().err()).collect()
     }
 
     /// Whether any rule has a liveness goal.

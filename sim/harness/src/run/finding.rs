@@ -101,6 +101,14 @@ impl Finding {
         }
     }
 
+    /// Whether this is the finding that a saved plan names. Earlier releases reported a stuck client in place
+    /// of the rule that it waits for.
+    pub(crate) fn is_saved_as(&self, class: &str) -> bool {
+        let has_stuck_client =
+            matches!(self, Self::Broken(broken) if broken.own_explanation() != broken.explanation);
+        self.class() == class || (class == EVERYTHING_SETTLES && has_stuck_client)
+    }
+
     /// A one-sentence description.
     pub fn explanation(&self) -> String {
         match self {

@@ -56,11 +56,14 @@ const RECOVER_FOR: Duration = Duration::from_secs(10);
 /// The step limit of a run.
 const STEPS_MAX: u64 = 2_000_000;
 
+/// Follows the names of the clients that are stuck.
+const UNFINISHED: &str = " had not finished ";
+
 /// The host that runs the final inspections.
 const INSPECTOR: &str = "inspector";
 
 /// The start of the names of the hosts that run rules' programs.
-const RULE_HOST: &str = "rule-command-";
+pub(crate) const RULE_HOST: &str = "rule-command-";
 
 /// Whether a host only checks the final state, and is not part of the system.
 pub fn is_inspector(host: &str) -> bool {
@@ -100,6 +103,16 @@ impl Run {
         // An invalid workload could not have run.
         let rules = || system.rules(work).unwrap_or_default();
         Rules::grounds(&rules, &self.records, broken)
+    }
+
+    /// The rules whose liveness goal is open at the end, if this is a liveness failure.
+    pub(crate) fn open_rules(&self, system: &AnySystem, work: &Value) -> Option<Vec<Broken>> {
+        let Some(Finding::Broken(broken)) = &self.finding else { return None };
+        let mut rules = system.rules(work).unwrap_or_default();
+        self.records.iter().try_for_each(|record| rules.sees(record)).ok()?;
+        let open = rules.open_goals();
+        let is_stuck = broken.rule == EVERYTHING_SETTLES || broken.explanation.contains(UNFINISHED);
+        (is_stuck || open.iter().any(|open| open.rule == broken.rule)).then_some(open)
     }
 
     /// The result of a run that hung.
@@ -463,7 +476,7 @@ impl Course {
         let within = deadline.saturating_sub(self.world.now());
         if self.has_clients {
             self.part(|world| world.run_until_clients_end(deadline))?;
-            self.has_ended(within)?;
+            self.has_ended(within).map_err(|stuck| self.open_rule(within).unwrap_or(stuck))?;
             self.settled_at = self.world.now();
         }
         if !self.bench.rules.borrow().are_settled() {
@@ -477,22 +490,32 @@ impl Course {
 
     /// Checks that every client has finished.
     fn has_ended(&self, within: Duration) -> Result<(), Finding> {
-        let busy = self.world.busy_clients();
-        if busy.is_empty() {
-            return Ok(());
-        }
-        let output =
-            if let [only] = &busy[..] { self.world.last_output(only) } else { String::new() };
-        let busy = busy.join(", ");
+        let output = match &self.world.busy_clients()[..] {
+            [] => return Ok(()),
+            [only] => self.world.last_output(only),
+            _ => String::new(),
+        };
         Err(Finding::Broken(Broken {
             rule: EVERYTHING_SETTLES.into(),
             host: None,
-            explanation: format!(
-                "{busy} had not finished {} s after all faults healed{output}",
-                within.as_secs_f64()
-            ),
+            explanation: self.stuck_clients(within) + &output,
             subject: Box::default(),
         }))
+    }
+
+    fn stuck_clients(&self, within: Duration) -> String {
+        let busy = self.world.busy_clients().join(", ");
+        format!("{busy}{UNFINISHED}{} s after all faults healed", within.as_secs_f64())
+    }
+
+    /// The first rule whose goal is open, which says more than a program that waits for that goal. Tests of
+    /// in-process systems rely on the built-in finding, so there only the report names the rule.
+    fn open_rule(&self, within: Duration) -> Option<Finding> {
+        if self.world.programs().is_empty() {
+            return None;
+        }
+        let open = self.bench.rules.borrow_mut().open_goals().into_iter().next()?;
+        Some(Finding::Broken(open.with_stuck_clients(&self.stuck_clients(within))))
     }
 
     fn part(&mut self, run: impl FnOnce(&mut World) -> RunEnd) -> Result<(), Finding> {

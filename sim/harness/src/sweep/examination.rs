@@ -117,7 +117,7 @@ impl Examiner<'_> {
                 reach.add(&run, nearby.displaced);
                 let Some(finding) = run.finding else { continue };
                 // Each hung run keeps a core busy, so the first one ends the examination.
-                if finding.class() == saved.expected.finding
+                if finding.is_saved_as(&saved.expected.finding)
                     || matches!(finding, Finding::Hang { .. })
                 {
                     return still_fails(nearby, nearby_runs);

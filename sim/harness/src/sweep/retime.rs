@@ -37,7 +37,7 @@ pub(super) fn retime(
         let run = watchdog::run(system, plan, hang_after, move |world| hosts(world, &copy));
         match run.ok()?.finding {
             Some(Finding::Hang { .. }) => None,
-            finding => Some(finding.is_some_and(|finding| finding.class() == expected.finding)),
+            finding => Some(finding.is_some_and(|finding| finding.is_saved_as(&expected.finding))),
         }
     };
     if reproduces(&saved.plan) != Some(false) {

@@ -73,7 +73,11 @@ impl Shown {
 
     /// Returns whether the run's finding is the saved one.
     pub fn has_same_verdict(&self) -> bool {
-        self.found() == self.saved.expected.finding
+        let expected = &self.saved.expected.finding;
+        self.run
+            .finding
+            .as_ref()
+            .map_or(expected == NOTHING, |finding| finding.is_saved_as(expected))
     }
 
     /// Returns whether a replayed failure still fails, is fixed or is stale.

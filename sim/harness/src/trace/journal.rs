@@ -4,9 +4,9 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 
-use super::output::{Output, PrintedLine};
+use super::conversation::Recorder;
+use super::output::PrintedLine;
 use crate::fault::Fault;
-use crate::wire::Capture;
 use crate::world::{Record, Sight, World};
 
 /// One observation.
@@ -51,16 +51,14 @@ pub(super) enum Note {
 #[derive(Clone, Default)]
 pub(super) struct Journal {
     notes: Arc<Mutex<Vec<(u64, Note)>>>,
-    output: Arc<Mutex<Output>>,
-    pub(super) capture: Capture,
+    pub(super) recorder: Recorder,
 }
 
 impl Journal {
     pub(super) fn keep(&self, world: &mut World) {
         let journal = self.clone();
-        self.capture.attach(world);
+        self.recorder.attach(world);
         world.watch(move |sight| {
-            journal.output.lock().expect("the lock is never poisoned").observe(sight);
             if let Some((at_ns, what)) = note(sight) {
                 journal.note(at_ns, what);
             }
@@ -71,11 +69,11 @@ impl Journal {
         self.notes.lock().expect("the lock is never poisoned").push((at_ns, what));
     }
 
-    pub(super) fn notes(&self) -> Vec<(u64, Note)> {
+    /// Takes the notes, and merges the programs' output into them.
+    pub(super) fn notes(&self, output: &[PrintedLine]) -> Vec<(u64, Note)> {
         let notes = std::mem::take(&mut *self.notes.lock().expect("the lock is never poisoned"));
-        let output = std::mem::take(&mut *self.output.lock().expect("the lock is never poisoned"));
-        let mut lines = output.into_lines().into_iter().peekable();
-        let (mut merged, mut events, secrets) = (Vec::new(), 0, self.capture.secrets());
+        let mut lines = output.iter().cloned().peekable();
+        let (mut merged, mut events, secrets) = (Vec::new(), 0, self.recorder.capture.secrets());
         for (at_ns, mut note) in notes {
             match &mut note {
                 Note::Event(record) => record.event.mask(&secrets),

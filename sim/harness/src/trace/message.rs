@@ -9,6 +9,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::Place;
+use super::annotation::PacketId;
 use super::excerpt::shortened;
 use super::fault_span::{Effect, Strike};
 use super::identity::Finder;
@@ -16,7 +17,7 @@ use super::journal::Note;
 use crate::evidence::Secrets;
 use crate::fault::{Fault, ProxyFaultKind};
 use crate::run::Run;
-use crate::wire::{Label, Labels};
+use crate::wire::Labels;
 use crate::world::{What, nanoseconds};
 
 /// A message between two hosts.
@@ -94,13 +95,23 @@ pub(super) struct Draft {
     from: String,
     to: String,
     label: Option<String>,
-    decoded: Option<Label>,
+    /// The number of its first packet, if it was sent.
+    nth: Option<u64>,
+    /// The name of its request, and whether it is the response.
+    decoded: Option<(String, bool)>,
     data: Bytes,
     /// The total size over all its packets.
     bytes: usize,
     is_datagram: bool,
     /// The fault that dropped or redelivered it.
     cause: Option<Fault>,
+}
+
+impl Draft {
+    /// Its first packet, unless the sender has given it a label.
+    pub(super) fn packet(&self) -> Option<PacketId> {
+        Some((self.from.clone(), self.to.clone(), self.nth.filter(|_| self.label.is_none())?))
+    }
 }
 
 /// Matches the payloads sent with the packets delivered.
@@ -142,7 +153,10 @@ pub(super) fn drafts(
             from: from.clone(),
             to: to.clone(),
             label: None,
-            decoded: labels.get(from, to, *nth).cloned(),
+            nth: Some(*nth),
+            decoded: labels
+                .get(from, to, *nth)
+                .map(|label| (labels.name(&label.request).to_owned(), label.is_response)),
             data: data.clone(),
             bytes: data.len(),
             is_datagram: *is_datagram,
@@ -201,6 +215,7 @@ fn name(drafts: &mut Vec<Draft>, notes: &[(u64, Note)]) {
                 from: from.clone(),
                 to: to.clone(),
                 label: Some(kind.clone()),
+                nth: None,
                 decoded: None,
                 data: Bytes::new(),
                 bytes: 0,
@@ -260,10 +275,8 @@ impl Circumstances<'_> {
         let is_named = draft.label.is_some() && !is_text(&draft.data);
         let data = if is_named { String::new() } else { readable(&draft.data) };
         let label = draft.label.unwrap_or_else(|| match &draft.decoded {
-            Some(Label { request, is_response: false, .. }) => request.text.clone(),
-            Some(Label { request, .. }) if !data.starts_with("HTTP/1.") => {
-                format!("response to {}", request.text)
-            }
+            Some((name, false)) => name.clone(),
+            Some((name, true)) if !data.starts_with("HTTP/1.") => format!("response to {name}"),
             _ => label(&data),
         });
         let data = if data == label { String::new() } else { shortened(&data, DATA) };

@@ -17,7 +17,9 @@
 //! # Ok::<(), holdover::plan::PlanError>(())
 //! ```
 
+pub(crate) mod annotation;
 mod comparison;
+pub(crate) mod conversation;
 #[cfg(feature = "model")]
 mod counterexample;
 mod event;

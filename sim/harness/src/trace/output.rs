@@ -11,6 +11,7 @@ const LINES_MAX: usize = 1_000;
 
 const CHARS_MAX: usize = 500;
 
+#[derive(Clone)]
 pub(crate) struct PrintedLine {
     pub(crate) at_ns: u64,
     /// The number of earlier events, which orders entries with the same time.
@@ -18,6 +19,12 @@ pub(crate) struct PrintedLine {
     pub(crate) host: String,
     pub(crate) text: String,
     pub(super) is_error: bool,
+}
+
+impl PrintedLine {
+    pub(crate) fn shortened(&self, chars_max: usize) -> String {
+        shortened(&self.text, chars_max)
+    }
 }
 
 #[derive(Default)]

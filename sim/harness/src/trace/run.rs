@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use super::annotation::annotate;
+use super::conversation::Conversation;
 use super::event::Event;
 use super::fault_span::strikes;
 use super::grounds;
@@ -36,20 +38,26 @@ impl Trace {
     ) -> Result<Self, PlanError> {
         let journal = Journal::default();
         let kept = journal.clone();
-        let run = watchdog::run(system, plan, hang_after, move |world| {
+        let (run, _) = watchdog::observe(system, plan, hang_after, move |world| {
             world.record_unmasked_trace();
             kept.keep(world);
+            let recorder = kept.recorder.clone();
             log::listen(kept);
             prepare(world);
+            move |world: &mut World, _: &Run| recorder.finish(world)
         })?;
         Ok(Self::from_run(system, plan, &run, &journal))
     }
 
     fn from_run(system: &AnySystem, plan: &Plan, run: &Run, journal: &Journal) -> Self {
-        let (notes, labels) = (journal.notes(), journal.capture.labels_for(&plan.faults));
+        let recorder = &journal.recorder;
+        let labels = recorder.capture.labels_for(&plan.faults);
+        let history = recorder.take_history(run, &labels);
+        let notes = journal.notes(&history.output);
         let last_ns = notes.last().map_or(0, |(at_ns, _)| *at_ns);
         let ends_ns = nanoseconds(run.simulated).max(last_ns);
-        let drafts = drafts(&notes, run, &labels, &journal.capture.secrets());
+        let drafts = drafts(&notes, run, &labels, &recorder.capture.secrets());
+        let packets = drafts.iter().map(Draft::packet).collect();
         let order = Order::new(&notes, &drafts);
         let end = Place { at: ends_ns, order: order.0.len() as u64 };
         let notes: Vec<_> = notes
@@ -91,7 +99,7 @@ impl Trace {
             let arrives: Vec<_> = arrives.collect();
             circumstances.message(draft, sent, &arrives)
         });
-        Self {
+        let mut trace = Self {
             version: VERSION,
             written_by: env!("CARGO_PKG_VERSION").into(),
             system: system.name(),
@@ -107,7 +115,16 @@ impl Trace {
             told: system.describe(plan, &labels).lines().map(str::to_owned).collect(),
             plan: Some(plan.clone()),
             faults: strikes.into_iter().map(|strike| strike.span).collect(),
+        };
+        if history.has_content() {
+            let grounds = run.grounds(system, &plan.work);
+            annotate(
+                &mut trace,
+                packets,
+                &Conversation::new(history, plan, run, &grounds, &labels),
+            );
         }
+        trace
     }
 }
 

@@ -3,14 +3,28 @@
 use bytes::Bytes;
 
 use super::request::Decoded;
+use super::response::Reply;
 use super::{http, json_rpc, postgres, resp};
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Protocol {
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Protocol {
     Http,
     Resp,
     Postgres,
     JsonRpc,
+}
+
+impl Protocol {
+    /// Splits a server's stream into its complete responses. `is_head` tells whether the request with an
+    /// index is an HTTP `HEAD`.
+    pub(super) fn replies(self, stream: &Bytes, is_head: impl Fn(usize) -> bool) -> Vec<Reply> {
+        match self {
+            Self::Http => http::replies(stream, is_head),
+            Self::Resp => resp::replies(stream),
+            Self::Postgres => postgres::replies(stream),
+            Self::JsonRpc => json_rpc::replies(stream),
+        }
+    }
 }
 
 /// The decoder of one connection.
@@ -28,7 +42,7 @@ impl Decoder {
         for protocol in known.as_ref().map_or(&all[..], |known| known) {
             let requests = match protocol {
                 Protocol::Http => http::decode(stream),
-                Protocol::Resp => resp::decode(stream),
+                Protocol::Resp => resp::decode(stream, known.is_some()),
                 Protocol::Postgres => postgres::decode(stream, &mut self.postgres),
                 Protocol::JsonRpc => json_rpc::decode(stream),
             };

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::Label;
 use super::decoder::Protocol;
 use super::request::{Boundary, Request};
-use super::response::{self, ResponseClass};
+use super::response::{Reply, ResponseClass};
 use crate::world::SentPacket;
 
 /// A request and its response. In undecoded traffic, each turn of the client is a request.
@@ -48,7 +48,7 @@ pub(super) fn of(packets: &[Labelled<'_>], protocol: Option<Protocol>) -> Vec<(u
         let protocol = protocol.filter(|_| label.is_some());
         let class = protocol.filter(|_| response_nth.is_some()).map(|protocol| {
             let parts: Vec<_> = responses().map(|(_, packet, _)| &*packet.data).collect();
-            response::classify(protocol, &parts.concat())
+            Reply::class_of(&protocol.replies(&parts.concat().into(), |_| false))
         });
         let follows_write = transaction.as_ref().is_some_and(|writes| !writes.is_empty());
         let (mut commits, follows_read) = (Vec::new(), has_read);

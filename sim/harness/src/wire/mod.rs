@@ -4,11 +4,13 @@
 //! protocol is recognised from the client's bytes, on any port.
 
 mod anchor;
+mod call;
 mod decoder;
 mod exchange;
 mod http;
 mod json_rpc;
-mod postgres;
+mod names;
+pub(crate) mod postgres;
 mod request;
 mod resp;
 mod response;
@@ -25,11 +27,14 @@ use bytes::Bytes;
 
 use crate::evidence::Secrets;
 use crate::fault::{Fault, PlannedFault, Trigger};
-use crate::world::{SentPacket, Tapped, World};
+use crate::world::{ArrivedPacket, SentPacket, Tapped, World};
 pub(crate) use anchor::{Anchors, schedule};
-use decoder::{Decoder, Protocol};
+pub(crate) use call::{Call, ConnectionId};
+use decoder::Decoder;
+pub(crate) use decoder::Protocol;
 pub(crate) use exchange::Exchange;
-pub(crate) use request::Request;
+use names::Names;
+pub(crate) use request::{Boundary, Request};
 pub(crate) use response::ResponseClass;
 pub(crate) use site::Site;
 
@@ -37,6 +42,7 @@ pub(crate) use site::Site;
 #[derive(Clone, Default)]
 pub(crate) struct Capture {
     packets: Arc<Mutex<Vec<SentPacket>>>,
+    arrivals: Arc<Mutex<Vec<ArrivedPacket>>>,
     secrets: Arc<Mutex<Secrets>>,
 }
 
@@ -51,18 +57,50 @@ impl Capture {
         });
     }
 
+    /// Like [`attach`](Self::attach), and also records what [`calls`](Self::calls) needs.
+    pub(crate) fn attach_at_both_ends(&self, world: &mut World) {
+        self.attach(world);
+        let arrivals = Arc::clone(&self.arrivals);
+        world.tap_arrivals(move |arrival| {
+            arrivals.lock().expect("the lock is never poisoned").push(arrival.clone());
+        });
+    }
+
     pub(crate) fn labels(&self) -> Labels {
+        Labels::of(&self.masked_packets())
+    }
+
+    fn masked_packets(&self) -> Vec<SentPacket> {
         let mut packets = self.packets.lock().expect("the lock is never poisoned").clone();
-        let requests = packets.iter_mut().filter(|packet| packet.is_from_client);
+        self.mask(packets.iter_mut());
+        packets
+    }
+
+    fn mask<'a>(&self, packets: impl Iterator<Item = &'a mut SentPacket>) {
+        let requests = packets.filter(|packet| packet.is_from_client);
         self.secrets().mask_streams(requests.map(|packet| (packet.connection, &mut packet.data)));
-        Labels::of(&packets)
+    }
+
+    /// The calls of the run, named as in `labels`.
+    pub(crate) fn calls(&self, labels: &Labels) -> Vec<Call> {
+        let mut arrivals = self.arrivals.lock().expect("the lock is never poisoned").clone();
+        self.mask(arrivals.iter_mut().map(|arrival| &mut arrival.packet));
+        let (mut calls, secrets) =
+            (call::of(&self.masked_packets(), &arrivals, &labels.names), self.secrets());
+        for call in &mut calls {
+            for response in call.response.iter_mut().chain(&mut call.received) {
+                response.kind = secrets.mask(&response.kind).into_owned();
+            }
+        }
+        calls
     }
 
     pub(crate) fn secrets(&self) -> Secrets {
         self.secrets.lock().expect("the lock is never poisoned").clone()
     }
 
-    /// Like [`labels`](Self::labels), and also finds the packets at which anchored faults were injected.
+    /// Like [`labels`](Self::labels), for a report: also names the requests, and finds the packets at which
+    /// anchored faults were injected.
     pub(crate) fn labels_for(&self, faults: &[PlannedFault]) -> Labels {
         let (mut labels, anchors) = (self.labels(), LazyCell::new(|| self.anchors()));
         let packet = |PlannedFault { trigger, .. }: &PlannedFault| {
@@ -70,6 +108,7 @@ impl Capture {
             Some((trigger.clone(), anchors.packet_number(&site, nth)?))
         };
         labels.anchored = faults.iter().filter_map(packet).collect();
+        labels.names = Names::of(labels.decoded.values().map(|label| &*label.request));
         labels
     }
 
@@ -110,6 +149,7 @@ pub(crate) struct Labels {
     exchanges: BTreeMap<PacketId, Exchange>,
     /// The packet number of each trigger that names a site.
     anchored: BTreeMap<Trigger, u64>,
+    names: Names,
 }
 
 impl Labels {
@@ -196,14 +236,30 @@ impl Labels {
         self.decoded.get(&(from.into(), to.into(), nth))
     }
 
+    /// The name of a request in reports.
+    pub(crate) fn name<'a>(&'a self, request: &'a Request) -> &'a str {
+        self.names.get(request)
+    }
+
+    /// The sender, recipient and number of the packet that triggers a fault.
+    pub(crate) fn packet(&self, trigger: &Trigger) -> Option<(String, String, u64)> {
+        if let Trigger::BeforePacket { from, to, nth } = trigger {
+            return Some((from.clone(), to.clone(), *nth));
+        }
+        let (Site { from, to, .. }, _) = Site::of(trigger)?;
+        Some((from, to, *self.anchored.get(trigger)?))
+    }
+
     /// The position of a fault, such as ``before `UPDATE jobs` ``, if a labelled packet triggers it.
     pub(crate) fn position(&self, planned: &PlannedFault) -> Option<String> {
+        let label =
+            self.packet(&planned.trigger).and_then(|(from, to, nth)| self.get(&from, &to, nth));
         let Site { request: text, is_response, is_continuation, .. } = match &planned.trigger {
-            Trigger::BeforePacket { from, to, nth } => {
-                Site::new(from, to, self.get(from, to, *nth)?)
-            }
+            Trigger::BeforePacket { from, to, .. } => Site::new(from, to, label?),
             trigger => Site::of(trigger)?.0,
         };
+        let request = label.map(|label| &label.request).filter(|request| request.text == text);
+        let text = request.map_or(&*text, |request| self.name(request));
         let hits_packet = planned.fault.as_proxy().is_some()
             || matches!(
                 planned.fault,

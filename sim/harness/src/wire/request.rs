@@ -14,18 +14,23 @@ pub(super) type Decoded = Vec<(Range<usize>, Request)>;
 pub(crate) struct Request {
     /// The label, such as `UPDATE jobs`.
     pub(crate) text: String,
-    /// Distinguishes requests with one label, such as two updates of a table. It is never shown.
+    /// Two more detailed labels, for a run in which different requests share `text`.
+    pub(super) longer_texts: [String; 2],
+    /// Distinguishes requests with one label. It is the text of a statement or script without its values, or
+    /// else a path or key, which is never shown.
     pub(super) shape: String,
+    /// The table, key prefix or route that it addresses, if that is known.
+    pub(crate) target: String,
     /// Whether it only sets up a connection or a schema.
     pub(crate) is_setup: bool,
     /// Whether it may change the server's data.
     pub(crate) writes: bool,
     /// The last start or end of a transaction in it.
-    pub(super) boundary: Option<Boundary>,
+    pub(crate) boundary: Option<Boundary>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Boundary {
+pub(crate) enum Boundary {
     Begin,
     Commit,
     Rollback,
@@ -33,37 +38,81 @@ pub(super) enum Boundary {
 
 impl Request {
     pub(super) fn new(text: impl Into<String>, is_setup: bool) -> Self {
-        let (shape, writes) = (String::new(), !is_setup);
-        Self { text: text.into(), shape, is_setup, writes, boundary: None }
+        let text = text.into();
+        Self {
+            longer_texts: [text.clone(), text.clone()],
+            text,
+            shape: String::new(),
+            target: String::new(),
+            is_setup,
+            writes: !is_setup,
+            boundary: None,
+        }
     }
 
-    /// Combines requests that were sent together, and makes the label printable.
+    /// Combines requests that were sent together, and makes the labels printable.
     pub(super) fn pipeline(mut parts: Vec<Self>) -> Option<Self> {
         if parts.iter().any(|part| !part.is_setup) {
             parts.retain(|part| !part.is_setup);
         }
         parts.dedup();
         let is_setup = parts.first()?.is_setup;
-        let mut texts: Vec<_> = parts.iter().map(|part| &*part.text).collect();
-        texts.dedup();
-        let mut text = texts.join("; ");
-        if let Some((end, _)) = text.char_indices().nth(CHARS_MAX) {
-            text.replace_range(end.., "...");
-        }
-        let writes = parts.iter().any(|part| part.writes);
-        let boundary = parts.iter().rev().find_map(|part| part.boundary);
-        let shape = parts.into_iter().map(|part| part.shape).collect();
-        Some(Self { text: one_line(&text), shape, is_setup, writes, boundary })
+        let label = |text: &dyn Fn(&Self) -> &str| {
+            let mut texts: Vec<_> = parts.iter().map(text).collect();
+            texts.dedup();
+            let mut text = texts.join("; ");
+            if let Some((end, _)) = text.char_indices().nth(CHARS_MAX) {
+                text.replace_range(end.., "...");
+            }
+            one_line(&text)
+        };
+        let shapes: Vec<_> = parts.iter().map(|part| &*part.shape).collect();
+        let mut targets = parts.iter().map(|part| &part.target);
+        Some(Self {
+            text: label(&|part| &part.text),
+            longer_texts: [0, 1].map(|level| label(&|part| &part.longer_texts[level])),
+            shape: shapes.join("; "),
+            target: targets.find(|target| !target.is_empty()).cloned().unwrap_or_default(),
+            is_setup,
+            writes: parts.iter().any(|part| part.writes),
+            boundary: parts.iter().rev().find_map(|part| part.boundary),
+        })
+    }
+
+    /// Whether it only starts or ends a transaction.
+    pub(crate) fn is_boundary(&self) -> bool {
+        self.boundary.is_some() && !self.text.contains(';')
     }
 }
 
-/// Replaces the segments of a path or key that look like values. A version such as `v2` stays.
+/// Stands for a segment of a path or key that may be a value.
+pub(super) const ID: &str = "{id}";
+
+/// A longer run of letters is more likely a token than a word.
+const WORD_CHARS_MAX: usize = 24;
+
+/// Replaces the segments of a path or key that are certainly values. The result is for comparing
+/// requests, not for showing them.
 pub(super) fn without_ids(name: &str, separator: &str) -> String {
     let is_id = |segment: &str| {
-        let is_version = segment.strip_prefix('v').is_some_and(|rest| rest.parse::<u8>().is_ok());
-        !is_version && segment.contains(|c: char| c.is_ascii_digit() || "@%=".contains(c))
+        !is_version(segment) && segment.contains(|c: char| c.is_ascii_digit() || "@%=".contains(c))
     };
-    let segments =
-        name.split(separator).map(|segment| if is_id(segment) { "{id}" } else { segment });
+    let segments = name.split(separator).map(|segment| if is_id(segment) { ID } else { segment });
     segments.collect::<Vec<_>>().join(separator)
+}
+
+/// Whether a segment is a version such as `v2`.
+pub(super) fn is_version(segment: &str) -> bool {
+    segment.strip_prefix('v').is_some_and(|rest| rest.parse::<u8>().is_ok())
+}
+
+/// Whether a segment has only letters.
+pub(super) fn is_word(segment: &str) -> bool {
+    segment.len() <= WORD_CHARS_MAX && segment.bytes().all(|byte| byte.is_ascii_alphabetic())
+}
+
+/// Whether a segment is a name such as `jobs`, `line-items` or `payment_intents`.
+pub(super) fn is_name(segment: &str) -> bool {
+    let is_joined_by = |separator| segment.split(separator).all(is_word);
+    segment.len() <= WORD_CHARS_MAX && (is_joined_by('-') || is_joined_by('_'))
 }

@@ -1,10 +1,8 @@
-//! The class of a response: its status, error code or row count, without its values.
+//! Responses without their values: a status, error code or row count.
 
-use bytes::Buf as _;
-use serde_json::Value;
+use std::ops::Range;
 
-use super::decoder::Protocol;
-use super::postgres;
+use sha2::{Digest as _, Sha256};
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum ResponseClass {
@@ -15,65 +13,56 @@ pub(crate) enum ResponseClass {
     Error(String),
 }
 
-/// Classifies the bytes that a server sent after a request. For a pipeline, the last reply counts.
-pub(super) fn classify(protocol: Protocol, bytes: &[u8]) -> ResponseClass {
-    match protocol {
-        Protocol::Http => http(bytes),
-        Protocol::Resp => resp(bytes),
-        Protocol::Postgres => postgres(bytes),
-        Protocol::JsonRpc => json_rpc(bytes),
-    }
+/// A hash that tells whether two messages have the same content.
+pub(crate) type Fingerprint = [u8; 32];
+
+pub(super) fn fingerprint(content: &[u8]) -> Fingerprint {
+    Sha256::digest(content).into()
 }
 
-fn http(bytes: &[u8]) -> ResponseClass {
-    // The status is parsed before the missing room for headers becomes an error.
-    let mut head = httparse::Response::new(&mut []);
-    let _ = head.parse(bytes);
-    match head.code {
-        Some(status @ 300..) => ResponseClass::Error(status.to_string()),
-        _ => ResponseClass::Success,
-    }
+/// One response in a server's stream.
+#[derive(Clone, Debug)]
+pub(super) struct Reply {
+    pub(super) bytes: Range<usize>,
+    /// The offset of the byte with which the outcome is known.
+    pub(super) decided_at: usize,
+    /// The words for reports, such as `UPDATE 0`. Empty for a mere acknowledgement.
+    pub(super) kind: String,
+    pub(super) class: ResponseClass,
+    /// Excludes the parts that differ in every response, such as a date or an id.
+    pub(super) content: Fingerprint,
+    /// The id of its request, in a protocol that can answer out of order.
+    pub(super) id: Option<String>,
 }
 
-fn resp(mut bytes: &[u8]) -> ResponseClass {
-    const EMPTY: [&[u8]; 6] = [b"$-1\r", b"*-1\r", b"_\r", b"*0\r", b"%0\r", b":0\r"];
-    while let Some(rest) = bytes.strip_prefix(b"+OK\r\n").or(bytes.strip_prefix(b"+QUEUED\r\n")) {
-        bytes = rest;
+impl Reply {
+    pub(super) fn new(
+        bytes: Range<usize>,
+        kind: String,
+        class: ResponseClass,
+        content: &[u8],
+    ) -> Self {
+        let decided_at = bytes.end.saturating_sub(1);
+        Self { bytes, decided_at, kind, class, content: fingerprint(content), id: None }
     }
-    if let Some(error) = bytes.strip_prefix(b"-") {
-        let prefix = error.iter().take_while(|byte| byte.is_ascii_uppercase());
-        ResponseClass::Error(prefix.copied().map(char::from).collect())
-    } else if EMPTY.iter().any(|empty| bytes.starts_with(empty)) {
-        ResponseClass::Empty
-    } else {
-        ResponseClass::Success
-    }
-}
 
-fn postgres(mut bytes: &[u8]) -> ResponseClass {
-    let mut has_rows = None;
-    while let (Ok(tag), Some(body)) = (bytes.try_get_u8(), postgres::take_body(&mut bytes)) {
-        let mut strings = body.split(|byte| *byte == 0).map(String::from_utf8_lossy);
-        if tag == b'E' {
-            let code = strings.find_map(|field| Some(field.strip_prefix('C')?.to_owned()));
-            return ResponseClass::Error(code.unwrap_or_default());
+    /// The class of the replies to a pipeline. It is empty if no command had a result.
+    pub(super) fn class_of<'a>(replies: impl IntoIterator<Item = &'a Self>) -> ResponseClass {
+        let mut class = None;
+        for reply in replies.into_iter().filter(|reply| !reply.kind.is_empty()) {
+            match &reply.class {
+                ResponseClass::Error(_) => return reply.class.clone(),
+                ResponseClass::Success => class = Some(ResponseClass::Success),
+                ResponseClass::Empty => class = class.or(Some(ResponseClass::Empty)),
+            }
         }
-        if tag == b'C'
-            && let Some((_, rows)) = strings.next().unwrap_or_default().rsplit_once(' ')
-            && let Ok(rows) = rows.parse::<u64>()
-        {
-            has_rows = has_rows.max(Some(rows > 0));
-        }
+        class.unwrap_or(ResponseClass::Success)
     }
-    if has_rows == Some(false) { ResponseClass::Empty } else { ResponseClass::Success }
 }
 
-fn json_rpc(bytes: &[u8]) -> ResponseClass {
-    let line = bytes.trim_ascii_end().rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
-    let message: Value = serde_json::from_slice(line).unwrap_or_default();
-    match message["error"]["code"].as_i64() {
-        Some(code) => ResponseClass::Error(code.to_string()),
-        None if message["result"]["isError"] == true => ResponseClass::Error("isError".into()),
-        None => ResponseClass::Success,
-    }
+/// Joins the kinds of several results.
+pub(super) fn list(kinds: &[&str]) -> String {
+    const KINDS_MAX: usize = 4;
+    let more = if kinds.len() > KINDS_MAX { ", .." } else { "" };
+    kinds[..kinds.len().min(KINDS_MAX)].join(", ") + more
 }

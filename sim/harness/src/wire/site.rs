@@ -7,12 +7,12 @@ use std::fmt;
 
 use sha2::{Digest as _, Sha256};
 
-use super::Label;
+use super::{Label, Request};
 use crate::fault::Trigger;
 
 const PREFIX: &str = "site: ";
 const REST: &str = "rest of ";
-const SHAPE: &str = " #";
+pub(super) const SHAPE: &str = " #";
 const SHAPE_BYTES: usize = 3;
 
 /// A kind of packet from one host to another.
@@ -34,7 +34,7 @@ impl Site {
             from: from.into(),
             to: to.into(),
             request: label.request.text.clone(),
-            shape: Some(hex::encode(&Sha256::digest(&label.request.shape)[..SHAPE_BYTES])),
+            shape: Some(shape_hash(&label.request)),
             is_response: label.is_response,
             is_continuation: label.is_continuation,
         }
@@ -85,6 +85,11 @@ impl Site {
             && self.has_label_of(sent)
             && (self.shape.is_none() || self.shape == sent.shape)
     }
+}
+
+/// A short hash that tells apart requests with one label.
+pub(super) fn shape_hash(request: &Request) -> String {
+    hex::encode(&Sha256::digest(&request.shape)[..SHAPE_BYTES])
 }
 
 impl fmt::Display for Site {

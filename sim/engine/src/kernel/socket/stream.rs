@@ -370,9 +370,30 @@ impl Sockets {
     pub(crate) fn open_connections(
         &self,
     ) -> impl Iterator<Item = (SocketAddr, SocketAddr, u32, bool)> + '_ {
-        self.connections.values().filter_map(|id| match self.all.get(*id)? {
+        self.connections_where(Stream::is_open)
+    }
+
+    /// The open connections on which a process can still receive data.
+    pub(crate) fn receiving_connections(
+        &self,
+    ) -> impl Iterator<Item = (SocketAddr, SocketAddr, u32, bool)> + '_ {
+        self.connections_where(|stream| {
+            stream.is_open() && !stream.is_abandoned && !stream.peer_has_ended
+        })
+    }
+
+    /// Whether any socket accepts TCP connections.
+    pub(crate) fn listens(&self) -> bool {
+        self.all.values().any(|socket| matches!(socket.what, What::Listener(_)))
+    }
+
+    fn connections_where(
+        &self,
+        is_wanted: fn(&Stream) -> bool,
+    ) -> impl Iterator<Item = (SocketAddr, SocketAddr, u32, bool)> + '_ {
+        self.connections.values().filter_map(move |id| match self.all.get(*id)? {
             Socket { local: Some(local), peer: Some(peer), what: What::Stream(stream), .. }
-                if stream.is_open() =>
+                if is_wanted(stream) =>
             {
                 Some((*local, *peer, stream.connection, stream.is_opener))
             }

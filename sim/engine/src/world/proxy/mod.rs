@@ -61,6 +61,17 @@ impl Proxies {
         self.nat.ends()
     }
 
+    pub(super) fn has_forgotten(&self, flow: Flow) -> bool {
+        self.nat.contains(self.client_flow(flow))
+    }
+
+    /// Whether a relay, and not the peer, has the other end of a host's connection.
+    pub(super) fn ends(&self, flow: Flow, is_client: bool) -> bool {
+        self.relays.get(&self.client_flow(flow)).is_some_and(|relay| {
+            relay.terminates(flow, is_client) || relay.upstream() != self.client_flow(flow)
+        })
+    }
+
     fn client_flow(&self, flow: Flow) -> Flow {
         self.opened.get(&flow).copied().unwrap_or(flow)
     }

@@ -12,7 +12,7 @@ let current;
 let matches = [];
 
 function summarise() {
-  const { trace } = data.runs[0];
+  const { trace, omitted } = data.runs[0];
   const summary = byId("summary");
   const { found } = trace;
   summary.className = found ? "broken" : "holds";
@@ -31,6 +31,9 @@ function summarise() {
   summary.append(told);
   // A sweep's page already shows the caveats above its embedded timelines.
   if (!frameElement) summary.append(...data.caveats.map((text) => element("p", { class: "note" }, `note: ${text}`)));
+  if (omitted > 0) {
+    summary.append(element("p", { class: "note" }, `note: ${omitted} repeated messages are omitted; the JSON trace has them`));
+  }
   if (trace.told.length) {
     const plan = element("pre", {}, countLines(trace.told).join("\n"));
     summary.append(element("details", { id: "plan" }, element("summary", {}, "Plan"), plan));

@@ -17,6 +17,8 @@
 
 mod sweep;
 
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -26,13 +28,17 @@ use serde::Serialize;
 use super::markup::escaped;
 use crate::plan::Plan;
 use crate::sweep::process_caveats;
-use crate::trace::{Place, Trace};
+use crate::trace::annotation::RELEVANT;
+use crate::trace::{Message, Place, Trace};
 pub use sweep::{of_results, sweep};
 
 const PAGE: &str = include_str!("page.html");
 const STYLE: &str = concat!(include_str!("colours.css"), include_str!("style.css"));
 const SCRIPTS: [&str; 3] =
     [include_str!("rows.js"), include_str!("picture.js"), include_str!("controls.js")];
+
+/// A page has this many of the first and of the last messages with one label, besides the relevant ones.
+const ALIKE_MAX: usize = 25;
 
 /// The JSON embedded in a page.
 #[derive(Serialize)]
@@ -43,7 +49,9 @@ struct Data<'a> {
 
 #[derive(Serialize)]
 struct Run<'a> {
-    trace: &'a Trace,
+    trace: Cow<'a, Trace>,
+    /// The number of messages that were removed from the trace.
+    omitted: usize,
     #[serde(skip_serializing_if = "Option::is_none")]
     heading: Option<&'a str>,
     /// The position of the first difference from the other run.
@@ -51,9 +59,34 @@ struct Run<'a> {
     differs: Option<u64>,
 }
 
+impl<'a> Run<'a> {
+    /// Removes the middle of each long series of messages from a conversation, so that a page does not grow
+    /// with the duration of polling.
+    fn new(trace: &'a Trace, heading: Option<&'a str>, differs: Option<Place>) -> Self {
+        let marks = trace.logs.iter().filter(|log| log.level == RELEVANT);
+        let mut kept: BTreeSet<_> = marks.map(|log| log.place).collect();
+        let mut thinned = Cow::Borrowed(trace);
+        if !kept.is_empty() {
+            let mut series = BTreeMap::<_, Vec<_>>::new();
+            for Message { from, to, label, cause, sent, .. } in &trace.messages {
+                series.entry((from, to, label, cause)).or_default().push(*sent);
+            }
+            for places in series.values() {
+                kept.extend(
+                    places.iter().take(ALIKE_MAX).chain(places.iter().rev().take(ALIKE_MAX)),
+                );
+            }
+            kept.extend(differs);
+            thinned.to_mut().messages.retain(|message| kept.contains(&message.sent));
+        }
+        let omitted = trace.messages.len() - thinned.messages.len();
+        Self { trace: thinned, omitted, heading, differs: differs.map(|place| place.order) }
+    }
+}
+
 /// Renders a run as an interactive timeline.
 pub fn timeline(trace: &Trace) -> String {
-    page(trace, &[Run { trace, heading: None, differs: None }])
+    page(trace, &[Run::new(trace, None, None)])
 }
 
 /// Writes a timeline into `folder`, creating it if needed. The file is named after the system, the
@@ -75,12 +108,7 @@ pub fn save(folder: &Path, trace: &Trace) -> io::Result<PathBuf> {
 /// Renders two runs side by side, each under its heading, and marks their first difference.
 pub fn side_by_side(one: (&str, &Trace), other: (&str, &Trace)) -> String {
     let (first, second) = one.1.first_difference(other.1);
-    let run = |(heading, trace), differs: Option<Place>| Run {
-        trace,
-        heading: Some(heading),
-        differs: differs.map(|place| place.order),
-    };
-    page(one.1, &[run(one, first), run(other, second)])
+    page(one.1, &[Run::new(one.1, Some(one.0), first), Run::new(other.1, Some(other.0), second)])
 }
 
 /// A trace does not record how its system was defined, but a system file's workload names the file

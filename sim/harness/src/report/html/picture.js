@@ -113,12 +113,13 @@ class Picture {
         const { to, label, bytes, fate, cause } = line.message;
         what.append(element("span", { class: "to" }, `→ ${to}: `));
         // Messages that share a packet have their kinds listed in one label.
-        this.say(what, countLines(label.split(", ")).join(", ") || `${bytes} bytes`);
+        this.say(what, (line.remark === undefined ? countLines(label.split(", ")).join(", ") : label) || `${bytes} bytes`);
         const became = { late: "late", held: "held back", doubled: "duplicated", lost: "lost" }[fate];
         if (became) {
           const why = cause ? `: ${cause}` : "";
           what.append(" ", element("span", { class: `fate ${fate}` }, became + why));
         }
+        if (line.remark) what.append(element("span", { class: "repeats" }, ` (${line.remark})`));
         break;
       }
       case "log": {

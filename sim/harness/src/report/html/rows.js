@@ -17,10 +17,15 @@ function linesOf(trace, like) {
   trace.messages = trace.messages.map((message) => ({ operations: [], fate: "arrived", data: "", ...message }));
   const lines = [];
   const broken = trace.found;
+  // A run with requests or programs marks its relevant entries, each with a remark.
+  const isMark = ({ level }) => level === "RELEVANT";
+  const marks = new Map((trace.logs ?? []).filter(isMark).map(({ place, text }) => [place[1], text]));
+  const logs = (trace.logs ?? []).filter((log) => !isMark(log));
+  const isMarked = Boolean(broken) && marks.size > 0;
   const grounds = new Map((broken?.rests_on ?? []).map((event, nth) => [event, nth + 1]));
   const told = new Set();
   trace.events.forEach((event, index) => {
-    const matters = !broken || event.is_concerned;
+    const matters = !broken || event.is_concerned || marks.has(event.place[1]);
     if (matters) event.operations.forEach((id) => told.add(id));
     lines.push({
       kind: "event", place: event.place, host: event.host, matters, event,
@@ -43,17 +48,20 @@ function linesOf(trace, like) {
     const isAlike = ways ? ways.has(wayOf(message)) : !broken;
     // A counterexample is minimal, so every delivered message is relevant.
     const isOfStory = isTold || isFollowed || trace.clock === "steps";
-    const matters = isOdd || isAlike || (broken && fate !== "under-way" && isOfStory);
+    const remark = isMarked ? marks.get(message.sent[1]) : undefined;
+    const isRelated = isOdd || isAlike || (broken && fate !== "under-way" && isOfStory);
+    const matters = isMarked ? remark !== undefined : isRelated;
     lines.push({
-      kind: "message", place: message.sent, host: message.from, matters, message,
+      kind: "message", place: message.sent, host: message.from, matters, message, remark,
       operations: message.operations,
     });
     if (cause && !causes.has(cause)) causes.set(cause, message.sent);
   }
-  const output = (trace.logs ?? []).filter(({ level }) => level.startsWith("STD"));
+  const output = logs.filter(({ level }) => level.startsWith("STD"));
   const lastOutput = new Set(trace.hosts.flatMap((host) => output.filter((log) => log.host === host).slice(-5)));
-  for (const log of trace.logs ?? []) {
-    const matters = !broken || ["WARN", "ERROR"].includes(log.level) || lastOutput.has(log);
+  for (const log of logs) {
+    const isChosen = isMarked ? marks.has(log.place[1]) : lastOutput.has(log);
+    const matters = !broken || ["WARN", "ERROR"].includes(log.level) || isChosen;
     lines.push({ kind: "log", place: log.place, host: log.host, matters, log, operations: [] });
   }
   for (const fault of trace.faults) {
@@ -67,13 +75,13 @@ function linesOf(trace, like) {
     }
   }
   lines.sort((one, other) => one.place[1] - other.place[1]);
-  markRepeats(lines);
+  markRepeats(isMarked ? lines.filter((line) => !line.message) : lines);
   if (broken) {
     lines.push({
       kind: "found", place: broken.place, host: broken.host ?? "", matters: true, operations: [],
     });
   }
-  fillUp(lines);
+  if (!isMarked) fillUp(lines);
   return { lines, isWhole: lines.every((line) => line.matters || line.isNear) };
 }
 

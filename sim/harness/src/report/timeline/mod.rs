@@ -2,7 +2,8 @@
 //!
 //! Each host has a column that shows whether it was active, frozen or down.
 
-use std::collections::BTreeMap;
+mod selection;
+
 use std::fmt::Write;
 
 use holdover_events::resource::ResourceId;
@@ -17,11 +18,11 @@ use crate::world::nanoseconds;
 /// The most entries shown. The last ones are kept, because they lead to the failure.
 const MOMENTS_MAX: usize = 60;
 
-/// The most lines of output shown per program. They do not count as entries.
-const OUTPUT_LINES_MAX: usize = 8;
-
 /// The symbol of a line of output.
 const OUTPUT: char = '>';
+
+/// The symbol of a request.
+const REQUEST: char = 'r';
 
 /// The most host columns that fit.
 const LANES_MAX: usize = 12;
@@ -32,31 +33,43 @@ const NAME_MAX: usize = 14;
 /// Formats the events relevant to the finding, or all events if the run passed. `grounds` are the
 /// indices of the events to mark as [evidence](crate::rule::Rules::grounds).
 pub fn of(run: &Run, grounds: &[usize], page: Page) -> String {
-    render(run, &moments(run, grounds, &Transcript::default(), Finding::explanation), page)
+    let transcript = Transcript::default();
+    latest(run, Rows { run, grounds, transcript: &transcript }.all(Finding::explanation), page)
 }
 
-/// Like [`of`], for a report that states the finding elsewhere: the last line names only the rule.
+/// Like [`of`], for a report that states the finding elsewhere: the last line names only the rule. A timeline
+/// with requests or output takes about `lines_max` lines.
 pub(super) fn in_report(
     run: &Run,
     grounds: &[usize],
     transcript: &Transcript,
     page: Page,
+    lines_max: usize,
 ) -> String {
-    render(run, &moments(run, grounds, transcript, |finding| one_line(finding.class())), page)
+    let rows = Rows { run, grounds, transcript };
+    match &transcript.conversation {
+        Some(conversation) => selection::fitted(&rows, conversation, page, lines_max),
+        None => latest(run, rows.all(rule_name), page),
+    }
 }
 
-fn render(run: &Run, moments: &[Moment<'_>], page: Page) -> String {
-    let entries = moments.iter().enumerate().filter(|(_, moment)| moment.mark != OUTPUT);
-    let hidden = entries.rev().nth(MOMENTS_MAX).map_or(0, |(index, _)| index + 1);
-    let shown = &moments[hidden..];
+fn rule_name(finding: &Finding) -> String {
+    one_line(finding.class())
+}
+
+fn latest(run: &Run, mut moments: Vec<Moment<'_>>, page: Page) -> String {
+    let hidden = moments.drain(..moments.len().saturating_sub(MOMENTS_MAX)).count();
+    let note = if hidden > 0 { format!("  ... {hidden} earlier entries\n") } else { String::new() };
+    render(run, &moments, &note, page)
+}
+
+/// `note` follows the legend.
+fn render(run: &Run, shown: &[Moment<'_>], note: &str, page: Page) -> String {
     let lanes = Lanes::of(run, shown);
     let names = shown.iter().map(|moment| one_line(moment.name).chars().count().min(NAME_MAX));
     let layout = Layout { page, lanes: &lanes, name: names.max().unwrap_or(0) };
 
-    let mut text = lanes.legend(shown, page);
-    if hidden > 0 {
-        let _ = writeln!(text, "  ... {hidden} earlier entries");
-    }
+    let mut text = lanes.legend(shown, page) + note;
     let mut previous = None;
     for moment in shown {
         // Omit the name on consecutive entries of one host.
@@ -81,80 +94,81 @@ struct Moment<'a> {
     ink: Option<Ink>,
 }
 
-fn moments<'a>(
+/// Turns the events and faults of a run into lines.
+struct Rows<'a> {
     run: &'a Run,
-    grounds: &[usize],
+    grounds: &'a [usize],
     transcript: &'a Transcript,
-    label: fn(&Finding) -> String,
-) -> Vec<Moment<'a>> {
-    let subject = run.finding.as_ref().and_then(Finding::subject);
-    // A timeline about one resource abbreviates its name.
-    let about = subject.and_then(|subject| subject.resource.as_ref()).map(ResourceId::as_str);
-    let events = run.records.iter().enumerate().filter_map(|(place, record)| {
-        let is_ground = grounds.contains(&place);
-        // Only built-in events have a known subject.
-        let known = record.event.known();
-        let matters = subject.zip(known).is_none_or(|(subject, event)| subject.concerns(event));
-        (matters || is_ground).then(|| Moment {
+}
+
+impl<'a> Rows<'a> {
+    /// The faults, and the events that concern the finding.
+    fn all(&self, label: fn(&Finding) -> String) -> Vec<Moment<'a>> {
+        let subject = self.run.finding.as_ref().and_then(Finding::subject);
+        let events = (0..self.run.records.len()).filter(|index| {
+            // Only built-in events have a known subject.
+            let known = self.run.records[*index].event.known();
+            subject.zip(known).is_none_or(|(subject, event)| subject.concerns(event))
+                || self.grounds.contains(index)
+        });
+        let faults = (0..self.run.faults_fired.len()).map(|index| self.fault(index));
+        // The sort is stable, so a fault stays before the event that followed it.
+        let mut moments: Vec<_> = faults.chain(events.map(|index| self.event(index))).collect();
+        moments.sort_by_key(|moment| (moment.at_ns, moment.after_events));
+        moments.extend(self.finding(label));
+        moments
+    }
+
+    fn event(&self, index: usize) -> Moment<'a> {
+        let (record, is_ground) = (&self.run.records[index], self.grounds.contains(&index));
+        let subject = self.run.finding.as_ref().and_then(Finding::subject);
+        // A timeline about one resource abbreviates its name.
+        let about = subject.and_then(|subject| subject.resource.as_ref()).map(ResourceId::as_str);
+        Moment {
             at_ns: record.at_ns,
             after_events: record.sequence,
             name: &record.host,
             hosts: vec![&*record.host],
             mark: if is_ground { '*' } else { 'o' },
-            what: match about {
-                Some(about) if known.is_some() => shortened(&record.event.to_string(), about),
-                _ => record.event.to_string(),
+            what: match about.filter(|_| record.event.known().is_some()) {
+                Some(about) => shortened(&record.event.to_string(), about),
+                None => record.event.to_string(),
             },
             ink: is_ground.then_some(Ink::Ground),
-        })
-    });
-    let faults = run.faults_fired.iter().map(|fired| Moment {
-        at_ns: fired.at_ns,
-        after_events: fired.after_events,
-        name: "FAULT",
-        hosts: fired.fault.hosts(),
-        mark: 'x',
-        what: match transcript.position(fired) {
-            Some(position) => format!("{} {position}", fired.fault),
-            None => fired.fault.to_string(),
-        },
-        ink: Some(Ink::Fault),
-    });
-    // The sort is stable, so a fault stays before the event that followed it.
-    let mut moments: Vec<_> = faults.chain(output(run, transcript)).chain(events).collect();
-    moments.sort_by_key(|moment| (moment.at_ns, moment.after_events));
-    moments.extend(run.finding.as_ref().map(|finding| Moment {
-        at_ns: nanoseconds(run.simulated),
-        after_events: u64::MAX,
-        name: "BROKEN",
-        hosts: finding.host().into_iter().collect(),
-        mark: '!',
-        what: label(finding),
-        ink: Some(Ink::Finding),
-    }));
-    moments
-}
+        }
+    }
 
-/// The last lines of each program. Startup messages do not help to explain a later fault.
-fn output<'a>(run: &Run, transcript: &'a Transcript) -> impl Iterator<Item = Moment<'a>> {
-    let first_event_ns = run.records.first().map_or(0, |record| record.at_ns);
-    let from_ns = run.faults_fired.first().map_or(0, |fired| fired.at_ns.min(first_event_ns));
-    let mut counts = BTreeMap::new();
-    let last =
-        transcript.output.iter().rev().take_while(|line| line.at_ns >= from_ns).filter(|line| {
-            *counts.entry(&line.host).and_modify(|count| *count += 1).or_insert(1)
-                <= OUTPUT_LINES_MAX
-        });
-    let last: Vec<_> = last.collect();
-    last.into_iter().rev().map(|line| Moment {
-        at_ns: line.at_ns,
-        after_events: line.after_events,
-        name: &line.host,
-        hosts: vec![&line.host],
-        mark: OUTPUT,
-        what: line.text.clone(),
-        ink: Some(Ink::Frame),
-    })
+    fn fault(&self, index: usize) -> Moment<'a> {
+        let fired = &self.run.faults_fired[index];
+        let mut what = fired.fault.to_string();
+        if let Some(position) = self.transcript.position(fired) {
+            let _ = write!(what, " {position}");
+        }
+        if let Some((_, line)) = self.transcript.location(index) {
+            let _ = write!(what, " ({line})");
+        }
+        Moment {
+            at_ns: fired.at_ns,
+            after_events: fired.after_events,
+            name: "FAULT",
+            hosts: fired.fault.hosts(),
+            mark: 'x',
+            what,
+            ink: Some(Ink::Fault),
+        }
+    }
+
+    fn finding(&self, label: fn(&Finding) -> String) -> Option<Moment<'a>> {
+        self.run.finding.as_ref().map(|finding| Moment {
+            at_ns: nanoseconds(self.run.simulated),
+            after_events: u64::MAX,
+            name: "BROKEN",
+            hosts: finding.host().into_iter().collect(),
+            mark: '!',
+            what: label(finding),
+            ink: Some(Ink::Finding),
+        })
+    }
 }
 
 /// Abbreviates a resource's path in `text` to its last segment.
@@ -197,7 +211,8 @@ impl<'a> Lanes<'a> {
         let marks = [
             ('*', "evidence"),
             ('x', "fault"),
-            (OUTPUT, "last output"),
+            (REQUEST, "request"),
+            (OUTPUT, "output"),
             ('=', "frozen"),
             (' ', "down"),
         ];

@@ -1,0 +1,199 @@
+//! Timelines of conversations: the most relevant entries that fit a number of lines.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+
+use super::{Moment, OUTPUT, REQUEST, Rows, render, rule_name};
+use crate::report::page::{Ink, Page};
+use crate::trace::conversation::{Conversation, Entry, Ranked, effect_ns, repetition};
+use crate::wire::{Call, ConnectionId};
+
+/// The most characters of a line of output.
+const OUTPUT_CHARS_MAX: usize = 180;
+
+pub(super) fn fitted(
+    rows: &Rows<'_>,
+    conversation: &Conversation,
+    page: Page,
+    lines_max: usize,
+) -> String {
+    let with = |count: usize| {
+        let (shown, hidden) = conversation.ranked.split_at(count);
+        let mut text = render(rows.run, &moments(rows, conversation, shown), "", page);
+        if !hidden.is_empty() {
+            let note = "Less relevant entries are omitted; the HTML timeline has them.";
+            let _ = writeln!(text, "  {}", page.ink(Ink::Frame, note));
+        }
+        text
+    };
+    let essential = conversation.ranked.iter().take_while(|ranked| ranked.is_essential).count();
+    // Each entry takes a line, unless its transaction is shown already.
+    let counts: Vec<_> =
+        (essential..=conversation.ranked.len().min(essential + 2 * lines_max)).collect();
+    let fitting = counts.partition_point(|count| with(*count).lines().count() <= lines_max);
+    with(counts[fitting.saturating_sub(1)])
+}
+
+fn moments<'a>(
+    rows: &Rows<'a>,
+    conversation: &'a Conversation,
+    shown: &[Ranked],
+) -> Vec<Moment<'a>> {
+    let calls = conversation.calls_with_context(shown);
+    let numbers = connection_numbers(conversation, &calls);
+    let others = shown.iter().filter(|ranked| !matches!(ranked.entry, Entry::Call(_)));
+    let entries = calls
+        .iter()
+        .map(|index| (Entry::Call(*index), None))
+        .chain(others.map(|ranked| (ranked.entry, ranked.count)));
+    let moment = |(entry, count): (Entry, Option<(usize, u64)>)| {
+        let plain = |at_ns, name: &'a str, what: &str| Moment {
+            at_ns,
+            after_events: u64::MAX,
+            name,
+            hosts: vec![name],
+            mark: 'o',
+            what: what.into(),
+            ink: Some(Ink::Frame),
+        };
+        let mut moment = match entry {
+            Entry::Call(index) => {
+                let call = &conversation.calls[index];
+                // A request precedes the events that it causes at the same instant.
+                let after_events = if call.arrived_ns.is_some() { 0 } else { u64::MAX };
+                let moment = plain(effect_ns(call), &call.client, "");
+                Moment { after_events, mark: REQUEST, ink: None, ..moment }
+            }
+            Entry::Fault(index) => rows.fault(index),
+            Entry::Event(index) => rows.event(index),
+            Entry::Output(index) => {
+                let line = &conversation.output[index];
+                let moment = plain(line.at_ns, &line.host, &line.shortened(OUTPUT_CHARS_MAX));
+                Moment { after_events: line.after_events, mark: OUTPUT, ..moment }
+            }
+            Entry::Exit(index) => {
+                let outage = &conversation.outages[index];
+                plain(outage.down_ns, &outage.host, "(the process ends)")
+            }
+            Entry::Restart(index) => {
+                let outage = &conversation.outages[index];
+                plain(
+                    outage.up_ns.unwrap_or(outage.down_ns),
+                    &outage.host,
+                    "(the process restarts)",
+                )
+            }
+        };
+        if let Some(count) = count {
+            let _ = write!(moment.what, " ({})", repetition(moment.at_ns, count));
+        }
+        (entry, moment)
+    };
+    let mut entries: Vec<_> = entries.map(moment).collect();
+    entries.sort_by_key(|(entry, moment)| (moment.at_ns, moment.after_events, *entry));
+    let mut moments = Vec::new();
+    while !entries.is_empty() {
+        let length = row_length(conversation, &entries);
+        let (row, mut merged): (Vec<_>, Vec<_>) = entries.drain(..length).unzip();
+        let calls: Vec<_> = row.iter().filter_map(|entry| entry.call()).collect();
+        let main = calls.iter().position(|index| !conversation.calls[*index].request.is_boundary());
+        let mut moment = merged.swap_remove(main.unwrap_or(0));
+        if let Some(main) = calls.get(main.unwrap_or(0)) {
+            let is_counted = shown.iter().any(|ranked| ranked.entry == Entry::Call(*main));
+            moment.what = describe(conversation, &calls, *main, is_counted, &numbers);
+        }
+        moments.push(moment);
+    }
+    moments.extend(rows.finding(rule_name));
+    moments
+}
+
+/// The number of entries in the first row. An uneventful `BEGIN` or `COMMIT` shares the row of its statement.
+fn row_length(conversation: &Conversation, entries: &[(Entry, Moment<'_>)]) -> usize {
+    let Some(first) = entries[0].0.call() else { return 1 };
+    let is_plain_boundary = |index: usize| {
+        let call = &conversation.calls[index];
+        let is_plain = ["OK", &call.name].contains(&&*conversation.outcome(index));
+        call.request.is_boundary() && is_plain && conversation.remarks(index).is_empty()
+    };
+    let (transaction, mut statements) = (conversation.transaction(first), 0);
+    let calls = entries.iter().map_while(|(entry, _)| entry.call());
+    let shared = calls.take_while(|index| {
+        statements += usize::from(!is_plain_boundary(*index));
+        transaction.contains(index) && statements <= 1
+    });
+    shared.count()
+}
+
+/// The text of a row, such as `-> db: BEGIN; UPDATE jobs => UPDATE 0; COMMIT`.
+fn describe(
+    conversation: &Conversation,
+    calls: &[usize],
+    main: usize,
+    is_counted: bool,
+    numbers: &BTreeMap<ConnectionId, usize>,
+) -> String {
+    let part = |index: &usize| {
+        let Call { name, title, request, .. } = &conversation.calls[*index];
+        let title = title.as_ref().map_or_else(String::new, |title| format!(" \"{title}\""));
+        match &*conversation.outcome(*index) {
+            outcome
+                if outcome.is_empty()
+                    || (request.is_boundary() && ["OK", name].contains(&outcome)) =>
+            {
+                format!("{name}{title}")
+            }
+            outcome => format!("{name}{title} => {outcome}"),
+        }
+    };
+    let call = &conversation.calls[main];
+    let number =
+        numbers.get(&call.connection).map_or_else(String::new, |number| format!(" ({number})"));
+    let mut text = format!(
+        "-> {}{number}: {}",
+        call.server,
+        calls.iter().map(part).collect::<Vec<_>>().join("; ")
+    );
+    let mut remarks: Vec<_> = calls.iter().flat_map(|index| conversation.remarks(*index)).collect();
+    remarks.extend(
+        conversation
+            .count(main)
+            .filter(|_| is_counted)
+            .map(|count| repetition(effect_ns(call), count)),
+    );
+    if !remarks.is_empty() {
+        let _ = write!(text, " ({})", remarks.join(", "));
+    }
+    text
+}
+
+/// Numbers the connections between two hosts, if their transactions interleave.
+fn connection_numbers(
+    conversation: &Conversation,
+    shown: &BTreeSet<usize>,
+) -> BTreeMap<ConnectionId, usize> {
+    let calls = &conversation.calls;
+    let mut by_hosts = BTreeMap::<_, Vec<_>>::new();
+    for index in shown {
+        by_hosts.entry((&calls[*index].client, &calls[*index].server)).or_default().push(*index);
+    }
+    let mut numbers = BTreeMap::new();
+    for indices in by_hosts.into_values() {
+        let interrupts = |one: &usize, other: &usize| {
+            let transaction = conversation.transaction(*one);
+            let period_ns = effect_ns(&calls[transaction[0]])
+                ..effect_ns(&calls[transaction[transaction.len() - 1]]);
+            calls[*one].connection != calls[*other].connection
+                && period_ns.contains(&effect_ns(&calls[*other]))
+        };
+        if indices.iter().any(|one| indices.iter().any(|other| interrupts(one, other))) {
+            let mut own = BTreeMap::new();
+            for index in indices {
+                let next = own.len() + 1;
+                own.entry(calls[index].connection).or_insert(next);
+            }
+            numbers.append(&mut own);
+        }
+    }
+    numbers
+}

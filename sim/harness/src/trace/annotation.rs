@@ -1,0 +1,103 @@
+//! Adds a run's conversation to its trace: the kinds of responses, the texts of statements, and marks on the
+//! relevant entries.
+//!
+//! `Trace` cannot gain a field, so a mark is a log with a reserved level at the place of its entry.
+
+use std::collections::BTreeMap;
+
+use super::conversation::{Conversation, Entry, effect_ns, repetition};
+use super::excerpt::shortened;
+use super::{Log, Place, Trace};
+use crate::wire::Protocol;
+
+/// The level of a mark. Its text is a remark on the entry.
+pub(crate) const RELEVANT: &str = "RELEVANT";
+
+/// The most entries marked, apart from the rest of their transactions.
+const ENTRIES_MAX: usize = 30;
+
+/// The most characters of a statement. One that repeats an earlier statement is cut like any payload.
+const STATEMENT_CHARS_MAX: usize = 4_000;
+const REPEAT_CHARS_MAX: usize = 120;
+
+/// The sender, recipient and number of a message's first packet.
+pub(super) type PacketId = (String, String, u64);
+
+/// `packets` has an element for each message of the trace.
+pub(super) fn annotate(
+    trace: &mut Trace,
+    packets: Vec<Option<PacketId>>,
+    conversation: &Conversation,
+) {
+    let messages: BTreeMap<_, _> =
+        packets.into_iter().zip(0..).filter_map(|(packet, index)| Some((packet?, index))).collect();
+    let message =
+        |from: &str, to: &str, nth: &u64| messages.get(&(from.into(), to.into(), *nth)).copied();
+    let shown = &conversation.ranked[..conversation.ranked.len().min(ENTRIES_MAX)];
+    let relevant = conversation.calls_with_context(shown);
+    let mut marks = Vec::new();
+    for (index, call) in conversation.calls.iter().enumerate() {
+        let is_relevant = relevant.contains(&index);
+        let request: Option<usize> = call
+            .packets
+            .as_ref()
+            .and_then(|packets| message(&call.client, &call.server, packets.start()));
+        if let Some(request) = request.map(|request| &mut trace.messages[request]) {
+            if let Some(statement) = call.statement() {
+                let is_new = is_relevant || conversation.first_of_series(index) == index;
+                request.data = shortened(
+                    statement,
+                    if is_new { STATEMENT_CHARS_MAX } else { REPEAT_CHARS_MAX },
+                );
+            }
+            if is_relevant {
+                let is_counted = shown.iter().any(|ranked| ranked.entry == Entry::Call(index));
+                marks.push(mark(
+                    request.sent,
+                    &call.client,
+                    remark(conversation, index, is_counted),
+                ));
+            }
+        }
+        let Some(sent) = &call.response else { continue };
+        let Some(response) = message(&call.server, &call.client, sent.packets.start()) else {
+            continue;
+        };
+        let response = &mut trace.messages[response];
+        // The label of an HTTP response is its status already.
+        if call.protocol.is_some_and(|protocol| protocol != Protocol::Http) {
+            response.label = format!("response to {}: {}", call.name, sent.kind);
+        }
+        marks.extend(is_relevant.then(|| mark(response.sent, &call.server, String::new())));
+    }
+    let output: Vec<_> = trace.logs.iter().filter(|log| log.level.starts_with("STD")).collect();
+    marks.extend(shown.iter().filter_map(|ranked| match ranked.entry {
+        Entry::Event(index) => {
+            trace.events.get(index).map(|event| mark(event.place, &event.host, String::new()))
+        }
+        Entry::Output(index) => {
+            output.get(index).map(|log| mark(log.place, &log.host, String::new()))
+        }
+        _ => None,
+    }));
+    trace.logs.extend(marks);
+    trace.logs.sort_by_key(|log| log.place);
+}
+
+fn mark(place: Place, host: &str, text: String) -> Log {
+    Log { place, host: host.into(), level: RELEVANT.into(), text, spans: Vec::new() }
+}
+
+/// The facts of a call that its two messages do not show.
+fn remark(conversation: &Conversation, index: usize, is_counted: bool) -> String {
+    let (call, outcome) = (&conversation.calls[index], conversation.outcome(index));
+    let is_plain =
+        outcome.is_empty() || call.response.as_ref().is_some_and(|sent| sent.kind == outcome);
+    let count = conversation.count(index).filter(|_| is_counted);
+    let parts = [
+        call.title.clone(),
+        (!is_plain).then_some(outcome),
+        count.map(|count| repetition(effect_ns(call), count)),
+    ];
+    parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
+}

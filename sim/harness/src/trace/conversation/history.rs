@@ -1,0 +1,126 @@
+//! The observations from which a conversation is built.
+
+use std::sync::{Arc, Mutex};
+
+use crate::fault::Fault;
+use crate::run::Run;
+use crate::trace::output::{Output, PrintedLine};
+use crate::wire::{Call, Capture, Labels};
+use crate::world::{Sight, World};
+
+/// A period in which a host has no process.
+#[derive(Clone)]
+pub(crate) struct Outage {
+    pub(crate) host: String,
+    pub(crate) down_ns: u64,
+    pub(crate) up_ns: Option<u64>,
+}
+
+pub(crate) struct History {
+    pub(crate) calls: Vec<Call>,
+    pub(crate) output: Vec<PrintedLine>,
+    pub(super) outages: Vec<Outage>,
+    /// The end of each injected fault. A fault without a duration ends as it begins.
+    pub(crate) fault_ends_ns: Vec<u64>,
+    /// The hosts that accept connections.
+    pub(super) servers: Vec<String>,
+    has_programs: bool,
+}
+
+impl History {
+    /// Whether it adds anything to the run's events.
+    pub(crate) fn has_content(&self) -> bool {
+        self.has_programs || !self.calls.is_empty() || !self.output.is_empty()
+    }
+}
+
+/// Observes a run. It stays readable if the run hangs.
+#[derive(Clone, Default)]
+pub(crate) struct Recorder {
+    pub(crate) capture: Capture,
+    seen: Arc<Mutex<Seen>>,
+}
+
+#[derive(Default)]
+struct Seen {
+    output: Output,
+    outages: Vec<Outage>,
+    ended: Vec<(u64, Fault)>,
+    listeners: Vec<String>,
+    programs: Vec<String>,
+}
+
+impl Recorder {
+    pub(crate) fn attach(&self, world: &mut World) {
+        self.capture.attach_at_both_ends(world);
+        let seen = Arc::clone(&self.seen);
+        world.watch(move |sight| seen.lock().expect("the lock is never poisoned").observe(sight));
+    }
+
+    /// Notes the state in which the run has ended.
+    pub(crate) fn finish(&self, world: &World) {
+        let listeners = world.host_statuses().into_iter().filter(|host| host.listens);
+        let mut seen = self.seen.lock().expect("the lock is never poisoned");
+        (seen.listeners, seen.programs) =
+            (listeners.map(|host| host.name).collect(), world.programs());
+    }
+
+    /// Takes the observations so far.
+    pub(crate) fn take_history(&self, run: &Run, labels: &Labels) -> History {
+        let Seen { output, outages, mut ended, listeners: mut servers, programs } =
+            std::mem::take(&mut *self.seen.lock().expect("the lock is never poisoned"));
+        let mut calls = self.capture.calls(labels);
+        // Rust code describes its own protocols better, with events and message kinds.
+        let is_program = |host: &str| programs.iter().any(|program| program == host);
+        calls.retain(|call| {
+            call.protocol.is_some() || is_program(&call.client) || is_program(&call.server)
+        });
+        servers.extend(calls.iter().map(|call| call.server.to_string()));
+        servers.sort();
+        servers.dedup();
+        let fault_ends_ns = run.faults_fired.iter().map(|fired| {
+            let own = ended
+                .iter()
+                .position(|(at_ns, fault)| *at_ns >= fired.at_ns && *fault == fired.fault);
+            let restart = || {
+                let host = *fired.fault.hosts().first().filter(|_| ends_process(&fired.fault))?;
+                outages
+                    .iter()
+                    .find(|outage| outage.host == host && outage.down_ns >= fired.at_ns)?
+                    .up_ns
+            };
+            own.map(|index| ended.remove(index).0).or_else(restart).unwrap_or(fired.at_ns)
+        });
+        History {
+            fault_ends_ns: fault_ends_ns.collect(),
+            calls,
+            output: output.into_lines(),
+            outages,
+            servers,
+            has_programs: !programs.is_empty(),
+        }
+    }
+}
+
+/// Whether a fault asks a process to end. The engine does not report when such a fault is over.
+fn ends_process(fault: &Fault) -> bool {
+    matches!(fault, Fault::Terminate { .. } | Fault::Upgrade { .. } | Fault::Rollback { .. })
+}
+
+impl Seen {
+    fn observe(&mut self, sight: &Sight<'_>) {
+        self.output.observe(sight);
+        match *sight {
+            Sight::Down { at_ns, host } => {
+                self.outages.push(Outage { host: host.into(), down_ns: at_ns, up_ns: None });
+            }
+            Sight::Up { at_ns, host } => {
+                if let Some(outage) = self.outages.iter_mut().rfind(|outage| outage.host == host) {
+                    outage.up_ns.get_or_insert(at_ns);
+                }
+            }
+            Sight::Ended { at_ns, fault } => self.ended.push((at_ns, fault.clone())),
+            _ => {}
+        }
+    }
+}

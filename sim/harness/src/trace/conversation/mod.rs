@@ -1,0 +1,117 @@
+//! The conversation of a run: its requests and responses, and the ones that explain its failure.
+//!
+//! A run can have thousands of requests, and a report has room for a few dozen entries. This module ranks
+//! the entries, and each report takes as many as fit.
+
+mod episode;
+mod history;
+mod noise;
+mod outcome;
+mod relevance;
+mod series;
+
+use std::collections::BTreeSet;
+
+use crate::plan::Plan;
+use crate::run::Run;
+use crate::wire::{Call, Labels};
+use crate::world::nanoseconds;
+pub(crate) use episode::{EPISODES_MAX, Episode, nearest_faults};
+pub(crate) use history::{History, Outage, Recorder};
+pub(crate) use outcome::{duration, repetition};
+pub(crate) use relevance::{Entry, POLLS_MIN, Ranked};
+use series::Series;
+
+use super::output::PrintedLine;
+
+/// The most calls of a transaction that are shown because one of them is.
+const TRANSACTION_CALLS_MAX: usize = 6;
+
+pub(crate) struct Conversation {
+    pub(crate) calls: Vec<Call>,
+    pub(crate) output: Vec<PrintedLine>,
+    pub(crate) outages: Vec<Outage>,
+    /// The faults nearest the evidence, nearest first.
+    pub(crate) episodes: Vec<Episode>,
+    /// The entries that are worth showing, the most relevant first.
+    pub(crate) ranked: Vec<Ranked>,
+    series: Series,
+    /// The longest time for which a packet travels without a fault.
+    latency_ns_max: u64,
+    end_ns: u64,
+}
+
+impl Conversation {
+    /// `grounds` are the indices of the events that are evidence for the run's finding.
+    pub(crate) fn new(
+        history: History,
+        plan: &Plan,
+        run: &Run,
+        grounds: &[usize],
+        labels: &Labels,
+    ) -> Self {
+        let History { calls, output, outages, fault_ends_ns, servers, .. } = history;
+        let mut conversation = Self {
+            series: Series::of(&calls),
+            calls,
+            output,
+            outages,
+            episodes: Vec::new(),
+            ranked: Vec::new(),
+            latency_ns_max: plan.link.latency_us_max.saturating_mul(1_000),
+            end_ns: nanoseconds(run.simulated),
+        };
+        let clues = relevance::Clues::of(run, grounds);
+        let nearest = nearest_faults(run, grounds, &fault_ends_ns);
+        let episode = |index: &usize| {
+            let fired = &run.faults_fired[*index];
+            let planned = fired.plan_index.and_then(|index| plan.faults.get(index));
+            let packet = planned.and_then(|planned| labels.packet(&planned.trigger));
+            conversation.episode(*index, fired, packet.as_ref(), fault_ends_ns[*index], &clues)
+        };
+        conversation.episodes = nearest.iter().take(EPISODES_MAX).map(episode).collect();
+        conversation.ranked = conversation.rank(run, grounds, &nearest, &clues, &servers);
+        conversation
+    }
+
+    /// The calls of the transaction that a call belongs to. Outside a transaction, only that call.
+    pub(crate) fn transaction(&self, index: usize) -> &[usize] {
+        self.series.transaction(index)
+    }
+
+    /// The calls among some entries, with those that a reader needs beside them.
+    pub(crate) fn calls_with_context(&self, entries: &[Ranked]) -> BTreeSet<usize> {
+        let calls = entries.iter().filter_map(|ranked| ranked.entry.call());
+        calls.flat_map(|index| self.with_context(index)).collect()
+    }
+
+    /// A call with all of a short transaction, or else with the transaction's boundaries.
+    fn with_context(&self, index: usize) -> impl Iterator<Item = usize> {
+        let transaction = self.transaction(index);
+        let is_whole = transaction.len() <= TRANSACTION_CALLS_MAX;
+        let is_needed = move |other: &usize| {
+            let request = &self.calls[*other].request;
+            *other == index || request.boundary.is_some() || (is_whole && !request.is_setup)
+        };
+        transaction.iter().copied().filter(is_needed)
+    }
+
+    /// The calls that repeat this one with the same response, if it is the first of them.
+    pub(crate) fn repeats(&self, index: usize) -> &[usize] {
+        self.series.repeats(index)
+    }
+
+    /// The first call of the series that a call belongs to.
+    pub(crate) fn first_of_series(&self, index: usize) -> usize {
+        self.series.first(index)
+    }
+}
+
+/// The time at which a call takes its place in the order of a run.
+///
+/// A database may block a statement, so there the response decides. Any other server acts on a request
+/// as it arrives, and its own requests and events follow.
+pub(crate) fn effect_ns(call: &Call) -> u64 {
+    let answered = call.response.as_ref().filter(|_| call.is_to_database());
+    answered.map(|response| response.at_ns).or(call.arrived_ns).unwrap_or(call.sent_ns)
+}

@@ -1,0 +1,146 @@
+//! The outcome of a call in words: its response, and anything that a fault did to it.
+
+use super::{Conversation, effect_ns};
+use crate::wire::{Call, ResponseClass};
+use crate::world::StreamEnd;
+
+/// A shorter wait for a server is not worth mentioning.
+const WAIT_NS_MIN: u64 = 100_000_000;
+
+/// Large messages need several round trips, and are not late because of that.
+const DELAY_NS_MIN: u64 = 20_000_000;
+
+impl Conversation {
+    /// The kind of response, or the reason why there was none. Empty if none was expected.
+    pub(crate) fn outcome(&self, index: usize) -> String {
+        let call = &self.calls[index];
+        let Call { client, server, response, received, .. } = call;
+        let end = match call.end {
+            Some((_, StreamEnd::Reset)) => ", and the connection was reset",
+            Some(_) => ", and the connection was closed",
+            None => "",
+        };
+        let kind = match (response, received) {
+            _ if !call.expects_response => return String::new(),
+            (Some(sent), Some(received)) if sent.kind != received.kind => {
+                return format!("{}, but a proxy returned {}", sent.kind, received.kind);
+            }
+            (None, Some(received)) => return format!("{} from a proxy", received.kind),
+            (None, None) if call.arrived_ns.is_some() => return format!("no response{end}"),
+            (None, None) if self.is_in_flight(call.sent_ns) => return "in flight".into(),
+            (None, None) => return format!("never reached {server}{end}"),
+            (Some(sent), _) => &sent.kind,
+        };
+        if self.has_outlived_client(call) {
+            format!("{kind}, but {client} had stopped")
+        } else if self.has_lost_response(call) {
+            format!("{kind}, but the response was lost{end}")
+        } else if self.has_changed_value(index) {
+            format!("{kind}, changed")
+        } else {
+            kind.clone()
+        }
+    }
+
+    /// The delays of a call, and whether it is a proxy's copy.
+    pub(crate) fn remarks(&self, index: usize) -> Vec<String> {
+        let call = &self.calls[index];
+        let waited_ns = call.arrived_ns.zip(call.response.as_ref());
+        let waited_ns =
+            waited_ns.map(|(arrived_ns, response)| response.at_ns.saturating_sub(arrived_ns));
+        let (request_ns, response_ns) = self.delays_ns(call);
+        let remarks = [
+            call.packets.is_none().then(|| "repeated by a proxy".into()),
+            request_ns.map(|delay_ns| format!("sent {} earlier", duration(delay_ns))),
+            waited_ns.filter(|ns| *ns >= WAIT_NS_MIN).map(|ns| format!("waited {}", duration(ns))),
+            response_ns.map(|delay_ns| format!("received {} later", duration(delay_ns))),
+        ];
+        remarks.into_iter().flatten().collect()
+    }
+
+    /// The number of calls in a series and the time of the last one, if this call starts a series.
+    pub(crate) fn count(&self, index: usize) -> Option<(usize, u64)> {
+        let repeats = self.repeats(index);
+        Some((repeats.len() + 1, effect_ns(&self.calls[*repeats.last()?])))
+    }
+
+    /// Whether the client has received an error.
+    pub(crate) fn has_failed(&self, index: usize) -> bool {
+        let call = &self.calls[index];
+        call.received.as_ref().is_some_and(|response| {
+            matches!(response.class, ResponseClass::Error(_))
+                || (response.kind == "ROLLBACK" && call.request.text.ends_with("COMMIT"))
+        })
+    }
+
+    /// Whether a call was lost, replaced, repeated or delayed on its way.
+    pub(super) fn is_disturbed(&self, call: &Call) -> bool {
+        let kinds = [&call.response, &call.received].map(|one| one.as_ref().map(|one| &one.kind));
+        let is_replaced = kinds[1].is_some() && kinds[0] != kinds[1];
+        let is_lost = call.arrived_ns.is_none() && !self.is_in_flight(call.sent_ns);
+        call.expects_response
+            && (is_replaced
+                || is_lost
+                || call.packets.is_none()
+                || call.end.is_some()
+                || self.has_lost_response(call)
+                || self.delays_ns(call) != (None, None))
+    }
+
+    /// The unusual delays of the request and of the response.
+    fn delays_ns(&self, call: &Call) -> (Option<u64>, Option<u64>) {
+        let delay_ns = |from_ns: Option<u64>, to_ns: Option<u64>| {
+            let delay_ns = to_ns?.saturating_sub(from_ns?);
+            (delay_ns > self.latency_ns_max.saturating_add(DELAY_NS_MIN)).then_some(delay_ns)
+        };
+        let [sent_ns, received_ns] =
+            [&call.response, &call.received].map(|one| one.as_ref().map(|one| one.at_ns));
+        (delay_ns(Some(call.sent_ns), call.arrived_ns), delay_ns(sent_ns, received_ns))
+    }
+
+    /// Whether the run ended before a packet that left at this time could arrive.
+    fn is_in_flight(&self, sent_ns: u64) -> bool {
+        self.end_ns.saturating_sub(sent_ns) <= self.latency_ns_max
+    }
+
+    fn has_lost_response(&self, call: &Call) -> bool {
+        let is_due = call.response.as_ref().is_some_and(|sent| !self.is_in_flight(sent.at_ns));
+        is_due && call.received.is_none() && call.packets.is_some()
+    }
+
+    /// Whether the client's process ended while it was waiting for the response.
+    fn has_outlived_client(&self, call: &Call) -> bool {
+        let Some(last) = call.received.as_ref().or(call.response.as_ref()) else { return false };
+        let in_flight_ns = if call.received.is_some() { 0 } else { self.latency_ns_max };
+        let waiting_ns = call.sent_ns..last.at_ns.saturating_add(in_flight_ns);
+        let mut outages = self.outages.iter().filter(|outage| *outage.host == *call.client);
+        call.packets.is_some() && outages.any(|outage| waiting_ns.contains(&outage.down_ns))
+    }
+
+    /// Whether the same request had a response of the same kind before, with other values.
+    fn has_changed_value(&self, index: usize) -> bool {
+        let call = &self.calls[index];
+        self.series.previous(index).map(|previous| &self.calls[previous]).is_some_and(|previous| {
+            let responses = previous.response.as_ref().zip(call.response.as_ref());
+            previous.data == call.data
+                && responses.is_some_and(|(one, other)| {
+                    one.kind == other.kind && one.content != other.content
+                })
+        })
+    }
+}
+
+/// Describes a series by its count and the times of its first and last entry.
+pub(crate) fn repetition(first_ns: u64, (count, last_ns): (usize, u64)) -> String {
+    format!("{count} times in {}", duration(last_ns.saturating_sub(first_ns)))
+}
+
+/// Formats a duration with two or three significant digits.
+pub(crate) fn duration(ns: u64) -> String {
+    let tenths = (ns + 50_000_000) / 100_000_000;
+    match ns {
+        ..999_500_000 => format!("{} ms", (ns + 500_000) / 1_000_000),
+        _ if tenths >= 100 || tenths.is_multiple_of(10) => format!("{} s", (tenths + 5) / 10),
+        _ => format!("{}.{} s", tenths / 10, tenths % 10),
+    }
+}

@@ -1,0 +1,364 @@
+//! Ranking of a run's entries by how much they explain.
+//!
+//! The evidence, the nearest faults and their episodes come first. Any other entry earns points for
+//! writing, for naming a value of the evidence, and for happening during a fault. Distance in time breaks
+//! ties. Values are compared here, but never shown.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use serde_json::Value;
+
+use super::episode::distance_ns;
+use super::noise::{Purpose, Speaker};
+use super::series::{has_effect, has_same_outcome};
+use super::{Conversation, effect_ns};
+use crate::rule::fields_of;
+use crate::run::{Finding, Run, is_inspector};
+use crate::wire::Call;
+
+/// The score of an entry that every report shows.
+const ESSENTIAL: i32 = 100;
+
+/// The score of an entry that precedes all that only have points.
+const IMPORTANT: i32 = 50;
+
+/// The most events of the evidence that are essential: the first and the last ones.
+const GROUNDS_MAX: usize = 5;
+
+/// A series of this many calls is a poll.
+pub(crate) const POLLS_MIN: usize = 3;
+
+/// The most lines of output per host.
+const OUTPUT_LINES_MAX: usize = 8;
+
+/// The most outages per host: the last ones.
+const OUTAGES_MAX: usize = 2;
+
+/// A row of a timeline, by its index among its kind.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Entry {
+    Call(usize),
+    Fault(usize),
+    Output(usize),
+    Event(usize),
+    /// The start of an outage.
+    Exit(usize),
+    /// The end of an outage.
+    Restart(usize),
+}
+
+impl Entry {
+    pub(crate) fn call(self) -> Option<usize> {
+        if let Self::Call(index) = self { Some(index) } else { None }
+    }
+}
+
+pub(crate) struct Ranked {
+    pub(crate) entry: Entry,
+    pub(crate) is_essential: bool,
+    /// The number of equal events or lines that it stands for, and the time of the last one.
+    pub(crate) count: Option<(usize, u64)>,
+}
+
+/// The values of the evidence, such as a job's id.
+pub(super) struct Clues(BTreeSet<String>);
+
+impl Clues {
+    pub(super) fn of(run: &Run, grounds: &[usize]) -> Self {
+        let mut values = BTreeSet::new();
+        for index in essential(grounds) {
+            let Value::Object(fields) = fields_of(&run.records[index]) else { continue };
+            values.extend(fields.iter().filter(|(name, _)| *name != "event").filter_map(
+                |(_, value)| {
+                    // A small number occurs everywhere.
+                    let number = value.as_u64().filter(|number| *number >= 100);
+                    value.as_str().map(str::to_owned).or(number.map(|number| number.to_string()))
+                },
+            ));
+        }
+        values.remove("");
+        Self(values)
+    }
+
+    /// Whether some text contains a value as a whole word.
+    fn occur_in(&self, text: &[u8]) -> bool {
+        let is_letter = |at: Option<usize>| {
+            at.and_then(|at| text.get(at)).is_some_and(u8::is_ascii_alphanumeric)
+        };
+        self.0.iter().any(|value| {
+            let mut starts = text.windows(value.len()).enumerate();
+            starts.any(|(at, window)| {
+                window == value.as_bytes()
+                    && !is_letter(at.checked_sub(1))
+                    && !is_letter(Some(at + value.len()))
+            })
+        })
+    }
+}
+
+fn essential(grounds: &[usize]) -> impl Iterator<Item = usize> {
+    let skipped = grounds.len().saturating_sub(GROUNDS_MAX);
+    grounds.iter().take(1).chain(grounds.iter().skip(1 + skipped)).copied()
+}
+
+/// The scores that are being collected.
+struct Ranking<'a> {
+    conversation: &'a Conversation,
+    run: &'a Run,
+    clues: &'a Clues,
+    /// The periods of the nearest faults, and the instants of the evidence.
+    anchors_ns: Vec<RangeInclusive<u64>>,
+    entries: BTreeMap<Entry, Score>,
+}
+
+struct Score {
+    points: i32,
+    distance_ns: u64,
+    count: Option<(usize, u64)>,
+}
+
+impl Conversation {
+    /// The points of a call, regardless of its time. `targets` are the tables or keys of interest.
+    pub(super) fn weight(&self, index: usize, clues: &Clues, targets: &BTreeSet<&str>) -> i32 {
+        let call = &self.calls[index];
+        let previous = self.series.previous(index).map(|previous| &self.calls[previous]);
+        let is_poll = self.repeats(self.first_of_series(index)).len() + 1 >= POLLS_MIN;
+        let is_new = previous.is_some_and(|previous| !has_same_outcome(previous, call));
+        let points = [
+            (has_effect(call), 2),
+            (call.request.writes, 1),
+            (clues.occur_in(&call.data), 2),
+            (targets.contains(&*call.request.target), 3),
+            (is_new, 1),
+            (self.has_failed(index), 3),
+            (self.is_disturbed(call), 3),
+            (is_poll, if is_new { -2 } else { -4 }),
+            (call.request.is_setup, -4),
+        ];
+        points.iter().filter(|(applies, _)| *applies).map(|(_, points)| points).sum()
+    }
+
+    /// `faults` are ordered by their distance from the evidence.
+    pub(super) fn rank(
+        &self,
+        run: &Run,
+        grounds: &[usize],
+        faults: &[usize],
+        clues: &Clues,
+        servers: &[String],
+    ) -> Vec<Ranked> {
+        let mut anchors_ns: Vec<_> =
+            self.episodes.iter().map(|episode| episode.period_ns.clone()).collect();
+        anchors_ns.extend(
+            essential(grounds).map(|index| run.records[index].at_ns).map(|at_ns| at_ns..=at_ns),
+        );
+        if grounds.is_empty() {
+            anchors_ns.push(self.end_ns..=self.end_ns);
+        }
+        let mut ranking =
+            Ranking { conversation: self, run, clues, anchors_ns, entries: BTreeMap::new() };
+        ranking.add_faults(faults);
+        ranking.add_events(grounds);
+        ranking.add_calls(grounds);
+        ranking.add_output(servers);
+        ranking.add_outages();
+        let mut entries: Vec<_> = ranking.entries.into_iter().collect();
+        entries.sort_by_key(|(_, score)| (Reverse(score.points), score.distance_ns));
+        let ranked = |(entry, Score { points, count, .. })| Ranked {
+            entry,
+            is_essential: points >= ESSENTIAL,
+            count,
+        };
+        entries.into_iter().map(ranked).collect()
+    }
+}
+
+impl Ranking<'_> {
+    /// Adds an entry that spans a period, or raises its score.
+    fn add(&mut self, entry: Entry, period_ns: RangeInclusive<u64>, points: i32) -> &mut Score {
+        let gap_ns = |anchor_ns: &RangeInclusive<u64>| {
+            distance_ns(anchor_ns, *period_ns.start())
+                .min(distance_ns(&period_ns, *anchor_ns.start()))
+        };
+        let distance_ns = self.anchors_ns.iter().map(gap_ns).min().unwrap_or(0);
+        let points = points + if distance_ns == 0 { 2 } else { 0 };
+        let score = self.entries.entry(entry).or_insert(Score { points, distance_ns, count: None });
+        score.points = score.points.max(points);
+        score
+    }
+
+    fn add_call(&mut self, index: usize, points: i32) {
+        let first_ns = effect_ns(&self.conversation.calls[index]);
+        let last_ns = self.conversation.count(index).map_or(first_ns, |(_, last_ns)| last_ns);
+        self.add(Entry::Call(index), first_ns..=last_ns, points);
+    }
+
+    fn add_faults(&mut self, nearest: &[usize]) {
+        let episodes = self.conversation.episodes.len();
+        for (place, index) in nearest.iter().enumerate() {
+            let at_ns = self.run.faults_fired[*index].at_ns;
+            let points = if place < episodes {
+                ESSENTIAL
+            } else if place < 2 * episodes {
+                IMPORTANT
+            } else {
+                6
+            };
+            self.add(Entry::Fault(*index), at_ns..=at_ns, points);
+        }
+    }
+
+    fn add_events(&mut self, grounds: &[usize]) {
+        let subject = self.run.finding.as_ref().and_then(Finding::subject);
+        let essential: Vec<_> = essential(grounds).collect();
+        let mut latest = BTreeMap::new();
+        for (index, record) in self.run.records.iter().enumerate() {
+            let (text, at_ns) = (record.event.to_string(), record.at_ns);
+            if grounds.binary_search(&index).is_ok() {
+                latest.remove(&record.host);
+                let points = if essential.contains(&index) { ESSENTIAL } else { 8 };
+                self.add(Entry::Event(index), at_ns..=at_ns, points);
+            } else if subject
+                .zip(record.event.known())
+                .is_none_or(|(subject, event)| subject.concerns(event))
+            {
+                let points = if self.clues.occur_in(text.as_bytes()) { 8 } else { 4 };
+                self.add_unless_repeated(
+                    latest.entry(&record.host).or_default(),
+                    Entry::Event(index),
+                    text,
+                    at_ns,
+                    points,
+                );
+            }
+        }
+    }
+
+    /// Counts an entry towards the `latest` one of its host if their texts are equal, and otherwise adds it.
+    fn add_unless_repeated(
+        &mut self,
+        latest: &mut Option<(Entry, String)>,
+        entry: Entry,
+        text: String,
+        at_ns: u64,
+        points: i32,
+    ) {
+        let first = latest.as_ref().filter(|(_, first)| *first == text);
+        if let Some(score) = first.and_then(|(first, _)| self.entries.get_mut(first)) {
+            score.count = Some((score.count.map_or(1, |(count, _)| count) + 1, at_ns));
+        } else {
+            self.add(entry, at_ns..=at_ns, points);
+            *latest = Some((entry, text));
+        }
+    }
+
+    fn add_calls(&mut self, grounds: &[usize]) {
+        let conversation = self.conversation;
+        let (calls, episodes) = (&conversation.calls, &conversation.episodes);
+        let targets = conversation.targets(episodes.iter().flat_map(super::Episode::calls));
+        let is_work = |call: &Call| !call.request.is_setup && !call.request.is_boundary();
+        for (index, call) in calls.iter().enumerate() {
+            let is_notable = conversation.has_failed(index) || conversation.is_disturbed(call);
+            // The requests of a rule's command matter only if that command has failed.
+            let points = if is_inspector(&call.client) && !grounds.is_empty() { -4 } else { 0 };
+            if conversation.first_of_series(index) == index && (is_work(call) || is_notable) {
+                self.add_call(index, points + conversation.weight(index, self.clues, &targets));
+            }
+        }
+        for (place, episode) in episodes.iter().enumerate() {
+            for index in episode.calls() {
+                self.add_call(index, if place == 0 { ESSENTIAL } else { IMPORTANT });
+            }
+        }
+        // An event usually reports the outcome of its host's last call, or of the one that it serves.
+        for record in essential(grounds).map(|index| &self.run.records[index]) {
+            let is_cause = |call: &Call| {
+                let is_sent = call.client == record.host
+                    && call
+                        .received
+                        .as_ref()
+                        .is_some_and(|response| response.at_ns <= record.at_ns);
+                let is_served = call.server == record.host
+                    && call.arrived_ns.is_some_and(|at_ns| at_ns <= record.at_ns);
+                is_work(call) && (is_sent || is_served)
+            };
+            let causes = (0..calls.len()).filter(|index| is_cause(&calls[*index]));
+            if let Some(index) = causes.max_by_key(|index| effect_ns(&calls[*index])) {
+                self.add_call(index, IMPORTANT);
+            }
+        }
+    }
+
+    fn add_output(&mut self, servers: &[String]) {
+        let conversation = self.conversation;
+        let mut by_host = BTreeMap::<_, Vec<_>>::new();
+        for (index, line) in conversation.output.iter().enumerate() {
+            by_host.entry(&*line.host).or_default().push((index, line));
+        }
+        for (host, lines) in by_host {
+            let speaker = Speaker::of(host, conversation, self.run, servers);
+            let lines = lines.into_iter().map(|(index, line)| (index, line, speaker.purpose(line)));
+            let lines: Vec<_> =
+                lines.filter(|(.., purpose)| *purpose != Purpose::Housekeeping).collect();
+            let is_blamed =
+                self.run.finding.as_ref().is_some_and(|finding| finding.host() == Some(host));
+            let mut latest = None;
+            for (place, (index, line, purpose)) in lines.iter().enumerate() {
+                let points = match purpose {
+                    Purpose::Trouble => 6,
+                    Purpose::Startup if !is_blamed => -4,
+                    _ if place + 2 >= lines.len() => 5,
+                    _ => 3,
+                };
+                let points = points + if self.clues.occur_in(line.text.as_bytes()) { 2 } else { 0 };
+                // A timestamp or a counter does not make a line new.
+                let text = line.text.replace(|c: char| c.is_ascii_digit(), "");
+                let text = if *purpose == Purpose::Trouble { text } else { line.text.clone() };
+                self.add_unless_repeated(
+                    &mut latest,
+                    Entry::Output(*index),
+                    text,
+                    line.at_ns,
+                    points,
+                );
+            }
+            let mut added: Vec<_> = lines
+                .iter()
+                .map(|(index, ..)| Entry::Output(*index))
+                .filter(|entry| self.entries.contains_key(entry))
+                .collect();
+            added.sort_by_key(|entry| {
+                (
+                    Reverse(self.entries[entry].points),
+                    self.entries[entry].distance_ns,
+                    Reverse(*entry),
+                )
+            });
+            for entry in added.iter().skip(OUTPUT_LINES_MAX) {
+                self.entries.remove(entry);
+            }
+        }
+    }
+
+    fn add_outages(&mut self) {
+        let mut counts = BTreeMap::<_, usize>::new();
+        for (index, outage) in self.conversation.outages.iter().enumerate().rev() {
+            let is_client =
+                self.run.hosts.iter().any(|host| host.name == outage.host && host.is_client);
+            let count = counts.entry(&outage.host).or_default();
+            if (is_client && outage.up_ns.is_none()) || *count == OUTAGES_MAX {
+                continue;
+            }
+            *count += 1;
+            // A fault's row already says that the host stops.
+            if self.run.faults_fired.iter().all(|fired| fired.at_ns != outage.down_ns) {
+                self.add(Entry::Exit(index), outage.down_ns..=outage.down_ns, 8);
+            }
+            if let Some(up_ns) = outage.up_ns {
+                self.add(Entry::Restart(index), up_ns..=up_ns, 7);
+            }
+        }
+    }
+}
