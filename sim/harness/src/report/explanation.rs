@@ -7,7 +7,7 @@ use std::time::Duration;
 use holdover_events::event::Event;
 use holdover_events::resource::ResourceId;
 
-use super::race::{self, Clause, list};
+use super::race::{self, list};
 use super::transcript::Transcript;
 use super::{filesystem, past};
 use crate::fault::{Fault, GoneFault, Trigger};
@@ -158,17 +158,20 @@ impl<'a> Story<'a> {
             .iter()
             .map(|index| (fired[*index].at_ns, fired[*index].after_events, Step::Fault(*index)));
         let mut course: Vec<_> = faults.collect();
-        let mut background = None;
-        if let Some(conversation) = &self.transcript.conversation
-            && let Some(episode) = conversation.episodes.first()
-        {
-            let FiredFault { at_ns: fault_ns, after_events, .. } = fired[episode.fault];
-            for clause in race::clauses(conversation, episode) {
-                match clause {
-                    Clause::Background(text) => background = Some((episode.fault, text)),
-                    Clause::At(at_ns, text) => {
-                        course.push((at_ns.max(fault_ns), after_events, Step::Clause(text)))
-                    }
+        let (mut background, mut undated) = (None, Vec::new());
+        if let Some(conversation) = &self.transcript.conversation {
+            let episode = conversation.episodes.first();
+            background = episode.and_then(|episode| {
+                Some((episode.fault, race::background(conversation, episode)?))
+            });
+            // A call that the fault found in progress is described after the fault.
+            let start = episode.map_or((0, 0), |episode| {
+                (fired[episode.fault].at_ns, fired[episode.fault].after_events)
+            });
+            for (at_ns, text) in race::clauses(conversation) {
+                match at_ns {
+                    Some(at_ns) => course.push((at_ns.max(start.0), start.1, Step::Clause(text))),
+                    None => undated.push(sentence(&text)),
                 }
             }
         }
@@ -202,6 +205,7 @@ impl<'a> Story<'a> {
             told.push(sentence(&format!("{when} {what}")));
             told.extend(background.map(|(_, text)| sentence(&text)));
         }
+        told.append(&mut undated);
         if fired.is_empty() {
             told.push("The run fails without any fault.".into());
         } else if let more @ 1.. = fired.len() - self.faults.len() {

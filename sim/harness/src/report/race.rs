@@ -1,73 +1,121 @@
-//! Sentences on the requests around a fault: those before it, those of its rivals, and the late ones.
+//! Sentences on the requests around a fault: those before it, those of its rivals, the late ones, and
+//! those that the evidence reports.
 
 use std::collections::BTreeMap;
 
 use crate::trace::conversation::{Conversation, Episode, effect_ns};
-use crate::wire::Boundary;
+use crate::wire::{Boundary, Call};
 use crate::world::guest::SourceLine;
 
 /// The most characters of a quoted line of code.
 const CODE_CHARS_MAX: usize = 48;
 
-/// A part of an explanation.
-pub(super) enum Clause {
-    /// A sentence that follows the description of its fault.
-    Background(String),
-    /// A clause about a moment.
-    At(u64, String),
+/// The most statements of one transaction in a sentence.
+const STATEMENTS_MAX: usize = 2;
+
+/// The host's last calls before a fault, as a sentence.
+pub(super) fn background(conversation: &Conversation, episode: &Episode) -> Option<String> {
+    let (host, first) = (episode.host.as_ref()?, episode.earlier.first()?);
+    let is_shared = episode.call.is_some_and(|call| conversation.transaction(call).contains(first));
+    let place = if is_shared { "In the same transaction" } else { "Before that" };
+    Some(format!("{place}, {host} had sent {}", listed(conversation, &episode.earlier)))
 }
 
-pub(super) fn clauses(conversation: &Conversation, episode: &Episode) -> Vec<Clause> {
-    let Some(host) = &episode.host else { return Vec::new() };
+/// Clauses on the calls after the nearest fault and on the causes of the evidence, each with its time. A
+/// call that never took effect has none, and its clause is a sentence.
+pub(super) fn clauses(conversation: &Conversation) -> Vec<(Option<u64>, String)> {
     let calls = &conversation.calls;
-    let listed = |indices: &[usize]| {
-        let described: Vec<_> =
-            indices.iter().map(|index| call_with_outcome(conversation, *index)).collect();
-        list(described.iter().map(String::as_str))
+    let sent = |verb: &str, indices: &[usize], remark: &str| {
+        let (first, end) = (&calls[indices[0]], ending(conversation, indices));
+        let clause =
+            format!("{} {verb} {}{remark}{end}", first.client, listed(conversation, indices));
+        (Some(effect_ns(first)), clause)
     };
-    let mut clauses = Vec::new();
-    if let Some(first) = episode.earlier.first() {
-        let shares = |call: usize| conversation.transaction(call).contains(first);
-        let place = if episode.call.is_some_and(shares) {
-            "In the same transaction"
-        } else {
-            "Before that"
-        };
-        clauses.push(Clause::Background(format!(
-            "{place}, {host} had sent {}",
-            listed(&episode.earlier)
-        )));
+    let (mut clauses, mut told) = (Vec::new(), Vec::new());
+    if let Some(episode) = conversation.episodes.first() {
+        let mut by_connection = BTreeMap::<_, Vec<_>>::new();
+        for index in &episode.rivals {
+            let is_same_host = episode.host.as_ref() == Some(&calls[*index].client);
+            let connection = is_same_host.then_some(calls[*index].connection);
+            by_connection.entry((&calls[*index].client, connection)).or_default().push(*index);
+        }
+        for ((_, connection), indices) in by_connection {
+            clauses.push(sent(
+                "sent",
+                &indices,
+                connection.map_or("", |_| " on another connection"),
+            ));
+        }
+        clauses.extend(episode.call.and_then(|index| interrupted(conversation, index)));
+        if let Some(first) = episode.later.first() {
+            let is_retry =
+                episode.call.is_some_and(|call| calls[call].request == calls[*first].request);
+            clauses.push(sent(
+                if is_retry { "retried" } else { "continued with" },
+                &episode.later,
+                "",
+            ));
+        }
+        told.extend(episode.calls());
     }
-    let mut by_host = BTreeMap::<_, Vec<_>>::new();
-    for index in &episode.rivals {
-        by_host.entry(&calls[*index].client).or_default().push(*index);
-    }
-    for (rival, indices) in by_host {
-        let connection = if rival == host { " on another connection" } else { "" };
-        let (at_ns, end) = (effect_ns(&calls[indices[0]]), ending(conversation, &indices));
-        clauses
-            .push(Clause::At(at_ns, format!("{rival} sent {}{connection}{end}", listed(&indices))));
-    }
-    if let Some(index) = episode.call {
-        let call = &calls[index];
-        let remarks = conversation.remarks(index);
-        let remarks =
-            if remarks.is_empty() { String::new() } else { format!(", {},", remarks.join(", ")) };
-        let (name, server, outcome) = (&call.name, &call.server, conversation.outcome(index));
-        let clause = match call.response {
-            Some(_) => format!("{server} answered {host}'s `{name}`{remarks} with {outcome}"),
-            None => format!("{host}'s `{name}` to {server} failed: {outcome}"),
-        };
-        clauses.extend(call.expects_response.then(|| Clause::At(effect_ns(call), clause)));
-    }
-    if let Some(first) = episode.later.first() {
-        let is_retry =
-            episode.call.is_some_and(|call| calls[call].request == calls[*first].request);
-        let verb = if is_retry { "retried" } else { "continued with" };
-        let (later, end) = (listed(&episode.later), ending(conversation, &episode.later));
-        clauses.push(Clause::At(effect_ns(&calls[*first]), format!("{host} {verb} {later}{end}")));
+    // The calls that only read, or only lead up to the fault, are left to the timeline.
+    let start_ns = conversation.episodes.iter().map(|episode| *episode.period_ns.start()).min();
+    for cause in &conversation.causes {
+        let transaction = conversation.transaction(*cause);
+        if !calls[*cause].request.writes
+            || Some(effect_ns(&calls[*cause])) < start_ns
+            || transaction.iter().any(|index| told.contains(index))
+        {
+            continue;
+        }
+        let statements = transaction
+            .iter()
+            .copied()
+            .filter(|index| index <= cause && calls[*index].request.is_work());
+        let statements: Vec<_> = statements.collect();
+        let is_overlapping = told.iter().any(|other| conversation.interleave(*other, *cause));
+        let remark = if is_overlapping { " in an overlapping transaction" } else { "" };
+        clauses.push(sent(
+            "sent",
+            &statements[statements.len().saturating_sub(STATEMENTS_MAX)..],
+            remark,
+        ));
+        told.push(*cause);
     }
     clauses
+}
+
+/// The fate of the call that a fault has interrupted.
+fn interrupted(conversation: &Conversation, index: usize) -> Option<(Option<u64>, String)> {
+    let call = Some(&conversation.calls[index]).filter(|call| call.expects_response)?;
+    let (request, server) = (format!("{}'s {}", call.client, quoted(call)), &call.server);
+    let (outcome, remarks) = (conversation.outcome(index), conversation.remarks(index));
+    let remarks =
+        if remarks.is_empty() { String::new() } else { format!(" ({})", remarks.join(", ")) };
+    Some(match (&call.response, call.arrived_ns) {
+        (Some(_), _) => {
+            (Some(effect_ns(call)), format!("{server} answered {request} with {outcome}{remarks}"))
+        }
+        (None, Some(arrived_ns)) => {
+            (Some(arrived_ns), format!("{request} reached {server} ({outcome}){remarks}"))
+        }
+        (None, None) => {
+            (None, format!("By the end of the run, {request} had not reached {server}"))
+        }
+    })
+}
+
+fn listed(conversation: &Conversation, indices: &[usize]) -> String {
+    let described: Vec<_> =
+        indices.iter().map(|index| call_with_outcome(conversation, *index)).collect();
+    list(described.iter().map(String::as_str))
+}
+
+/// A call's name, or the title of its script.
+fn quoted(call: &Call) -> String {
+    call.title
+        .as_ref()
+        .map_or_else(|| format!("`{}`", call.name), |title| format!("script \"{title}\""))
 }
 
 /// The end of the transaction of the last call, as the end of a clause.
@@ -84,10 +132,10 @@ fn ending(conversation: &Conversation, indices: &[usize]) -> &'static str {
 
 /// A call's name and outcome, such as `` `UPDATE jobs` (UPDATE 0) ``.
 pub(super) fn call_with_outcome(conversation: &Conversation, index: usize) -> String {
-    let name = &conversation.calls[index].name;
+    let name = quoted(&conversation.calls[index]);
     match &*conversation.outcome(index) {
-        "" => format!("`{name}`"),
-        outcome => format!("`{name}` ({outcome})"),
+        "" => name,
+        outcome => format!("{name} ({outcome})"),
     }
 }
 

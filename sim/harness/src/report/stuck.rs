@@ -96,11 +96,22 @@ impl<'a> Standstill<'a> {
     /// The oldest unanswered call on each of a host's open connections.
     fn waiting_calls(&self, host: &HostStatus) -> impl Iterator<Item = &'a Call> {
         let mut connections: BTreeSet<_> = host.connections.iter().map(|open| open.id).collect();
-        self.conversation.calls.iter().filter(move |call| {
-            let is_waiting =
-                *call.client == host.name && call.expects_response && call.received.is_none();
-            is_waiting && self.age_ns(call) >= AGE_NS_MIN && connections.remove(&call.connection)
-        })
+        let mut is_overdue = move |(index, call): &(usize, &Call)| {
+            let open = host.connections.iter().find(|open| open.id == call.connection);
+            let is_hopeless = open.is_some_and(|open| open.half_open.is_some());
+            *call.client == host.name
+                && call.expects_response
+                && call.received.is_none()
+                && self.age_ns(call) >= AGE_NS_MIN
+                && (is_hopeless || !self.conversation.is_routine_wait(*index))
+                && connections.remove(&call.connection)
+        };
+        self.conversation
+            .calls
+            .iter()
+            .enumerate()
+            .filter(move |call| is_overdue(call))
+            .map(|(_, call)| call)
     }
 
     fn unanswered(&self, host: &HostStatus) -> Vec<String> {
@@ -199,7 +210,7 @@ impl<'a> Standstill<'a> {
             let period_ns = last_ns.saturating_sub(effect_ns(call)) / (count as u64 - 1);
             let is_current = self.now_ns.saturating_sub(last_ns) <= 4 * period_ns + AGE_NS_MIN;
             let has_failed = conversation.has_failed(index);
-            let is_work = has_failed || !(call.request.is_setup || call.request.is_boundary());
+            let is_work = has_failed || call.request.is_work();
             (*call.client == host.name && count >= POLLS_MIN && is_current && is_work)
                 .then_some((has_failed, count, index, period_ns))
         });
@@ -226,7 +237,11 @@ fn restarts(host: &HostStatus, is_client: bool) -> Vec<String> {
         host.failed_status.map(|status| format!(", most recently after exit status {status}"));
     let facts = [
         (restarts > 0).then(|| {
-            format!("has restarted {}{}", counted(restarts, "time"), status.unwrap_or_default())
+            format!(
+                "has restarted {}{}",
+                if restarts == 1 { "once".into() } else { counted(restarts, "time") },
+                status.unwrap_or_default()
+            )
         }),
         (host.is_down && !is_client).then(|| "is down".into()),
     ];

@@ -66,6 +66,9 @@ pub(crate) struct ReplayRecord {
     pub(crate) found: String,
     pub(crate) description: String,
     pub(crate) has_same_digest: bool,
+    /// Whether `found` is a more specific name for the saved finding.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_renamed: bool,
     pub(crate) has_failed: bool,
     pub(crate) divergence: Option<DivergenceRecord>,
     #[serde(default)]
@@ -90,6 +93,7 @@ impl ReplayRecord {
                 expected.finding
             ),
             has_same_digest: shown.has_same_digest(),
+            is_renamed: shown.has_same_verdict() && found != expected.finding,
             has_failed: replayed.has_failed(),
             divergence: shown.divergence.as_ref().map(DivergenceRecord::of),
             examination,

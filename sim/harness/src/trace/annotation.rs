@@ -3,9 +3,9 @@
 //!
 //! `Trace` cannot gain a field, so a mark is a log with a reserved level at the place of its entry.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::conversation::{Conversation, Entry, effect_ns, repetition};
+use super::conversation::{Conversation, Entry};
 use super::excerpt::shortened;
 use super::{Log, Place, Trace};
 use crate::wire::Protocol;
@@ -51,11 +51,10 @@ pub(super) fn annotate(
                 );
             }
             if is_relevant {
-                let is_counted = shown.iter().any(|ranked| ranked.entry == Entry::Call(index));
                 marks.push(mark(
                     request.sent,
                     &call.client,
-                    remark(conversation, index, is_counted),
+                    remark(conversation, index, &relevant),
                 ));
             }
         }
@@ -89,15 +88,14 @@ fn mark(place: Place, host: &str, text: String) -> Log {
 }
 
 /// The facts of a call that its two messages do not show.
-fn remark(conversation: &Conversation, index: usize, is_counted: bool) -> String {
+fn remark(conversation: &Conversation, index: usize, shown: &BTreeSet<usize>) -> String {
     let (call, outcome) = (&conversation.calls[index], conversation.outcome(index));
     let is_plain =
         outcome.is_empty() || call.response.as_ref().is_some_and(|sent| sent.kind == outcome);
-    let count = conversation.count(index).filter(|_| is_counted);
     let parts = [
         call.title.clone(),
         (!is_plain).then_some(outcome),
-        count.map(|count| repetition(effect_ns(call), count)),
+        conversation.hidden_repeats(index, shown),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }

@@ -48,7 +48,7 @@ pub enum Effect {
 }
 
 impl Effect {
-    fn of(fault: &Fault) -> Self {
+    pub(super) fn of(fault: &Fault) -> Self {
         match fault {
             Fault::Freeze { .. }
             | Fault::Suspend { .. }

@@ -14,8 +14,8 @@ pub(super) type Decoded = Vec<(Range<usize>, Request)>;
 pub(crate) struct Request {
     /// The label, such as `UPDATE jobs`.
     pub(crate) text: String,
-    /// Two more detailed labels, for a run in which different requests share `text`.
-    pub(super) longer_texts: [String; 2],
+    /// Increasingly detailed labels, for a run in which different requests share `text`.
+    pub(super) longer_texts: [String; 3],
     /// Distinguishes requests with one label. It is the text of a statement or script without its values, or
     /// else a path or key, which is never shown.
     pub(super) shape: String,
@@ -40,7 +40,7 @@ impl Request {
     pub(super) fn new(text: impl Into<String>, is_setup: bool) -> Self {
         let text = text.into();
         Self {
-            longer_texts: [text.clone(), text.clone()],
+            longer_texts: std::array::from_fn(|_| text.clone()),
             text,
             shape: String::new(),
             target: String::new(),
@@ -48,6 +48,11 @@ impl Request {
             writes: !is_setup,
             boundary: None,
         }
+    }
+
+    /// Sets the label for a run in which different requests share this one's.
+    pub(super) fn with_longer_text(self, text: &str) -> Self {
+        Self { longer_texts: std::array::from_fn(|_| text.into()), ..self }
     }
 
     /// Combines requests that were sent together, and makes the labels printable.
@@ -70,13 +75,18 @@ impl Request {
         let mut targets = parts.iter().map(|part| &part.target);
         Some(Self {
             text: label(&|part| &part.text),
-            longer_texts: [0, 1].map(|level| label(&|part| &part.longer_texts[level])),
+            longer_texts: std::array::from_fn(|level| label(&|part| &part.longer_texts[level])),
             shape: shapes.join("; "),
             target: targets.find(|target| !target.is_empty()).cloned().unwrap_or_default(),
             is_setup,
             writes: parts.iter().any(|part| part.writes),
             boundary: parts.iter().rev().find_map(|part| part.boundary),
         })
+    }
+
+    /// Whether it does more than set up a connection or delimit a transaction.
+    pub(crate) fn is_work(&self) -> bool {
+        !self.is_setup && !self.is_boundary()
     }
 
     /// Whether it only starts or ends a transaction.

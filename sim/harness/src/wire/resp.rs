@@ -68,12 +68,12 @@ fn request(words: &[Bytes]) -> Option<Request> {
         "EVALSHA" | "EVALSHA_RO" => plain(&format!("{name} {first:.7}")),
         "FCALL" | "FCALL_RO" => plain(&format!("{name} {first}")),
         "EVAL" | "EVAL_RO" => Request { shape: first.into(), ..plain(&name) },
-        "AUTH" | "ECHO" | "PING" => plain(&name),
-        _ if first.is_empty() => plain(&name),
+        "ECHO" => plain(&name),
+        _ if is_setup || first.is_empty() => plain(&name),
         _ => {
             let target = key_prefix(first);
-            let longer_texts = [format!("{name} {target}"), format!("{name} {target}")];
-            Request { longer_texts, shape: without_ids(first, ":"), target, ..plain(&name) }
+            let request = plain(&name).with_longer_text(&format!("{name} {target}"));
+            Request { shape: without_ids(first, ":"), target, ..request }
         }
     };
     Some(Request { writes, boundary, ..request })

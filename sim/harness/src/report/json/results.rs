@@ -168,7 +168,7 @@ pub(super) fn replay<'a>(record: &ReplayRecord, found: &'a str) -> ReplayedRepor
         found,
         version: record.expected.version.clone(),
         same_digest: record.has_same_digest,
-        same_verdict: record.found == record.expected.finding,
+        same_verdict: record.found == record.expected.finding || record.is_renamed,
         divergence: record.divergence.as_ref().map(DivergenceReport::of_record),
     }
 }

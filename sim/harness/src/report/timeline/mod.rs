@@ -27,6 +27,9 @@ const REQUEST: char = 'r';
 /// The most host columns that fit.
 const LANES_MAX: usize = 12;
 
+/// The least width of a time.
+const TIME_MIN: usize = 10;
+
 /// Longer host names are truncated.
 const NAME_MAX: usize = 14;
 
@@ -67,7 +70,9 @@ fn latest(run: &Run, mut moments: Vec<Moment<'_>>, page: Page) -> String {
 fn render(run: &Run, shown: &[Moment<'_>], note: &str, page: Page) -> String {
     let lanes = Lanes::of(run, shown);
     let names = shown.iter().map(|moment| one_line(moment.name).chars().count().min(NAME_MAX));
-    let layout = Layout { page, lanes: &lanes, name: names.max().unwrap_or(0) };
+    let last = shown.last().map_or(0, |moment| format!("{:.3}", milliseconds(moment.at_ns)).len());
+    let layout =
+        Layout { page, lanes: &lanes, time: last.max(TIME_MIN), name: names.max().unwrap_or(0) };
 
     let mut text = lanes.legend(shown, page) + note;
     let mut previous = None;
@@ -265,13 +270,14 @@ fn span(fault: &Fault) -> Option<(&str, u64, char)> {
 struct Layout<'a> {
     page: Page,
     lanes: &'a Lanes<'a>,
+    time: usize,
     name: usize,
 }
 
 impl Layout<'_> {
     fn row(&self, moment: &Moment<'_>, name: &str) -> String {
-        let Self { page, lanes, name: width } = self;
-        let time = format!("  {:>10.3} ms  ", milliseconds(moment.at_ns));
+        let Self { page, lanes, time, name: width } = self;
+        let time = format!("  {:>time$.3} ms  ", milliseconds(moment.at_ns));
         let drawn = lanes.at(moment);
         let gap = if drawn.is_empty() { "" } else { "  " };
         let name: String = one_line(name).chars().take(NAME_MAX).collect();

@@ -39,10 +39,10 @@ fn moments<'a>(
     conversation: &'a Conversation,
     shown: &[Ranked],
 ) -> Vec<Moment<'a>> {
-    let calls = conversation.calls_with_context(shown);
-    let numbers = connection_numbers(conversation, &calls);
+    let all_calls = conversation.calls_with_context(shown);
+    let numbers = connection_numbers(conversation, &all_calls);
     let others = shown.iter().filter(|ranked| !matches!(ranked.entry, Entry::Call(_)));
-    let entries = calls
+    let entries = all_calls
         .iter()
         .map(|index| (Entry::Call(*index), None))
         .chain(others.map(|ranked| (ranked.entry, ranked.count)));
@@ -58,7 +58,7 @@ fn moments<'a>(
         };
         let mut moment = match entry {
             Entry::Call(index) => {
-                let call = &conversation.calls[index];
+                let call = &conversation.calls[placed_with(conversation, index, &all_calls)];
                 // A request precedes the events that it causes at the same instant.
                 let after_events = if call.arrived_ns.is_some() { 0 } else { u64::MAX };
                 let moment = plain(effect_ns(call), &call.client, "");
@@ -99,8 +99,7 @@ fn moments<'a>(
         let main = calls.iter().position(|index| !conversation.calls[*index].request.is_boundary());
         let mut moment = merged.swap_remove(main.unwrap_or(0));
         if let Some(main) = calls.get(main.unwrap_or(0)) {
-            let is_counted = shown.iter().any(|ranked| ranked.entry == Entry::Call(*main));
-            moment.what = describe(conversation, &calls, *main, is_counted, &numbers);
+            moment.what = describe(conversation, &calls, *main, &all_calls, &numbers);
         }
         moments.push(moment);
     }
@@ -108,18 +107,35 @@ fn moments<'a>(
     moments
 }
 
+fn is_plain_boundary(conversation: &Conversation, index: usize) -> bool {
+    let call = &conversation.calls[index];
+    call.request.is_boundary()
+        && ["OK", &call.name].contains(&&*conversation.outcome(index))
+        && conversation.remarks(index).is_empty()
+}
+
+/// The call whose time places a call. A transaction sees nothing before its first statement, so the time of
+/// an uneventful `BEGIN` does not matter.
+fn placed_with(conversation: &Conversation, index: usize, shown: &BTreeSet<usize>) -> usize {
+    match *conversation.transaction(index) {
+        [first, next, ..]
+            if first == index
+                && shown.contains(&next)
+                && is_plain_boundary(conversation, first) =>
+        {
+            next
+        }
+        _ => index,
+    }
+}
+
 /// The number of entries in the first row. An uneventful `BEGIN` or `COMMIT` shares the row of its statement.
 fn row_length(conversation: &Conversation, entries: &[(Entry, Moment<'_>)]) -> usize {
     let Some(first) = entries[0].0.call() else { return 1 };
-    let is_plain_boundary = |index: usize| {
-        let call = &conversation.calls[index];
-        let is_plain = ["OK", &call.name].contains(&&*conversation.outcome(index));
-        call.request.is_boundary() && is_plain && conversation.remarks(index).is_empty()
-    };
     let (transaction, mut statements) = (conversation.transaction(first), 0);
     let calls = entries.iter().map_while(|(entry, _)| entry.call());
     let shared = calls.take_while(|index| {
-        statements += usize::from(!is_plain_boundary(*index));
+        statements += usize::from(!is_plain_boundary(conversation, *index));
         transaction.contains(index) && statements <= 1
     });
     shared.count()
@@ -130,7 +146,7 @@ fn describe(
     conversation: &Conversation,
     calls: &[usize],
     main: usize,
-    is_counted: bool,
+    shown: &BTreeSet<usize>,
     numbers: &BTreeMap<ConnectionId, usize>,
 ) -> String {
     let part = |index: &usize| {
@@ -155,12 +171,7 @@ fn describe(
         calls.iter().map(part).collect::<Vec<_>>().join("; ")
     );
     let mut remarks: Vec<_> = calls.iter().flat_map(|index| conversation.remarks(*index)).collect();
-    remarks.extend(
-        conversation
-            .count(main)
-            .filter(|_| is_counted)
-            .map(|count| repetition(effect_ns(call), count)),
-    );
+    remarks.extend(conversation.hidden_repeats(main, shown));
     if !remarks.is_empty() {
         let _ = write!(text, " ({})", remarks.join(", "));
     }
@@ -179,14 +190,10 @@ fn connection_numbers(
     }
     let mut numbers = BTreeMap::new();
     for indices in by_hosts.into_values() {
-        let interrupts = |one: &usize, other: &usize| {
-            let transaction = conversation.transaction(*one);
-            let period_ns = effect_ns(&calls[transaction[0]])
-                ..effect_ns(&calls[transaction[transaction.len() - 1]]);
-            calls[*one].connection != calls[*other].connection
-                && period_ns.contains(&effect_ns(&calls[*other]))
-        };
-        if indices.iter().any(|one| indices.iter().any(|other| interrupts(one, other))) {
+        if indices
+            .iter()
+            .any(|one| indices.iter().any(|other| conversation.interleave(*one, *other)))
+        {
             let mut own = BTreeMap::new();
             for index in indices {
                 let next = own.len() + 1;

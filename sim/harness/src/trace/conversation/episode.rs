@@ -12,7 +12,7 @@ use super::relevance::Clues;
 use super::series::has_effect;
 use super::{Conversation, effect_ns};
 use crate::run::Run;
-use crate::wire::{Call, ResponseClass};
+use crate::wire::Call;
 use crate::world::{FiredFault, nanoseconds};
 
 /// The most faults that an explanation describes.
@@ -43,7 +43,7 @@ pub(crate) struct Episode {
 }
 
 impl Episode {
-    pub(super) fn calls(&self) -> impl Iterator<Item = usize> {
+    pub(crate) fn calls(&self) -> impl Iterator<Item = usize> {
         self.call.iter().chain(&self.earlier).chain(&self.rivals).chain(&self.later).copied()
     }
 }
@@ -103,12 +103,14 @@ impl Conversation {
         };
         let own = (0..self.calls.len()).filter(|index| {
             let Call { client, request, .. } = &self.calls[*index];
-            client == name && !request.is_setup && !request.is_boundary() && Some(*index) != call
+            client == name && request.is_work() && Some(*index) != call
         });
         let is_earlier = |index: &usize| {
-            call.map_or(self.calls[*index].sent_ns <= fired.at_ns, |call| *index < call)
+            self.calls[*index].sent_ns <= fired.at_ns && call.is_none_or(|call| *index < call)
         };
         let (before, after): (Vec<_>, Vec<_>) = own.partition(is_earlier);
+        let after: Vec<_> =
+            after.into_iter().filter(|index| call.is_none_or(|call| *index > call)).collect();
         let earlier = self.earlier(&before, call);
         let later = self.later(&after, call, &earlier, end_ns, clues);
         let interrupted =
@@ -172,19 +174,10 @@ impl Conversation {
     ) -> Vec<usize> {
         let call = call.map(|index| (index, &self.calls[index]));
         if let Some((index, call)) = call {
-            let has_failed = call.received.as_ref().is_none_or(|response| {
-                matches!(response.class, ResponseClass::Error(_)) || self.is_disturbed(call)
-            });
             let retry = after.iter().find(|index| self.calls[**index].request == call.request);
-            let is_delivered = call
-                .response
-                .as_ref()
-                .zip(call.received.as_ref())
-                .is_some_and(|(sent, received)| sent.kind == received.kind);
-            if has_failed
-                && !is_delivered
-                && let Some(retry) = retry
-            {
+            let responses = call.response.as_ref().zip(call.received.as_ref());
+            let is_delivered = responses.is_some_and(|(sent, received)| sent.kind == received.kind);
+            if !is_delivered && let Some(retry) = retry {
                 return vec![*retry];
             }
             if is_delivered && (call.request.writes || self.transaction(index).len() > 1) {
@@ -212,8 +205,10 @@ impl Conversation {
             let is_other_host = Some(&call.client) != episode.host.as_ref();
             !is_own
                 && (is_other_host || targets.contains(&*call.request.target))
-                && !call.request.is_setup
-                && !call.request.is_boundary()
+                && call.request.is_work()
+                // A host that only watches is no rival.
+                && self.transaction(*index).iter().any(|other| self.calls[*other].request.writes)
+                && call.response.is_some()
                 && episode.period_ns.contains(&effect_ns(call))
         };
         let mut series = BTreeSet::new();

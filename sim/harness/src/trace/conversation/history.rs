@@ -4,9 +4,10 @@ use std::sync::{Arc, Mutex};
 
 use crate::fault::Fault;
 use crate::run::Run;
+use crate::trace::fault_span::Effect;
 use crate::trace::output::{Output, PrintedLine};
 use crate::wire::{Call, Capture, Labels};
-use crate::world::{Sight, World};
+use crate::world::{FiredFault, Sight, World, nanoseconds};
 
 /// A period in which a host has no process.
 #[derive(Clone)]
@@ -45,6 +46,7 @@ pub(crate) struct Recorder {
 struct Seen {
     output: Output,
     outages: Vec<Outage>,
+    struck: Vec<(u64, Fault)>,
     ended: Vec<(u64, Fault)>,
     listeners: Vec<String>,
     programs: Vec<String>,
@@ -67,7 +69,7 @@ impl Recorder {
 
     /// Takes the observations so far.
     pub(crate) fn take_history(&self, run: &Run, labels: &Labels) -> History {
-        let Seen { output, outages, mut ended, listeners: mut servers, programs } =
+        let Seen { output, outages, struck, mut ended, listeners: mut servers, programs } =
             std::mem::take(&mut *self.seen.lock().expect("the lock is never poisoned"));
         let mut calls = self.capture.calls(labels);
         // Rust code describes its own protocols better, with events and message kinds.
@@ -79,17 +81,19 @@ impl Recorder {
         servers.sort();
         servers.dedup();
         let fault_ends_ns = run.faults_fired.iter().map(|fired| {
-            let own = ended
+            let FiredFault { at_ns, fault, .. } = fired;
+            let own = ended.iter().position(|(end_ns, other)| end_ns >= at_ns && other == fault);
+            if let Some(index) = own {
+                return ended.remove(index).0;
+            }
+            if Effect::of(fault) == Effect::Message || !struck.contains(&(*at_ns, fault.clone())) {
+                return *at_ns;
+            }
+            // The engine reports no end for a termination, or for a fault that ends with its process.
+            let outage = outages
                 .iter()
-                .position(|(at_ns, fault)| *at_ns >= fired.at_ns && *fault == fired.fault);
-            let restart = || {
-                let host = *fired.fault.hosts().first().filter(|_| ends_process(&fired.fault))?;
-                outages
-                    .iter()
-                    .find(|outage| outage.host == host && outage.down_ns >= fired.at_ns)?
-                    .up_ns
-            };
-            own.map(|index| ended.remove(index).0).or_else(restart).unwrap_or(fired.at_ns)
+                .find(|outage| outage.down_ns >= *at_ns && fault.hosts() == [&*outage.host]);
+            outage.and_then(|outage| outage.up_ns).unwrap_or(nanoseconds(run.simulated))
         });
         History {
             fault_ends_ns: fault_ends_ns.collect(),
@@ -100,11 +104,6 @@ impl Recorder {
             has_programs: !programs.is_empty(),
         }
     }
-}
-
-/// Whether a fault asks a process to end. The engine does not report when such a fault is over.
-fn ends_process(fault: &Fault) -> bool {
-    matches!(fault, Fault::Terminate { .. } | Fault::Upgrade { .. } | Fault::Rollback { .. })
 }
 
 impl Seen {
@@ -119,6 +118,7 @@ impl Seen {
                     outage.up_ns.get_or_insert(at_ns);
                 }
             }
+            Sight::Struck { at_ns, fault } => self.struck.push((at_ns, fault.clone())),
             Sight::Ended { at_ns, fault } => self.ended.push((at_ns, fault.clone())),
             _ => {}
         }

@@ -3,6 +3,7 @@
 //! A run can have thousands of requests, and a report has room for a few dozen entries. This module ranks
 //! the entries, and each report takes as many as fit.
 
+mod cause;
 mod episode;
 mod history;
 mod noise;
@@ -27,12 +28,17 @@ use super::output::PrintedLine;
 /// The most calls of a transaction that are shown because one of them is.
 const TRANSACTION_CALLS_MAX: usize = 6;
 
+/// A database that takes longer than this to answer has waited for something.
+const BLOCKED_NS_MIN: u64 = 1_000_000;
+
 pub(crate) struct Conversation {
     pub(crate) calls: Vec<Call>,
     pub(crate) output: Vec<PrintedLine>,
     pub(crate) outages: Vec<Outage>,
     /// The faults nearest the evidence, nearest first.
     pub(crate) episodes: Vec<Episode>,
+    /// The calls whose outcomes the evidence reports.
+    pub(crate) causes: Vec<usize>,
     /// The entries that are worth showing, the most relevant first.
     pub(crate) ranked: Vec<Ranked>,
     series: Series,
@@ -57,6 +63,7 @@ impl Conversation {
             output,
             outages,
             episodes: Vec::new(),
+            causes: Vec::new(),
             ranked: Vec::new(),
             latency_ns_max: plan.link.latency_us_max.saturating_mul(1_000),
             end_ns: nanoseconds(run.simulated),
@@ -70,6 +77,8 @@ impl Conversation {
             conversation.episode(*index, fired, packet.as_ref(), fault_ends_ns[*index], &clues)
         };
         conversation.episodes = nearest.iter().take(EPISODES_MAX).map(episode).collect();
+        let evidence = relevance::essential(grounds).map(|index| &run.records[index]);
+        conversation.causes = conversation.causes_of(evidence, &clues);
         conversation.ranked = conversation.rank(run, grounds, &nearest, &clues, &servers);
         conversation
     }
@@ -77,6 +86,18 @@ impl Conversation {
     /// The calls of the transaction that a call belongs to. Outside a transaction, only that call.
     pub(crate) fn transaction(&self, index: usize) -> &[usize] {
         self.series.transaction(index)
+    }
+
+    /// Whether one of two calls took effect within the other's transaction, on another connection.
+    pub(crate) fn interleave(&self, one: usize, other: usize) -> bool {
+        let is_within = |inner: usize, outer: usize| {
+            let transaction = self.transaction(outer);
+            let [first_ns, last_ns] =
+                [0, transaction.len() - 1].map(|at| effect_ns(&self.calls[transaction[at]]));
+            (first_ns..last_ns).contains(&effect_ns(&self.calls[inner]))
+        };
+        self.calls[one].connection != self.calls[other].connection
+            && (is_within(one, other) || is_within(other, one))
     }
 
     /// The calls among some entries, with those that a reader needs beside them.
@@ -97,7 +118,7 @@ impl Conversation {
     }
 
     /// The calls that repeat this one with the same response, if it is the first of them.
-    pub(crate) fn repeats(&self, index: usize) -> &[usize] {
+    fn repeats(&self, index: usize) -> &[usize] {
         self.series.repeats(index)
     }
 
@@ -109,9 +130,11 @@ impl Conversation {
 
 /// The time at which a call takes its place in the order of a run.
 ///
-/// A database may block a statement, so there the response decides. Any other server acts on a request
-/// as it arrives, and its own requests and events follow.
+/// A server acts on a request as it arrives, and its own requests and events follow. Only if a database
+/// has blocked a statement does the response decide.
 pub(crate) fn effect_ns(call: &Call) -> u64 {
-    let answered = call.response.as_ref().filter(|_| call.is_to_database());
-    answered.map(|response| response.at_ns).or(call.arrived_ns).unwrap_or(call.sent_ns)
+    let arrived_ns = call.arrived_ns.unwrap_or(call.sent_ns);
+    let answered_ns =
+        call.response.as_ref().filter(|_| call.is_to_database()).map(|response| response.at_ns);
+    answered_ns.filter(|at_ns| *at_ns > arrived_ns + BLOCKED_NS_MIN).unwrap_or(arrived_ns)
 }

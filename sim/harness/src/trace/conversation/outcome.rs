@@ -1,5 +1,7 @@
 //! The outcome of a call in words: its response, and anything that a fault did to it.
 
+use std::collections::BTreeSet;
+
 use super::{Conversation, effect_ns};
 use crate::wire::{Call, ResponseClass};
 use crate::world::StreamEnd;
@@ -14,7 +16,7 @@ impl Conversation {
     /// The kind of response, or the reason why there was none. Empty if none was expected.
     pub(crate) fn outcome(&self, index: usize) -> String {
         let call = &self.calls[index];
-        let Call { client, server, response, received, .. } = call;
+        let Call { client, response, received, .. } = call;
         let end = match call.end {
             Some((_, StreamEnd::Reset)) => ", and the connection was reset",
             Some(_) => ", and the connection was closed",
@@ -26,9 +28,12 @@ impl Conversation {
                 return format!("{}, but a proxy returned {}", sent.kind, received.kind);
             }
             (None, Some(received)) => return format!("{} from a proxy", received.kind),
+            (None, None) if call.arrived_ns.is_some() && end.is_empty() => {
+                return "no response yet".into();
+            }
             (None, None) if call.arrived_ns.is_some() => return format!("no response{end}"),
-            (None, None) if self.is_in_flight(call.sent_ns) => return "in flight".into(),
-            (None, None) => return format!("never reached {server}{end}"),
+            (None, None) if end.is_empty() => return "not delivered".into(),
+            (None, None) => return format!("not delivered{end}"),
             (Some(sent), _) => &sent.kind,
         };
         if self.has_outlived_client(call) {
@@ -64,6 +69,13 @@ impl Conversation {
         Some((repeats.len() + 1, effect_ns(&self.calls[*repeats.last()?])))
     }
 
+    /// Describes the series that a call starts, unless all of it is `shown`.
+    pub(crate) fn hidden_repeats(&self, index: usize, shown: &BTreeSet<usize>) -> Option<String> {
+        let is_hidden = self.repeats(index).iter().any(|repeat| !shown.contains(repeat))
+            && !self.calls[index].request.is_boundary();
+        Some(repetition(effect_ns(&self.calls[index]), self.count(index).filter(|_| is_hidden)?))
+    }
+
     /// Whether the client has received an error.
     pub(crate) fn has_failed(&self, index: usize) -> bool {
         let call = &self.calls[index];
@@ -71,6 +83,26 @@ impl Conversation {
             matches!(response.class, ResponseClass::Error(_))
                 || (response.kind == "ROLLBACK" && call.request.text.ends_with("COMMIT"))
         })
+    }
+
+    /// Whether the run ended during a call that is not overdue: it is recent, or the same request has taken as
+    /// long before.
+    pub(crate) fn is_routine_wait(&self, index: usize) -> bool {
+        let call = &self.calls[index];
+        let usual_ns = self.series.previous(index).and_then(|previous| {
+            let previous =
+                Some(&self.calls[previous]).filter(|previous| !self.is_disturbed(previous))?;
+            let received = previous
+                .received
+                .as_ref()
+                .filter(|received| received.class == ResponseClass::Empty)?;
+            Some(received.at_ns - previous.sent_ns)
+        });
+        let limit_ns = usual_ns.unwrap_or(0) + 2 * self.latency_ns_max + WAIT_NS_MIN;
+        call.received.is_none()
+            && call.end.is_none()
+            && self.end_ns.saturating_sub(call.sent_ns) <= limit_ns
+            && !self.is_disturbed(call)
     }
 
     /// Whether a call was lost, replaced, repeated or delayed on its way.

@@ -16,7 +16,6 @@ use super::series::{has_effect, has_same_outcome};
 use super::{Conversation, effect_ns};
 use crate::rule::fields_of;
 use crate::run::{Finding, Run, is_inspector};
-use crate::wire::Call;
 
 /// The score of an entry that every report shows.
 const ESSENTIAL: i32 = 100;
@@ -83,7 +82,7 @@ impl Clues {
     }
 
     /// Whether some text contains a value as a whole word.
-    fn occur_in(&self, text: &[u8]) -> bool {
+    pub(super) fn occur_in(&self, text: &[u8]) -> bool {
         let is_letter = |at: Option<usize>| {
             at.and_then(|at| text.get(at)).is_some_and(u8::is_ascii_alphanumeric)
         };
@@ -98,7 +97,8 @@ impl Clues {
     }
 }
 
-fn essential(grounds: &[usize]) -> impl Iterator<Item = usize> {
+/// The first and the last events of the evidence.
+pub(super) fn essential(grounds: &[usize]) -> impl DoubleEndedIterator<Item = usize> {
     let skipped = grounds.len().saturating_sub(GROUNDS_MAX);
     grounds.iter().take(1).chain(grounds.iter().skip(1 + skipped)).copied()
 }
@@ -218,13 +218,14 @@ impl Ranking<'_> {
             let (text, at_ns) = (record.event.to_string(), record.at_ns);
             if grounds.binary_search(&index).is_ok() {
                 latest.remove(&record.host);
-                let points = if essential.contains(&index) { ESSENTIAL } else { 8 };
+                let points = if essential.contains(&index) { ESSENTIAL } else { 9 };
                 self.add(Entry::Event(index), at_ns..=at_ns, points);
             } else if subject
                 .zip(record.event.known())
                 .is_none_or(|(subject, event)| subject.concerns(event))
             {
-                let points = if self.clues.occur_in(text.as_bytes()) { 8 } else { 4 };
+                let is_related = self.clues.0.is_empty() || self.clues.occur_in(text.as_bytes());
+                let points = if is_related { 9 } else { 5 };
                 self.add_unless_repeated(
                     latest.entry(&record.host).or_default(),
                     Entry::Event(index),
@@ -258,12 +259,19 @@ impl Ranking<'_> {
         let conversation = self.conversation;
         let (calls, episodes) = (&conversation.calls, &conversation.episodes);
         let targets = conversation.targets(episodes.iter().flat_map(super::Episode::calls));
-        let is_work = |call: &Call| !call.request.is_setup && !call.request.is_boundary();
+        // Clients probe for optional features when they connect, and ignore the errors.
+        let work = calls.iter().filter(|call| call.request.is_work());
+        let working: BTreeSet<_> = work.map(|call| call.connection).collect();
         for (index, call) in calls.iter().enumerate() {
-            let is_notable = conversation.has_failed(index) || conversation.is_disturbed(call);
+            let is_probe = call.request.is_setup && working.contains(&call.connection);
+            let is_notable =
+                (conversation.has_failed(index) && !is_probe) || conversation.is_disturbed(call);
             // The requests of a rule's command matter only if that command has failed.
             let points = if is_inspector(&call.client) && !grounds.is_empty() { -4 } else { 0 };
-            if conversation.first_of_series(index) == index && (is_work(call) || is_notable) {
+            if conversation.first_of_series(index) == index
+                && (call.request.is_work() || is_notable)
+                && !conversation.is_routine_wait(index)
+            {
                 self.add_call(index, points + conversation.weight(index, self.clues, &targets));
             }
         }
@@ -272,22 +280,8 @@ impl Ranking<'_> {
                 self.add_call(index, if place == 0 { ESSENTIAL } else { IMPORTANT });
             }
         }
-        // An event usually reports the outcome of its host's last call, or of the one that it serves.
-        for record in essential(grounds).map(|index| &self.run.records[index]) {
-            let is_cause = |call: &Call| {
-                let is_sent = call.client == record.host
-                    && call
-                        .received
-                        .as_ref()
-                        .is_some_and(|response| response.at_ns <= record.at_ns);
-                let is_served = call.server == record.host
-                    && call.arrived_ns.is_some_and(|at_ns| at_ns <= record.at_ns);
-                is_work(call) && (is_sent || is_served)
-            };
-            let causes = (0..calls.len()).filter(|index| is_cause(&calls[*index]));
-            if let Some(index) = causes.max_by_key(|index| effect_ns(&calls[*index])) {
-                self.add_call(index, IMPORTANT);
-            }
+        for index in &conversation.causes {
+            self.add_call(*index, ESSENTIAL);
         }
     }
 
@@ -309,8 +303,8 @@ impl Ranking<'_> {
                 let points = match purpose {
                     Purpose::Trouble => 6,
                     Purpose::Startup if !is_blamed => -4,
-                    _ if place + 2 >= lines.len() => 5,
-                    _ => 3,
+                    _ if place + 2 >= lines.len() => 3,
+                    _ => 2,
                 };
                 let points = points + if self.clues.occur_in(line.text.as_bytes()) { 2 } else { 0 };
                 // A timestamp or a counter does not make a line new.

@@ -8,7 +8,7 @@ use super::Call;
 use crate::wire::decoder::Protocol;
 use crate::wire::resp;
 
-const TITLE_CHARS_MAX: usize = 40;
+const TITLE_CHARS_MAX: usize = 36;
 
 /// Gives each call of a script the script's opening comment, if some client has sent its text.
 pub(super) fn add_titles(calls: &mut [Call]) {
@@ -31,5 +31,5 @@ fn title(script: &str) -> Option<String> {
     let line = comment.lines().next()?.split("]]").next()?.trim().trim_end_matches('.');
     let mut lines = textwrap::wrap(line, TITLE_CHARS_MAX).into_iter();
     let first = lines.next().filter(|first| !first.is_empty())?;
-    Some(first.into_owned() + if lines.next().is_some() { " .." } else { "" })
+    Some(first.trim_end_matches(',').to_owned() + if lines.next().is_some() { "..." } else { "" })
 }

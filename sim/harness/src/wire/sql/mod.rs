@@ -33,9 +33,6 @@ const CLAUSES: [&str; 12] = [
     "WHERE",
 ];
 
-/// The most columns of a clause in a longer label.
-const COLUMNS_MAX: usize = 2;
-
 pub(super) fn request(query: &[u8]) -> Request {
     let words = lexer::words(&String::from_utf8_lossy(query));
     let words: Vec<_> = words.iter().map(String::as_str).collect();
@@ -64,10 +61,7 @@ fn statement(all_words: &[&str]) -> Option<Request> {
             plain(&format!("{verb} {}", words[1]), true)
         }
         "TRUNCATE" | "NOTIFY" | "DO" => plain(&verb, true),
-        "BEGIN" | "START" => {
-            let text = shape.to_ascii_uppercase();
-            Request { longer_texts: [text.clone(), text], ..plain(&verb, false) }
-        }
+        "BEGIN" | "START" => plain(&verb, false).with_longer_text(&shape.to_ascii_uppercase()),
         _ => plain(&verb, false),
     };
     Some(Request { shape, boundary, ..request })
@@ -89,18 +83,21 @@ fn write(words: &[&str]) -> Option<Request> {
             _ => return None,
         };
         let (text, outer) = (format!("{verb} {table}"), outermost(rest));
-        let filter = labelled(" WHERE ", &tested_columns(clause(&outer, "WHERE")));
+        let filter = |count| labelled(" WHERE ", &tested_columns(clause(&outer, "WHERE")), count);
         let longer_texts = match (&*verb, rest) {
-            ("UPDATE", _) => {
-                let changed = labelled(" SET ", &listed_columns(clause(&outer, "SET")));
-                [format!("{text}{changed}"), format!("{text}{changed}{filter}")]
-            }
-            ("INSERT", ["(", inner @ ..]) => {
-                let text = format!("{text} ({})", labelled("", &listed_columns(&outermost(inner))));
+            ("UPDATE", _) => [(2, 0), (2, 1), (3, 3)].map(|(changed, tested)| {
+                let changed = labelled(" SET ", &listed_columns(clause(&outer, "SET")), changed);
+                format!("{text}{changed}{}", filter(tested))
+            }),
+            ("INSERT", ["(", inner @ ..]) => [2, 3, 5].map(|count| {
                 let has_conflict = outer.iter().any(|word| is(word, "CONFLICT"));
-                [text.clone(), text + if has_conflict { " ON CONFLICT" } else { "" }]
-            }
-            _ => [format!("{text}{filter}"), format!("{text}{filter}")],
+                let conflict = if has_conflict { " ON CONFLICT" } else { "" };
+                format!(
+                    "{text} ({}){conflict}",
+                    labelled("", &listed_columns(&outermost(inner)), count)
+                )
+            }),
+            _ => [1, 2, 3].map(|count| format!("{text}{}", filter(count))),
         };
         Some(Request { longer_texts, target: (*table).into(), ..Request::new(text, false) })
     })
@@ -119,17 +116,18 @@ fn read(words: &[&str]) -> Option<Request> {
         return Some(Request { writes, target: function.into(), ..request });
     };
     let (table, outer) = (words[from_at + 1], outermost(&words[select_at..]));
-    let filter = labelled(" WHERE ", &tested_columns(clause(&outer, "WHERE")));
+    let filter = |count| labelled(" WHERE ", &tested_columns(clause(&outer, "WHERE")), count);
     let lock = match clause(&outer, "FOR") {
         [] => "",
         lock if lock.iter().any(|word| is(word, "SHARE")) => " FOR SHARE",
         _ => " FOR UPDATE",
     };
-    let columns = labelled(" ", &listed_columns(clause(&outer, "SELECT")));
+    let columns = labelled(" ", &listed_columns(clause(&outer, "SELECT")), 2);
     Some(Request {
         longer_texts: [
-            format!("SELECT {table}{filter}{lock}"),
-            format!("SELECT{columns} FROM {table}{filter}{lock}"),
+            format!("SELECT {table}{}{lock}", filter(1)),
+            format!("SELECT{columns} FROM {table}{lock}"),
+            format!("SELECT {table}{}{lock}", filter(3)),
         ],
         target: table.into(),
         writes: words.get(from_at + 2) == Some(&"("),
@@ -198,11 +196,10 @@ fn column<'a>(words: &[&'a str]) -> Option<&'a str> {
     first.rsplit('.').next().filter(|_| is_name)
 }
 
-/// The first columns after a heading, or nothing.
-fn labelled(heading: &str, columns: &[&str]) -> String {
-    match columns.len() {
-        0 => String::new(),
-        ..=COLUMNS_MAX => format!("{heading}{}", columns.join(", ")),
-        _ => format!("{heading}{}, ..", columns[..COLUMNS_MAX].join(", ")),
+/// Up to `count` columns after a heading, or nothing.
+fn labelled(heading: &str, columns: &[&str], count: usize) -> String {
+    match &columns[..count.min(columns.len())] {
+        [] => String::new(),
+        columns => format!("{heading}{}", columns.join(", ")),
     }
 }
