@@ -33,6 +33,7 @@ mod supervisor;
 mod syscall;
 mod tracee;
 mod tracer;
+mod unwind;
 
 pub use cache::BootCache;
 pub use cpu_time::CpuTime;

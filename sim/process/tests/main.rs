@@ -12,4 +12,5 @@ mod launchers;
 mod linux;
 mod runtimes;
 mod sockets;
+mod source_lines;
 mod support;

@@ -128,6 +128,7 @@ impl Core {
                 let (is_datagram, data) = (packet.can_be_lost(), packet.data());
                 see!(self, from, Leaves, to: &to, is_datagram: is_datagram, data: data);
             }
+            self.locate_packet((from, to), &packet);
             for plan_index in due {
                 self.strike_now(plan_index);
             }

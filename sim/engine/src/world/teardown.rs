@@ -9,6 +9,8 @@ use crate::kernel::descriptor::Descriptors;
 impl World {
     /// Drops the processes of hosts that have crashed, were killed or have exited.
     pub(super) fn bury_crashed(&mut self) {
+        // This follows every fault, before a program runs again or is dropped.
+        self.locate_stopped_programs();
         if !self.core.borrow().crashed.is_empty() {
             self.bury();
         }

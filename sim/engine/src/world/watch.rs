@@ -70,6 +70,13 @@ impl Plans {
         matches!(self.planned[plan_index].trigger, Trigger::After { .. })
     }
 
+    /// Whether a fault still waits for a packet from or to a host.
+    pub(super) fn awaits_packet(&self, host: usize) -> bool {
+        self.armed.iter().any(
+            |armed| matches!(armed.moment, Moment::Packet { from, to } if from == host || to == host),
+        )
+    }
+
     /// Forgets everything that still waits.
     pub(super) fn disarm(&mut self) {
         self.armed.clear();

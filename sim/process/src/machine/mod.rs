@@ -6,6 +6,7 @@ pub(crate) mod disk;
 pub(crate) mod engine;
 pub(crate) mod output;
 pub(crate) mod procfs;
+mod source;
 pub(crate) mod stand_in;
 pub(crate) mod task;
 pub(crate) mod timer;

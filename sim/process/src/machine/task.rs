@@ -9,6 +9,7 @@ use nix::unistd::Pid;
 
 use super::clock::Deadline;
 use crate::tracee::{Status, Tracee};
+use crate::unwind::Unwinder;
 
 /// Numbers threads in the order of their creation. A process has the serial of its first thread.
 /// Real ids differ between runs, so they never decide an order.
@@ -26,6 +27,7 @@ pub(crate) struct Tasks {
     pub(crate) serials: Serial,
     /// The id that the program sees for the newest thread, even if it has ended.
     pub(crate) last_visible_id: i32,
+    pub(crate) unwinder: Unwinder,
 }
 
 pub(crate) struct Process {

@@ -203,6 +203,8 @@ fn send_bytes(
     flags: u64,
 ) -> nix::Result<usize> {
     let result = ask(call.kernel, || simulated::send(socket, &[IoSlice::new(bytes)], target));
+    let line = || call.machine.calling_line(call.thread);
+    call.kernel.note_write(socket, target, result.unwrap_or(0), line);
     if let (Kind::Socket { stand_in, .. }, Ok(sent)) = (descriptor.kind, result)
         && sent < bytes.len()
     {

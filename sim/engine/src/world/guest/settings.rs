@@ -4,6 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::source::locator::Locator;
 use crate::random::Seed;
 
 #[derive(Default)]
@@ -12,4 +13,6 @@ pub(in crate::world) struct Settings {
     /// Set if the starts of programs are aligned.
     pub(in crate::world) start_delay_max: Option<Duration>,
     pub(super) cache: Option<Arc<dyn Any + Send + Sync>>,
+    /// Set if the source lines of faults are recorded.
+    pub(super) locator: Option<Box<Locator>>,
 }

@@ -1,69 +1,168 @@
 //! The source lines at which programs stand, for the reports of failures.
 
-use std::fmt;
+mod line;
+pub(super) mod locator;
 
+use super::kernel::Kernel;
+use crate::fault::{Fault, GoneFault, Trigger};
+use crate::kernel::packet::Packet;
 use crate::world::World;
-
-/// The innermost line of the user's own code on a thread's stack.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct SourceLine {
-    /// The path, relative to the program's working directory if it lies inside it. Without debug
-    /// information, the name of the executable or library.
-    pub file: String,
-    /// The line number, if it is known.
-    pub line: Option<u32>,
-    /// The name of the function.
-    pub function: String,
-    /// The trimmed text of the line, if the file is readable.
-    pub text: Option<String>,
-}
-
-impl SourceLine {
-    /// Creates a location without its text.
-    pub fn new(file: String, line: Option<u32>, function: String) -> Self {
-        Self { file, line, function, text: None }
-    }
-}
-
-impl fmt::Display for SourceLine {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { file, line, function, .. } = self;
-        match line {
-            Some(line) => write!(f, "{file}:{line} in {function}"),
-            None => write!(f, "{function} in {file}"),
-        }
-    }
-}
-
-/// The line at which a program stood when a fault was injected.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct FaultLocation {
-    /// The index in [`World::faults_fired`].
-    pub fired_index: usize,
-    /// The program's host.
-    pub host: String,
-    /// The line.
-    pub line: SourceLine,
-}
+use crate::world::engine::Core;
+use crate::world::syscall::{self, Address};
+pub use line::{FaultLocation, SourceLine};
+use locator::PacketOrigin;
 
 impl World {
-    /// Starts to record the [locations](Self::fault_locations) of faults.
+    /// Starts to record the [locations](Self::fault_locations) of faults. Call it before the run.
     #[doc(hidden)]
-    pub fn locate_faults(&mut self) {}
+    pub fn locate_faults(&mut self) {
+        self.core.borrow_mut().guest_settings.locator.get_or_insert_default();
+    }
 
     /// The line at which each fault stopped a program. A fault on a request or response has the line
-    /// of the client.
+    /// of the client. If such a fault stops another program, that program's line comes first.
     #[doc(hidden)]
     pub fn fault_locations(&self) -> Vec<FaultLocation> {
-        Vec::new()
+        let core = self.core.borrow();
+        let locator = core.guest_settings.locator.as_ref();
+        let mut locations = locator.map(|locator| locator.locations.clone()).unwrap_or_default();
+        locations.sort_by_key(|FaultLocation { fired_index, host, .. }| {
+            (*fired_index, stopped_host(&core.fired[*fired_index].fault) != Some(host))
+        });
+        locations
     }
 
     /// The distinct lines at which a program waits now. Empty for other hosts.
     #[doc(hidden)]
     pub fn source_lines(&mut self, name: &str) -> Vec<SourceLine> {
         let host = self.core.borrow().host_of(name);
-        self.machines[host].guest.as_mut().map(|guest| guest.source_lines()).unwrap_or_default()
+        let guest = self.machines[host].guest.as_mut();
+        let lines = guest.map(|guest| guest.source_lines()).unwrap_or_default();
+        lines.into_iter().map(|line| self.core.borrow().mask_line(line)).collect()
+    }
+
+    /// Examines the programs that faults have just stopped.
+    #[inline]
+    pub(in crate::world) fn locate_stopped_programs(&mut self) {
+        if self.core.borrow().guest_settings.locator.is_some() {
+            self.examine_programs();
+        }
+    }
+
+    #[cold]
+    fn examine_programs(&mut self) {
+        let pending = {
+            let Core { guest_settings, crashed, .. } = &mut *self.core.borrow_mut();
+            let Some(locator) = &mut guest_settings.locator else { return };
+            for host in crashed {
+                locator.forget(*host);
+            }
+            std::mem::take(&mut locator.pending)
+        };
+        for (fired_index, host) in pending {
+            let Some(guest) = &mut self.machines[host].guest else { continue };
+            // An isolated host has run on after such a sync, to report its last events.
+            if !guest.is_program() && self.core.borrow().hosts[host].interrupted_sync.is_some() {
+                continue;
+            }
+            if matches!(self.core.borrow().fired[fired_index].fault, Fault::FreezeOne { .. }) {
+                continue;
+            }
+            let line = guest.source_lines().into_iter().next();
+            self.core.borrow_mut().add_location(fired_index, (host, line));
+        }
+    }
+}
+
+impl Kernel {
+    /// Reports that a thread has written `length` bytes to `socket`, before they are flushed. `line`
+    /// is called only if a fault may need the thread's line.
+    #[doc(hidden)]
+    pub fn note_write(
+        &self,
+        socket: i32,
+        target: Option<&Address>,
+        length: usize,
+        line: impl FnOnce() -> Option<SourceLine>,
+    ) {
+        if length == 0 || self.core.borrow().guest_settings.locator.is_none() {
+            return;
+        }
+        let own = self.call(|| syscall::local_address(socket)?.ok());
+        let peer = target.cloned().or_else(|| self.call(|| syscall::peer_address(socket)?.ok()));
+        if let Some((Address::Network(own), Address::Network(peer))) = own.zip(peer)
+            && !peer.ip().is_loopback()
+        {
+            let is_needed = self.core.borrow().plans.awaits_packet(self.host);
+            let line = is_needed.then(line).flatten();
+            if let Some(locator) = &mut self.core.borrow_mut().guest_settings.locator {
+                locator.note_write(self.host, (own, peer), length, line);
+            }
+        }
+    }
+}
+
+impl Core {
+    /// Finds the lines of a packet that is about to leave, before it triggers any fault.
+    pub(in crate::world) fn locate_packet(&mut self, ends: (usize, usize), packet: &Packet) {
+        if let Some(locator) = &mut self.guest_settings.locator {
+            locator.note_packet(ends, packet);
+        }
+    }
+
+    /// Locates the latest fault, or leaves that to the world. The fault has had no effect yet.
+    pub(in crate::world) fn locate_fault(&mut self, fault: &Fault, plan_index: Option<usize>) {
+        let Some(locator) = &self.guest_settings.locator else { return };
+        let fired_index = self.fired.len() - 1;
+        let trigger = plan_index.map(|index| &self.plans.planned[index].trigger);
+        let is_at_packet = matches!(trigger, Some(Trigger::BeforePacket { .. }));
+        let packet = locator.packet.clone().filter(|_| is_at_packet);
+        let mut stopped = stopped_host(fault).map(|name| self.host_of(name));
+        stopped.take_if(|host| self.hosts[*host].is_down());
+        if let Some(PacketOrigin { sender, client }) = packet {
+            // A freeze of one thread may spare the thread that has sent the request.
+            let spares_client = matches!(fault, Fault::FreezeOne { nth, .. }
+                if stopped == Some(client.0) && (nth.is_some() || sender.0 != client.0));
+            let spares_sender = matches!(fault, Fault::FreezeOne { nth: Some(_), .. });
+            if sender.0 != client.0
+                && stopped.take_if(|host| *host == sender.0 && !spares_sender).is_some()
+            {
+                self.add_location(fired_index, sender);
+            }
+            if !spares_client {
+                stopped.take_if(|host| *host == client.0);
+                self.add_location(fired_index, client);
+            }
+        }
+        if let Some((host, locator)) = stopped.zip(self.guest_settings.locator.as_mut()) {
+            locator.pending.push((fired_index, host));
+        }
+    }
+
+    fn add_location(&mut self, fired_index: usize, (host, line): (usize, Option<SourceLine>)) {
+        let (host, line) = (self.hosts[host].name.to_string(), line.map(|it| self.mask_line(it)));
+        if let Some((line, locator)) = line.zip(self.guest_settings.locator.as_mut()) {
+            locator.locations.push(FaultLocation { fired_index, host, line });
+        }
+    }
+
+    fn mask_line(&self, mut line: SourceLine) -> SourceLine {
+        line.text = line.text.map(|text| self.secrets.mask(&text).into_owned());
+        line
+    }
+}
+
+/// The host whose program a fault pauses or ends.
+fn stopped_host(fault: &Fault) -> Option<&str> {
+    match fault {
+        Fault::Freeze { host, .. }
+        | Fault::FreezeOne { host, .. }
+        | Fault::Suspend { host, .. }
+        | Fault::CrashLoop { host, .. }
+        | Fault::Terminate { host, .. }
+        | Fault::Upgrade { host, .. }
+        | Fault::Rollback { host, .. }
+        | Fault::Gone(GoneFault::Crash { host } | GoneFault::Freeze { host }) => Some(host),
+        _ => fault.crashes(),
     }
 }
