@@ -10,7 +10,7 @@ use holdover_process::{BootCache, Limits, Program, isolate};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use crate::support::{PYTHON, Scene, python, require, shell};
+use crate::support::{PYTHON, Scene, python, require, shell, this_test};
 
 const FREEZE: &str = "freeze = { host = 'a', for_us = 1_000_000 }";
 const LOSE_RESPONSE: &str = "lose-response = { from = 'a', to = 'b' }";
@@ -215,6 +215,20 @@ fn locating_does_not_change_a_run_and_works_after_a_restore() {
 }
 
 #[test]
+fn a_start_up_that_is_replayed_from_an_image_has_no_line() {
+    require!(PYTHON);
+    let program = python("import socket, time\ntime.sleep(0.5)\nsocket.socket(2, 2).recv(1)");
+    let cache = BootCache::default();
+    let faults = |cache, at_us: u64| {
+        let scene = with_hosts(Scene::booting(1, Some(1), cache), &program);
+        locate(&mut scene.fault(&format!("at.at_us = {at_us}"), KILL)).0
+    };
+    assert_eq!(faults(None, 250_000), ["0 a <string>:2 in <module>"]);
+    assert_eq!(faults(Some(&cache), 9_000_000), ["0 a <string>:3 in <module>"]);
+    assert_eq!(faults(Some(&cache), 250_000), [""; 0]);
+}
+
+#[test]
 fn a_program_that_would_notice_reads_is_left_alone() {
     require!(PYTHON);
     let watch = |mask| {
@@ -397,7 +411,7 @@ func main() {
     );
 }
 
-async fn isolated_client() {
+async fn tokio_client() {
     let mut stream = tokio::net::TcpStream::connect("b:7").await.unwrap();
     stream.write_all(b"one").await.unwrap();
     std::future::pending::<()>().await;
@@ -409,11 +423,24 @@ fn an_isolated_host_has_the_function_that_sent_a_request() {
     let mut scene = Scene::new(1);
     scene.world.host("b", echo);
     isolate(&mut scene.world, Limits::default());
-    scene.world.host("a", isolated_client);
+    scene.world.host("a", tokio_client);
     let mut scene = scene.fault(&request(1), FREEZE);
     // A suspended future is on no stack.
     assert_eq!(locate(&mut scene).1, [""; 0]);
     // The line depends on whether this test has debug information.
     let function = scene.world.fault_locations().remove(0).line.function;
-    assert_eq!(function, "programs::source_lines::isolated_client");
+    assert_eq!(function, "programs::source_lines::tokio_client");
+}
+
+#[test]
+fn an_idle_tokio_runtime_is_not_attributed_to_the_line_that_started_it() {
+    if std::env::var_os("ROLE").is_some() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        return runtime.block_on(tokio_client());
+    }
+    require!();
+    let (faults, lines) =
+        locate(&mut scene(&(&this_test("client")).into()).fault(&request(1), FREEZE));
+    assert!(faults[0].contains("source_lines::tokio_client"), "{faults:?}");
+    assert!(!lines.iter().any(|line| line.contains("source_lines")), "{lines:?}");
 }

@@ -96,7 +96,9 @@ pub(super) fn frame(process: &Process<'_>, binary: &Binary, path: &Path, call: C
         }
     }
     let (path, line) = match call.place {
-        Some((file, line)) => (Path::new(&file).components().collect(), Some(line)),
+        Some((file, line)) => {
+            (Path::new(file.trim_start_matches("./")).components().collect(), Some(line))
+        }
         None => (PathBuf::from(name), None),
     };
     let function = plain_name(&binary.language, &call.function).into();
@@ -133,7 +135,6 @@ fn origin_in_go(root: &str, file: &str, function: &str) -> Origin {
 
 fn origin_of_symbol(binary: &Binary, function: &str) -> Origin {
     match (&binary.language, namespace(function)) {
-        (Language::Go { .. }, _) if function.starts_with("main.") => Origin::User,
         (Language::Go { .. }, _) | (Language::Rust(_), "") => Origin::Runtime,
         (Language::Rust(own), name) if own.iter().any(|own| own == name) => Origin::User,
         (Language::Rust(_), _) => Origin::Library,
@@ -146,7 +147,8 @@ fn origin_of_symbol(binary: &Binary, function: &str) -> Origin {
 
 /// Removes what compilers append for closures, `async` bodies and specialized copies.
 fn plain_name<'a>(language: &Language, function: &'a str) -> &'a str {
-    let suffixes = ["::{{closure}}", "::{closure#", ".constprop.", ".isra.", ".part.", ".cold"];
+    let suffixes =
+        ["::{{closure}}", "::{closure#", " [clone ", ".constprop.", ".isra.", ".part.", ".cold"];
     let is_go = matches!(language, Language::Go { .. });
     let ends = suffixes.iter().filter(|_| !is_go).filter_map(|suffix| function.find(suffix));
     &function[..ends.min().unwrap_or(function.len())]

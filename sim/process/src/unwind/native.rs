@@ -118,12 +118,11 @@ impl Native {
     }
 }
 
-/// Whether the frames from `caller` outwards would mislead.
-fn ends_stack(callee: &Frame, caller: &Frame) -> bool {
-    let function = callee.function.trim_end_matches(".abi0");
+/// Whether the frames from `outer` outwards would mislead.
+fn ends_stack(inner: &Frame, outer: &Frame) -> bool {
+    let function = inner.function.trim_end_matches(".abi0");
     // `#[tokio::main]` attributes its call to the last line of the function.
-    let starts_tokio =
-        namespace(function) == "tokio" || callee.path.ends_with("runtime/runtime.rs");
+    let starts_tokio = namespace(function) == "tokio" || inner.path.ends_with("runtime/runtime.rs");
     STACK_SWITCHES.contains(&function)
-        || starts_tokio && function.contains("block_on") && caller.origin == Origin::User
+        || starts_tokio && function.contains("block_on") && outer.origin == Origin::User
 }

@@ -13,11 +13,21 @@ use super::files::{self, Packages};
 use super::frame::{Frame, Origin, Stack};
 use super::process::Process;
 
+/// Attaching takes long, and fails every time for a version that py-spy does not know.
+const FAILURES_MAX: u32 = 3;
+
 #[derive(Default)]
 pub(super) struct Python {
     /// The arguments are part of the key, because `execve` keeps the id.
-    interpreters: BTreeMap<(Pid, Vec<String>), PythonSpy>,
+    interpreters: BTreeMap<(Pid, Vec<String>), Interpreter>,
     packages: Packages,
+}
+
+#[derive(Default)]
+struct Interpreter {
+    spy: Option<PythonSpy>,
+    /// The failed attempts in a row.
+    failures: u32,
 }
 
 pub(super) fn is_python(process: &Process<'_>) -> bool {
@@ -28,9 +38,14 @@ impl Python {
     /// The stack of each thread, by its `pthread_t`.
     pub(super) fn threads(&mut self, process: &Process<'_>) -> Option<BTreeMap<u64, Stack>> {
         let key = (process.id, process.arguments.clone());
-        let mut spy = self.interpreters.remove(&key).or_else(|| attach(process.id))?;
+        let interpreter = self.interpreters.entry(key).or_default();
+        if interpreter.failures == FAILURES_MAX {
+            return None;
+        }
+        interpreter.failures += 1;
+        let mut spy = interpreter.spy.take().or_else(|| attach(process.id))?;
         let traces = spy.get_stack_traces().ok()?;
-        self.interpreters.insert(key, spy);
+        *interpreter = Interpreter { spy: Some(spy), failures: 0 };
         let stacks = traces.into_iter().map(|trace| {
             let frames = trace.frames.into_iter().map(|it| (it.filename, it.line, it.name));
             (trace.thread_id, self.stack(process, frames))
@@ -40,7 +55,7 @@ impl Python {
 
     /// The stacks of the suspended coroutines, after [`threads`](Self::threads).
     pub(super) fn tasks(&mut self, process: &Process<'_>) -> Option<Vec<Stack>> {
-        let spy = self.interpreters.get(&(process.id, process.arguments.clone()))?;
+        let spy = self.interpreters.get(&(process.id, process.arguments.clone()))?.spy.as_ref()?;
         let class = *PythonProcessInfo::new(&spy.process).ok()?.get_symbol("PyCoro_Type")?;
         let chains = coroutine::chains(process, (spy.version.major, spy.version.minor), class)?;
         Some(chains.into_iter().map(|chain| self.stack(process, chain.into_iter())).collect())
