@@ -7,7 +7,7 @@ use std::process::{Command, ExitStatus};
 use std::rc::Rc;
 
 use holdover_engine::world::guest::{
-    Guest, IntoGuest, Kernel, OutputLine, SeveralTasks, SourceLine, Upgradable,
+    FrozenPart, Guest, IntoGuest, Kernel, OutputLine, SeveralTasks, SourceLine, Upgradable,
 };
 use holdover_engine::world::isolation::Main;
 use holdover_engine::world::{START_UNIX_NS, World, nanoseconds};
@@ -158,6 +158,10 @@ impl Guest for ProgramHost {
         let Some(tracer) = &mut self.tracer else { return Vec::new() };
         let lines = |supervisor: &mut Supervisor| supervisor.source_lines(&self.program);
         tracer.run(|station| station.supervisor.as_mut().map(lines).unwrap_or_default())
+    }
+
+    fn stopped_line(&mut self, part: Option<FrozenPart>) -> Option<SourceLine> {
+        self.tracer.as_mut()?.run(|station| station.supervisor.as_mut()?.stopped_line(part))
     }
 
     fn last_output(&self) -> String {

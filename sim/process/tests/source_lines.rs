@@ -182,6 +182,24 @@ fn a_program_is_located_before_a_fault_ends_it() {
 }
 
 #[test]
+fn a_freeze_of_one_thread_has_the_line_of_that_thread() {
+    require!(PYTHON);
+    let directory = project(&[("app.py", WORKER)]);
+    let at_sync = "point = { host = 'a', name = 'sync', nth = 1 }";
+    for (trigger, choice, expected) in [
+        (&*request(2), "", "app.py:7 in ask"),
+        (&*request(2), "nth = 1,", "app.py:18 in <module>"),
+        (at_sync, "", "app.py:15 in work"),
+        ("at.at_us = 1_000_000", "nth = 2,", "app.py:4 in notify"),
+    ] {
+        let fault =
+            format!("freeze-one = {{ host = 'a', unit = 'thread', {choice} for_us = 9000 }}");
+        let faults = locate(&mut scene(&script(&directory)).fault(trigger, &fault)).0;
+        assert_eq!(faults, [format!("0 a {expected}")], "{trigger} {fault}");
+    }
+}
+
+#[test]
 fn a_stuck_program_has_a_line_for_each_thread_and_no_secrets() {
     require!(PYTHON);
     let directory = project(&[("app.py", WORKER)]);
@@ -297,7 +315,9 @@ async def main():
 asyncio.run(main())
 ";
     let directory = project(&[("app.py", source)]);
-    let (faults, lines) = locate(&mut scene(&script(&directory)).fault(&request(1), FREEZE));
+    // The second fault finds tasks at several lines.
+    let mut scene = scene(&script(&directory)).fault(&request(1), FREEZE).fault_at(9, FREEZE);
+    let (faults, lines) = locate(&mut scene);
     assert_eq!(faults, ["0 a app.py:4 in ask"]);
     assert_eq!(lines, ["app.py:5 in ask", "app.py:13 in main"]);
 }

@@ -1,6 +1,7 @@
 //! Finds the user's source line on the stack of each thread.
 
-use holdover_engine::world::guest::SourceLine;
+use holdover_engine::fault::ExecutionUnit;
+use holdover_engine::world::guest::{FrozenPart, SourceLine};
 
 use super::Supervisor;
 use crate::machine::task::{Serial, Thread};
@@ -24,6 +25,46 @@ impl Supervisor {
             }
             distinct
         })
+    }
+
+    pub(crate) fn stopped_line(&mut self, part: Option<FrozenPart>) -> Option<SourceLine> {
+        let is_one_thread = matches!(part, Some((_, ExecutionUnit::Thread, _)));
+        let target = match part {
+            Some(part) => Some(self.freeze_target(part)?),
+            None => None,
+        };
+        let stacks = self.stacks(|thread| {
+            let own = if is_one_thread { thread.serial } else { thread.process };
+            target.is_none_or(|target| target == own)
+        });
+        let view = &self.machine.disk.view;
+        for stacks in &stacks {
+            let in_thread = stacks.thread_lines(view).into_iter().flatten().next();
+            // Another thread may run the tasks.
+            let mut in_tasks = if is_one_thread { Vec::new() } else { stacks.task_lines(view) };
+            if in_thread.is_some() || !in_tasks.is_empty() {
+                // None of several suspended tasks is more stopped than the others.
+                return in_thread.or_else(|| in_tasks.pop().filter(|_| in_tasks.is_empty()));
+            }
+        }
+        let mut in_libraries =
+            stacks.iter().flat_map(|stacks| stacks.library_lines(view)).flatten();
+        // The threads that were not read may have code of the user.
+        in_libraries.next().filter(|_| !is_one_thread)
+    }
+
+    /// The thread or process that a partial freeze affects, or will affect at the next turn.
+    fn freeze_target(&self, (id, unit, nth): FrozenPart) -> Option<Serial> {
+        if let Some((_, target)) = self.frozen.get(&id) {
+            return *target;
+        }
+        let tasks = &self.machine.tasks;
+        match (unit, nth.map(|nth| nth.wrapping_sub(1) as usize)) {
+            (ExecutionUnit::Thread, None) => Some(self.last.0),
+            (ExecutionUnit::Thread, Some(index)) => tasks.threads.keys().nth(index).copied(),
+            (_, None) => Some(self.last.1),
+            (_, Some(index)) => tasks.processes.keys().nth(index).copied(),
+        }
     }
 
     /// The stacks of the chosen threads by process, starting with the thread that ran last.

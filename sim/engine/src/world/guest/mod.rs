@@ -18,7 +18,7 @@ use super::{HostOptions, World};
 use crate::random::Seed;
 pub use kernel::{Clocks, Kernel};
 pub(super) use settings::Settings;
-pub use source::{FaultLocation, SourceLine};
+pub use source::{FaultLocation, FrozenPart, SourceLine};
 
 /// The processes of one host.
 pub trait Guest {
@@ -46,6 +46,11 @@ pub trait Guest {
     /// them is slow, and does not change the run.
     fn source_lines(&mut self) -> Vec<SourceLine> {
         Vec::new()
+    }
+
+    /// The line at which a fault has stopped the guest, or only the given part of it.
+    fn stopped_line(&mut self, _part: Option<FrozenPart>) -> Option<SourceLine> {
+        None
     }
 
     /// Receives the world's start time when the host is added.

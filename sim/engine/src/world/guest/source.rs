@@ -9,7 +9,7 @@ use crate::kernel::packet::Packet;
 use crate::world::World;
 use crate::world::engine::Core;
 use crate::world::syscall::{self, Address};
-pub use line::{FaultLocation, SourceLine};
+pub use line::{FaultLocation, FrozenPart, SourceLine};
 use locator::PacketOrigin;
 
 impl World {
@@ -59,16 +59,13 @@ impl World {
             }
             std::mem::take(&mut locator.pending)
         };
-        for (fired_index, host) in pending {
+        for (fired_index, host, part) in pending {
             let Some(guest) = &mut self.machines[host].guest else { continue };
             // An isolated host has run on after such a sync, to report its last events.
             if !guest.is_program() && self.core.borrow().hosts[host].interrupted_sync.is_some() {
                 continue;
             }
-            if matches!(self.core.borrow().fired[fired_index].fault, Fault::FreezeOne { .. }) {
-                continue;
-            }
-            let line = guest.source_lines().into_iter().next();
+            let line = guest.stopped_line(part);
             self.core.borrow_mut().add_location(fired_index, (host, line));
         }
     }
@@ -135,7 +132,11 @@ impl Core {
             }
         }
         if let Some((host, locator)) = stopped.zip(self.guest_settings.locator.as_mut()) {
-            locator.pending.push((fired_index, host));
+            let part = match *fault {
+                Fault::FreezeOne { unit, nth, .. } => Some((self.next_active, unit, nth)),
+                _ => None,
+            };
+            locator.pending.push((fired_index, host, part));
         }
     }
 

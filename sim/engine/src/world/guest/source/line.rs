@@ -2,6 +2,12 @@
 
 use std::fmt;
 
+use crate::fault::ExecutionUnit;
+
+/// The id, unit and ordinal of a [`FreezeOne`](crate::fault::Fault::FreezeOne).
+#[doc(hidden)]
+pub type FrozenPart = (u64, ExecutionUnit, Option<u32>);
+
 /// The innermost line of the user's own code on a thread's stack.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]

@@ -6,14 +6,14 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 
-use super::line::{FaultLocation, SourceLine};
+use super::line::{FaultLocation, FrozenPart, SourceLine};
 use crate::kernel::packet::Packet;
 
 #[derive(Default)]
 pub(in crate::world::guest) struct Locator {
     pub(super) locations: Vec<FaultLocation>,
     /// The index of each fault whose program has yet to be examined, and its host.
-    pub(super) pending: Vec<(usize, usize)>,
+    pub(super) pending: Vec<(usize, usize, Option<FrozenPart>)>,
     /// The origin of the packet that left last.
     pub(super) packet: Option<PacketOrigin>,
     flows: BTreeMap<FlowId, Flow>,
