@@ -58,7 +58,6 @@ impl SentPacket {
 /// The data or the end of a connection, as it reaches the kernel of another host.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct ArrivedPacket {
     /// Its time is that of the arrival. A proxy's packets have the sender on whose behalf it acts.
     pub packet: SentPacket,

@@ -95,7 +95,7 @@ pub(super) fn script(command_bytes: &Bytes) -> Option<Bytes> {
     }
 }
 
-/// Splits a server's stream into replies. Published messages answer no command, and are left out.
+/// Splits a server's stream into replies. Published messages and attributes answer no command, and are left out.
 pub(super) fn replies(stream: &Bytes) -> Vec<Reply> {
     let (mut replies, mut start, mut has_subscribed) = (Vec::new(), 0, false);
     while let Ok((frame, rest)) = parse_frame(stream.slice(start..)) {
@@ -105,11 +105,12 @@ pub(super) fn replies(stream: &Bytes) -> Vec<Reply> {
             frame.as_array().or(frame.as_push()).and_then(|items| items.first()?.as_str());
         let confirms = heading.is_some_and(|heading| heading.ends_with("subscribe"));
         has_subscribed |= confirms;
-        let is_published = match frame {
+        let is_aside = match frame {
             Frame::Push(_) => !confirms,
+            Frame::Attribute(_) => true,
             _ => has_subscribed && heading.is_some_and(|heading| heading.ends_with("message")),
         };
-        if !is_published {
+        if !is_aside {
             let (kind, class) = describe(&frame);
             let kind = if ["OK", "QUEUED"].contains(&&*kind) { String::new() } else { kind };
             replies.push(Reply::new(bytes.clone(), kind, class, &stream[bytes]));

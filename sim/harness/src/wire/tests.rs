@@ -24,13 +24,18 @@ fn texts(parts: &[&[u8]]) -> Vec<String> {
     labels(&parts).into_iter().map(text).collect()
 }
 
-fn message(tag: u8, body: &str) -> Vec<u8> {
+pub(super) fn message(tag: u8, body: &str) -> Vec<u8> {
     let length = u32::try_from(body.len() + 4).unwrap().to_be_bytes();
     [&[tag][..], &length, body.as_bytes()].concat()
 }
 
-const STARTUP: &[u8] = b"\0\0\0\x09\0\x03\0\0\0";
-const TLS_REQUEST: &[u8] = b"\0\0\0\x08\x04\xd2\x16\x2f";
+/// A server's message, followed by `ReadyForQuery`.
+pub(super) fn ready(tag: u8, body: &str) -> Vec<u8> {
+    [message(tag, body), message(b'Z', "I")].concat()
+}
+
+pub(super) const STARTUP: &[u8] = b"\0\0\0\x09\0\x03\0\0\0";
+pub(super) const TLS_REQUEST: &[u8] = b"\0\0\0\x08\x04\xd2\x16\x2f";
 const CALL: &str =
     r#"{"jsonrpc":"2.0","method":"tools/call","params":{"name":"pay","arguments":{"to":"anna"}}}"#;
 const TRANSACTION: &[u8] =
@@ -86,33 +91,38 @@ fn encrypted_and_unknown_traffic_has_no_label() {
 }
 
 #[test]
-fn sql_names_the_verb_and_the_table() {
-    for (query, expected) in [
-        ("/* delete from x */ update \"jobs\" set a = 1", "UPDATE jobs"),
-        (
-            "WITH n AS (SELECT id FROM q.job FOR UPDATE SKIP LOCKED) UPDATE q.job SET a = 1",
-            "UPDATE q.job",
-        ),
-        (
-            "INSERT INTO _log_2(a) VALUES ('x; secret') ON CONFLICT (a) DO UPDATE SET a = 2",
-            "INSERT _log_2",
-        ),
-        ("SELECT extract(epoch FROM at) FROM jobs FOR UPDATE", "SELECT jobs"),
-        ("SELECT pg_advisory_lock(42)", "SELECT pg_advisory_lock()"),
-        (r"SELECT 'a\', ' from secret'", "SELECT"),
-        (r"SELECT E'a\' from secret'", "SELECT"),
-        ("SELECT $x$ from secret; $x$", "SELECT"),
-        ("BEGIN; SET LOCAL a = 1;\n\tDELETE FROM ONLY jobs; COMMIT;", "BEGIN; DELETE jobs; COMMIT"),
+fn a_route_keeps_only_the_segments_that_look_like_its_own() {
+    for (path, expected) in [
+        ("/users/ann.smith/reset/correct-horse_battery", "/users/{id}/reset/{id}"),
+        ("/users/ann-smith/line-items", "/users/{id}/line-items"),
+        ("/v1/payment_intents", "/v1/payment_intents"),
+        ("/correct-horse_battery/", "/{id}/"),
+        ("/reset/aGVsbGBxYzaGVsbGBxYzaGVsbGBxYz", "/reset/{id}"),
     ] {
-        assert_eq!(sql::request(query.as_bytes()).text, expected);
+        let request = format!("GET {path} HTTP/1.1\r\n\r\n");
+        assert_eq!(texts(&[request.as_bytes()]), [format!("GET {expected}")]);
     }
 }
 
 #[test]
-fn statements_differ_by_structure_but_not_by_values() {
-    let update = |change| sql::request(format!("UPDATE jobs SET {change}").as_bytes());
-    assert_eq!(update("owner = 'a' WHERE id = 1"), update("owner = 'b' WHERE id = 2"));
-    assert_ne!(update("owner = 'a'"), update("result = 'a'"));
+fn inline_redis_commands_are_decoded() {
+    assert_eq!(
+        texts(&[b"PING\r\n", TRANSACTION, b"hset a b c\n"]),
+        ["PING", "MULTI; DEL; EXEC", "HSET"]
+    );
+    assert_eq!(texts(&[b"hello there\n", b"PAY anna 5\r\n"]), ["-", "-"]);
+}
+
+#[test]
+fn a_redis_name_has_at_most_the_prefix_of_a_key() {
+    let stream = Bytes::from(
+        "PING\r\nGET session:ann\r\nGET jobs\r\nGET ann.smith\r\nAUTH one\r\nAUTH two\r\n",
+    );
+    let requests: Vec<_> =
+        resp::decode(&stream, false).into_iter().map(|(_, request)| request).collect();
+    let names = Names::of(&requests);
+    let found: Vec<_> = requests.iter().map(|request| names.get(request)).collect();
+    assert_eq!(found, ["PING", "GET session:*", "GET jobs", "GET {id}", "AUTH", "AUTH"]);
 }
 
 #[test]
@@ -227,7 +237,7 @@ fn a_commit_lists_the_statements_that_changed_rows() {
         ("BEGIN", "BEGIN"),
         ("COMMIT", "COMMIT"),
     ] {
-        parts.extend([message(b'Q', &format!("{query}\0")), message(b'C', &format!("{tag}\0"))]);
+        parts.extend([message(b'Q', &format!("{query}\0")), ready(b'C', &format!("{tag}\0"))]);
     }
     let all = exchanges(&parts.iter().map(Vec::as_slice).collect::<Vec<_>>());
     let [_, _, _, update, delete, commit, _, empty_commit] = &all[..] else { panic!("{all:?}") };
@@ -249,7 +259,7 @@ fn responses_are_classified_without_their_values() {
     let aborted = b"+OK\r\n+QUEUED\r\n*-1\r\n";
     assert_eq!(class(&[TRANSACTION, aborted]), Some(ResponseClass::Empty));
     assert_eq!(class(&[TRANSACTION, b"-WRONGTYPE job:7\r\n"]), error("WRONGTYPE"));
-    let (query, failure) = (message(b'Q', "COMMIT\0"), message(b'E', "SERROR\0C40001\0Mretry\0\0"));
+    let (query, failure) = (message(b'Q', "COMMIT\0"), ready(b'E', "SERROR\0C40001\0Mretry\0\0"));
     assert_eq!(class(&[STARTUP, b"R", &query, &failure]), error("40001"));
 }
 
@@ -258,18 +268,4 @@ fn undecoded_requests_have_positions() {
     let all = exchanges(&[b"\x01", b"\x02", b"\x03", b"\x04"]);
     let found: Vec<_> = all.iter().map(|one| (one.position, one.response_nth)).collect();
     assert_eq!(found, [(0, Some(1)), (1, Some(2))]);
-}
-
-#[test]
-fn a_query_writes_if_it_changes_a_table_or_calls_a_function() {
-    for (query, writes) in [
-        ("SELECT count(*) FROM jobs FOR UPDATE", false),
-        ("SELECT a FROM (SELECT 1) b", false),
-        ("SELECT * FROM queue.fetch_job($1)", true),
-        ("SELECT finish_job(1)", true),
-        ("BEGIN; DELETE FROM jobs; COMMIT", true),
-        ("COMMIT", false),
-    ] {
-        assert_eq!(sql::request(query.as_bytes()).writes, writes, "{query}");
-    }
 }

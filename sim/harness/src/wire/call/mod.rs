@@ -6,6 +6,8 @@
 mod pairing;
 mod script;
 mod stream;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -96,7 +98,7 @@ pub(super) fn of(sent: &[SentPacket], arrived: &[ArrivedPacket], names: &Names) 
             connections.entry(connection).or_default().sent.push((nth, packet));
         }
     }
-    for ArrivedPacket { packet, end, .. } in arrived {
+    for ArrivedPacket { packet, end } in arrived {
         if let Some(connection) = packet.connection {
             let traffic = connections.entry(connection).or_default();
             traffic.arrived.push((0, packet));

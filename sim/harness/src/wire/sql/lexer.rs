@@ -30,7 +30,9 @@ pub(super) fn words(query: &str) -> Vec<String> {
                 (length, rest[..length].to_owned())
             }
         };
-        words.push(word);
+        if word != VALUE || words.last() != Some(&word) {
+            words.push(word);
+        }
         rest = &rest[length..];
     }
     words

@@ -1,6 +1,8 @@
 //! SQL statements, labelled by verb and table.
 
 mod lexer;
+#[cfg(test)]
+mod tests;
 
 use super::request::{Boundary, Request};
 
