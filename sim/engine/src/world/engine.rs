@@ -154,6 +154,9 @@ pub(crate) struct Core {
     pub(super) listener: Option<Dispatch>,
     /// What was done there to other threads and still has to be seen to.
     pub(super) later: Vec<Later>,
+    /// The moment at which the run ends early, for a visit.
+    pub(super) halt: super::guest::At,
+    pub(super) visit: Option<super::guest::Visit>,
     /// The run ends when the last client does.
     pub(super) ends_with_clients: bool,
     pub(super) digest: RunDigest,
@@ -213,6 +216,8 @@ impl Core {
             panic: None,
             listener: None,
             later: Vec::new(),
+            halt: super::guest::At::End,
+            visit: None,
             ends_with_clients: false,
             digest: RunDigest::new(),
             tick_ns: in_ns(config.timer_resolution_us),

@@ -201,6 +201,9 @@ impl Core {
     }
 
     pub(super) fn arrives(&mut self, at_ns: u64, (from, to): (usize, usize), packet: Packet) {
+        if !self.admits((from, to), &packet) {
+            return;
+        }
         self.digest.packet(at_ns, from, to, &packet);
         self.queue.push(at_ns, Happening::Arrival { from, to, packet });
     }

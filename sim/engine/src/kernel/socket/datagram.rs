@@ -28,6 +28,10 @@ impl Datagrams {
         self.shutdown.ready(!self.waiting.is_empty())
     }
 
+    pub(super) fn discard_unread(&mut self) {
+        self.waiting.clear();
+    }
+
     pub(super) fn next_length(&self) -> usize {
         self.waiting.front().map_or(0, |(_, bytes)| bytes.len())
     }

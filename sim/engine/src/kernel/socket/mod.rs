@@ -20,6 +20,7 @@ mod buffer;
 mod datagram;
 mod local;
 mod option;
+mod standstill;
 mod stream;
 #[cfg(test)]
 mod tests;

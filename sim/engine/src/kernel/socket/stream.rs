@@ -111,6 +111,11 @@ impl Stream {
         self.phase == Phase::Open
     }
 
+    /// Returns whether there was any unread data.
+    pub(super) fn discard_unread(&mut self) -> bool {
+        !std::mem::take(&mut self.received).is_empty()
+    }
+
     /// Whether both ends have sent their `FIN`. Linux then treats the socket as closed.
     fn has_ended(&self) -> bool {
         self.peer_has_ended && self.end_was_sent

@@ -19,7 +19,7 @@ pub struct SigtermHandled;
 
 impl Core {
     /// Ends the process. Returns `false` if there is none.
-    pub(super) fn kill(&mut self, host: usize) -> bool {
+    pub(in crate::world) fn kill(&mut self, host: usize) -> bool {
         if self.hosts[host].is_down() {
             return false;
         }

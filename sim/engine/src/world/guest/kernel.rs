@@ -128,6 +128,16 @@ impl Kernel {
         !self.core.borrow().fired.is_empty()
     }
 
+    /// Whether the run has halted, and a command [visits](super::Visitable) any of its hosts.
+    pub fn has_halted(&self) -> bool {
+        self.core.borrow().visit.is_some()
+    }
+
+    /// Whether a visit keeps the host's program from running.
+    pub fn is_paused(&self) -> bool {
+        self.core.borrow().visit.as_ref().is_some_and(|visit| visit.pauses(self.host))
+    }
+
     /// The id, unit and ordinal of each active [`FreezeOne`](crate::fault::Fault::FreezeOne).
     pub fn partial_freezes(&self) -> Vec<(u64, ExecutionUnit, Option<u32>)> {
         let freezes = &self.core.borrow().hosts[self.host].partial_freezes;

@@ -5,6 +5,7 @@
 mod kernel;
 mod settings;
 mod source;
+mod visit;
 
 use std::any::Any;
 use std::rc::Rc;
@@ -19,6 +20,8 @@ use crate::random::Seed;
 pub use kernel::{Clocks, Kernel};
 pub(super) use settings::Settings;
 pub use source::{FaultLocation, SourceLine};
+pub(super) use visit::Visit;
+pub use visit::{At, Need, Stance, Visitable};
 
 /// The processes of one host.
 pub trait Guest {
@@ -59,6 +62,16 @@ pub trait Guest {
     /// Whether it executes a program, rather than a copy of this process. Programs are slow to start.
     fn is_program(&self) -> bool {
         true
+    }
+
+    /// Whether it has ended the run with a failure of its own, and cannot continue.
+    fn has_failed(&self) -> bool {
+        false
+    }
+
+    /// The guest, if it can run a command beside its program.
+    fn visitable(&mut self) -> Option<&mut dyn Visitable> {
+        None
     }
 }
 
