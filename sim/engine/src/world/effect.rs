@@ -92,6 +92,7 @@ impl Core {
         let fired = FiredFault { at_ns, after_events, plan_index, fault: fault.clone() };
         self.digest.fault(host, &fired);
         self.fired.push(fired);
+        self.halt_after_fault();
         if self.begin(&fault, cause) {
             self.see(&Sight::Struck { at_ns: self.now_ns, fault: &fault });
             if let Some(lasts_us) = lasts_us(&fault) {

@@ -56,6 +56,9 @@ impl World {
             let batch = {
                 let mut core = core.borrow_mut();
                 let Some(batch) = core.queue.next() else { return RunEnd::Idle };
+                if let Some(halted) = core.halt_before(batch.at_ns.min(deadline_ns)) {
+                    return halted;
+                }
                 if batch.at_ns > deadline_ns {
                     core.now_ns = core.now_ns.max(deadline_ns);
                     return RunEnd::Deadline;
