@@ -1,13 +1,16 @@
 //! A program as a host of the engine: its starts, readiness, output and exits.
 
+mod visit;
+
 use std::collections::VecDeque;
 use std::fmt::Write as _;
+use std::io;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Command, ExitStatus};
 use std::rc::Rc;
 
 use holdover_engine::world::guest::{
-    Guest, IntoGuest, Kernel, OutputLine, SeveralTasks, SourceLine, Upgradable,
+    Guest, IntoGuest, Kernel, OutputLine, SeveralTasks, SourceLine, Upgradable, Visitable,
 };
 use holdover_engine::world::isolation::Main;
 use holdover_engine::world::{START_UNIX_NS, World, nanoseconds};
@@ -17,10 +20,10 @@ use crate::cache::{BootCache, Station};
 use crate::events::EventReader;
 use crate::failure::{Failure, SEE_DOCTOR};
 use crate::fingerprint::Hash;
-use crate::launch;
+use crate::launch::{self, Visitor};
 use crate::machine::disk::Ledger;
 use crate::program::{Limits, Program, Readiness};
-use crate::supervisor::Supervisor;
+use crate::supervisor::{Images, Supervisor, exit_code};
 use crate::tracer::Tracer;
 
 /// How much of a host's output a finding quotes.
@@ -47,6 +50,9 @@ struct ProgramHost {
     has_failed: bool,
     tail: VecDeque<String>,
     events: Option<EventReader>,
+    visitor: Option<Visitor>,
+    /// Whether the visitor's command has started.
+    is_visited: bool,
 }
 
 /// What happened while the supervisor ran.
@@ -66,6 +72,14 @@ impl Guest for ProgramHost {
 
     fn is_program(&self) -> bool {
         self.closure.is_none()
+    }
+
+    fn has_failed(&self) -> bool {
+        self.has_failed
+    }
+
+    fn visitable(&mut self) -> Option<&mut dyn Visitable> {
+        if self.is_program() { Some(self) } else { None }
     }
 
     fn set_start_time(&mut self, unix_ns: u64) {
@@ -91,12 +105,16 @@ impl Guest for ProgramHost {
             kernel.show(&Upgradable);
         }
         self.events = self.program.mapping.as_ref().map(EventReader::new);
-        if let Err(reason) = self.launch(kernel) {
+        let start = |supervisor: &mut Supervisor, images| Ok(supervisor.start(kernel, images)?);
+        if let Err(reason) = self.power_on(kernel, start) {
             self.fail(kernel, Failure::cannot_start(reason));
         }
     }
 
     fn run(&mut self, kernel: &Kernel) {
+        if self.is_visited {
+            return self.run_command(kernel);
+        }
         let Some(report) = self.supervise(kernel) else { return };
         let is_ready = match &self.program.readiness {
             // Like an in-process host, a closure runs until it is idle before its dependents start.
@@ -111,8 +129,9 @@ impl Guest for ProgramHost {
             kernel.set_ready();
         }
         self.print(kernel, &report.lines);
-        // A fault can delay a start for any length of time.
-        let ready_by_ns = self.ready_by_ns.filter(|_| !kernel.has_injected_faults());
+        // A fault or a visit can delay a start for any length of time.
+        let ready_by_ns =
+            self.ready_by_ns.filter(|_| !kernel.has_injected_faults() && !kernel.has_halted());
         if let Some(failure) = report.failure {
             self.fail(kernel, failure);
         } else if let Some(status) = report.exit {
@@ -184,13 +203,21 @@ impl ProgramHost {
             has_failed: false,
             tail: VecDeque::new(),
             events: None,
+            visitor: None,
+            is_visited: false,
         }
     }
 
-    fn launch(&mut self, kernel: &Kernel) -> Result<(), String> {
+    /// Boots the host unless it has power, and calls `start`.
+    fn power_on<T>(
+        &mut self,
+        kernel: &Kernel,
+        start: impl FnOnce(&mut Supervisor, Option<Images>) -> io::Result<T>,
+    ) -> Result<T, String> {
         self.data_error.clone().map_or(Ok(()), Err)?;
-        let advise = |error: std::io::Error| format!("{error}{SEE_DOCTOR}");
-        let boot = launch::plan(&self.program, self.closure.as_ref(), kernel)?;
+        let advise = |error: io::Error| format!("{error}{SEE_DOCTOR}");
+        let boot =
+            launch::plan(&self.program, self.closure.as_ref(), self.visitor.as_ref(), kernel)?;
         self.pin = Pin::acquire();
         let cache = BootCache::of(kernel);
         let idle = || Some(cache.as_ref()?.take_tracer(&boot.identity)?.inherit_affinity());
@@ -209,7 +236,7 @@ impl ProgramHost {
                     self.program.limits,
                 )?),
             };
-            Ok(supervisor.start(kernel, images)?)
+            start(supervisor, images)
         });
         started.map_err(advise)
     }
@@ -219,6 +246,9 @@ impl ProgramHost {
             let supervisor = station.supervisor.as_mut()?;
             if kernel.take_sigterm() {
                 supervisor.signal_main(kernel, self.program.stop_signal);
+            }
+            if kernel.has_halted() {
+                supervisor.lift_limits();
             }
             let wake_at_ns = supervisor.run(kernel);
             let machine = &mut supervisor.machine;
@@ -241,7 +271,10 @@ impl ProgramHost {
                 exit: supervisor.exit,
                 failure: machine.failure.take(),
             };
-            station.supervisor.take_if(|_| report.failure.is_some());
+            if let Some(mut failed) = station.supervisor.take_if(|_| report.failure.is_some()) {
+                // A visit can still boot the host from its disk.
+                self.ledger = std::mem::take(&mut failed.machine.disk.ledger);
+            }
             Some(report)
         })
     }
@@ -274,7 +307,7 @@ impl ProgramHost {
             );
             return self.fail(kernel, Failure::new("host-succeeds", explanation));
         }
-        let code = status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0));
+        let code = exit_code(status);
         self.failed_exits = if status.success() { 0 } else { self.failed_exits + 1 };
         if !kernel.has_injected_faults() && !kernel.is_client() {
             if self.ready_by_ns.is_some() {

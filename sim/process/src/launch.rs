@@ -1,8 +1,8 @@
 //! Turns a program's description into the parameters of a boot.
 
-use std::ffi::{CString, OsStr};
-use std::fs;
+use std::ffi::{CString, OsStr, OsString};
 use std::path::{Component, PathBuf};
+use std::{env, fs};
 
 use holdover_engine::world::guest::Kernel;
 use holdover_engine::world::isolation::Main;
@@ -10,11 +10,18 @@ use holdover_engine::world::isolation::Main;
 use crate::fingerprint;
 use crate::isolated::Entry;
 use crate::program::Program;
-use crate::sandbox::{Boot, Layout, Payload, identity};
+use crate::sandbox::{Boot, Command, Layout, Payload, Stream, identity};
+
+/// A command that will visit the host.
+pub(crate) struct Visitor {
+    pub(crate) words: Vec<OsString>,
+    pub(crate) streams: [Stream; 3],
+}
 
 pub(crate) fn plan(
     program: &Program,
     closure: Option<&Main>,
+    visitor: Option<&Visitor>,
     kernel: &Kernel,
 ) -> Result<Boot, String> {
     let host = kernel.host_name().to_string();
@@ -36,7 +43,35 @@ pub(crate) fn plan(
     let (stdio_port, commands) = (program.stdio_port, (&payload, &arguments, &next_version));
     let description = format!("{:?}", (&host, &layout, stdio_port, commands, &environment));
     let identity = fingerprint::of_parts([description.as_bytes()]);
-    Ok(Boot { identity, host, layout, stdio_port, payload, arguments, next_version, environment })
+    let command = visitor.map(|visitor| visit(program, visitor, &environment)).transpose()?;
+    Ok(Boot {
+        identity,
+        host,
+        layout,
+        stdio_port,
+        payload,
+        arguments,
+        next_version,
+        environment,
+        command,
+    })
+}
+
+/// The executable is looked up in the sandbox, because the program may have created it.
+fn visit(program: &Program, visitor: &Visitor, inherited: &[CString]) -> Result<Command, String> {
+    let Visitor { words, streams } = visitor;
+    let mut environment = inherited.to_vec();
+    if let Some(kind) = env::var_os("TERM").filter(|_| streams[0] == Stream::Terminal) {
+        environment.retain(|assignment| !assignment.as_bytes().starts_with(b"TERM="));
+        environment.push(c_string(["TERM".into(), kind].join(OsStr::new("=")))?);
+    }
+    let paths = words.first().map(|name| program.search(name)).unwrap_or_default();
+    Ok(Command {
+        paths: paths.iter().map(c_string).collect::<Result<_, _>>()?,
+        arguments: words.iter().map(c_string).collect::<Result<_, _>>()?,
+        environment,
+        streams: *streams,
+    })
 }
 
 fn command(program: &Program, closure: Option<&Main>) -> Result<(Payload, Vec<CString>), String> {

@@ -27,6 +27,7 @@ mod launch;
 mod launcher;
 mod machine;
 mod program;
+mod relay;
 mod sandbox;
 mod service;
 mod supervisor;

@@ -248,21 +248,33 @@ impl Program {
 
     /// Searches the program's `PATH`, as a shell in its working directory would.
     pub(crate) fn resolve_executable(&self) -> Result<PathBuf, String> {
-        let name = Path::new(&self.arguments[0]);
-        if name.as_os_str().as_encoded_bytes().contains(&b'/') {
+        let name = &self.arguments[0];
+        if is_path(name) {
             return Ok(name.into());
         }
-        let search = self.environment.get(OsStr::new("PATH"));
-        let search = search.map_or(OsStr::new("/usr/local/bin:/usr/bin:/bin"), OsString::as_os_str);
         let is_executable = |path: &PathBuf| {
             fs::metadata(self.directory.join(path))
                 .is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
         };
-        env::split_paths(search)
-            .map(|directory| directory.join(name))
+        self.search(name)
+            .into_iter()
             .find(is_executable)
             .ok_or_else(|| "it was not found in PATH; install it, or give its path".into())
     }
+
+    /// The paths that a command's name can stand for, in order.
+    pub(crate) fn search(&self, name: &OsStr) -> Vec<PathBuf> {
+        if is_path(name) {
+            return vec![name.into()];
+        }
+        let search = self.environment.get(OsStr::new("PATH"));
+        let search = search.map_or(OsStr::new("/usr/local/bin:/usr/bin:/bin"), OsString::as_os_str);
+        env::split_paths(search).map(|directory| directory.join(name)).collect()
+    }
+}
+
+fn is_path(name: &OsStr) -> bool {
+    name.as_encoded_bytes().contains(&b'/')
 }
 
 impl From<&Command> for Program {

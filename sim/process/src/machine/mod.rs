@@ -40,6 +40,8 @@ pub(crate) struct Machine {
     /// Whether the program is starting up under a boot seed.
     pub(crate) allows_probe_socket: bool,
     pub(crate) probe_socket: Option<ProbeSocket>,
+    /// Whether only the processes of a visit's command may run.
+    pub(crate) is_paused: bool,
     pub(crate) limits: Limits,
     pub(crate) failure: Option<Failure>,
 }

@@ -34,6 +34,10 @@ pub(crate) struct Process {
     handle: OwnedFd,
     /// Stopped by job control, until `SIGCONT`.
     pub(crate) is_stopped: bool,
+    /// The signal that has stopped it, until its parent has been told.
+    pub(crate) unreported_stop: Option<i32>,
+    /// It is a visit's command, or descends from that.
+    pub(crate) is_command: bool,
     /// It is known to have the filter of `syscall::import`. Adding that twice has no effect.
     pub(crate) traps_opens: bool,
 }
@@ -172,7 +176,15 @@ impl Tasks {
             };
             self.processes.insert(
                 serial,
-                Process { id, visible_id, handle, is_stopped: false, traps_opens: false },
+                Process {
+                    id,
+                    visible_id,
+                    handle,
+                    is_stopped: false,
+                    unreported_stop: None,
+                    is_command: false,
+                    traps_opens: false,
+                },
             );
         }
         let thread = Thread {
@@ -212,6 +224,44 @@ impl Tasks {
             // SAFETY: takes no pointer. The id is that of a tracee that has not been reaped.
             unsafe { libc::kill(target.id.as_raw(), signal) };
             self.alert_process(process);
+        }
+    }
+
+    pub(crate) fn is_command(&self, process: Serial) -> bool {
+        self.processes.get(&process).is_some_and(|process| process.is_command)
+    }
+
+    /// Makes the threads of a visit's command check for pending signals.
+    pub(crate) fn alert_command(&mut self) {
+        let processes = std::mem::take(&mut self.processes);
+        self.alert(|thread| processes[&thread.process].is_command);
+        self.processes = processes;
+    }
+
+    /// Stops a process for job control. Only within a visit's command does its parent learn of that,
+    /// because saved plans depend on the silence.
+    pub(crate) fn stop(&mut self, serial: Serial, signal: i32) {
+        let Some(process) = self.processes.get_mut(&serial) else { return };
+        if !process.is_command {
+            process.is_stopped = true;
+            return;
+        }
+        let status = Status::of(process.id);
+        // As on Linux, Ctrl-Z does not stop a job that no shell could continue.
+        if process.is_stopped || signal != libc::SIGSTOP && status.is_in_first_group() {
+            return;
+        }
+        (process.is_stopped, process.unreported_stop) = (true, Some(signal));
+        if let Some((parent, _)) = self.processes.iter().find(|(_, one)| one.id == status.parent())
+        {
+            self.signal(*parent, libc::SIGCHLD);
+        }
+    }
+
+    /// Ends a [`stop`](Self::stop).
+    pub(crate) fn resume(&mut self, serial: Serial) {
+        if let Some(process) = self.processes.get_mut(&serial) {
+            (process.is_stopped, process.unreported_stop) = (false, None);
         }
     }
 

@@ -16,6 +16,7 @@ use nix::sys::signal::SigSet;
 use nix::sys::stat::{Mode, umask};
 use nix::unistd::{self, Gid, Uid};
 
+use super::command::{self, Command};
 use super::filter;
 use super::identity::USER_ID;
 use super::root::{self, Layout, during};
@@ -23,9 +24,10 @@ use crate::fingerprint::Hash;
 use crate::isolated::Entry;
 
 /// A system call number that Linux does not have. Process 1 calls it to wait for the next start.
-/// It returns 1 if the host is upgraded, or a new last process id plus
+/// It returns 1 if the host is upgraded, [`START_COMMAND`], or a new last process id plus
 /// [`SET_LAST_PROCESS_ID`].
 pub(super) const SYS_AWAIT_START: i64 = 0x48_0001;
+pub(super) const START_COMMAND: i64 = 2;
 pub(super) const SET_LAST_PROCESS_ID: i64 = 1 << 32;
 
 /// The descriptor under which process 1 keeps `ns_last_pid`.
@@ -36,7 +38,7 @@ pub(crate) const SYS_START_FAILED: i64 = 0x48_0002;
 
 /// Everything that a sandbox needs to boot.
 pub(crate) struct Boot {
-    /// A hash of the other fields. Equal executables can share a sandbox.
+    /// A hash of the other fields, apart from `command`. Equal executables can share a sandbox.
     pub(crate) identity: Hash,
     pub(crate) host: String,
     pub(crate) layout: Layout,
@@ -47,6 +49,8 @@ pub(crate) struct Boot {
     /// The executable and arguments after an upgrade.
     pub(crate) next_version: Option<(Payload, Vec<CString>)>,
     pub(crate) environment: Vec<CString>,
+    /// The command of a visit. Runs with a visit share no sandboxes.
+    pub(crate) command: Option<Command>,
 }
 
 /// The code of the main process.
@@ -72,6 +76,8 @@ pub(super) fn run(
     let environment = pointers(&boot.environment);
     let first = (&boot.payload, pointers(&boot.arguments));
     let next = boot.next_version.as_ref().map(|(payload, words)| (payload, pointers(words)));
+    let visit = boot.command.as_ref();
+    let visit = visit.map(|one| (one, pointers(&one.arguments), pointers(&one.environment)));
     if let Err(error) = prepare(boot, owner, output, last_process_id) {
         let _ = unistd::write(io::stderr(), error.to_string().as_bytes());
         exit();
@@ -83,8 +89,13 @@ pub(super) fn run(
             set_last_process_id(command - SET_LAST_PROCESS_ID);
         // SAFETY: this process has only one thread.
         } else if unsafe { libc::fork() } == 0 {
+            undo_init();
             let (payload, arguments) = next.as_ref().filter(|_| command == 1).unwrap_or(&first);
-            let Err(errno) = start(boot, payload, arguments, &environment);
+            let Err(errno) = match visit.as_ref().filter(|_| command == START_COMMAND) {
+                Some((visit, arguments, environment)) => unistd::chdir(&boot.layout.directory)
+                    .and_then(|()| command::start(visit, arguments, environment)),
+                None => start(boot, payload, arguments, &environment),
+            };
             // SAFETY: the supervisor answers this call.
             unsafe { libc::syscall(SYS_START_FAILED, errno as i64) };
             exit();
@@ -159,17 +170,21 @@ fn prepare(
     during("install a seccomp filter", filter::install())
 }
 
+/// Undoes the settings that only process 1 needs.
+fn undo_init() {
+    // SAFETY: restores a default action, and closes a descriptor that no object owns.
+    unsafe {
+        libc::signal(libc::SIGCHLD, libc::SIG_DFL);
+        libc::close(LAST_PROCESS_ID);
+    }
+}
+
 fn start(
     boot: &Boot,
     payload: &Payload,
     arguments: &[*const c_char],
     environment: &[*const c_char],
 ) -> nix::Result<Infallible> {
-    // SAFETY: undoes two settings that only process 1 needs.
-    unsafe {
-        libc::signal(libc::SIGCHLD, libc::SIG_DFL);
-        libc::close(LAST_PROCESS_ID);
-    }
     unistd::setpgid(unistd::getpid(), unistd::getpid())?;
     unistd::chdir(&boot.layout.directory)?;
     if let Some(port) = boot.stdio_port {

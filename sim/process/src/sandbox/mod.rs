@@ -2,6 +2,7 @@
 //!
 //! They belong to a traced process 1, so they disappear with the thread that traces it.
 
+mod command;
 mod filter;
 pub(crate) mod identity;
 mod init;
@@ -23,6 +24,7 @@ use nix::unistd::{self, ForkResult, Pid};
 
 use crate::fingerprint::Hash;
 use crate::tracee::{self, Resume, Stop, Tracee, uninterrupted};
+pub(crate) use command::{Command, Stream};
 pub(crate) use filter::HARMLESS;
 pub(crate) use init::{Boot, Payload, SYS_START_FAILED};
 use root::during;
@@ -72,6 +74,28 @@ impl Sandbox {
     pub(crate) fn start(&mut self, is_upgraded: bool) -> nix::Result<Tracee> {
         self.init.finish(Ok(is_upgraded.into()))?;
         self.run_init()?.ok_or(Errno::EAGAIN)
+    }
+
+    /// Creates the process of the boot's command, stopped before its `execve`. Also returns its
+    /// descriptors for the other ends of its standard streams.
+    pub(crate) fn start_command(&mut self) -> nix::Result<(Tracee, [Option<u64>; 3])> {
+        self.init.finish(Ok(init::START_COMMAND as u64))?;
+        let mut child = self.run_init()?.ok_or(Errno::EAGAIN)?;
+        // Until then it runs holdover's own code, whose calls the real kernel answers.
+        while child.advance(Resume::Freely)? == Stop::Trap {
+            child.begin_call()?;
+            let [first, second, third, ..] = child.arguments();
+            match child.number() {
+                command::SYS_STREAMS_READY => {
+                    child.finish(Ok(0))?;
+                    let ends = [first, second, third].map(|end| (end as i64 >= 0).then_some(end));
+                    return Ok((child, ends));
+                }
+                SYS_START_FAILED => return Err(Errno::from_raw(first as i32)),
+                _ => {}
+            }
+        }
+        Err(Errno::EFAULT)
     }
 
     /// Makes the next thread or process get the id after this one, if the kernel allows that.

@@ -107,6 +107,9 @@ impl Supervisor {
         let process = has(libc::CLONE_THREAD).then_some(parent.process);
         let clear_on_exit = if has(libc::CLONE_CHILD_CLEARTID) { child_id_address } else { 0 };
         let child = self.machine.tasks.add(parent.tracee.take_child()?, process, clear_on_exit)?;
+        let tasks = &mut self.machine.tasks;
+        let is_command = tasks.is_command(parent.process);
+        tasks.processes.entry(child).and_modify(|process| process.is_command = is_command);
         if is_vfork {
             parent.state = State::Lending(child);
         }

@@ -1,5 +1,6 @@
 //! Runs a host's threads one at a time, in a seeded order.
 
+mod command;
 mod last_events;
 mod lifecycle;
 mod snapshot;
@@ -30,6 +31,8 @@ use crate::machine::timer::Timers;
 use crate::program::Limits;
 use crate::sandbox::{Boot, Payload, Sandbox};
 use crate::syscall::poll_now;
+use command::Command;
+pub(crate) use command::exit_code;
 pub(crate) use startup::Images;
 use startup::{Beginning, Startup};
 use watchdog::Watchdog;
@@ -63,6 +66,8 @@ pub(crate) struct Supervisor {
     sets_process_ids: bool,
     /// Stays set after a panic, which leaves the threads in an unknown state.
     is_running: bool,
+    /// Exists while a visit's command runs.
+    command: Option<Command>,
     watchdog: Watchdog,
     sandbox: Sandbox,
 }
@@ -100,6 +105,7 @@ impl Supervisor {
             startup_log: None,
             allows_probe_socket: false,
             probe_socket: None,
+            is_paused: false,
             limits,
             failure: None,
         };
@@ -117,6 +123,7 @@ impl Supervisor {
             startup: None,
             sets_process_ids: false,
             is_running: false,
+            command: None,
             watchdog: Watchdog::start()?,
             sandbox,
         })
@@ -222,7 +229,7 @@ impl Supervisor {
         }
     }
 
-    /// The threads that are neither frozen nor stopped.
+    /// The threads that are not frozen, stopped or paused.
     fn eligible(&self) -> impl Iterator<Item = &Thread> {
         let tasks = &self.machine.tasks;
         tasks.threads.values().map(AsRef::as_ref).filter(|thread: &&Thread| {
@@ -230,7 +237,9 @@ impl Supervisor {
                 (ExecutionUnit::Thread, Some(thread.serial)),
                 (ExecutionUnit::Process, Some(thread.process)),
             ];
-            !tasks.processes[&thread.process].is_stopped
+            let process = &tasks.processes[&thread.process];
+            !process.is_stopped
+                && (process.is_command || !self.machine.is_paused)
                 && !self.frozen.values().any(|freeze| freezes.contains(freeze))
         })
     }

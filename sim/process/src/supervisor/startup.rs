@@ -337,7 +337,7 @@ impl Supervisor {
     }
 
     /// From here on, the run's own seed decides.
-    fn leave_startup(&mut self, kernel: &Kernel) {
+    pub(super) fn leave_startup(&mut self, kernel: &Kernel) {
         (self.machine.startup_log, self.machine.allows_probe_socket) = (None, false);
         if let Err(errno) = probe_socket::attach(&mut self.machine, kernel) {
             self.fail_to_trace(errno);

@@ -27,6 +27,9 @@ const LOCAL_CALLS_FREE: u64 = 20_000;
 /// A spinning thread is set aside for 1 ms, then 4 ms and so on, this often: about six minutes in all.
 const SPINS_MAX: u32 = 10;
 
+/// During a visit, a turn ends after this many calls, even if they take no time. Ctrl-C needs that.
+const VISIT_CALLS_MAX: u64 = 1000;
+
 #[derive(PartialEq, Eq)]
 enum Next {
     Continue,
@@ -96,11 +99,7 @@ impl Supervisor {
                 Halt::Stopped(Stop::Signal(stop @ libc::SIGSTOP..=libc::SIGTTOU))
                     if Status::of(thread.tracee.id).defaults() & signal_bit(stop) != 0 =>
                 {
-                    self.machine
-                        .tasks
-                        .processes
-                        .entry(thread.process)
-                        .and_modify(|process| process.is_stopped = true);
+                    self.machine.tasks.stop(thread.process, stop);
                     Next::Switch
                 }
                 Halt::Stopped(Stop::Signal(received)) => {
@@ -135,7 +134,12 @@ impl Supervisor {
         thread.wait.descriptors.clear();
         let mut call = Call::new(&mut self.machine, thread, kernel);
         let (number, arguments) = (call.number, call.arguments);
-        let outcome = syscall::handle(&mut call);
+        let outcome = if self.command.is_some() && self.calls.is_multiple_of(VISIT_CALLS_MAX) {
+            call.machine.clock.spend(STEP_NS);
+            Ok(Step::CatchUp)
+        } else {
+            syscall::handle(&mut call)
+        };
         let effect = if outcome == Err(Errno::EAGAIN) { Effect::Fruitless } else { call.effect };
         self.report_timeouts(kernel);
         if effect != Effect::Local {

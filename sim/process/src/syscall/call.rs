@@ -76,6 +76,8 @@ pub(super) enum Kind {
     File,
     /// `/dev/null` and other devices that never block.
     Device,
+    /// Either end of a pseudoterminal. Only a visit creates them.
+    Terminal,
     /// A pipe, Unix socket or other object of the real kernel that can block.
     Channel,
 }
@@ -126,6 +128,7 @@ impl<'a> Call<'a> {
             {
                 Kind::Random
             }
+            libc::S_IFCHR if matches!(libc::major(status.st_rdev), 5 | 136) => Kind::Terminal,
             libc::S_IFCHR => Kind::Device,
             libc::S_IFSOCK => match self.machine.stand_ins.find(status.st_ino) {
                 Some((stand_in, Some(socket))) => Kind::Socket { stand_in, socket },

@@ -7,6 +7,7 @@ use crate::failure::Failure;
 use crate::machine::clock::SCRATCH;
 use crate::machine::task::FutexKey;
 use crate::sandbox::SYS_START_FAILED;
+use crate::tracee::Status;
 
 const NO_USAGE: [u8; size_of::<libc::rusage>()] = [0; _];
 
@@ -74,10 +75,37 @@ fn await_child(call: &mut Call<'_>) -> Outcome {
         call.memory.write_unless_null(arguments[options_index + 1], NO_USAGE)?;
         return Ok(Step::Return(result));
     }
+    if let Some((child, signal)) = take_stopped_child(call) {
+        call.memory.write_unless_null(arguments[1], libc::W_STOPCODE(signal))?;
+        call.memory.write_unless_null(arguments[3], NO_USAGE)?;
+        return Ok(Step::Return(child as u64));
+    }
     if has(call.arguments[options_index], libc::WNOHANG) {
         call.effect = Effect::Fruitless;
         return SUCCESS;
     }
     // The end of any process wakes all threads.
     call.block(SUCCESS)
+}
+
+/// The id and signal of a stopped child for `wait4`. The real kernel does not know that it has stopped.
+fn take_stopped_child(call: &mut Call<'_>) -> Option<(i32, i32)> {
+    let [target, _, options, ..] = call.arguments;
+    if call.number != libc::SYS_wait4 || !has(options, libc::WUNTRACED) {
+        return None;
+    }
+    let processes = &mut call.machine.tasks.processes;
+    let parent = processes[&call.thread.process].id;
+    let mut stopped = processes.values_mut().filter(|process| process.unreported_stop.is_some());
+    let child = stopped.find(|process| {
+        let status = Status::of(process.id);
+        status.parent() == parent
+            && match target as i32 {
+                -1 => true,
+                0 => status.visible_group() == Status::of(parent).visible_group(),
+                id @ 1.. => process.visible_id == id,
+                group => status.visible_group() == group.wrapping_neg(),
+            }
+    })?;
+    Some((child.visible_id, child.unreported_stop.take()?))
 }

@@ -54,9 +54,10 @@ fn send(call: &mut Call<'_>, processes: &[Serial], signal_index: usize) -> Outco
     // The scheduler stops a process by not running it.
     call.execute_with(signal_index, if signal == libc::SIGSTOP { 0 } else { signal as u64 })?;
     for serial in processes {
-        if let Some(process) = call.machine.tasks.processes.get_mut(serial) {
-            process.is_stopped =
-                signal == libc::SIGSTOP || process.is_stopped && signal != libc::SIGCONT;
+        match signal {
+            libc::SIGSTOP => call.machine.tasks.stop(*serial, signal),
+            libc::SIGCONT => call.machine.tasks.resume(*serial),
+            _ => {}
         }
         call.machine.tasks.alert_process(*serial);
     }

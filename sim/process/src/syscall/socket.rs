@@ -1,12 +1,14 @@
 //! Creating and connecting sockets. TCP and UDP are simulated; Unix sockets are real, within the sandbox.
 
 use std::ffi::OsStr;
+use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
 
 use holdover_engine::world::syscall::{self as simulated, Address, Ended, Family};
 use nix::errno::Errno;
 use nix::poll::PollFlags;
+use nix::sys::socket::{getsockopt, sockopt};
 
 use super::call::{Call, Descriptor, Kind, Outcome, SUCCESS, Step};
 use super::{address, channel, interface, path};
@@ -201,9 +203,20 @@ fn on_real(call: &mut Call<'_>, Descriptor { file, .. }: Descriptor) -> Outcome 
                     call.block(Err(Errno::EAGAIN))
                 }
                 Err(Errno::EAGAIN) => channel::await_ready(call, file, PollFlags::POLLIN, 0),
-                result => result.map(Step::Return),
+                result => result.map(Step::Return).inspect(|_| wake_peer(call, &file)),
             }
         }
         _ => Ok(Step::Pass),
+    }
+}
+
+/// Lets a paused program answer once a visit's command has connected to its Unix socket.
+fn wake_peer(call: &mut Call<'_>, socket: &OwnedFd) {
+    if call.machine.is_paused
+        && let Ok(peer) = getsockopt(socket, sockopt::PeerCredentials)
+    {
+        let mut processes = call.machine.tasks.processes.values();
+        call.machine.is_paused =
+            !processes.any(|process| process.id.as_raw() == peer.pid() && !process.is_command);
     }
 }

@@ -106,6 +106,7 @@ fn read(call: &mut Call<'_>) -> Outcome {
                 request.flags,
             );
         }
+        Kind::Terminal => return use_terminal(call, descriptor, PollFlags::POLLIN, &request),
         _ => call.effect = Effect::Local,
     }
     let machine = &mut *call.machine;
@@ -155,9 +156,24 @@ fn write(call: &mut Call<'_>) -> Outcome {
             let bytes = call.memory.gather(buffers, limits.disk_bytes as usize)?;
             file::write(call, &descriptor, &bytes, request.offset)
         }
+        Kind::Terminal => use_terminal(call, descriptor, PollFlags::POLLOUT, &request),
         Kind::Timer { .. } => Err(Errno::EINVAL),
         Kind::Random => Ok(Step::Return(buffers.length() as u64)),
         Kind::Procfs | Kind::Device => Ok(Step::Pass),
+    }
+}
+
+/// Unlike a pipe, a terminal gives way to a pending signal even if the call would not block. It also
+/// sends signals itself, to a job in the background.
+fn use_terminal(
+    call: &mut Call<'_>,
+    descriptor: Descriptor,
+    events: PollFlags,
+    request: &Request,
+) -> Outcome {
+    match channel::transfer(call, descriptor.file, events, &request.buffers, request.flags) {
+        Err(Errno::EINTR) => Ok(Step::Interrupt),
+        outcome => outcome,
     }
 }
 

@@ -47,6 +47,11 @@ impl Status {
         self.innermost_id("\nNSpgid:")
     }
 
+    /// Whether its process group is that of its session's leader.
+    pub(crate) fn is_in_first_group(&self) -> bool {
+        self.visible_group() == self.innermost_id("\nNSsid:")
+    }
+
     pub(crate) fn file_mode_mask(&self) -> u64 {
         u64::from_str_radix(self.field("\nUmask:"), 8).unwrap_or(0)
     }

@@ -1,0 +1,56 @@
+//! A command on a program's host, after the run has halted.
+
+use std::ffi::OsString;
+use std::time::Duration;
+
+use holdover_engine::world::guest::{Kernel, Need, Visitable};
+use nix::errno::Errno;
+
+use super::ProgramHost;
+use crate::launch::Visitor;
+use crate::relay;
+use crate::supervisor::Supervisor;
+
+impl Visitable for ProgramHost {
+    fn expect_command(&mut self, words: &[OsString]) {
+        self.visitor = Some(Visitor { words: words.into(), streams: relay::streams() });
+    }
+
+    fn start_command(&mut self, kernel: &Kernel) -> Result<(), String> {
+        let streams = self.visitor.as_ref().ok_or("no command was planned")?.streams;
+        (self.has_failed, self.is_visited) = (false, true);
+        let started = self
+            .power_on(kernel, |supervisor, _| Ok(supervisor.start_command(kernel, streams)))
+            .and_then(|started| {
+                started.map_err(|error| match error.raw_os_error() {
+                    Some(libc::ENOENT) => {
+                        "it was not found; check its name and the host's PATH".into()
+                    }
+                    Some(code) => Errno::from_raw(code).desc().into(),
+                    None => error.to_string(),
+                })
+            });
+        started.map_err(|reason| self.cannot_run(&reason))
+    }
+
+    fn relay(&mut self, patience: Duration) -> Result<Need, String> {
+        self.with_supervisor(|supervisor| supervisor.relay(patience))
+            .map_err(|reason| self.cannot_run(&reason))
+    }
+}
+
+impl ProgramHost {
+    pub(super) fn run_command(&mut self, kernel: &Kernel) {
+        kernel.wake_at(self.with_supervisor(|supervisor| supervisor.run_command(kernel)));
+    }
+
+    fn with_supervisor<T>(&mut self, job: impl FnOnce(&mut Supervisor) -> T) -> T {
+        let tracer = self.tracer.as_mut().expect("the command has started");
+        tracer.run(|station| job(station.supervisor.as_mut().expect("no fault follows a halt")))
+    }
+
+    fn cannot_run(&self, reason: &str) -> String {
+        let name = self.visitor.as_ref().and_then(|visitor| visitor.words.first());
+        format!("cannot run `{}`: {reason}", name.cloned().unwrap_or_default().display())
+    }
+}
