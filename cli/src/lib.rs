@@ -20,6 +20,7 @@ pub mod accept;
 pub mod cases;
 mod draft;
 pub mod duration;
+mod exec;
 pub mod interrupt;
 pub mod jobs;
 pub mod manual;

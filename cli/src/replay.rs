@@ -9,6 +9,7 @@ use holdover::report::{case, json, receipts, terminal};
 use holdover::sweep::{Corpus, Replayed, Shown, Sweep, replay};
 
 use crate::cases::CaseFiles;
+use crate::exec::Exec;
 use crate::interrupt::Pending;
 use crate::picture::{self, Against, Pictures};
 use crate::progress::{Watch, found};
@@ -28,7 +29,9 @@ use crate::{Problem, Verdict, interrupt, near};
 Examples (after the program name):
   replay seeds/FILE.toml   reproduce a saved failure
   replay 13                run one seed
-  replay --all             replay every saved plan")]
+  replay --all             replay every saved plan
+  replay seeds/FILE.toml --at fault --exec HOST -- bash
+                           open a shell on a program's host")]
 pub struct Arguments {
     /// A plan saved by a sweep, or a seed. With --all, a directory of plans (default: seeds).
     #[arg(value_name = "FILE|SEED|DIR", required_unless_present = "all")]
@@ -53,6 +56,8 @@ pub struct Arguments {
     receipts: Option<PathBuf>,
     #[command(flatten)]
     cases: CaseFiles,
+    #[command(flatten)]
+    exec: Exec,
 }
 
 impl Arguments {
@@ -75,7 +80,7 @@ pub fn run(
     system: SystemOf<'_>,
 ) -> Result<Verdict, Problem> {
     arguments.cases.check()?;
-    let target = arguments.target.as_deref();
+    let (target, exec_host) = (arguments.target.as_deref(), arguments.exec.host()?);
     if arguments.all {
         if arguments.pictures.are_wanted() {
             return Err(
@@ -94,6 +99,9 @@ pub fn run(
             );
         }
         let sweep = sweep()?;
+        if let Some(host) = exec_host {
+            match arguments.exec.run(host, &sweep.system, &sweep.plan(Seed(seed)), None)? {}
+        }
         announce(&format!("seed={target} system={}", sweep.system.name()));
         let shown = Shown::of_seed(&sweep, Seed(seed));
         (sweep.system, shown, None)
@@ -101,6 +109,10 @@ pub fn run(
         let file = Path::new(target);
         let saved =
             SavedPlan::load(file).map_err(|error| format!("{error}{}", near::file(file)))?;
+        if let Some(host) = exec_host {
+            let system = system(target, &saved).map_err(|error| error.in_file(file))?;
+            match arguments.exec.run(host, &system, &saved.plan, Some(&saved))? {}
+        }
         announce(target);
         let system = system(target, &saved).map_err(|error| error.in_file(file))?;
         let watch = Watch::telling();

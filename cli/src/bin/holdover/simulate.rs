@@ -70,7 +70,9 @@ impl Sweep {
 Examples:
   holdover replay seeds/FILE.toml        reproduce a saved failure
   holdover replay 13 --design ours.toml  run one seed
-  holdover replay --all                  replay every saved plan")]
+  holdover replay --all                  replay every saved plan
+  holdover replay seeds/FILE.toml --at fault --exec worker-1 -- bash
+                                         open a shell on a host, at the first fault")]
 pub(crate) struct Replay {
     #[command(flatten)]
     arguments: replay::Arguments,

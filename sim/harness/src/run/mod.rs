@@ -22,6 +22,8 @@ mod own_panic;
 mod quiet;
 mod same_result;
 #[doc(hidden)]
+pub mod visit;
+#[doc(hidden)]
 pub mod watchdog;
 
 use std::cell::{Cell, RefCell};
