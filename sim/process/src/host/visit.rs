@@ -41,7 +41,9 @@ impl Visitable for ProgramHost {
 
 impl ProgramHost {
     pub(super) fn run_command(&mut self, kernel: &Kernel) {
-        kernel.wake_at(self.with_supervisor(|supervisor| supervisor.run_command(kernel)));
+        let is_from_file = self.program.is_from_file;
+        let run = |supervisor: &mut Supervisor| supervisor.run_command(kernel, is_from_file);
+        kernel.wake_at(self.with_supervisor(run));
     }
 
     fn with_supervisor<T>(&mut self, job: impl FnOnce(&mut Supervisor) -> T) -> T {

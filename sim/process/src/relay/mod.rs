@@ -22,11 +22,16 @@ use terminal::Terminal;
 /// The capacity of a pipe.
 const CHUNK_BYTES: usize = 64 << 10;
 
+/// Enter, a line feed and Ctrl-D.
+const LINE_ENDS: &[u8] = b"\r\n\x04";
+
 pub(crate) struct Relay {
     /// Leads to the command's standard input, until the user's ends.
     input: Option<OwnedFd>,
     /// The input for which the command has had no room yet.
     pending: Vec<u8>,
+    /// Whether the input has had the end of a line since this was last reset.
+    pub(crate) has_new_line: bool,
     /// The command's own end of that stream.
     awaited: FileStat,
     outputs: Vec<Output>,
@@ -77,7 +82,7 @@ impl Relay {
             outputs.push(Output { source: master.try_clone()?, target });
             terminal = Some(Terminal::new(stdin));
         }
-        Ok(Self { input, pending: Vec::new(), awaited, outputs, terminal })
+        Ok(Self { input, pending: Vec::new(), has_new_line: false, awaited, outputs, terminal })
     }
 
     /// Whether a wait for this descriptor is a wait for standard input, directly or through epoll.
@@ -98,8 +103,7 @@ impl Relay {
     /// command may notice a change.
     pub(crate) fn exchange(&mut self, awaits_input: bool, patience: Duration) -> io::Result<bool> {
         let may_read = self.terminal.as_mut().is_none_or(|terminal| terminal.claim(awaits_input));
-        let mut has_changed = self.terminal.as_mut().is_some_and(Terminal::follow_size);
-        has_changed |= self.drain()? | self.feed();
+        let mut has_changed = self.drain()? | self.feed();
         let stdin = io::stdin();
         let wants_input = may_read && self.input.is_some() && self.pending.is_empty();
         let watched = wants_input.then(|| stdin.as_fd()).into_iter();
@@ -109,7 +113,10 @@ impl Relay {
         let patience = if has_changed { Duration::ZERO } else { patience };
         let timeout = PollTimeout::try_from(patience).unwrap_or(PollTimeout::MAX);
         uninterrupted(|| poll(&mut watched, timeout))?;
-        if wants_input && watched[0].any() != Some(false) {
+        let has_input = wants_input && watched[0].any() != Some(false);
+        // The window may have changed during the wait, before that input.
+        has_changed |= self.terminal.as_mut().is_some_and(Terminal::follow_size);
+        if has_input {
             has_changed |= self.read_input() | self.feed();
         }
         Ok(has_changed)
@@ -168,7 +175,10 @@ impl Relay {
             return false;
         };
         match unistd::write(input, &self.pending) {
-            Ok(length) => drop(self.pending.drain(..length)),
+            Ok(length) => {
+                self.has_new_line |=
+                    self.pending.drain(..length).any(|byte| LINE_ENDS.contains(&byte));
+            }
             Err(Errno::EAGAIN | Errno::EINTR) => return false,
             Err(_) => self.input = None,
         }

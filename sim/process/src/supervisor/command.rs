@@ -1,6 +1,7 @@
 //! A visit's command, which takes the place of the main process while the program is paused.
 
 use std::io;
+use std::os::unix::process::ExitStatusExt as _;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
@@ -19,17 +20,22 @@ use crate::sandbox::Stream;
 /// A timeout beyond this means "forever", as in `sleep infinity`.
 const TIMEOUT_NS_MAX: u64 = 10 * 365 * 86_400 * SECOND_NS;
 
+/// After each line of input, timeouts may take this long even if the command waits for more. Node's
+/// prompt, for example, exits only after a timer has saved its history.
+const LINE_NS: u64 = 50_000_000;
+
 pub(super) struct Command {
     relay: Relay,
     /// Whether the last run of the host was cut short.
     is_busy: bool,
+    /// The monotonic time at which the allowance of the latest line ends.
+    line_ends_ns: u64,
     /// The reason why its `execve` has failed.
     error: Option<String>,
 }
 
 /// The exit code that a shell would report.
 pub(crate) fn exit_code(status: ExitStatus) -> i32 {
-    use std::os::unix::process::ExitStatusExt as _;
     status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0))
 }
 
@@ -59,20 +65,20 @@ impl Supervisor {
         let [input, output, errors] =
             ends.map(|end| end.map(|number| process.borrow(number)).transpose());
         let relay = Relay::new(streams, process.borrow(0)?, [input?, output?, errors?])?;
-        self.command = Some(Command { relay, is_busy: true, error: None });
+        self.command = Some(Command { relay, is_busy: true, line_ends_ns: 0, error: None });
         self.machine.is_paused = true;
         Ok(())
     }
 
     /// Like [`run`](Self::run). A failure ends only the process that caused it, so a shell survives.
-    pub(crate) fn run_command(&mut self, kernel: &Kernel) -> Option<u64> {
+    pub(crate) fn run_command(&mut self, kernel: &Kernel, is_from_file: bool) -> Option<u64> {
         self.machine.is_paused &= kernel.is_paused();
         let wake_at_ns = self.run(kernel);
         self.machine.output.lines.clear();
         let command = self.command.as_mut()?;
         command.is_busy = wake_at_ns == Some(self.machine.clock.now_ns());
         if let Some(failure) = self.machine.failure.take() {
-            let (rule, explanation) = (failure.rule, failure.explain(false));
+            let (rule, explanation) = (failure.rule, failure.explain(is_from_file));
             if rule == Failure::STARTS {
                 command.error = Some(explanation);
             } else {
@@ -106,6 +112,9 @@ impl Supervisor {
         if !has_changed && patience.is_zero() {
             return Ok(need);
         }
+        if std::mem::take(&mut command.relay.has_new_line) {
+            command.line_ends_ns = self.machine.clock.now_ns() + LINE_NS;
+        }
         let tasks = &mut self.machine.tasks;
         // The clocks stand still, but an editor needs its timeout to recognise the Escape key.
         for thread in tasks.threads.values_mut().filter(|thread| readers.contains(&thread.serial)) {
@@ -115,12 +124,12 @@ impl Supervisor {
         }
         // A terminal sends signals without the supervisor's knowledge.
         tasks.alert_command();
-        Ok(if need == Need::Time && command.is_busy { need } else { Need::Turn })
+        Ok(if command.is_busy { Need::Time } else { Need::Turn })
     }
 
     /// The need if the standard streams do not change, and the threads that wait for input.
     fn need(&self) -> (Need, Vec<Serial>) {
-        let Some(Command { relay, is_busy, .. }) = &self.command else {
+        let Some(Command { relay, is_busy, line_ends_ns, .. }) = &self.command else {
             return (Need::Response, Vec::new());
         };
         let (tasks, clock) = (&self.machine.tasks, &self.machine.clock);
@@ -137,15 +146,14 @@ impl Supervisor {
             TimerId::Descriptor { .. } => None,
         });
         let mut deadlines = threads().filter_map(|thread| thread.wait.deadline).chain(alarms);
-        let need = if *is_busy || threads().any(works) {
-            Need::Time
-        } else if !readers.is_empty() {
-            Need::Input
-        } else if deadlines.any(|deadline| clock.remaining_ns(deadline) < TIMEOUT_NS_MAX) {
-            Need::Time
+        let (horizon_ns, otherwise) = if readers.is_empty() {
+            (TIMEOUT_NS_MAX, Need::Response)
         } else {
-            Need::Response
+            (line_ends_ns.saturating_sub(clock.now_ns()), Need::Input)
         };
-        (need, readers)
+        let needs_time = *is_busy
+            || threads().any(works)
+            || deadlines.any(|deadline| clock.remaining_ns(deadline) < horizon_ns);
+        (if needs_time { Need::Time } else { otherwise }, readers)
     }
 }
