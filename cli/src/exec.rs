@@ -19,8 +19,8 @@ const REPORT_FLAGS: [&str; 9] =
 pub(crate) struct Exec {
     /// Stop the run and run COMMAND on this host, with its files, environment and network. Workers
     /// and clients stay paused, and servers answer. Exits with the command's exit code.
-    #[arg(long, value_name = "HOST", conflicts_with_all = REPORT_FLAGS)]
-    exec: Option<String>,
+    #[arg(long = "exec", value_name = "HOST", conflicts_with_all = REPORT_FLAGS)]
+    host: Option<String>,
     /// When --exec stops the run: `fault` (the first that is injected), `fault:N`, a time such as
     /// 30.2s, or `end` [default: end]
     #[arg(long, value_name = "WHEN", value_parser = parse_moment, conflicts_with_all = REPORT_FLAGS)]
@@ -47,7 +47,7 @@ fn parse_moment(text: &str) -> Result<At, String> {
 impl Exec {
     /// Returns the host, if a command was requested.
     pub(crate) fn host(&self) -> Result<Option<&str>, Problem> {
-        match (&self.exec, self.command.is_empty()) {
+        match (&self.host, self.command.is_empty()) {
             (Some(host), false) => Ok(Some(host)),
             (Some(host), true) => {
                 Err(format!("--exec needs a command, as in `--exec {host} -- bash`").into())

@@ -10,6 +10,7 @@ mod cases;
 mod core_faults;
 mod designs;
 mod documented;
+mod exec;
 mod interrupts;
 mod launchers;
 mod mcp;
