@@ -19,18 +19,18 @@ impl Visitable for ProgramHost {
     fn start_command(&mut self, kernel: &Kernel) -> Result<(), String> {
         let streams = self.visitor.as_ref().ok_or("no command was planned")?.streams;
         (self.has_failed, self.is_visited) = (false, true);
-        let started = self
-            .power_on(kernel, |supervisor, _| Ok(supervisor.start_command(kernel, streams)))
-            .and_then(|started| {
-                started.map_err(|error| match error.raw_os_error() {
-                    Some(libc::ENOENT) => {
-                        "it was not found; check its name and the host's PATH".into()
-                    }
-                    Some(code) => Errno::from_raw(code).desc().into(),
-                    None => error.to_string(),
-                })
-            });
-        started.map_err(|reason| self.cannot_run(&reason))
+        let booted =
+            self.power_on(kernel, |supervisor, _| Ok(supervisor.start_command(kernel, streams)));
+        let started = booted.map_err(|reason| {
+            format!("cannot boot the host of `{}`: {reason}", self.program.arguments[0].display())
+        })?;
+        started.map_err(|error| match error.raw_os_error().map(Errno::from_raw) {
+            Some(Errno::ENOENT) => {
+                self.cannot_run("it was not found; check its name and the host's PATH")
+            }
+            Some(errno) => self.cannot_run(errno.desc()),
+            None => self.cannot_run(&error.to_string()),
+        })
     }
 
     fn relay(&mut self, patience: Duration) -> Result<Need, String> {
