@@ -20,8 +20,9 @@ use crate::random::Seed;
 pub use kernel::{Clocks, Kernel};
 pub(super) use settings::Settings;
 pub use source::{FaultLocation, SourceLine};
-pub(super) use visit::Visit;
-pub use visit::{At, Need, Stance, Visitable};
+pub use visit::Visitable;
+pub(super) use visit::state::Visit;
+pub use visit::state::{At, Need, Stance};
 
 /// The processes of one host.
 pub trait Guest {

@@ -5,7 +5,7 @@
 
 mod halt;
 mod standstill;
-mod state;
+pub(super) mod state;
 
 use std::ffi::OsString;
 use std::mem;
@@ -16,8 +16,7 @@ use std::time::Duration;
 use super::Kernel;
 use crate::world::syscall::file::defer_delays;
 use crate::world::{RunEnd, World};
-pub(in crate::world) use state::Visit;
-pub use state::{At, Need, Stance};
+use state::{At, Need, Stance};
 
 /// The longest real wait between two looks at the command.
 const PATIENCE: Duration = Duration::from_millis(50);
