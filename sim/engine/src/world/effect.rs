@@ -93,6 +93,7 @@ impl Core {
         self.digest.fault(host, &fired);
         self.fired.push(fired);
         self.locate_fault(&fault, plan_index);
+        self.halt_after_fault();
         if self.begin(&fault, cause) {
             self.see(&Sight::Struck { at_ns: self.now_ns, fault: &fault });
             if let Some(lasts_us) = lasts_us(&fault) {
