@@ -26,7 +26,7 @@ use crate::fault::{Cut, FOR_EVER_US, Fault, GoneFault};
 use crate::kernel::packet::Packet;
 pub(crate) use stall::StallId;
 pub(super) use stop::SIGTERM_ADDRESS;
-pub use stop::SigtermHandled;
+pub use stop::{ProcessExit, SigtermHandled};
 
 /// How long a fault is on once it has taken hold; `None` for what happens once and is over,
 /// waits for something, or never ends.

@@ -161,7 +161,7 @@ pub use clock::{START_TIMES_UNIX_S, nanoseconds};
 pub use config::{HostOptions, RunEnd, WorldConfig};
 pub use disk::{SYNC, WRITE};
 #[doc(hidden)]
-pub use effect::SigtermHandled;
+pub use effect::{ProcessExit, SigtermHandled};
 pub(crate) use effect::StallId;
 pub use error::UnknownHost;
 #[doc(hidden)]

@@ -17,6 +17,11 @@ pub(in crate::world) const SIGTERM_ADDRESS: usize = 1;
 #[derive(Debug)]
 pub struct SigtermHandled;
 
+/// Shown to watchers when a process ends at its own request, with its exit status.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct ProcessExit(pub i32);
+
 impl Core {
     /// Ends the process. Returns `false` if there is none.
     pub(super) fn kill(&mut self, host: usize) -> bool {
@@ -183,6 +188,8 @@ impl Core {
             state.lifecycle.exit_at_thaw.get_or_insert(status);
             return;
         }
+        self.show(host, &ProcessExit(status));
+        let state = &mut self.hosts[host];
         if let Some(grace) = state.lifecycle.sigterm.grace {
             return self.kill_for(host, grace.restart_after_us);
         }
