@@ -1,7 +1,7 @@
 //! A command-line interface for any system under test.
 //!
-//! [`main`] gives your binary the subcommands `sweep`, `merge`, `replay`, `accept`, `situations`,
-//! `completions` and `man`:
+//! [`main`] gives your binary the subcommands `run`, `sweep`, `merge`, `replay`, `accept`,
+//! `situations`, `completions` and `man`:
 //!
 //! ```no_run
 //! # fn shop() -> holdover::system::Closure { holdover::system("shop", |_| ()) }
@@ -30,6 +30,7 @@ pub mod picture;
 pub mod progress;
 pub mod replay;
 mod reports;
+pub mod run;
 pub mod situations;
 mod store;
 pub mod sweep;
@@ -74,6 +75,7 @@ pub const EXIT_CODES: &str = "Exit codes: 0 passed, 1 failed or incomplete, 2 in
 
 #[derive(Subcommand)]
 enum Command {
+    Run(run::Arguments),
     Sweep(sweep::Arguments),
     Merge(merge::Arguments),
     Replay(replay::Arguments),
@@ -90,6 +92,7 @@ pub fn main(system: impl Into<AnySystem>) -> ExitCode {
     let system = system.into();
     let sweep = || Sweep::try_new(system.clone()).map_err(Problem::from);
     end(match &arguments.command {
+        Command::Run(arguments) => run::run(arguments, system.clone()),
         Command::Sweep(arguments) => arguments
             .prepare(&system.name())
             .and_then(|preparation| {

@@ -34,10 +34,16 @@ pub(crate) fn is_quiet() -> bool {
 
 /// Prints a result. A closed pipe is not an error.
 pub fn say(text: &str) {
-    if !is_quiet() {
-        // anstream strips colours if the output is not a terminal, or with `NO_COLOR`.
-        let _ = writeln!(anstream::stdout(), "{}", escaped(text));
+    let _ = try_say(text);
+}
+
+/// Like [`say`], for a command that stops when nobody reads its output.
+pub(crate) fn try_say(text: &str) -> std::io::Result<()> {
+    if is_quiet() {
+        return Ok(());
     }
+    // anstream strips colours if the output is not a terminal, or with `NO_COLOR`.
+    writeln!(anstream::stdout(), "{}", escaped(text))
 }
 
 /// Prints a progress or status message to standard error.

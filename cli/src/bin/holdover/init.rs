@@ -42,11 +42,11 @@ pub(crate) fn run(Arguments { file, schema: only_schema }: &Arguments) -> Result
     let schema_file = file.with_file_name(SCHEMA_FILE);
     fs::write(&schema_file, schema)
         .map_err(|error| format!("{}: {error}", schema_file.display()))?;
+    let word = shell_word(&file.to_string_lossy());
     say(&format!(
-        "wrote {} and {}\nnext: holdover sweep {} --duration 30s",
+        "wrote {} and {}\nnext: holdover run {word}\nthen: holdover sweep {word} --duration 30s",
         file.display(),
         schema_file.display(),
-        shell_word(&file.to_string_lossy())
     ));
     Ok(Verdict::Holds)
 }

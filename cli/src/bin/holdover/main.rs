@@ -39,8 +39,8 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// Finds two kinds of bug: a stale worker that still writes, and a receipt that maps to two
 /// intents.
 ///
-/// Use `check`, `ablate` and `repair` to analyse a design; `sweep`, `replay` and `accept` to test
-/// running code under injected faults; and `audit` to check production logs.
+/// Use `check`, `ablate` and `repair` to analyse a design; `run`, `sweep`, `replay` and `accept` to
+/// test running code under injected faults; and `audit` to check production logs.
 #[derive(Parser)]
 #[command(name = "holdover", version = VERSION, max_term_width = 100)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
@@ -54,6 +54,7 @@ struct Arguments {
 const EXAMPLES: &str = "\
 Examples:
   holdover init                           write a system file to start from
+  holdover run holdover.toml              run your own programs once, and show their output
   holdover sweep holdover.toml            test your own programs under faults
   holdover mcp -- python3 server.py       test an MCP server under faults
   holdover check highest-seen             find a design's shortest counterexample
@@ -72,6 +73,7 @@ enum Command {
     Repair(Box<repair::Arguments>),
     Rollout(Box<rollout::Arguments>),
     Init(init::Arguments),
+    Run(simulate::Run),
     Sweep(simulate::Sweep),
     Merge(holdover_cli::merge::Arguments),
     Replay(simulate::Replay),
@@ -107,6 +109,7 @@ fn main() -> ExitCode {
         Command::Repair(arguments) => repair::run(&arguments),
         Command::Rollout(arguments) => rollout::run(&arguments),
         Command::Init(arguments) => init::run(&arguments),
+        Command::Run(arguments) => arguments.run(),
         Command::Sweep(arguments) => arguments.run(),
         Command::Merge(arguments) => holdover_cli::merge::run(&arguments),
         Command::Replay(arguments) => arguments.run(),

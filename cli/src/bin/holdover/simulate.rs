@@ -1,10 +1,10 @@
-//! `sweep`, `replay` and `accept`, for a system file or for the reference system.
+//! `run`, `sweep`, `replay` and `accept`, for a system file or for the reference system.
 
 use std::path::{Path, PathBuf};
 
 use holdover::plan::{PlanError, SavedPlan};
 use holdover::system::AnySystem;
-use holdover_cli::{accept, replay, sweep};
+use holdover_cli::{accept, replay, run, sweep};
 use holdover_reference::Reference;
 
 use crate::{Problem, Verdict, init, system_file};
@@ -31,6 +31,39 @@ fn chosen_file<'a>(file: Option<&'a Path>, design: Option<&str>) -> Option<&'a P
 
 fn reference(design: Option<&str>) -> Result<holdover::sweep::Sweep, Problem> {
     Ok(holdover_reference::sweep(crate::design("--design", design.unwrap_or(DEFAULT_DESIGN))?))
+}
+
+/// Run a system once, and show each host's output with its simulated time.
+///
+/// Without --fault, no fault is injected. Exits with 0 if every rule was checked and holds, with 1 if
+/// one is broken or not checked or a fault did not take effect, and with 2 on invalid input.
+#[derive(clap::Args)]
+#[command(after_help = "\
+Examples:
+  holdover run                                                       run without faults
+  holdover run --fault 'freeze worker-1 for 31s before UPDATE jobs'  inject a fault
+  holdover run --fault 'kill db at 3s' --save seeds                  save the run as a plan")]
+pub(crate) struct Run {
+    /// A system file.
+    #[arg(value_name = "FILE", default_value = init::DEFAULT_FILE)]
+    file: PathBuf,
+    #[command(flatten)]
+    arguments: run::Arguments,
+    /// The value of a variable that the system file only names [default: from the environment].
+    /// Repeatable.
+    #[arg(long, value_name = "NAME=VALUE", value_parser = crate::mcp::assignment)]
+    env: Vec<(String, String)>,
+}
+
+impl Run {
+    pub(crate) fn run(&self) -> Result<Verdict, Problem> {
+        if self.file == Path::new(init::DEFAULT_FILE) && !self.file.exists() {
+            return Err("holdover.toml was not found; name a system file, or write one with \
+                        `holdover init`"
+                .into());
+        }
+        run::run(&self.arguments, system_file::load(&self.file, &self.env)?)
+    }
 }
 
 /// Run a system many times under injected faults, checking every rule on every event.
@@ -60,7 +93,7 @@ impl Sweep {
 /// Replay a saved plan or a seed, and compare its digest and verdict with the saved ones.
 ///
 /// If a saved failure holds, nearby runs are tried, and the plan is reported as "still fails", "fixed"
-/// or "stale".
+/// or "stale". A handwritten plan has no saved result, and is expected to hold.
 ///
 /// For one plan or seed, exits with 0 if the run passes, and 1 if it fails or the plan is stale. With
 /// --all, exits with 0 if every plan reproduces its saved verdict, even if a code change has altered
@@ -110,7 +143,9 @@ impl Replay {
             return system_file::load_inline(text, &self.env)
                 .map_err(|problem| failed(problem.to_string()));
         }
-        let file = match (&self.system, saved.plan.work["system_file"].as_str()) {
+        let is_default = saved.is_handwritten() && saved.plan.work.get("design").is_none();
+        let recorded = saved.plan.work["system_file"].as_str();
+        let file = match (&self.system, recorded.or(is_default.then_some(init::DEFAULT_FILE))) {
             (Some(file), _) => file.clone(),
             (None, None) => return Reference::of(saved),
             (None, Some(recorded)) => find_system_file(plan_path, recorded).ok_or_else(|| {

@@ -48,6 +48,8 @@ mod proxy;
 pub mod simpler;
 mod trigger;
 mod unit;
+#[doc(hidden)]
+pub mod words;
 
 use serde::{Deserialize, Serialize};
 

@@ -160,9 +160,9 @@ pub use clock::START_UNIX_NS;
 pub use clock::{START_TIMES_UNIX_S, nanoseconds};
 pub use config::{HostOptions, RunEnd, WorldConfig};
 pub use disk::{SYNC, WRITE};
+pub(crate) use effect::StallId;
 #[doc(hidden)]
 pub use effect::{ProcessExit, SigtermHandled};
-pub(crate) use effect::StallId;
 pub use error::UnknownHost;
 #[doc(hidden)]
 pub use failed_exits::FailingServer;

@@ -8,6 +8,7 @@ pub(crate) mod data;
 pub(crate) mod edit;
 mod file;
 mod format_1;
+pub(crate) mod handwritten;
 pub(crate) mod misfit;
 pub(crate) mod notes;
 mod programs;
@@ -145,6 +146,10 @@ pub enum PlanError {
 
 /// The limit for every duration in a plan: one day, in microseconds.
 pub const DAY_US: u64 = 24 * 60 * 60 * 1_000_000;
+
+/// The network of a plan that does not vary its latency.
+pub(crate) const QUIET_LINK: LinkProfile =
+    LinkProfile { latency_us_min: 2_000, latency_us_max: 2_000 };
 
 impl PlanError {
     /// Adds the plan's file to this error, and the line where it can be determined.

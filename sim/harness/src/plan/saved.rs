@@ -11,7 +11,7 @@ use toml::de::{DeTable, Deserializer};
 
 use crate::fault::FaultKind;
 use crate::plan::notes::Note;
-use crate::plan::{Class, Plan, PlanError, file, format_1};
+use crate::plan::{Class, NOTHING, Plan, PlanError, file, format_1, handwritten};
 
 /// The format that this version writes.
 const FORMAT: u32 = 2;
@@ -108,7 +108,8 @@ impl SavedPlan {
         told.chain(["\n".into(), text]).collect()
     }
 
-    /// Parses a plan of any released format. `file` only appears in errors.
+    /// Parses a plan of any released format, or a [handwritten](Self::is_handwritten) one. `file` only
+    /// appears in errors.
     ///
     /// # Errors
     ///
@@ -120,9 +121,11 @@ impl SavedPlan {
         file::check_size(text.len()).map_err(|error| malformed(&error.to_string()))?;
         // A checkout with Windows line endings must not change multi-line strings.
         let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+        if let Some(handwritten) = parse_handwritten(&text) {
+            return handwritten.map_err(|problem| malformed(&problem));
+        }
         let (mut saved, is_intact) = parse(&text).map_err(|problem| malformed(&problem))?;
-        let comment = text.lines().map_while(|line| line.strip_prefix('#'));
-        saved.told = comment.map(str::trim_start).collect::<Vec<_>>().join("\n");
+        saved.told = opening_comment(&text).collect::<Vec<_>>().join("\n");
         if hex::decode(&saved.expected.digest).is_ok_and(|digest| digest.len() != 32) {
             return Err(malformed("`expected.digest` must have 64 hexadecimal digits"));
         }
@@ -164,6 +167,15 @@ impl SavedPlan {
         file::create(folder, &stem, &self.to_toml())
     }
 
+    /// Returns whether the plan was read from a file without an `[expected]` table.
+    ///
+    /// Such a plan is expected to hold. It may be incomplete, so run it with
+    /// [`replay`](crate::sweep::replay).
+    pub fn is_handwritten(&self) -> bool {
+        // No file can have an empty digest.
+        self.expected.digest.is_empty()
+    }
+
     /// Describes how a replay adjusted this format-1 plan to reproduce its finding, if it had to.
     pub fn retiming(&self) -> Option<&str> {
         Note::Retimed.lines(&self.told).next().filter(|_| self.is_migrated())
@@ -198,13 +210,54 @@ impl Expected {
     }
 }
 
+fn opening_comment(text: &str) -> impl Iterator<Item = &str> {
+    text.lines().map_while(|line| line.strip_prefix('#')).map(str::trim_start)
+}
+
+/// Whether a file starts with the comment of [`SavedPlan::new`], whose first line is the class.
+fn is_written_by_holdover(text: &str) -> bool {
+    let has_class = opening_comment(text).next().is_some_and(|line| {
+        let has_faults = line.starts_with("nothing in spite of ") || line.contains(" by ");
+        line.contains(" without any fault in ")
+            || has_faults && line.contains(" on ") && line.contains(" in ")
+    });
+    let has_network = |line: &str| line.starts_with("network: ") && line.contains(" heals at ");
+    has_class && opening_comment(text).any(str::is_empty) || opening_comment(text).any(has_network)
+}
+
+fn with_line(text: &str, error: &toml::de::Error) -> String {
+    let before = text.bytes().take(error.span().map_or(0, |span| span.start));
+    let line = 1 + before.filter(|byte| *byte == b'\n').count();
+    format!("line {line}: {}", error.message())
+}
+
+/// Parses a document of the current format that has no `[expected]` table. Returns `None` for others.
+fn parse_handwritten(text: &str) -> Option<Result<SavedPlan, String>> {
+    let document = DeTable::parse(text).ok()?;
+    let keys = document.get_ref();
+    if keys.contains_key("expected") || format_of(keys).is_some_and(|format| format != FORMAT) {
+        return None;
+    }
+    if is_written_by_holdover(text) {
+        return Some(Err(
+            "it is truncated: `[expected]` is missing. If you removed that table, also \
+                         remove the opening comment"
+                .into(),
+        ));
+    }
+    let file = handwritten::File::deserialize(Deserializer::from(document));
+    Some(file.map_err(|error| with_line(text, &error)).map(|file| {
+        let mut saved =
+            SavedPlan::new(&file.system, "", file.plan.into(), NOTHING, String::new(), [0; 32]);
+        let (version, digest) = Default::default();
+        saved.expected = Expected { version, digest, plan_sha256: None, ..saved.expected };
+        saved
+    }))
+}
+
 /// Parses a document of any released format. The flag is false if its checksum is wrong.
 fn parse(text: &str) -> Result<(SavedPlan, bool), String> {
-    let located = |error: toml::de::Error| {
-        let before = text.bytes().take(error.span().map_or(0, |span| span.start));
-        let line = 1 + before.filter(|byte| *byte == b'\n').count();
-        format!("line {line}: {}", error.message())
-    };
+    let located = |error| with_line(text, &error);
     let document = DeTable::parse(text).map_err(located)?;
     match format_of(document.get_ref()) {
         Some(format_1::FORMAT) => {
@@ -329,6 +382,22 @@ mod tests {
         let saved = saved("shop", json!({ "note": "two\nlines" }));
         let text = format!("\u{feff}{}", saved.to_toml().replace('\n', "\r\n"));
         assert_eq!(SavedPlan::from_toml("", &text).unwrap(), saved);
+    }
+
+    #[test]
+    fn no_part_of_a_saved_plan_passes_for_a_handwritten_one() {
+        let mut with_fault = crate::search::quiet(json!({ "buyers": 2 }));
+        with_fault.faults.push(crate::wire::WrittenFault::unresolved("kill db at 1s").unwrap());
+        for plan in [crate::search::quiet(json!(1)), with_fault] {
+            for finding in ["sold-once", NOTHING] {
+                let saved =
+                    SavedPlan::new("shop", "a sale", plan.clone(), finding, String::new(), [0; 32]);
+                let text = saved.to_toml();
+                for end in 0..text.trim_end().len() {
+                    assert!(SavedPlan::from_toml("", &text[..end]).is_err(), "{}", &text[..end]);
+                }
+            }
+        }
     }
 
     #[test]

@@ -167,7 +167,7 @@ impl DivergenceReport {
     }
 
     fn of_record(record: &DivergenceRecord) -> Self {
-        let DivergenceRecord { seed, at_ns, host, explanation } = record.clone();
+        let DivergenceRecord { seed, at_ns, host, explanation, .. } = record.clone();
         Self { seed, at_ns, host, explanation }
     }
 }
@@ -230,15 +230,16 @@ pub struct ReplayReport<'a> {
     pub divergence: Option<DivergenceReport>,
     /// The run's digest.
     pub digest: String,
-    /// Whether the digest is the saved one. `None` for a seed.
+    /// Whether the digest is the saved one. `None` for a seed or a handwritten plan.
     pub same_digest: Option<bool>,
-    /// Whether the finding is the saved one. `None` for a seed.
+    /// Whether the finding is the saved one. `None` for a seed or a handwritten plan.
     pub same_verdict: Option<bool>,
 }
 
 /// Builds a replay's report. Pass `None` as `file` for a seed.
 pub fn replay<'a>(shown: &'a Shown, file: Option<&'a Path>) -> ReplayReport<'a> {
     let finding = shown.run.finding.as_ref();
+    let is_saved = file.is_some() && !shown.saved.is_handwritten();
     ReplayReport {
         file,
         plan: &shown.saved.plan,
@@ -247,7 +248,7 @@ pub fn replay<'a>(shown: &'a Shown, file: Option<&'a Path>) -> ReplayReport<'a> 
         host: finding.and_then(Finding::host),
         divergence: shown.divergence.as_ref().map(DivergenceReport::new),
         digest: hex::encode(shown.run.digest),
-        same_digest: file.map(|_| shown.has_same_digest()),
-        same_verdict: file.map(|_| shown.has_same_verdict()),
+        same_digest: is_saved.then(|| shown.has_same_digest()),
+        same_verdict: is_saved.then(|| shown.has_same_verdict()),
     }
 }

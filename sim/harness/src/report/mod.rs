@@ -24,10 +24,14 @@ pub mod json;
 pub mod junit;
 #[doc(hidden)]
 pub mod markup;
+#[doc(hidden)]
+pub mod once;
 mod page;
 mod past;
 pub mod perfetto;
 pub mod receipts;
+#[doc(hidden)]
+pub mod stream;
 mod summary;
 #[doc(hidden)]
 pub mod table;

@@ -14,9 +14,11 @@ use crate::report::summary::notes;
 use crate::report::transcript::Transcript;
 use crate::report::{Page, explanation, timeline};
 use crate::search::Origin;
+use crate::sweep::divergence::Clues;
 use crate::sweep::records::{ClassRecord, Shrinking};
 use crate::sweep::{
-    Divergence, Example, Outcome, Replayed, Results, Shown, Standing, Sweep, system_caveats,
+    Divergence, Example, Outcome, Replayed, Results, Shown, Standing, Sweep, is_unheard,
+    system_caveats,
 };
 use crate::system::AnySystem;
 
@@ -88,9 +90,9 @@ impl Results {
 
     /// Reports the first nondeterministic run, if any.
     pub fn divergence_report(&self) -> Option<String> {
-        self.divergences
-            .first()
-            .map(|(_, first)| divergence_report(&first.explanation, self.definition.is_from_file))
+        self.divergences.first().map(|(_, first)| {
+            divergence_report(&first.explanation, first.clues, self.definition.is_from_file)
+        })
     }
 }
 
@@ -179,24 +181,19 @@ fn story(system: &AnySystem, shown: &Shown, page: Page) -> String {
 
 /// Reports a nondeterministic run and its likely causes.
 pub fn diverges(divergence: &Divergence) -> String {
-    divergence_report(&divergence.to_string(), false)
+    divergence_report(&divergence.to_string(), divergence.clues(), false)
 }
 
-fn divergence_of(system: &AnySystem, divergence: &Divergence) -> String {
+pub(super) fn divergence_of(system: &AnySystem, divergence: &Divergence) -> String {
     let advice = crate::sweep::divergence::advice(system).map(|advice| format!(". {advice}"));
     let advice = advice.unwrap_or_default();
-    divergence_report(&format!("{divergence}{advice}"), system.is_from_file())
+    divergence_report(&format!("{divergence}{advice}"), divergence.clues(), system.is_from_file())
 }
 
-fn divergence_report(divergence: &str, is_from_file: bool) -> String {
-    let causes = if is_from_file {
-        "the processor's own random numbers or a real file that changes"
-    } else {
-        "a static, hash map order, a real clock, real randomness or a thread"
-    };
+fn divergence_report(divergence: &str, clues: Clues, is_from_file: bool) -> String {
+    let causes = clues.causes(is_from_file);
     printable(&format!(
-        "DIVERGES {divergence}\nThe code under test depends on something outside the simulation, \
-         such as {causes}. Replays are unreliable until this is fixed."
+        "DIVERGES {divergence}\n{causes} Replays are unreliable until this is fixed."
     ))
 }
 
@@ -222,6 +219,9 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
     if file.is_none() {
         return text;
     }
+    if saved.is_handwritten() {
+        return text + &page.lines(&handwritten_gaps(system, shown));
+    }
     if let Some(retiming) = saved.retiming() {
         text += &page.paragraph("", retiming);
     }
@@ -240,6 +240,19 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
         text += &page.paragraph("", &examination.to_string());
     }
     text
+}
+
+/// The things that a handwritten plan did not test although it held.
+fn handwritten_gaps(system: &AnySystem, shown: &Shown) -> String {
+    let rules = system.rules(&shown.saved.plan.work).unwrap_or_default().demands();
+    let unheard = rules
+        .iter()
+        .filter(|rule| shown.run.finding.is_none() && is_unheard(&shown.run, &rule.name))
+        .map(|rule| {
+            format!("rule {}: not checked, because it never received its event", rule.name)
+        });
+    let gaps = unheard.chain(shown.examination().map(|stale| stale.to_string()));
+    gaps.map(|line| one_line(&line) + "\n").collect()
 }
 
 /// Reports replayed plans as a table, followed by the number that reproduced.
@@ -264,7 +277,7 @@ pub fn corpus(replayed: &[Replayed]) -> String {
             expected(one),
             found(one),
             one_line(&one.shown.saved.expected.version),
-            one.standing().as_str(),
+            one.label(),
         );
         // The row already shows that an unchanged run fails.
         if let Some(examination) =
@@ -279,7 +292,8 @@ pub fn corpus(replayed: &[Replayed]) -> String {
             let _ = writeln!(text, "  {retiming}");
         }
     }
-    let count = |standing| replayed.iter().filter(|one| one.standing() == standing).count();
+    let saved = replayed.iter().filter(|one| !one.shown.saved.is_handwritten());
+    let count = |standing| saved.clone().filter(|one| one.standing() == standing).count();
     let refound = replayed.iter().filter(|one| one.standing().is_refound()).count();
     let _ = write!(text, "{refound} of {} plans reproduce their verdict", replayed.len());
     if let now @ 1.. = count(Standing::HoldsNow) {

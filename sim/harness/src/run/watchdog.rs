@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::{Finding, Run, run_with_epilogue};
+use super::{Activity, Finding, Run, run_with_epilogue};
 use crate::plan::{Plan, PlanError};
 use crate::system::AnySystem;
 use crate::world::{Pulse, World};
@@ -136,24 +136,50 @@ pub(crate) fn observe<T: Send + 'static, Collect: FnOnce(&mut World, &Run) -> T>
     hang_after: Duration,
     prepare: impl FnOnce(&mut World) -> Collect + Send + 'static,
 ) -> Result<(Run, Option<T>), PlanError> {
+    let (system, plan) = (system.clone(), plan.clone());
+    guard(hang_after, move |busy| {
+        let (run, observations) = run_with_epilogue(&system, &plan, |world| {
+            busy.begin((), world.pulse());
+            prepare(world)
+        })?;
+        Ok((run, Some(observations)))
+    })
+}
+
+/// Like [`run`], and also returns the hosts' activity.
+pub(crate) fn run_with_activity(
+    system: &AnySystem,
+    plan: &Plan,
+    hang_after: Duration,
+    prepare: impl FnOnce(&mut World) + Send + 'static,
+) -> Result<(Run, Activity), PlanError> {
+    let (system, plan) = (system.clone(), plan.clone());
+    guard(hang_after, move |busy| {
+        super::run_with_activity(&system, &plan, |world| {
+            busy.begin((), world.pulse());
+            prepare(world);
+        })
+    })
+}
+
+fn guard<T: Default + Send + 'static>(
+    hang_after: Duration,
+    run: impl FnOnce(&Busy<()>) -> Result<(Run, T), PlanError> + Send + 'static,
+) -> Result<(Run, T), PlanError> {
     let busy = Arc::new(Busy::default());
     busy.begin((), Arc::default());
     let (running, ended) = mpsc::channel::<()>();
     let runner = thread::spawn({
-        let (busy, system, plan) = (Arc::clone(&busy), system.clone(), plan.clone());
+        let busy = Arc::clone(&busy);
         move || {
             let _running = running;
-            let (run, observations) = run_with_epilogue(&system, &plan, |world| {
-                busy.begin((), world.pulse());
-                prepare(world)
-            })?;
-            Ok((run, Some(observations)))
+            run(&busy)
         }
     });
     let mut watchdog = Watchdog::new(hang_after);
     while ended.recv_timeout(LOOKS_EVERY) == Err(RecvTimeoutError::Timeout) {
         if let Some(Hung { host, .. }) = watchdog.look(&busy) {
-            return Ok((Run::hung(host, hang_after), None));
+            return Ok((Run::hung(host, hang_after), T::default()));
         }
     }
     runner.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))

@@ -11,7 +11,7 @@ use crate::world::World;
 
 /// The least duration of a fault-free run with a program as a client, which may exit long before its
 /// jobs have been processed.
-pub(super) const PROGRAM_WORKLOAD_US: u64 = 60_000_000;
+pub(crate) const PROGRAM_WORKLOAD_US: u64 = 60_000_000;
 
 /// The run of the simplest workload of a system with programs.
 #[doc(hidden)]

@@ -57,12 +57,12 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::plan::Plan;
+use crate::plan::{Plan, QUIET_LINK};
 use crate::random::{Seed, between};
 use crate::run::Run;
 use crate::run::watchdog::{HANG_AFTER, HungPlan};
 use crate::system::{AnySystem, Environment, boots};
-use crate::world::{LinkProfile, Order, World};
+use crate::world::{Order, World};
 use census::Recorder;
 use follow_ups::{Parent, Queue};
 use mix::Slot;
@@ -71,6 +71,7 @@ use novelty::Feature;
 pub(crate) use core_faults::CoreSize;
 #[doc(hidden)]
 pub use first_run::FirstRun;
+pub(crate) use first_run::PROGRAM_WORKLOAD_US;
 pub(crate) use follow_ups::{FollowUp, NewSite};
 pub use matrix::{Candidate, Matrix, Use};
 pub use mix::{Mix, MixError};
@@ -91,9 +92,6 @@ const PROGRAM_ROUND: u64 = 24;
 
 /// The number of recent plans with new coverage that are kept for mutation.
 const KEPT_MAX: usize = 512;
-
-/// The constant latency of a [`quiet`] plan.
-const QUIET_US: u64 = 2_000;
 
 /// The search's knowledge of a system.
 ///
@@ -217,7 +215,7 @@ pub fn quiet(work: Value) -> Plan {
         seed: Seed(0),
         heal_at_us: Profile::default().heal_at_us(),
         order: Order::Uniform,
-        link: LinkProfile { latency_us_min: QUIET_US, latency_us_max: QUIET_US },
+        link: QUIET_LINK,
         work,
         faults: Vec::new(),
     }

@@ -157,14 +157,28 @@ fn is_plan_file(path: &Path) -> bool {
 }
 
 impl Replayed {
-    /// Compares the replay with the saved result.
+    /// Compares the replay with the saved result. A handwritten plan is expected to hold, and not to be
+    /// stale.
     pub fn standing(&self) -> Standing {
         match &self.shown {
             shown if shown.divergence.is_some() => Standing::Diverges,
+            shown if shown.saved.is_handwritten() && shown.run.finding.is_none() => {
+                if shown.is_stale() { Standing::HoldsNow } else { Standing::Same }
+            }
             shown if !shown.has_same_verdict() && shown.run.finding.is_none() => Standing::HoldsNow,
             shown if !shown.has_same_verdict() => Standing::OtherVerdict,
             shown if !shown.has_same_digest() => Standing::StaleDigest,
             _ => Standing::Same,
+        }
+    }
+
+    /// The standing in a report. A handwritten plan has no saved result to compare with.
+    pub(crate) fn label(&self) -> &'static str {
+        match (self.standing(), self.shown.saved.is_handwritten()) {
+            (Standing::Same, true) => "handwritten, holds",
+            (Standing::HoldsNow, true) => "handwritten, NOT CHECKED",
+            (Standing::OtherVerdict, true) => "handwritten, FAILS",
+            (standing, _) => standing.as_str(),
         }
     }
 
@@ -175,14 +189,14 @@ impl Replayed {
 
     /// Rewrites the file if its verdict is unchanged but its digest, format or programs are outdated,
     /// or a fault can be anchored to a site. If only a nearby run fails, that run is saved. Returns
-    /// whether the file was rewritten.
+    /// whether the file was rewritten, which a handwritten one never is.
     ///
     /// # Errors
     ///
     /// Fails if the file cannot be written.
     pub fn update(&self, system: &AnySystem) -> Result<bool, PlanError> {
         let Shown { saved, run, .. } = &self.shown;
-        if !self.standing().is_refound() {
+        if !self.standing().is_refound() || saved.is_handwritten() {
             return Ok(false);
         }
         let has_packet_numbers =
@@ -192,7 +206,7 @@ impl Replayed {
         let plan = can_run
             .then(|| run_anchoring(system, &saved.plan, |_, _| (), watchdog::HANG_AFTER).ok())
             .flatten()
-            .filter(|(again, _)| again.digest == run.digest)
+            .filter(|(again, _)| again.run.digest == run.digest)
             .map_or_else(|| saved.plan.clone(), |(_, anchored)| anchored);
         let is_outdated = saved.is_migrated()
             || !self.shown.has_same_digest()

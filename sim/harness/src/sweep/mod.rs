@@ -18,6 +18,7 @@
 
 mod caveats;
 mod collector;
+mod completion;
 mod corpus;
 mod counts;
 mod digests;
@@ -25,7 +26,9 @@ pub(crate) mod divergence;
 mod examination;
 mod example;
 mod execution;
+mod injection;
 mod into_sweep;
+mod once;
 mod outcome;
 pub(crate) mod records;
 pub(crate) mod results;
@@ -58,6 +61,8 @@ pub use example::Example;
 #[doc(hidden)]
 pub use execution::{Checkpoint, Execution, Status};
 pub use into_sweep::IntoSweep;
+#[doc(hidden)]
+pub use once::Once;
 pub use outcome::{Failure, Outcome};
 #[doc(hidden)]
 pub use records::ClassRecord;
@@ -65,6 +70,9 @@ pub use records::ClassRecord;
 pub use results::Results;
 pub(crate) use seeds::from_environment;
 pub use seeds::{Asked, SeedsError, parse_seeds};
+#[doc(hidden)]
+pub use shown::completed;
+pub(crate) use shown::is_unheard;
 pub use shown::{Shown, replay, replay_with, save};
 pub use strikes::{Strikes, Tried};
 pub use tally::{Reached, Tally};

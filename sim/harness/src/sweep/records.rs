@@ -6,6 +6,7 @@ use std::time::Duration;
 use holdover_events::text::printable;
 use serde::{Deserialize, Serialize};
 
+use super::divergence::Clues;
 use super::{Divergence, Examination, Example, Failure, Replayed};
 use crate::plan::{Class, Expected, Plan, SavedPlan};
 use crate::run::Finding;
@@ -42,6 +43,8 @@ pub(crate) struct DivergenceRecord {
     pub(crate) at_ns: Option<u64>,
     pub(crate) host: Option<String>,
     pub(crate) explanation: String,
+    #[serde(default)]
+    pub(crate) clues: Clues,
 }
 
 impl DivergenceRecord {
@@ -53,6 +56,7 @@ impl DivergenceRecord {
             at_ns: moment.map(|moment| nanoseconds(moment.at)),
             host: moment.and_then(|moment| moment.host.as_deref()).map(str::to_owned),
             explanation: divergence.to_string(),
+            clues: divergence.clues(),
         }
     }
 }
@@ -79,17 +83,16 @@ impl ReplayRecord {
         let examination = shown.examination();
         let held = || examination.as_ref().map_or("all rules held".into(), ToString::to_string);
         let explanation = shown.run.finding.as_ref().map_or_else(held, Finding::explanation);
-        let standing = replayed.standing().as_str();
+        let (standing, is_handwritten) = (replayed.label(), shown.saved.is_handwritten());
+        let saved_as =
+            if is_handwritten { String::new() } else { format!(", saved as {}", expected.finding) };
         Self {
             file: file.to_string_lossy().into_owned().into(),
             system: shown.saved.system.clone(),
             expected: expected.clone(),
             found: found.into(),
-            description: format!(
-                "{standing} ({found}, saved as {}): {explanation}",
-                expected.finding
-            ),
-            has_same_digest: shown.has_same_digest(),
+            description: format!("{standing} ({found}{saved_as}): {explanation}"),
+            has_same_digest: shown.has_same_digest() || is_handwritten,
             has_failed: replayed.has_failed(),
             divergence: shown.divergence.as_ref().map(DivergenceRecord::of),
             examination,

@@ -2,11 +2,15 @@
 
 use std::time::Duration;
 
+use super::completion::{Completer, fill_workload};
+use super::divergence::origin::{Recorder, Recording};
 use super::examination::{self, Examination, Examiner, PlanStatus};
+use super::injection::Injections;
 use super::{Difference, Divergence, Failure, Install, Outcome, Sweep, divergence};
 use crate::plan::notes::Note;
 use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
+use crate::rule::is_subscription_of;
 use crate::run::{Finding, Run, watchdog};
 use crate::system::AnySystem;
 use crate::wire::Capture;
@@ -79,15 +83,18 @@ impl Shown {
     /// Returns whether a replayed failure still fails, is fixed or is stale.
     ///
     /// Returns `None` if the plan was saved without a failure, or if it holds and was not
-    /// [examined](replay) because it has been edited by hand.
+    /// [examined](replay) because it has been edited by hand. A handwritten plan is stale if it holds
+    /// without having tested anything.
     pub fn examination(&self) -> Option<Examination> {
         let as_saved = || {
             let reason = format!("the saved run breaks `{}`", self.run.finding.as_ref()?.class());
             Some(Examination { status: PlanStatus::StillFails, nearby_runs: 0, reason })
         };
-        Examination::recorded_in(&self.saved)
-            .or_else(as_saved)
-            .filter(|_| self.saved.expected.finding != NOTHING)
+        let recorded = Examination::recorded_in(&self.saved);
+        if self.saved.is_handwritten() {
+            return recorded;
+        }
+        recorded.or_else(as_saved).filter(|_| self.saved.expected.finding != NOTHING)
     }
 
     /// Returns whether the plan no longer tests the rule that it broke.
@@ -171,8 +178,11 @@ pub fn replay_with(
 
 pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Shown, PlanError> {
     let Examiner { system, hosts, hang_after, .. } = *examiner;
+    if saved.is_handwritten() {
+        return replay_handwritten(Completer { system, hosts, hang_after }, saved);
+    }
     let run_twice = |plan: &Plan| {
-        let first = run_traced(&system.uncached(), plan, hosts, hang_after, None)?;
+        let first = run_traced(&system.uncached(), plan, hosts, hang_after, |_| ())?;
         repeat(first, system, plan, hosts, hang_after)
     };
     let mut saved = super::retime::retime(system, saved, hosts, hang_after);
@@ -198,22 +208,76 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Sho
     Ok(Shown { saved, run, divergence })
 }
 
+/// Returns the plan that a replay runs. Only a handwritten one differs from `saved.plan`.
+///
+/// # Errors
+///
+/// Fails if a fault is outside the fault model, or does not name exactly one site.
+pub fn completed(system: &AnySystem, saved: &SavedPlan) -> Result<Plan, PlanError> {
+    complete(Completer { system, hosts: |_, _| (), hang_after: watchdog::HANG_AFTER }, saved)
+}
+
+fn complete(completer: Completer<'_>, saved: &SavedPlan) -> Result<Plan, PlanError> {
+    let mut plan = saved.plan.clone();
+    if !saved.is_handwritten() {
+        return Ok(plan);
+    }
+    fill_workload(completer.system, &mut plan);
+    Ok(completer.complete(&plan)?.0)
+}
+
+/// Runs a handwritten plan twice. A pass is stale if a fault had no effect or no rule received an event.
+fn replay_handwritten(completer: Completer<'_>, mut saved: SavedPlan) -> Result<Shown, PlanError> {
+    let Completer { system, hosts, hang_after } = completer;
+    saved.plan = complete(completer, &saved)?;
+    let (plan, injections) = (&saved.plan, Injections::default());
+    let watcher = injections.clone();
+    let first = run_traced(&system.uncached(), plan, hosts, hang_after, move |world| {
+        watcher.attach(world)
+    })?;
+    let (run, divergence) = repeat(first, system, plan, hosts, hang_after)?;
+    let mut gaps = injections.missed(plan, &run);
+    let required = system.rules(&plan.work)?.required().concat();
+    if !required.is_empty() && required.iter().all(|rule| is_unheard(&run, rule)) {
+        gaps.push("no rule received an event".into());
+    }
+    Note::Examined.write(&mut saved.told, None);
+    if run.finding.is_none() && !gaps.is_empty() {
+        let reason = gaps.join(", and ");
+        Examination { status: PlanStatus::Stale, nearby_runs: 0, reason }.record_in(&mut saved);
+    }
+    Ok(Shown { saved, run, divergence })
+}
+
+/// Whether a rule subscribes to events, and received none.
+pub(crate) fn is_unheard(run: &Run, rule: &str) -> bool {
+    let own = run.heard.iter().filter(|(event, _)| is_subscription_of(event, rule));
+    own.map(|(_, was_received)| *was_received).max() == Some(false)
+}
+
 /// Runs a plan, and also returns it with its faults anchored to sites.
 pub(super) fn run_anchoring(
     system: &AnySystem,
     plan: &Plan,
     hosts: Install,
     hang_after: Duration,
-) -> Result<(Run, Plan), PlanError> {
+) -> Result<(Recording, Plan), PlanError> {
     let capture = Capture::default();
-    let run = run_traced(system, plan, hosts, hang_after, Some(capture.clone()))?;
+    let tap = capture.clone();
+    let recording = run_traced(system, plan, hosts, hang_after, move |world| tap.attach(world))?;
+    let anchored = anchored(plan, &recording.run, &capture);
+    Ok((recording, anchored))
+}
+
+/// Anchors the faults that a run has injected to the sites of its packets.
+pub(super) fn anchored(plan: &Plan, run: &Run, capture: &Capture) -> Plan {
     let (anchors, mut anchored) = (capture.anchors(), plan.clone());
     for index in run.faults_fired.iter().filter_map(|fired| fired.plan_index) {
         if let Some(planned) = anchored.faults.get_mut(index) {
             planned.trigger = anchors.anchor(&planned.trigger);
         }
     }
-    Ok((run, anchored))
+    anchored
 }
 
 fn run_traced(
@@ -221,32 +285,31 @@ fn run_traced(
     plan: &Plan,
     hosts: Install,
     hang_after: Duration,
-    capture: Option<Capture>,
-) -> Result<Run, PlanError> {
-    let of_hosts = plan.clone();
-    watchdog::run(system, plan, hang_after, move |world| {
-        world.record_trace();
-        capture.inspect(|capture| capture.attach(world));
+    watch: impl FnOnce(&mut World) + Send + 'static,
+) -> Result<Recording, PlanError> {
+    let (of_hosts, recorder) = (plan.clone(), Recorder::default());
+    let attached = recorder.clone();
+    let run = watchdog::run(system, plan, hang_after, move |world| {
+        attached.attach(world);
+        watch(world);
         hosts(world, &of_hosts);
-    })
+    })?;
+    Ok(recorder.finish(run))
 }
 
 /// Runs a plan again, and compares that run with the `first`.
-fn repeat(
-    mut first: Run,
+pub(super) fn repeat(
+    first: Recording,
     system: &AnySystem,
     plan: &Plan,
     hosts: Install,
     hang_after: Duration,
 ) -> Result<(Run, Option<Divergence>), PlanError> {
-    if matches!(first.finding, Some(Finding::Hang { .. })) {
-        return Ok((first, None));
+    if matches!(first.run.finding, Some(Finding::Hang { .. })) {
+        return Ok((first.run, None));
     }
-    let second = run_traced(system, plan, hosts, hang_after, None)?;
-    let divergence = (!divergence::are_same(&first, &second)).then(|| Divergence {
-        seed: plan.seed,
-        first: Difference::between(&first.trace, &second.trace),
-    });
-    first.trace = Vec::new();
-    Ok((first, divergence))
+    let second = run_traced(system, plan, hosts, hang_after, |_| ())?;
+    let divergence = (!divergence::are_same(&first.run, &second.run))
+        .then(|| Divergence { seed: plan.seed, first: Difference::of_runs(&first, &second) });
+    Ok((Run { trace: Vec::new(), ..first.run }, divergence))
 }

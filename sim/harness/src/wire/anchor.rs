@@ -108,6 +108,11 @@ impl Anchors {
         self.0.get(&(from.as_str().into(), to.as_str().into(), *nth))
     }
 
+    /// The number and site of each decoded packet, in order on each link.
+    pub(super) fn packets(&self) -> impl Iterator<Item = (u64, &Site)> {
+        self.0.iter().map(|((.., number), site)| (*number, site))
+    }
+
     /// The number of the packet that is the `nth` occurrence of a site.
     pub(super) fn packet_number(&self, site: &Site, nth: u64) -> Option<u64> {
         let occurrences = self.0.iter().filter(|(_, sent)| site.includes(sent));

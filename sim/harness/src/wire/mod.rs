@@ -8,6 +8,7 @@ mod decoder;
 mod exchange;
 mod http;
 mod json_rpc;
+mod lookup;
 mod postgres;
 mod request;
 mod resp;
@@ -16,6 +17,7 @@ mod site;
 mod sql;
 #[cfg(test)]
 mod tests;
+mod words;
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,9 +31,11 @@ use crate::world::{SentPacket, Tapped, World};
 pub(crate) use anchor::{Anchors, schedule};
 use decoder::{Decoder, Protocol};
 pub(crate) use exchange::Exchange;
+pub(crate) use lookup::{KnownSites, Miss};
 pub(crate) use request::Request;
 pub(crate) use response::ResponseClass;
 pub(crate) use site::Site;
+pub(crate) use words::{When, WrittenFault, WrittenSite};
 
 /// The packets of a run, readable even while it hangs.
 #[derive(Clone, Default)]

@@ -4,13 +4,21 @@
 //! order, a real clock, real randomness or another thread. These vary even within one process, so a
 //! second run exposes any that affect behaviour.
 
+mod cause;
+pub(super) mod origin;
+
 use std::fmt;
 
+use serde::Serialize;
+
+use crate::evidence::Evidence;
 use crate::plan::Plan;
 use crate::random::Seed;
 use crate::run::{Run, run_with};
 use crate::system::AnySystem;
-use crate::world::{Moment, World, machine};
+use crate::world::{Moment, What, World, machine};
+pub(crate) use cause::Clues;
+use origin::{DifferingLine, Recorder, Recording};
 
 /// The most reruns used to reproduce an intermittent difference.
 const TRIES: usize = 8;
@@ -25,6 +33,9 @@ pub struct Divergence {
 }
 
 /// The first moment at which two runs differ.
+///
+/// If the runs' output differs too, each moment is an event that shows its run's line, with the host and
+/// time of the earlier difference.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Difference {
     /// The number of identical moments before it.
@@ -46,6 +57,68 @@ impl Difference {
             other: other.cloned(),
         })
     }
+
+    /// Compares two runs that have different digests or findings, including their output.
+    pub(super) fn of_runs(one: &Recording, other: &Recording) -> Option<Self> {
+        let moments = Self::between(&one.run.trace, &other.run.trace);
+        let Some(line) = DifferingLine::between(one, other) else { return moments };
+        let first = moments.as_ref().and_then(Self::earliest).filter(|moment| moment.at < line.at);
+        let (at, host) = first.map_or_else(
+            || (line.at, Some(line.host.as_str().into())),
+            |it| (it.at, it.host.clone()),
+        );
+        let [first, second] = line.texts.clone().map(|text| {
+            let printed = Printed { text, line: line.clone(), moments: moments.clone() };
+            Some(Moment { at, host: host.clone(), what: What::Event(Evidence::new(printed)) })
+        });
+        let same_before = moments.map_or(one.run.trace.len(), |moments| moments.same_before);
+        Some(Self { same_before, one: first, other: second })
+    }
+
+    fn earliest(&self) -> Option<&Moment> {
+        self.one.iter().chain(&self.other).min_by_key(|moment| moment.at)
+    }
+
+    fn printed(&self) -> Option<&Printed> {
+        let What::Event(event) = &self.one.as_ref()?.what else { return None };
+        event.get()
+    }
+
+    fn clues(&self) -> Clues {
+        match self.printed() {
+            Some(printed) => printed.earlier().map_or(Clues::of_line(&printed.line), Self::clues),
+            None => Clues::of_moments(self.one.as_ref(), self.other.as_ref()),
+        }
+    }
+}
+
+/// A line of output as an event. It carries the whole comparison, because [`Difference`] cannot gain a
+/// field.
+#[derive(Serialize)]
+struct Printed {
+    text: Option<String>,
+    #[serde(skip)]
+    line: DifferingLine,
+    /// The first difference in events and packets.
+    #[serde(skip)]
+    moments: Option<Difference>,
+}
+
+impl Printed {
+    /// The difference in events and packets, if it precedes the line.
+    fn earlier(&self) -> Option<&Difference> {
+        let is_earlier = |moment: &Moment| moment.at < self.line.at;
+        self.moments.as_ref().filter(|moments| moments.earliest().is_some_and(is_earlier))
+    }
+}
+
+impl fmt::Debug for Printed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.text {
+            Some(text) => write!(f, "Printed {text:?}"),
+            None => f.write_str("Printed nothing more"),
+        }
+    }
 }
 
 impl Divergence {
@@ -55,18 +128,28 @@ impl Divergence {
         plan: &Plan,
         prepare: impl Fn(&mut World) + Sync,
     ) -> Self {
-        let traced = |system: &AnySystem| {
+        let record = |system: &AnySystem| {
+            let recorder = Recorder::default();
             let run = || {
                 run_with(system, plan, |world| {
-                    world.record_trace();
+                    recorder.attach(world);
                     prepare(world);
                 })
             };
-            machine::on_its_own(run).map(|run| run.trace).unwrap_or_default()
+            machine::on_its_own(run).ok().map(|run| recorder.finish(run))
         };
-        let one = traced(&system.uncached());
-        let first = (0..TRIES).find_map(|_| Difference::between(&one, &traced(system)));
+        let first = record(&system.uncached()).and_then(|one| {
+            let others = (0..TRIES).filter_map(|_| record(system));
+            others
+                .filter(|other| !are_same(&one.run, &other.run))
+                .find_map(|other| Difference::of_runs(&one, &other))
+        });
         Self { seed: plan.seed, first }
+    }
+
+    /// The evidence for its likely causes.
+    pub(crate) fn clues(&self) -> Clues {
+        self.first.as_ref().map(Difference::clues).unwrap_or_default()
     }
 }
 
@@ -95,6 +178,14 @@ impl fmt::Display for Divergence {
 
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(printed) = self.printed() {
+            let line = &printed.line;
+            return match (printed.earlier(), &printed.moments) {
+                (Some(moments), _) => write!(f, "{moments}\nAfter that, {line}"),
+                (None, Some(moments)) => write!(f, "{line}\nIn events and packets, {moments}"),
+                (None, None) => write!(f, "{line}\nThe runs then end with different findings"),
+            };
+        }
         write!(f, "the first difference, after {} equal moments, is at ", self.same_before)?;
         match (&self.one, &self.other) {
             (Some(one), Some(other)) => f.write_str(&one.difference(other)),

@@ -1,0 +1,136 @@
+//! `run`: one run of a system, with every host's output as it is printed.
+
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+use std::sync::mpsc::{self, Sender};
+use std::time::Duration;
+use std::{fs, panic, thread};
+
+use holdover::events::text::one_line;
+use holdover::plan::SavedPlan;
+use holdover::random::Seed;
+use holdover::report::{once, stream};
+use holdover::sweep::Once;
+use holdover::system::AnySystem;
+
+use crate::{Problem, Verdict, interrupt, note, output, reports, say};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Run the system once, and show each host's output with its simulated time.
+///
+/// Without --fault, no fault is injected. Exits with 0 if every rule was checked and holds, with 1 if
+/// one is broken or not checked or a fault did not take effect, and with 2 on invalid input.
+#[derive(clap::Args, Clone)]
+#[command(after_help = "\
+Examples (after the program name):
+  run                                                run without faults
+  run --fault 'freeze worker for 2s at event paid'   inject a fault
+  run --fault 'kill db at 1s' --save seeds           save the run as a plan")]
+pub struct Arguments {
+    /// Inject a fault, in the words of a report's `fault:` line. Repeatable.
+    ///
+    /// A fault, such as `freeze HOST for 31s`, `kill HOST, restart after 1s`, `partition A | B for 10s`
+    /// or `lose a response SERVER -> CLIENT`, is followed by its moment: `before REQUEST`, `after
+    /// REQUEST`, `at 3s`, `at event NAME` or `at point NAME of HOST`. Add `(occurrence 2)` or `(FROM ->
+    /// TO)` to choose among requests. Without a duration or restart, a fault lasts until everything heals.
+    #[arg(long, value_name = "FAULT")]
+    fault: Vec<String>,
+    /// Seed of the workload and of all randomness. It adds no faults [default: 0, with the simplest
+    /// workload]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(..=i64::MAX as u64))]
+    seed: Option<u64>,
+    /// Save the run as a plan for `replay`: in this directory, or in this file if it ends in .toml. A
+    /// different existing file is never replaced.
+    #[arg(long, value_name = "DIR|FILE")]
+    save: Option<PathBuf>,
+}
+
+/// The output of the run's thread. It does not print, because a slow reader would make the run look hung.
+enum Message {
+    Header(String),
+    Line(String),
+    Report(String),
+}
+
+/// Runs `run`.
+///
+/// # Errors
+///
+/// Returns an error if a fault is invalid for the system, or the plan cannot be saved.
+pub fn run(arguments: &Arguments, system: AnySystem) -> Result<Verdict, Problem> {
+    if let Some(target) = &arguments.save {
+        reports::check_folder(folder_of(target))?;
+    }
+    let (stop, name, arguments) = (interrupt::flag()?, system.name(), arguments.clone());
+    let (sender, messages) = mpsc::channel();
+    let runner = thread::Builder::new().name("run".into()).spawn(move || {
+        execute(&arguments, &system, &sender).map_err(|problem| problem.to_string())
+    })?;
+    loop {
+        if stop.load(Ordering::Relaxed) {
+            say(&format!("INCOMPLETE {}: the run was interrupted", one_line(&name)));
+            return Ok(Verdict::Found);
+        }
+        // A run that hung keeps its sender, so only the thread shows the end.
+        let has_ended = runner.is_finished();
+        match messages.try_recv() {
+            Ok(Message::Header(header)) => note(header.trim_end()),
+            Ok(Message::Line(line)) => {
+                if output::try_say(&line).is_err() {
+                    return Ok(Verdict::Found);
+                }
+            }
+            Ok(Message::Report(report)) => say(&format!("\n{}", report.trim_end())),
+            Err(_) if has_ended => break,
+            Err(_) => thread::sleep(POLL_INTERVAL),
+        }
+    }
+    Ok(runner.join().unwrap_or_else(|panic| panic::resume_unwind(panic))?)
+}
+
+/// Sending fails only once the command is ending, so its errors are ignored.
+fn execute(
+    Arguments { fault, seed, save: target }: &Arguments,
+    system: &AnySystem,
+    sender: &Sender<Message>,
+) -> Result<Verdict, Problem> {
+    let (plan, notes) = Once::plan(system, seed.map(Seed), fault)?;
+    let _ = sender.send(Message::Header(once::header(system, &plan, &notes)));
+    let (watched, lines, page) = (plan.clone(), sender.clone(), crate::page());
+    let result = Once::run(system, &plan, target.is_some(), move |world| {
+        stream::attach(world, &watched, page, move |line| drop(lines.send(Message::Line(line))));
+    })?;
+    let file = target.as_ref().map(|target| save(&result.shown.saved, target)).transpose();
+    let again = match &file {
+        Ok(Some(file)) => reports::replay_instructions(file),
+        Ok(None) if result.shown.run.finding.is_some() => {
+            "to keep this run, add --save seeds".into()
+        }
+        _ => String::new(),
+    };
+    let _ = sender.send(Message::Report(once::verdict(system, &result, &again, page)));
+    file?;
+    Ok(if result.holds() { Verdict::Holds } else { Verdict::Found })
+}
+
+fn is_file(target: &Path) -> bool {
+    target.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
+}
+
+fn folder_of(target: &Path) -> &Path {
+    target.parent().filter(|_| is_file(target)).unwrap_or(target)
+}
+
+fn save(saved: &SavedPlan, target: &Path) -> Result<PathBuf, Problem> {
+    if !is_file(target) {
+        return reports::saved_or_printed(saved, saved.save(target));
+    }
+    let failed =
+        |problem: &dyn std::fmt::Display| format!("--save {}: {problem}", target.display());
+    if target.exists() && fs::read(target).ok() != Some(saved.to_toml().into_bytes()) {
+        return Err(failed(&"a different file exists; delete it or choose another name").into());
+    }
+    fs::create_dir_all(folder_of(target)).map_err(|error| failed(&error))?;
+    reports::saved_or_printed(saved, saved.save_again(target).map(|()| target.to_owned()))
+}

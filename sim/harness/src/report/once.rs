@@ -1,0 +1,84 @@
+//! The text before and after the [log](super::stream) of a single run.
+
+use holdover_events::text::one_line;
+
+use super::count::counted;
+use super::page::Page;
+use super::summary::notes;
+use super::terminal;
+use crate::fault::{FOR_EVER_US, Fault, Microseconds};
+use crate::plan::Plan;
+use crate::search::Origin;
+use crate::sweep::{Once, system_caveats};
+use crate::system::AnySystem;
+use crate::wire::Labels;
+
+/// Names the run and its faults, and says which of them last until everything heals.
+pub fn header(system: &AnySystem, plan: &Plan, remarks: &[String]) -> String {
+    let (version, name) = (env!("CARGO_PKG_VERSION"), system.name());
+    let mut lines =
+        vec![format!("holdover {version}: running {name} once, with seed {}", plan.seed)];
+    let mut remarks = remarks.to_vec();
+    for planned in &plan.faults {
+        lines.push(format!("fault: {}", Labels::default().describe(planned)));
+        remarks.extend(open_end(&planned.fault, Microseconds(plan.heal_at_us)));
+    }
+    lines.iter().map(|line| one_line(line) + "\n").chain([notes(&remarks)]).collect()
+}
+
+fn open_end(fault: &Fault, heal_at: Microseconds) -> Option<String> {
+    match fault {
+        Fault::Kill { host, restart_after_us: FOR_EVER_US }
+        | Fault::Crash { host, restart_after_us: FOR_EVER_US }
+        | Fault::Terminate { host, restart_after_us: FOR_EVER_US, .. }
+        | Fault::Upgrade { host, restart_after_us: FOR_EVER_US, .. }
+        | Fault::Rollback { host, restart_after_us: FOR_EVER_US, .. } => Some(format!(
+            "{host} stays down until everything heals, by {heal_at}. To restart it sooner, write \
+             `{fault}, restart after 1s`"
+        )),
+        _ => (fault.to_string().ends_with(&format!("for {}", Microseconds(FOR_EVER_US))))
+            .then(|| format!("`{fault}` lasts until everything heals, by {heal_at}")),
+    }
+}
+
+/// Reports the failure, if any, and then the verdict. `again` says how to replay the run.
+pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> String {
+    let Once { shown, missed, results } = once;
+    let (name, run, plan) = (system.name(), &shown.run, &shown.saved.plan);
+    let mut lines = Vec::new();
+    let mut text = match (&run.finding, &shown.divergence) {
+        (Some(_), _) => terminal::failure(system, shown, Origin::Seed(plan.seed), again, page),
+        (None, Some(divergence)) => {
+            page.paragraph("", &terminal::divergence_of(system, divergence)) + &page.lines(again)
+        }
+        (None, None) => page.lines(again),
+    };
+    text += &page.lines(&notes(&system_caveats(system)));
+    lines.extend(missed.iter().map(|fault| format!("NOT INJECTED: {fault}")));
+    // A failure ends the run, so the other rules have no verdict.
+    if run.finding.is_none() {
+        lines.extend(results.warnings().iter().map(|warning| format!("warning: {warning}")));
+        lines.extend(results.own_rules().into_iter().map(
+            |rule| match results.unchecked_reason(rule) {
+                Some(reason) => format!("rule {rule}: not checked, because {reason}"),
+                None => format!("rule {rule}: holds"),
+            },
+        ));
+    }
+    let faults = match plan.faults.len() {
+        0 => "without faults".into(),
+        count => format!("with {}", counted(count, "fault")),
+    };
+    let effort = format!("1 run {faults}, {:.1} s simulated", run.simulated.as_secs_f64());
+    lines.push(match (&run.finding, once.shortfall()) {
+        _ if shown.divergence.is_some() => format!("FAILS {name}: the run is nondeterministic"),
+        (Some(finding), _) => format!("FAILS {name}: {} is broken in {effort}", finding.class()),
+        (None, Some(shortfall)) => format!("INCOMPLETE {name}: {shortfall}"),
+        (None, None) if results.held_rules().is_empty() => {
+            format!("HOLDS {name}: {effort}; only the built-in checks applied")
+        }
+        (None, None) => format!("HOLDS {name}: {effort}; no other run was tried"),
+    });
+    text.extend(lines.iter().map(|line| page.lines(&one_line(line))));
+    text
+}

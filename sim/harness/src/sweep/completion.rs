@@ -1,0 +1,211 @@
+//! The completion of a plan that a user wrote: its workload, the sites of its faults and its heal time.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::Install;
+use crate::fault::{Fault, PlannedFault, Trigger};
+use crate::plan::edit::change_durations;
+use crate::plan::handwritten::OPEN_HEAL_AT_US;
+use crate::plan::{DAY_US, Plan, PlanError};
+use crate::run::{Run, watchdog};
+use crate::search::{PROGRAM_WORKLOAD_US, quiet};
+use crate::system::AnySystem;
+use crate::wire::{Capture, KnownSites, Miss, When, WrittenFault, WrittenSite};
+use crate::world::nanoseconds;
+
+const SECOND_US: u64 = 1_000_000;
+
+/// Completes plans of one system.
+#[derive(Clone, Copy)]
+pub(super) struct Completer<'a> {
+    pub(super) system: &'a AnySystem,
+    pub(super) hosts: Install,
+    pub(super) hang_after: Duration,
+}
+
+/// A run that shows which sites exist, and how long it takes to reach them.
+struct Survey {
+    sites: KnownSites,
+    run: Run,
+}
+
+/// Adds the parts of the workload that a handwritten plan has left out.
+pub(super) fn fill_workload(system: &AnySystem, plan: &mut Plan) {
+    if !system.is_from_file() && !plan.work.is_null() {
+        return;
+    }
+    let mut work = system.simplest();
+    system.set_boot_seed(&mut work, Some(plan.seed));
+    match (&mut work, &mut plan.work) {
+        (Value::Object(fields), Value::Object(given)) => fields.append(given),
+        (_, Value::Null) => {}
+        _ => return,
+    }
+    plan.work = work;
+}
+
+impl Completer<'_> {
+    /// Resolves the faults that are given in words, and chooses a heal time if it is open. Also returns
+    /// notes on choices that the user may not expect.
+    pub(super) fn complete(self, draft: &Plan) -> Result<(Plan, Vec<String>), PlanError> {
+        let written: Vec<_> = draft.faults.iter().map(WrittenFault::of).collect();
+        let workload_us = self.check(draft, &written)?;
+        let is_open = draft.heal_at_us == OPEN_HEAL_AT_US;
+        let heal_at_us = if is_open { workload_us } else { draft.heal_at_us };
+        let mut plan = Plan { heal_at_us, faults: Vec::new(), ..draft.clone() };
+        let needs_survey = |one: &WrittenFault| match &one.when {
+            When::Trigger(trigger) => is_open && time_of(trigger).is_none(),
+            When::Site(_) => true,
+        };
+        let fault_free =
+            written.iter().any(needs_survey).then(|| self.survey(&plan)).transpose()?;
+        let mut heal_at_us = fault_free.as_ref().map_or(0, Survey::end_us).max(workload_us);
+        let (mut notes, mut resolved) = (Vec::new(), Vec::new());
+        let mut pending: Vec<_> = written.iter().enumerate().collect();
+        // A report lists faults in the order of the plan, so a later one may cause an earlier one's site.
+        let (mut next, mut first_problem) = (0, None);
+        while let Some((index, WrittenFault { fault, when })) = pending.get(next).copied() {
+            let trigger = match (when, &fault_free) {
+                (When::Trigger(trigger), _) => trigger.clone(),
+                (When::Site(site), fault_free) => {
+                    let fault_free = fault_free.as_ref().expect("a site needs a survey");
+                    match self.locate(site, fault, fault_free, &plan, &mut notes)? {
+                        Ok((trigger, end_us)) => {
+                            heal_at_us = heal_at_us.max(end_us);
+                            trigger
+                        }
+                        Err(Miss::Unknown(problem)) => {
+                            first_problem.get_or_insert_with(|| invalid(fault, problem));
+                            next += 1;
+                            continue;
+                        }
+                        Err(Miss::Ambiguous(problem)) => return Err(invalid(fault, problem)),
+                    }
+                }
+            };
+            let start_us = time_of(&trigger).unwrap_or(0).saturating_add(workload_us);
+            heal_at_us = heal_at_us.max(start_us).saturating_add(lasts_us(fault));
+            if is_open && heal_at_us > DAY_US {
+                return Err(invalid(fault, "the faults would last for more than a day".into()));
+            } else if is_open {
+                plan.heal_at_us = heal_at_us.next_multiple_of(SECOND_US);
+            }
+            let place = resolved.partition_point(|earlier| *earlier < index);
+            resolved.insert(place, index);
+            plan.faults.insert(place, PlannedFault { trigger, fault: fault.clone() });
+            pending.remove(next);
+            (next, first_problem) = (0, None);
+        }
+        first_problem.map_or(Ok((plan, notes)), Err)
+    }
+
+    /// Rejects what no run could accept. Returns the time that the workload gets without faults.
+    fn check(self, draft: &Plan, written: &[WrittenFault]) -> Result<u64, PlanError> {
+        let mut world = self.system.rehearse(draft)?;
+        (self.hosts)(&mut world, draft);
+        for WrittenFault { fault, when } in written {
+            let trigger = match when {
+                When::Trigger(trigger) => trigger.clone(),
+                When::Site(_) => Trigger::At { at_us: 0 },
+            };
+            world.knows_hosts_of(&PlannedFault { trigger, fault: fault.clone() })?;
+        }
+        self.system.environment().admits(&draft.faults).map_err(|(fault, assumption)| {
+            let model = if self.system.is_from_file() { "[faults]" } else { "the `Environment`" };
+            let promise = format!("the fault model does not allow it: {assumption}. See {model}");
+            PlanError::Promised { fault, promise }
+        })?;
+        let has_programs = !world.programs().is_empty();
+        Ok(if has_programs { PROGRAM_WORKLOAD_US } else { quiet(Value::Null).heal_at_us })
+    }
+
+    fn survey(self, plan: &Plan) -> Result<Survey, PlanError> {
+        let (capture, hosts, copy) = (Capture::default(), self.hosts, plan.clone());
+        let tap = capture.clone();
+        let run = watchdog::run(self.system, plan, self.hang_after, move |world| {
+            tap.attach(world);
+            hosts(world, &copy);
+        })?;
+        Ok(Survey { sites: KnownSites::of(&capture), run })
+    }
+
+    /// Looks for a site without faults, and then with those of `plan`. Also returns the end of the run
+    /// that has it.
+    fn locate(
+        self,
+        site: &WrittenSite,
+        fault: &Fault,
+        fault_free: &Survey,
+        plan: &Plan,
+        notes: &mut Vec<String>,
+    ) -> Result<Result<(Trigger, u64), Miss>, PlanError> {
+        let mut found = fault_free.find(site, fault);
+        let is_unknown = matches!(found, Err(Miss::Unknown(_)));
+        // A report numbers the packets of the run with all of its faults.
+        let is_needed = !plan.faults.is_empty() && (is_unknown || site.packet.is_some());
+        let faulty = is_needed.then(|| self.survey(plan)).transpose()?;
+        for survey in faulty.iter().chain([fault_free]) {
+            if let Some(trigger) = survey.sites.exact_packet(site) {
+                return Ok(Ok((trigger, survey.end_us())));
+            }
+        }
+        if let Some(faulty) = faulty.filter(|_| is_unknown) {
+            found = faulty.find(site, fault);
+        }
+        if let (Ok(_), Some(packet)) = (&found, site.packet) {
+            notes.push(format!(
+                "packet {packet} is another one in this run, so the nearest occurrence of its site is used"
+            ));
+        }
+        Ok(found)
+    }
+}
+
+impl Survey {
+    fn end_us(&self) -> u64 {
+        nanoseconds(self.run.simulated) / 1_000
+    }
+
+    fn find(&self, site: &WrittenSite, fault: &Fault) -> Result<(Trigger, u64), Miss> {
+        match (self.sites.find(site, fault), &self.run.finding) {
+            (Err(Miss::Unknown(problem)), Some(finding)) => Err(Miss::Unknown(format!(
+                "{problem}. The run without this fault already fails, as {}: {}",
+                finding.class(),
+                finding.explanation()
+            ))),
+            (found, _) => found.map(|trigger| (trigger, self.end_us())),
+        }
+    }
+}
+
+/// `PlanError` cannot gain a variant, and this one prints a fault with its problem.
+fn invalid(fault: &Fault, problem: String) -> PlanError {
+    PlanError::Promised { fault: fault.to_string(), promise: problem }
+}
+
+fn time_of(trigger: &Trigger) -> Option<u64> {
+    match *trigger {
+        Trigger::At { at_us } => Some(at_us),
+        Trigger::After { at_us } => Some(at_us.unwrap_or(0)),
+        _ => None,
+    }
+}
+
+/// An upper bound on the time that a fault takes, unless it lasts until everything heals.
+fn lasts_us(fault: &Fault) -> u64 {
+    let total_us = Cell::new(0_u64);
+    change_durations(&mut fault.clone(), &|name, us| {
+        if name != "age_us" {
+            total_us.set(total_us.get().saturating_add(us));
+        }
+        us
+    });
+    match fault {
+        Fault::ClockStep { .. } => 0,
+        Fault::CrashLoop { times, .. } => total_us.get().saturating_mul((*times).into()),
+        _ => total_us.get(),
+    }
+}

@@ -1,0 +1,118 @@
+//! A single run with the faults that a user asks for, as `holdover run` makes it.
+
+use super::completion::Completer;
+use super::counts::Counts;
+use super::divergence::origin::Recorder;
+use super::injection::Injections;
+use super::results::{Definition, Ending};
+use super::shown::{anchored, repeat, save_run};
+use super::{Results, Shown, Tally};
+use crate::plan::handwritten::OPEN_HEAL_AT_US;
+use crate::plan::{Plan, PlanError};
+use crate::random::Seed;
+use crate::run::watchdog::{self, HANG_AFTER};
+use crate::search::quiet;
+use crate::system::AnySystem;
+use crate::wire::WrittenFault;
+use crate::world::World;
+
+/// A finished run, and the evidence for its verdict.
+#[non_exhaustive]
+pub struct Once {
+    /// The run, and its plan with each fault anchored to its site.
+    pub shown: Shown,
+    /// Descriptions of the faults that had no effect.
+    pub(crate) missed: Vec<String>,
+    /// The run as a sweep of one, which decides whether a rule was checked.
+    pub(crate) results: Results,
+}
+
+impl Once {
+    /// Makes the plan of faults in the words of reports, and notes on the choices made for it. Without a
+    /// seed, the workload is the simplest one. Finding a site takes a run.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a fault is malformed, is outside the fault model, or does not name exactly one site.
+    pub fn plan(
+        system: &AnySystem,
+        seed: Option<Seed>,
+        faults: &[String],
+    ) -> Result<(Plan, Vec<String>), PlanError> {
+        let parse = |text: &String| {
+            WrittenFault::unresolved(text)
+                .map_err(|promise| PlanError::Promised { fault: format!("{text:.200}"), promise })
+        };
+        let faults = faults.iter().map(parse).collect::<Result<_, _>>()?;
+        let mut work = seed.map_or_else(|| system.simplest(), |seed| system.draw(seed));
+        let seed = seed.unwrap_or(Seed(0));
+        system.set_boot_seed(&mut work, Some(seed));
+        let draft = Plan { seed, heal_at_us: OPEN_HEAL_AT_US, faults, ..quiet(work) };
+        Completer { system, hosts: |_, _| (), hang_after: HANG_AFTER }.complete(&draft)
+    }
+
+    /// Runs a plan, which `watch` may observe. A run that fails or `is_saved` is repeated unobserved, to
+    /// confirm that it replays.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the plan is invalid for the system.
+    pub fn run(
+        system: &AnySystem,
+        plan: &Plan,
+        is_saved: bool,
+        watch: impl FnOnce(&mut World) + Send + 'static,
+    ) -> Result<Self, PlanError> {
+        let (injections, recorder) = (Injections::default(), Recorder::default());
+        let observers = (injections.clone(), recorder.clone());
+        let (run, activity) =
+            watchdog::run_with_activity(system, plan, HANG_AFTER, move |world| {
+                observers.0.attach(world);
+                observers.1.attach(world);
+                watch(world);
+            })?;
+        let missed = injections.missed(plan, &run);
+        let mut counts = Counts {
+            runs: 1,
+            events: run.records.len() as u64,
+            situations: Tally::new(&[]),
+            ..Counts::default()
+        };
+        counts.situations.add_activity(activity);
+        counts.add_subscriptions(run.heard.iter().cloned());
+        let rules = system.rules(&plan.work)?;
+        let definition = Definition {
+            system: system.name(),
+            rules: rules.demands().into_iter().map(|rule| (rule.name, rule.meaning)).collect(),
+            required_rules: rules.required(),
+            is_from_file: system.is_from_file(),
+            ..Definition::default()
+        };
+        let results =
+            Results { definition, counts, ending: Ending::Complete, ..Results::unstarted("") };
+        let plan = anchored(plan, &run, &injections.capture);
+        let (run, divergence) = if is_saved || run.finding.is_some() {
+            repeat(recorder.finish(run), system, &plan, |_, _| (), HANG_AFTER)?
+        } else {
+            (run, None)
+        };
+        let shown = Shown { saved: save_run(system, &plan, &run), run, divergence };
+        Ok(Self { shown, missed, results })
+    }
+
+    /// Whether the run passed, every fault took effect and every required rule was checked.
+    pub fn holds(&self) -> bool {
+        self.shown.run.finding.is_none()
+            && self.shown.divergence.is_none()
+            && self.shortfall().is_none()
+    }
+
+    /// The reason why a run without a failure still does not pass, if any.
+    pub(crate) fn shortfall(&self) -> Option<String> {
+        match self.missed.len() {
+            0 => self.results.shortfall(),
+            1 => Some("a fault did not take effect".into()),
+            count => Some(format!("{count} faults did not take effect")),
+        }
+    }
+}

@@ -1,0 +1,170 @@
+//! The lookup of a site that a user has named among those of a run.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::words::WrittenSite;
+use super::{Anchors, Capture, Labels, Site};
+use crate::fault::{Fault, Trigger};
+use crate::plan::role_of;
+
+/// The most sites in a message.
+const LISTED_MAX: usize = 40;
+
+/// Whether a user's words, `LABEL` or `LABEL #hash`, name a site.
+fn is_named(site: &Site, words: &str) -> bool {
+    let label = match words.rsplit_once(" #") {
+        Some((label, hash)) if site.shape.as_deref() == Some(hash) => label,
+        _ => words,
+    };
+    site.request.eq_ignore_ascii_case(label)
+}
+
+/// The sites of one run.
+pub(crate) struct KnownSites {
+    anchors: Anchors,
+    labels: Labels,
+    distinct: BTreeSet<Site>,
+}
+
+/// The reason why words do not name one site, with the sites that they could name.
+pub(crate) enum Miss {
+    Unknown(String),
+    Ambiguous(String),
+}
+
+impl KnownSites {
+    pub(crate) fn of(capture: &Capture) -> Self {
+        let anchors = capture.anchors();
+        let distinct = anchors.packets().map(|(_, site)| site.clone()).collect();
+        Self { anchors, labels: capture.labels(), distinct }
+    }
+
+    /// The trigger of the numbered packet, if it is the named request in this run too.
+    pub(crate) fn exact_packet(&self, written: &WrittenSite) -> Option<Trigger> {
+        let ((from, to), nth) = (written.link.clone()?, written.packet?);
+        let site = Site::new(&from, &to, self.labels.get(&from, &to, nth)?);
+        fits(&site, written).then(|| self.anchors.anchor(&Trigger::BeforePacket { from, to, nth }))
+    }
+
+    /// Finds the site at which `fault` is meant to be injected. A packet number of another run selects
+    /// the nearest occurrence.
+    pub(crate) fn find(&self, written: &WrittenSite, fault: &Fault) -> Result<Trigger, Miss> {
+        let mut sites: Vec<_> = self.distinct.iter().filter(|site| fits(site, written)).collect();
+        if written.link.is_none() {
+            let best = sites.iter().filter_map(|site| relevance(site, fault)).max();
+            sites.retain(|site| best.is_some() && relevance(site, fault) == best);
+        }
+        match (&sites[..], written.packet) {
+            ([], _) => Err(Miss::Unknown(self.absence(written, fault))),
+            ([site], None) => Ok(self.shortest(site).trigger(written.occurrence)),
+            ([site], Some(packet)) => {
+                let occurrences = self.anchors.packets().filter(|(_, sent)| sent == site);
+                let nearest =
+                    (1..).zip(occurrences).min_by_key(|(_, (nth, _))| nth.abs_diff(packet));
+                Ok(self.shortest(site).trigger(nearest.map_or(1, |(occurrence, _)| occurrence)))
+            }
+            _ => {
+                let choices: Vec<_> =
+                    sites.iter().take(LISTED_MAX).map(|site| self.with_link(site)).collect();
+                let (label, choices) = (&written.label, choices.join(" or "));
+                Err(Miss::Ambiguous(format!("`{label}` is ambiguous; write {choices}")))
+            }
+        }
+    }
+
+    /// The number of packets at a site.
+    pub(crate) fn occurrences(&self, site: &Site) -> u64 {
+        self.anchors.packets().filter(|(_, sent)| site.includes(sent)).count() as u64
+    }
+
+    /// Lists the requests by their hosts. If there are too many, those most like `label` are kept.
+    pub(crate) fn list(&self, label: &str) -> String {
+        let mut requests: Vec<_> = self
+            .distinct
+            .iter()
+            .filter(|site| !site.is_response && !site.is_continuation)
+            .collect();
+        if requests.is_empty() {
+            return "no request was decoded, so there are no known sites; use a time, an event or \
+                    `before data packet N FROM -> TO`"
+                .into();
+        }
+        let omitted = requests.len().saturating_sub(LISTED_MAX);
+        requests.sort_by_key(|site| strsim::levenshtein(&site.request, label));
+        let mut links = BTreeMap::<_, BTreeSet<_>>::new();
+        for site in requests.into_iter().take(LISTED_MAX) {
+            links.entry((&site.from, &site.to)).or_default().insert(self.name(site));
+        }
+        let link = |((from, to), names): ((_, _), BTreeSet<String>)| {
+            format!("{from} -> {to}: {}", Vec::from_iter(names).join(", "))
+        };
+        let mut parts: Vec<_> = links.into_iter().map(link).collect();
+        parts.extend((omitted > 0).then(|| format!("and {omitted} more")));
+        format!("the known sites are {}", parts.join("; "))
+    }
+
+    fn absence(&self, written: &WrittenSite, fault: &Fault) -> String {
+        let label = &written.label;
+        let unlinked = WrittenSite { link: None, ..written.clone() };
+        let mut elsewhere: Vec<_> =
+            self.distinct.iter().filter(|site| fits(site, &unlinked)).collect();
+        elsewhere.sort_by_key(|site| Reverse(relevance(site, fault)));
+        let problem = if let Some(site) = elsewhere.first() {
+            format!("`{label}` occurs only between other hosts, as in {}", self.with_link(site))
+        } else if !self.distinct.iter().any(|site| is_named(site, label)) {
+            format!("unknown site `{label}`")
+        } else if written.is_continuation {
+            format!("`{label}` has no later packet for `during`")
+        } else {
+            format!("`{label}` has no response")
+        };
+        format!("{problem}; {}", self.list(label))
+    }
+
+    /// The site without its hash, unless another statement has its label.
+    fn shortest(&self, site: &Site) -> Site {
+        let general = Site { shape: None, ..site.clone() };
+        let is_shared = self.distinct.iter().any(|other| general.includes(other) && other != site);
+        if is_shared { site.clone() } else { general }
+    }
+
+    fn name(&self, site: &Site) -> String {
+        match self.shortest(site) {
+            Site { request, shape: Some(hash), .. } => format!("`{request} #{hash}`"),
+            Site { request, .. } => format!("`{request}`"),
+        }
+    }
+
+    fn with_link(&self, site: &Site) -> String {
+        format!("{} ({} -> {})", self.name(site), site.from, site.to)
+    }
+}
+
+fn fits(site: &Site, written: &WrittenSite) -> bool {
+    is_named(site, &written.label)
+        && (site.is_response, site.is_continuation)
+            == (written.is_response, written.is_continuation)
+        && written.link.as_ref().is_none_or(|(from, to)| (from, to) == (&site.from, &site.to))
+}
+
+/// How closely a fault concerns the hosts of a site, or `None` if it must be meant for another one.
+fn relevance(site: &Site, fault: &Fault) -> Option<(bool, bool)> {
+    let (client, server) =
+        if site.is_response { (&*site.to, &*site.from) } else { (&*site.from, &*site.to) };
+    let hosts = fault.hosts();
+    // Pausing one worker before the request of another would pass for the wrong reason.
+    let is_other_replica =
+        |end: &str| !hosts.contains(&end) && hosts.iter().any(|host| role_of(host) == role_of(end));
+    let is_concerned = (hosts.contains(&client), hosts.contains(&server));
+    let is_for_one_link = matches!(
+        fault,
+        Fault::LoseRequest { .. } | Fault::LoseResponse { .. } | Fault::Late { .. }
+    ) || fault.as_proxy().is_some();
+    let is_elsewhere = match is_concerned {
+        (true, true) => false,
+        (false, false) => is_for_one_link || is_other_replica(client) || is_other_replica(server),
+        _ => is_for_one_link,
+    };
+    (!is_elsewhere).then_some(is_concerned)
+}
