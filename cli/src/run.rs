@@ -101,9 +101,11 @@ fn execute(
     let result = Once::run(system, &plan, target.is_some(), move |world| {
         stream::attach(world, &watched, page, move |line| drop(lines.send(Message::Line(line))));
     })?;
-    let file = target.as_ref().map(|target| save(&result.shown.saved, target)).transpose();
+    let file = target.as_ref().filter(|_| result.tests_its_faults());
+    let file = file.map(|target| save(&result.shown.saved, target)).transpose();
     let again = match &file {
         Ok(Some(file)) => reports::replay_instructions(file),
+        Ok(None) if target.is_some() => "not saved, because a fault did not take effect".into(),
         Ok(None) if result.shown.run.finding.is_some() => {
             "to keep this run, add --save seeds".into()
         }

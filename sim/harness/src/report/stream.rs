@@ -69,6 +69,8 @@ impl Stream {
                 self.stopped = Some((at_ns, host.into()));
             }
             Sight::Up { at_ns, host } => self.change(at_ns, host, "restarts"),
+            // Their restart says it.
+            Sight::Ended { fault: Fault::Kill { .. } | Fault::Crash { .. }, .. } => {}
             Sight::Ended { at_ns, fault } if self.faults.iter().any(|one| one.fault == *fault) => {
                 self.line(at_ns, FAULT, 'x', &format!("over: {fault}"), Some(Ink::Fault));
             }

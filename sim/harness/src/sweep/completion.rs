@@ -142,7 +142,7 @@ impl Completer<'_> {
         plan: &Plan,
         notes: &mut Vec<String>,
     ) -> Result<Result<(Trigger, u64), Miss>, PlanError> {
-        let mut found = fault_free.find(site, fault);
+        let found = fault_free.find(site, fault);
         let is_unknown = matches!(found, Err(Miss::Unknown(_)));
         // A report numbers the packets of the run with all of its faults.
         let is_needed = !plan.faults.is_empty() && (is_unknown || site.packet.is_some());
@@ -152,15 +152,14 @@ impl Completer<'_> {
                 return Ok(Ok((trigger, survey.end_us())));
             }
         }
-        if let Some(faulty) = faulty.filter(|_| is_unknown) {
-            found = faulty.find(site, fault);
-        }
-        if let (Ok(_), Some(packet)) = (&found, site.packet) {
-            notes.push(format!(
-                "packet {packet} is another one in this run, so the nearest occurrence of its site is used"
-            ));
-        }
-        Ok(found)
+        let (survey, found) = match faulty.as_ref().filter(|_| is_unknown) {
+            Some(faulty) => (faulty, faulty.find(site, fault)),
+            None => (fault_free, found),
+        };
+        Ok(found.map(|(trigger, note)| {
+            notes.extend(note);
+            (trigger, survey.end_us())
+        }))
     }
 }
 
@@ -169,14 +168,14 @@ impl Survey {
         nanoseconds(self.run.simulated) / 1_000
     }
 
-    fn find(&self, site: &WrittenSite, fault: &Fault) -> Result<(Trigger, u64), Miss> {
+    fn find(&self, site: &WrittenSite, fault: &Fault) -> Result<(Trigger, Option<String>), Miss> {
         match (self.sites.find(site, fault), &self.run.finding) {
             (Err(Miss::Unknown(problem)), Some(finding)) => Err(Miss::Unknown(format!(
-                "{problem}. The run without this fault already fails, as {}: {}",
+                "{problem}. The run without this fault already breaks {}: {}",
                 finding.class(),
                 finding.explanation()
             ))),
-            (found, _) => found.map(|trigger| (trigger, self.end_us())),
+            (found, _) => found,
         }
     }
 }

@@ -162,9 +162,8 @@ impl Replayed {
     pub fn standing(&self) -> Standing {
         match &self.shown {
             shown if shown.divergence.is_some() => Standing::Diverges,
-            shown if shown.saved.is_handwritten() && shown.run.finding.is_none() => {
-                if shown.is_stale() { Standing::HoldsNow } else { Standing::Same }
-            }
+            shown if shown.is_stale() => Standing::HoldsNow,
+            shown if shown.saved.is_handwritten() && shown.run.finding.is_none() => Standing::Same,
             shown if !shown.has_same_verdict() && shown.run.finding.is_none() => Standing::HoldsNow,
             shown if !shown.has_same_verdict() => Standing::OtherVerdict,
             shown if !shown.has_same_digest() => Standing::StaleDigest,

@@ -63,14 +63,15 @@ impl Injections {
         self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Describes each fault of the plan that had no effect, and why.
-    pub(super) fn missed(&self, plan: &Plan, run: &Run) -> Vec<String> {
+    /// Describes each fault of the plan that had no effect, and why, by its index.
+    pub(super) fn missed(&self, plan: &Plan, run: &Run) -> BTreeMap<usize, String> {
         let missed = |(index, planned): (usize, &PlannedFault)| {
             let reason = match run.faults_fired.iter().find(|one| one.plan_index == Some(index)) {
                 Some(fired) => format!("had no effect, because {}", self.futility(fired)?),
+                None if run.finding.is_some() => "did not occur before the failure".into(),
                 None => format!("was never injected, because {}", self.absence(planned, plan, run)),
             };
-            Some(format!("fault {} ({}) {reason}", index + 1, planned.fault))
+            Some((index, format!("fault {} ({}) {reason}", index + 1, planned.fault)))
         };
         plan.faults.iter().enumerate().filter_map(missed).collect()
     }

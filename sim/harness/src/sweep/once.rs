@@ -65,13 +65,17 @@ impl Once {
     ) -> Result<Self, PlanError> {
         let (injections, recorder) = (Injections::default(), Recorder::default());
         let observers = (injections.clone(), recorder.clone());
-        let (run, activity) =
+        let (run, mut activity) =
             watchdog::run_with_activity(system, plan, HANG_AFTER, move |world| {
                 observers.0.attach(world);
                 observers.1.attach(world);
                 watch(world);
             })?;
-        let missed = injections.missed(plan, &run);
+        let missed = injections.missed(plan, &run).into_values().collect();
+        if run.heard.iter().all(|(_, was_received)| *was_received) {
+            // A silent host deserves a warning only if an event is missing.
+            activity.has_printed.clear();
+        }
         let mut counts = Counts {
             runs: 1,
             events: run.records.len() as u64,
@@ -105,6 +109,11 @@ impl Once {
         self.shown.run.finding.is_none()
             && self.shown.divergence.is_none()
             && self.shortfall().is_none()
+    }
+
+    /// Whether the plan is worth saving. A replay would not notice that a fault has never had an effect.
+    pub fn tests_its_faults(&self) -> bool {
+        self.missed.is_empty() || self.shown.run.finding.is_some()
     }
 
     /// The reason why a run without a failure still does not pass, if any.

@@ -13,7 +13,7 @@ use crate::random::Seed;
 use crate::rule::is_subscription_of;
 use crate::run::{Finding, Run, watchdog};
 use crate::system::AnySystem;
-use crate::wire::Capture;
+use crate::wire::{Capture, Site};
 use crate::world::World;
 
 /// A run with everything that a report needs.
@@ -82,19 +82,15 @@ impl Shown {
 
     /// Returns whether a replayed failure still fails, is fixed or is stale.
     ///
-    /// Returns `None` if the plan was saved without a failure, or if it holds and was not
-    /// [examined](replay) because it has been edited by hand. A handwritten plan is stale if it holds
-    /// without having tested anything.
+    /// A plan that was saved without a failure, or was edited or written by hand, is not
+    /// [examined](replay). If it holds, the result is `None` unless it is stale.
     pub fn examination(&self) -> Option<Examination> {
         let as_saved = || {
             let reason = format!("the saved run breaks `{}`", self.run.finding.as_ref()?.class());
             Some(Examination { status: PlanStatus::StillFails, nearby_runs: 0, reason })
         };
-        let recorded = Examination::recorded_in(&self.saved);
-        if self.saved.is_handwritten() {
-            return recorded;
-        }
-        recorded.or_else(as_saved).filter(|_| self.saved.expected.finding != NOTHING)
+        Examination::recorded_in(&self.saved)
+            .or_else(|| as_saved().filter(|_| self.saved.expected.finding != NOTHING))
     }
 
     /// Returns whether the plan no longer tests the rule that it broke.
@@ -138,8 +134,7 @@ pub fn save(
 /// Like [`save`], and notes the faults that were not injected. Their sites are irrelevant to a replay.
 pub(super) fn save_run(system: &AnySystem, plan: &Plan, run: &Run) -> SavedPlan {
     let mut saved = save(system, plan, run.finding.as_ref(), run.digest);
-    let is_injected = |index| run.faults_fired.iter().any(|fired| fired.plan_index == Some(index));
-    let unused = (0..plan.faults.len()).filter(|index| !is_injected(*index));
+    let unused = (0..plan.faults.len()).filter(|index| !is_injected(run, *index));
     Note::NotInjected.write(&mut saved.told, unused.map(|index| (index + 1).to_string()));
     saved
 }
@@ -178,17 +173,17 @@ pub fn replay_with(
 
 pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Shown, PlanError> {
     let Examiner { system, hosts, hang_after, .. } = *examiner;
-    if saved.is_handwritten() {
-        return replay_handwritten(Completer { system, hosts, hang_after }, saved);
-    }
-    let run_twice = |plan: &Plan| {
-        let first = run_traced(&system.uncached(), plan, hosts, hang_after, |_| ())?;
+    let run_twice = |plan: &Plan, injections: Injections| {
+        let watch = move |world: &mut World| injections.attach(world);
+        let first = run_traced(&system.uncached(), plan, hosts, hang_after, watch)?;
         repeat(first, system, plan, hosts, hang_after)
     };
     let mut saved = super::retime::retime(system, saved, hosts, hang_after);
     // Drops the result of an earlier replay.
     Note::Examined.write(&mut saved.told, None);
-    let (mut run, mut divergence) = run_twice(&saved.plan)?;
+    saved.plan = complete(Completer { system, hosts, hang_after }, &saved)?;
+    let injections = Injections::default();
+    let (mut run, mut divergence) = run_twice(&saved.plan, injections.clone())?;
     if saved.records_programs()
         && let Some(world) = rebuild(system, &saved.plan, run.finding.as_ref())
     {
@@ -198,11 +193,16 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Sho
         let (examination, failing) = examiner.examine(&saved, &run);
         examination.record_in(&mut saved);
         if let Some(plan) = failing {
-            (run, divergence) = run_twice(&plan)?;
+            (run, divergence) = run_twice(&plan, Injections::default())?;
             // The nearby run has just failed, so a pass shows that the system is nondeterministic.
             let unexplained =
                 run.finding.is_none().then_some(Divergence { seed: plan.seed, first: None });
             (saved, divergence) = (saved.with_plan(plan), divergence.or(unexplained));
+        }
+    } else if run.finding.is_none() {
+        let reason = gaps(system, &saved, &run, &injections)?.join(", and ");
+        if !reason.is_empty() {
+            Examination { status: PlanStatus::Stale, nearby_runs: 0, reason }.record_in(&mut saved);
         }
     }
     Ok(Shown { saved, run, divergence })
@@ -226,27 +226,31 @@ fn complete(completer: Completer<'_>, saved: &SavedPlan) -> Result<Plan, PlanErr
     Ok(completer.complete(&plan)?.0)
 }
 
-/// Runs a handwritten plan twice. A pass is stale if a fault had no effect or no rule received an event.
-fn replay_handwritten(completer: Completer<'_>, mut saved: SavedPlan) -> Result<Shown, PlanError> {
-    let Completer { system, hosts, hang_after } = completer;
-    saved.plan = complete(completer, &saved)?;
-    let (plan, injections) = (&saved.plan, Injections::default());
-    let watcher = injections.clone();
-    let first = run_traced(&system.uncached(), plan, hosts, hang_after, move |world| {
-        watcher.attach(world)
-    })?;
-    let (run, divergence) = repeat(first, system, plan, hosts, hang_after)?;
-    let mut gaps = injections.missed(plan, &run);
-    let required = system.rules(&plan.work)?.required().concat();
-    if !required.is_empty() && required.iter().all(|rule| is_unheard(&run, rule)) {
-        gaps.push("no rule received an event".into());
+/// The reasons why the passing run of a plan that is not examined has tested nothing.
+fn gaps(
+    system: &AnySystem,
+    saved: &SavedPlan,
+    run: &Run,
+    injections: &Injections,
+) -> Result<Vec<String>, PlanError> {
+    let mut missed = injections.missed(&saved.plan, run);
+    if !saved.is_handwritten() {
+        // Generated faults often have no effect. Only a site that has gone shows that the plan is stale.
+        let unused: Vec<_> = Note::NotInjected.read(&saved.told).collect();
+        missed.retain(|index, _| {
+            Site::of(&saved.plan.faults[*index].trigger).is_some()
+                && !is_injected(run, *index)
+                && !unused.contains(&&*(index + 1).to_string())
+        });
+        return Ok(missed.into_values().collect());
     }
-    Note::Examined.write(&mut saved.told, None);
-    if run.finding.is_none() && !gaps.is_empty() {
-        let reason = gaps.join(", and ");
-        Examination { status: PlanStatus::Stale, nearby_runs: 0, reason }.record_in(&mut saved);
-    }
-    Ok(Shown { saved, run, divergence })
+    let required = system.rules(&saved.plan.work)?.required().concat();
+    let is_silent = !required.is_empty() && required.iter().all(|rule| is_unheard(run, rule));
+    Ok(missed.into_values().chain(is_silent.then(|| "no rule received an event".into())).collect())
+}
+
+fn is_injected(run: &Run, index: usize) -> bool {
+    run.faults_fired.iter().any(|fired| fired.plan_index == Some(index))
 }
 
 /// Whether a rule subscribes to events, and received none.

@@ -48,22 +48,25 @@ impl KnownSites {
     }
 
     /// Finds the site at which `fault` is meant to be injected. A packet number of another run selects
-    /// the nearest occurrence.
-    pub(crate) fn find(&self, written: &WrittenSite, fault: &Fault) -> Result<Trigger, Miss> {
+    /// the nearest occurrence, and a note says so.
+    pub(crate) fn find(
+        &self,
+        written: &WrittenSite,
+        fault: &Fault,
+    ) -> Result<(Trigger, Option<String>), Miss> {
         let mut sites: Vec<_> = self.distinct.iter().filter(|site| fits(site, written)).collect();
         if written.link.is_none() {
             let best = sites.iter().filter_map(|site| relevance(site, fault)).max();
             sites.retain(|site| best.is_some() && relevance(site, fault) == best);
         }
-        match (&sites[..], written.packet) {
-            ([], _) => Err(Miss::Unknown(self.absence(written, fault))),
-            ([site], None) => Ok(self.shortest(site).trigger(written.occurrence)),
-            ([site], Some(packet)) => {
-                let occurrences = self.anchors.packets().filter(|(_, sent)| sent == site);
-                let nearest =
-                    (1..).zip(occurrences).min_by_key(|(_, (nth, _))| nth.abs_diff(packet));
-                Ok(self.shortest(site).trigger(nearest.map_or(1, |(occurrence, _)| occurrence)))
-            }
+        let has_one_link = sites.windows(2).all(|two| link(two[0]) == link(two[1]));
+        let packet = written.packet.filter(|_| has_one_link);
+        if let Some(nearest) = packet.and_then(|packet| self.nearest(&sites, packet)) {
+            return Ok(nearest);
+        }
+        match sites[..] {
+            [] => Err(Miss::Unknown(self.absence(written, fault))),
+            [site] => Ok((self.shortest(site).trigger(written.occurrence), None)),
             _ => {
                 let choices: Vec<_> =
                     sites.iter().take(LISTED_MAX).map(|site| self.with_link(site)).collect();
@@ -71,6 +74,19 @@ impl KnownSites {
                 Err(Miss::Ambiguous(format!("`{label}` is ambiguous; write {choices}")))
             }
         }
+    }
+
+    fn nearest(&self, sites: &[&Site], wanted: u64) -> Option<(Trigger, Option<String>)> {
+        let packets = self.anchors.packets().filter(|(_, site)| sites.contains(site));
+        let (nth, site) = packets.min_by_key(|(nth, _)| nth.abs_diff(wanted))?;
+        let (from, to) = (site.from.clone(), site.to.clone());
+        let note = format!(
+            "packet {wanted} is another request in this run, so the fault is at the nearest {}, packet \
+             {nth}. To repeat a reported run exactly, replay its plan",
+            self.name(site)
+        );
+        let trigger = self.anchors.anchor(&Trigger::BeforePacket { from, to, nth });
+        Some((trigger, (nth != wanted).then_some(note)))
     }
 
     /// The number of packets at a site.
@@ -94,12 +110,12 @@ impl KnownSites {
         requests.sort_by_key(|site| strsim::levenshtein(&site.request, label));
         let mut links = BTreeMap::<_, BTreeSet<_>>::new();
         for site in requests.into_iter().take(LISTED_MAX) {
-            links.entry((&site.from, &site.to)).or_default().insert(self.name(site));
+            links.entry(link(site)).or_default().insert(self.name(site));
         }
-        let link = |((from, to), names): ((_, _), BTreeSet<String>)| {
+        let line = |((from, to), names): ((_, _), BTreeSet<String>)| {
             format!("{from} -> {to}: {}", Vec::from_iter(names).join(", "))
         };
-        let mut parts: Vec<_> = links.into_iter().map(link).collect();
+        let mut parts: Vec<_> = links.into_iter().map(line).collect();
         parts.extend((omitted > 0).then(|| format!("and {omitted} more")));
         format!("the known sites are {}", parts.join("; "))
     }
@@ -141,11 +157,15 @@ impl KnownSites {
     }
 }
 
+fn link(site: &Site) -> (&String, &String) {
+    (&site.from, &site.to)
+}
+
 fn fits(site: &Site, written: &WrittenSite) -> bool {
     is_named(site, &written.label)
         && (site.is_response, site.is_continuation)
             == (written.is_response, written.is_continuation)
-        && written.link.as_ref().is_none_or(|(from, to)| (from, to) == (&site.from, &site.to))
+        && written.link.as_ref().is_none_or(|(from, to)| (from, to) == link(site))
 }
 
 /// How closely a fault concerns the hosts of a site, or `None` if it must be meant for another one.
