@@ -176,8 +176,9 @@ fn a_rule_without_its_events_is_not_checked() {
     has(&run(system(&unique, "paid order=1").path(), &[], &[], 0), &["rule mine: holds HOLDS"]);
     let report = run(system(&unique, "shipped order=1").path(), &[], &[], 1);
     has(&report, &["rule mine: not checked", "INCOMPLETE shop"]);
-    let report = run(system(&rule("never = { event = 'lost' }"), "Lost").path(), &[], &[], 1);
-    has(&report, &["`event=lost` never occurred", "INCOMPLETE shop"]);
+    let report =
+        run(system(&rule("never = { event = 'cancelled' }"), "canceled").path(), &[], &[], 1);
+    has(&report, &["`event=cancelled` never occurred", "INCOMPLETE shop"]);
 }
 
 #[test]

@@ -31,7 +31,7 @@ pub fn fault(text: &str) -> Option<Fault> {
 pub fn trigger(text: &str) -> Option<Trigger> {
     let samples = trigger_samples();
     let first =
-        [format!("{text}, time 1"), text.replacen(" of ", " 1 of ", 1), format!("{text} 1")];
+        [text.replacen(" of ", " 1 of ", 1), format!("{text} 1"), format!("{text}, time 1")];
     parse(&samples, text).or_else(|| first.iter().find_map(|text| parse(&samples, text)))
 }
 

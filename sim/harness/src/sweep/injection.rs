@@ -5,9 +5,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::fault::{Fault, GoneFault, Microseconds, PlannedFault, ProxyFaultKind, Trigger};
 use crate::plan::Plan;
-use crate::run::Run;
+use crate::run::{Finding, Run};
 use crate::wire::{Capture, KnownSites, Site};
-use crate::world::{FiredFault, SYNC, Sight, World};
+use crate::world::SightKind::{Leaves, Point, Sends, Struck, Syncs};
+use crate::world::{FiredFault, Record, SYNC, Sight, Watches, World};
 
 /// The observations of one run.
 #[derive(Clone, Default)]
@@ -35,7 +36,8 @@ impl Injections {
     pub(super) fn attach(&self, world: &mut World) {
         self.capture.attach(world);
         let injections = self.clone();
-        world.watch(move |sight| {
+        let kinds = [Struck, Leaves, Point, Syncs, Sends];
+        world.watch_only(Watches::of(&kinds), move |sight| {
             let (at_ns, step) = match *sight {
                 Sight::Struck { at_ns, fault } => {
                     injections.seen().struck.insert((at_ns, fault.clone()));
@@ -65,6 +67,10 @@ impl Injections {
 
     /// Describes each fault of the plan that had no effect, and why, by its index.
     pub(super) fn missed(&self, plan: &Plan, run: &Run) -> BTreeMap<usize, String> {
+        if matches!(run.finding, Some(Finding::Hang { .. })) {
+            // Such a run has no record of its faults.
+            return BTreeMap::new();
+        }
         let missed = |(index, planned): (usize, &PlannedFault)| {
             let reason = match run.faults_fired.iter().find(|one| one.plan_index == Some(index)) {
                 Some(fired) => format!("had no effect, because {}", self.futility(fired)?),
@@ -122,9 +128,7 @@ impl Injections {
                 format!("{too_late}, and the run ended at {end:.3} s")
             }
             Trigger::Event { .. } => {
-                let name = |record: &crate::world::Record| {
-                    format!("{} of {}", record.event.kind(), record.host)
-                };
+                let name = |record: &Record| format!("{} of {}", record.event.kind(), record.host);
                 known("event", run.records.iter().map(name).collect())
             }
             Trigger::Point { .. } => {
