@@ -129,6 +129,16 @@ fn a_site_that_only_another_fault_causes_is_found_in_either_order() {
 }
 
 #[test]
+fn faults_heal_only_after_a_moment_that_an_earlier_fault_postpones() {
+    let script = "date +%s >/tmp/t; sleep 1; [ $(date +%s) -gt $(($(cat /tmp/t) + 2)) ] && sleep 200; \
+                  echo event=late; sleep 1";
+    let folder =
+        with_file(&format!("name = 'shop'\n[clients.till]\ncommand = ['sh', '-c', '{script}']"));
+    let faults = ["freeze till for 5s at 500ms", "freeze till for 9s at event late"];
+    has(&run(folder.path(), &faults, &[], 0), &["205.", "x freeze till for 9 s", "214.", "x over"]);
+}
+
+#[test]
 fn a_fault_that_cannot_be_placed_is_refused() {
     let folder = shop();
     for (fault, advice) in [

@@ -67,14 +67,17 @@ impl Completer<'_> {
         let mut pending: Vec<_> = written.iter().enumerate().collect();
         // A report lists faults in the order of the plan, so a later one may cause an earlier one's site.
         let (mut next, mut first_problem) = (0, None);
-        while let Some((index, WrittenFault { fault, when })) = pending.get(next).copied() {
-            let trigger = match (when, &fault_free) {
-                (When::Trigger(trigger), _) => trigger.clone(),
-                (When::Site(site), fault_free) => {
+        while let Some((index, one @ WrittenFault { fault, when })) = pending.get(next).copied() {
+            // Other faults may cause this one's moment, or postpone it by a whole lease.
+            let is_affected = needs_survey(one) && !plan.faults.is_empty();
+            let faulty = is_affected.then(|| self.survey(&plan)).transpose()?;
+            let trigger = match when {
+                When::Trigger(trigger) => trigger.clone(),
+                When::Site(site) => {
                     let fault_free = fault_free.as_ref().expect("a site needs a survey");
-                    match self.locate(site, fault, fault_free, &plan, &mut notes)? {
-                        Ok((trigger, end_us)) => {
-                            heal_at_us = heal_at_us.max(end_us);
+                    match locate(site, fault, fault_free, faulty.as_ref()) {
+                        Ok((trigger, note)) => {
+                            notes.extend(note);
                             trigger
                         }
                         Err(Miss::Unknown(problem)) => {
@@ -86,6 +89,7 @@ impl Completer<'_> {
                     }
                 }
             };
+            heal_at_us = faulty.as_ref().map_or(0, Survey::end_us).max(heal_at_us);
             let start_us = time_of(&trigger).unwrap_or(0).saturating_add(workload_us);
             heal_at_us = heal_at_us.max(start_us).saturating_add(lasts_us(fault));
             if is_open && heal_at_us > DAY_US {
@@ -131,35 +135,24 @@ impl Completer<'_> {
         })?;
         Ok(Survey { sites: KnownSites::of(&capture), run })
     }
+}
 
-    /// Looks for a site without faults, and then with those of `plan`. Also returns the end of the run
-    /// that has it.
-    fn locate(
-        self,
-        site: &WrittenSite,
-        fault: &Fault,
-        fault_free: &Survey,
-        plan: &Plan,
-        notes: &mut Vec<String>,
-    ) -> Result<Result<(Trigger, u64), Miss>, PlanError> {
-        let found = fault_free.find(site, fault);
-        let is_unknown = matches!(found, Err(Miss::Unknown(_)));
-        // A report numbers the packets of the run with all of its faults.
-        let is_needed = !plan.faults.is_empty() && (is_unknown || site.packet.is_some());
-        let faulty = is_needed.then(|| self.survey(plan)).transpose()?;
-        for survey in faulty.iter().chain([fault_free]) {
-            if let Some(trigger) = survey.sites.exact_packet(site) {
-                return Ok(Ok((trigger, survey.end_us())));
-            }
-        }
-        let (survey, found) = match faulty.as_ref().filter(|_| is_unknown) {
-            Some(faulty) => (faulty, faulty.find(site, fault)),
-            None => (fault_free, found),
-        };
-        Ok(found.map(|(trigger, note)| {
-            notes.extend(note);
-            (trigger, survey.end_us())
-        }))
+/// Looks for a site in the run without faults, and then in the one with the other faults.
+fn locate(
+    site: &WrittenSite,
+    fault: &Fault,
+    fault_free: &Survey,
+    faulty: Option<&Survey>,
+) -> Result<(Trigger, Option<String>), Miss> {
+    // A report numbers the packets of the run with all of its faults.
+    if let Some(trigger) =
+        faulty.into_iter().chain([fault_free]).find_map(|survey| survey.sites.exact_packet(site))
+    {
+        return Ok((trigger, None));
+    }
+    match (fault_free.find(site, fault), faulty) {
+        (Err(Miss::Unknown(_)), Some(faulty)) => faulty.find(site, fault),
+        (found, _) => found,
     }
 }
 

@@ -41,7 +41,7 @@ pub(crate) struct WrittenSite {
     pub(super) link: Option<(String, String)>,
     pub(super) occurrence: u64,
     /// The packet's number in the run of a report.
-    pub(crate) packet: Option<u64>,
+    pub(super) packet: Option<u64>,
 }
 
 impl WrittenFault {
