@@ -25,11 +25,15 @@ pub mod junit;
 mod locks;
 #[doc(hidden)]
 pub mod markup;
+#[doc(hidden)]
+pub mod once;
 mod page;
 mod past;
 pub mod perfetto;
 mod race;
 pub mod receipts;
+#[doc(hidden)]
+pub mod stream;
 mod stuck;
 mod summary;
 #[doc(hidden)]

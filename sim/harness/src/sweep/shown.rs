@@ -2,14 +2,18 @@
 
 use std::time::Duration;
 
+use super::completion::{Completer, fill_workload};
+use super::divergence::origin::{Recorder, Recording};
 use super::examination::{self, Examination, Examiner, PlanStatus};
+use super::injection::Injections;
 use super::{Difference, Divergence, Failure, Install, Outcome, Sweep, divergence};
 use crate::plan::notes::Note;
 use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
+use crate::rule::is_subscription_of;
 use crate::run::{Finding, Run, watchdog};
 use crate::system::AnySystem;
-use crate::wire::Capture;
+use crate::wire::{Capture, Site};
 use crate::world::World;
 
 /// A run with everything that a report needs.
@@ -82,16 +86,15 @@ impl Shown {
 
     /// Returns whether a replayed failure still fails, is fixed or is stale.
     ///
-    /// Returns `None` if the plan was saved without a failure, or if it holds and was not
-    /// [examined](replay) because it has been edited by hand.
+    /// A plan that was saved without a failure, or was edited or written by hand, is not
+    /// [examined](replay). If it holds, the result is `None` unless it is stale.
     pub fn examination(&self) -> Option<Examination> {
         let as_saved = || {
             let reason = format!("the saved run breaks `{}`", self.run.finding.as_ref()?.class());
             Some(Examination { status: PlanStatus::StillFails, nearby_runs: 0, reason })
         };
         Examination::recorded_in(&self.saved)
-            .or_else(as_saved)
-            .filter(|_| self.saved.expected.finding != NOTHING)
+            .or_else(|| as_saved().filter(|_| self.saved.expected.finding != NOTHING))
     }
 
     /// Returns whether the plan no longer tests the rule that it broke.
@@ -135,8 +138,7 @@ pub fn save(
 /// Like [`save`], and notes the faults that were not injected. Their sites are irrelevant to a replay.
 pub(super) fn save_run(system: &AnySystem, plan: &Plan, run: &Run) -> SavedPlan {
     let mut saved = save(system, plan, run.finding.as_ref(), run.digest);
-    let is_injected = |index| run.faults_fired.iter().any(|fired| fired.plan_index == Some(index));
-    let unused = (0..plan.faults.len()).filter(|index| !is_injected(*index));
+    let unused = (0..plan.faults.len()).filter(|index| !is_injected(run, *index));
     Note::NotInjected.write(&mut saved.told, unused.map(|index| (index + 1).to_string()));
     saved
 }
@@ -175,14 +177,17 @@ pub fn replay_with(
 
 pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Shown, PlanError> {
     let Examiner { system, hosts, hang_after, .. } = *examiner;
-    let run_twice = |plan: &Plan| {
-        let first = run_traced(&system.uncached(), plan, hosts, hang_after, None)?;
+    let run_twice = |plan: &Plan, injections: Injections| {
+        let watch = move |world: &mut World| injections.attach(world);
+        let first = run_traced(&system.uncached(), plan, hosts, hang_after, watch)?;
         repeat(first, system, plan, hosts, hang_after)
     };
     let mut saved = super::retime::retime(system, saved, hosts, hang_after);
     // Drops the result of an earlier replay.
     Note::Examined.write(&mut saved.told, None);
-    let (mut run, mut divergence) = run_twice(&saved.plan)?;
+    saved.plan = complete(Completer { system, hosts, hang_after }, &saved)?;
+    let injections = Injections::default();
+    let (mut run, mut divergence) = run_twice(&saved.plan, injections.clone())?;
     if saved.records_programs()
         && let Some(world) = rebuild(system, &saved.plan, run.finding.as_ref())
     {
@@ -192,14 +197,70 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Sho
         let (examination, failing) = examiner.examine(&saved, &run);
         examination.record_in(&mut saved);
         if let Some(plan) = failing {
-            (run, divergence) = run_twice(&plan)?;
+            (run, divergence) = run_twice(&plan, Injections::default())?;
             // The nearby run has just failed, so a pass shows that the system is nondeterministic.
             let unexplained =
                 run.finding.is_none().then_some(Divergence { seed: plan.seed, first: None });
             (saved, divergence) = (saved.with_plan(plan), divergence.or(unexplained));
         }
+    } else if run.finding.is_none() {
+        let reason = gaps(system, &saved, &run, &injections)?.join(", and ");
+        if !reason.is_empty() {
+            Examination { status: PlanStatus::Stale, nearby_runs: 0, reason }.record_in(&mut saved);
+        }
     }
     Ok(Shown { saved, run, divergence })
+}
+
+/// Returns the plan that a replay runs. Only a handwritten one differs from `saved.plan`.
+///
+/// # Errors
+///
+/// Fails if a fault is outside the fault model, or does not name exactly one site.
+pub fn completed(system: &AnySystem, saved: &SavedPlan) -> Result<Plan, PlanError> {
+    complete(Completer { system, hosts: |_, _| (), hang_after: watchdog::HANG_AFTER }, saved)
+}
+
+fn complete(completer: Completer<'_>, saved: &SavedPlan) -> Result<Plan, PlanError> {
+    let mut plan = saved.plan.clone();
+    if !saved.is_handwritten() {
+        return Ok(plan);
+    }
+    fill_workload(completer.system, &mut plan);
+    Ok(completer.complete(&plan)?.0)
+}
+
+/// The reasons why the passing run of a plan that is not examined has tested nothing.
+fn gaps(
+    system: &AnySystem,
+    saved: &SavedPlan,
+    run: &Run,
+    injections: &Injections,
+) -> Result<Vec<String>, PlanError> {
+    let mut missed = injections.missed(&saved.plan, run);
+    if !saved.is_handwritten() {
+        // Generated faults often have no effect. Only a site that has gone shows that the plan is stale.
+        let unused: Vec<_> = Note::NotInjected.read(&saved.told).collect();
+        missed.retain(|index, _| {
+            Site::of(&saved.plan.faults[*index].trigger).is_some()
+                && !is_injected(run, *index)
+                && !unused.contains(&&*(index + 1).to_string())
+        });
+        return Ok(missed.into_values().collect());
+    }
+    let required = system.rules(&saved.plan.work)?.required().concat();
+    let is_silent = !required.is_empty() && required.iter().all(|rule| is_unheard(run, rule));
+    Ok(missed.into_values().chain(is_silent.then(|| "no rule received an event".into())).collect())
+}
+
+fn is_injected(run: &Run, index: usize) -> bool {
+    run.faults_fired.iter().any(|fired| fired.plan_index == Some(index))
+}
+
+/// Whether a rule subscribes to events, and received none.
+pub(crate) fn is_unheard(run: &Run, rule: &str) -> bool {
+    let own = run.heard.iter().filter(|(event, _)| is_subscription_of(event, rule));
+    own.map(|(_, was_received)| *was_received).max() == Some(false)
 }
 
 /// Runs a plan, and also returns it with its faults anchored to sites.
@@ -208,16 +269,23 @@ pub(super) fn run_anchoring(
     plan: &Plan,
     hosts: Install,
     hang_after: Duration,
-) -> Result<(Run, Plan), PlanError> {
+) -> Result<(Recording, Plan), PlanError> {
     let capture = Capture::default();
-    let run = run_traced(system, plan, hosts, hang_after, Some(capture.clone()))?;
+    let tap = capture.clone();
+    let recording = run_traced(system, plan, hosts, hang_after, move |world| tap.attach(world))?;
+    let anchored = anchored(plan, &recording.run, &capture);
+    Ok((recording, anchored))
+}
+
+/// Anchors the faults that a run has injected to the sites of its packets.
+pub(super) fn anchored(plan: &Plan, run: &Run, capture: &Capture) -> Plan {
     let (anchors, mut anchored) = (capture.anchors(), plan.clone());
     for index in run.faults_fired.iter().filter_map(|fired| fired.plan_index) {
         if let Some(planned) = anchored.faults.get_mut(index) {
             planned.trigger = anchors.anchor(&planned.trigger);
         }
     }
-    Ok((run, anchored))
+    anchored
 }
 
 fn run_traced(
@@ -225,32 +293,31 @@ fn run_traced(
     plan: &Plan,
     hosts: Install,
     hang_after: Duration,
-    capture: Option<Capture>,
-) -> Result<Run, PlanError> {
-    let of_hosts = plan.clone();
-    watchdog::run(system, plan, hang_after, move |world| {
-        world.record_trace();
-        capture.inspect(|capture| capture.attach(world));
+    watch: impl FnOnce(&mut World) + Send + 'static,
+) -> Result<Recording, PlanError> {
+    let (of_hosts, recorder) = (plan.clone(), Recorder::default());
+    let attached = recorder.clone();
+    let run = watchdog::run(system, plan, hang_after, move |world| {
+        attached.attach(world);
+        watch(world);
         hosts(world, &of_hosts);
-    })
+    })?;
+    Ok(recorder.finish(run))
 }
 
 /// Runs a plan again, and compares that run with the `first`.
-fn repeat(
-    mut first: Run,
+pub(super) fn repeat(
+    first: Recording,
     system: &AnySystem,
     plan: &Plan,
     hosts: Install,
     hang_after: Duration,
 ) -> Result<(Run, Option<Divergence>), PlanError> {
-    if matches!(first.finding, Some(Finding::Hang { .. })) {
-        return Ok((first, None));
+    if matches!(first.run.finding, Some(Finding::Hang { .. })) {
+        return Ok((first.run, None));
     }
-    let second = run_traced(system, plan, hosts, hang_after, None)?;
-    let divergence = (!divergence::are_same(&first, &second)).then(|| Divergence {
-        seed: plan.seed,
-        first: Difference::between(&first.trace, &second.trace),
-    });
-    first.trace = Vec::new();
-    Ok((first, divergence))
+    let second = run_traced(system, plan, hosts, hang_after, |_| ())?;
+    let divergence = (!divergence::are_same(&first.run, &second.run))
+        .then(|| Divergence { seed: plan.seed, first: Difference::of_runs(&first, &second) });
+    Ok((Run { trace: Vec::new(), ..first.run }, divergence))
 }

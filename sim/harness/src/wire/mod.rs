@@ -9,6 +9,7 @@ mod decoder;
 mod exchange;
 mod http;
 mod json_rpc;
+mod lookup;
 mod names;
 pub(crate) mod postgres;
 mod request;
@@ -18,6 +19,7 @@ mod site;
 mod sql;
 #[cfg(test)]
 mod tests;
+mod words;
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,10 +35,12 @@ pub(crate) use call::{Call, ConnectionId};
 use decoder::Decoder;
 pub(crate) use decoder::Protocol;
 pub(crate) use exchange::Exchange;
+pub(crate) use lookup::{KnownSites, Miss};
 use names::Names;
 pub(crate) use request::{Boundary, Request};
 pub(crate) use response::ResponseClass;
 pub(crate) use site::Site;
+pub(crate) use words::{When, WrittenFault, WrittenSite};
 
 /// The packets of a run, readable even while it hangs.
 #[derive(Clone, Default)]

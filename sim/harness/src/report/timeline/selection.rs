@@ -73,7 +73,10 @@ fn moments<'a>(
             }
             Entry::Exit(index) => {
                 let outage = &conversation.outages[index];
-                plain(outage.down_ns, &outage.host, "(the process ends)")
+                let how = outage
+                    .status
+                    .map_or("is killed".into(), |status| format!("exits with {status}"));
+                plain(outage.down_ns, &outage.host, &format!("(the process {how})"))
             }
             Entry::Restart(index) => {
                 let outage = &conversation.outages[index];

@@ -7,13 +7,15 @@ use crate::run::Run;
 use crate::trace::fault_span::Effect;
 use crate::trace::output::{Output, PrintedLine};
 use crate::wire::{Call, Capture, Labels};
-use crate::world::{FiredFault, Sight, World, nanoseconds};
+use crate::world::{FiredFault, ProcessExit, Sight, World, nanoseconds};
 
 /// A period in which a host has no process.
 #[derive(Clone)]
 pub(crate) struct Outage {
     pub(crate) host: String,
     pub(crate) down_ns: u64,
+    /// The exit status, if the process has ended by itself.
+    pub(crate) status: Option<i32>,
     pub(crate) up_ns: Option<u64>,
 }
 
@@ -48,6 +50,8 @@ struct Seen {
     outages: Vec<Outage>,
     struck: Vec<(u64, Fault)>,
     ended: Vec<(u64, Fault)>,
+    /// The host and status of an exit whose outage is about to begin.
+    exit: Option<(String, i32)>,
     listeners: Vec<String>,
     programs: Vec<String>,
 }
@@ -69,7 +73,7 @@ impl Recorder {
 
     /// Takes the observations so far.
     pub(crate) fn take_history(&self, run: &Run, labels: &Labels) -> History {
-        let Seen { output, outages, struck, mut ended, listeners: mut servers, programs } =
+        let Seen { output, outages, struck, mut ended, listeners: mut servers, programs, .. } =
             std::mem::take(&mut *self.seen.lock().expect("the lock is never poisoned"));
         let mut calls = self.capture.calls(labels);
         // Rust code describes its own protocols better, with events and message kinds.
@@ -111,11 +115,23 @@ impl Seen {
         self.output.observe(sight);
         match *sight {
             Sight::Down { at_ns, host } => {
-                self.outages.push(Outage { host: host.into(), down_ns: at_ns, up_ns: None });
+                let status =
+                    self.exit.take().filter(|(exited, _)| exited == host).map(|(_, status)| status);
+                self.outages.push(Outage {
+                    host: host.into(),
+                    down_ns: at_ns,
+                    status,
+                    up_ns: None,
+                });
             }
             Sight::Up { at_ns, host } => {
                 if let Some(outage) = self.outages.iter_mut().rfind(|outage| outage.host == host) {
                     outage.up_ns.get_or_insert(at_ns);
+                }
+            }
+            Sight::Shown { host, what, .. } => {
+                if let Some(ProcessExit(status)) = what.downcast_ref() {
+                    self.exit = Some((host.into(), *status));
                 }
             }
             Sight::Struck { at_ns, fault } => self.struck.push((at_ns, fault.clone())),
