@@ -152,6 +152,10 @@ fn a_fault_that_cannot_be_placed_is_refused() {
     ] {
         is_refused(folder.path(), &["run", "--fault", fault], &[advice]);
     }
+    let replicas = SHOP.replace("anna", "buyer-1").replace("bert", "buyer-2");
+    fs::write(folder.path().join("holdover.toml"), replicas).unwrap();
+    let arguments = ["run", "--fault", "kill buyer-1 before PUT /meal"];
+    is_refused(folder.path(), &arguments, &["as in `PUT /meal` (buyer-2 -> store)"]);
     is_refused(super::folder().path(), &["run"], &["holdover init"]);
 }
 

@@ -7,24 +7,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::fault::{FaultKind, FaultName, simpler};
 use crate::plan::Plan;
+use crate::wire::role_of;
 
 /// The finding that is saved for a passing run.
 pub const NOTHING: &str = "none";
 
 /// The start of an entry of [`Class::roles`] that names a proxy fault.
 const PROXY: &str = "proxy: ";
-
-/// Returns a host's role: its name without a trailing number or one-letter suffix.
-///
-/// `worker-1`, `worker2` and `worker-A` all have the role `worker`.
-pub fn role_of(host: &str) -> &str {
-    let role = host.trim_end_matches(|c: char| c.is_ascii_digit());
-    let role = match role.rsplit_once('-') {
-        Some((role, rest)) if rest.chars().count() <= 1 => role,
-        _ => role,
-    };
-    if role.is_empty() { host } else { role }
-}
 
 /// A kind of failure: the finding, the kinds of fault and the affected roles.
 ///

@@ -20,7 +20,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub use class::{Class, NOTHING, role_of};
+pub use crate::wire::role_of;
+pub use class::{Class, NOTHING};
 pub use data::as_data;
 pub use file::PLAN_BYTES_MAX;
 pub use misfit::Misfit;

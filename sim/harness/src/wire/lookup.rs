@@ -4,9 +4,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::words::WrittenSite;
-use super::{Anchors, Capture, Labels, Site};
+use super::{Anchors, Capture, Labels, Site, role_of};
 use crate::fault::{Fault, Trigger};
-use crate::plan::role_of;
 
 /// The most sites in a message.
 const LISTED_MAX: usize = 40;

@@ -13,6 +13,7 @@ mod postgres;
 mod request;
 mod resp;
 mod response;
+mod role;
 mod site;
 mod sql;
 #[cfg(test)]
@@ -34,6 +35,7 @@ pub(crate) use exchange::Exchange;
 pub(crate) use lookup::{KnownSites, Miss};
 pub(crate) use request::Request;
 pub(crate) use response::ResponseClass;
+pub use role::role_of;
 pub(crate) use site::Site;
 pub(crate) use words::{When, WrittenFault, WrittenSite};
 

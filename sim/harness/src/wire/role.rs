@@ -1,0 +1,13 @@
+//! The roles of hosts. Replicas have the same role, and share their sites.
+
+/// Returns a host's role: its name without a trailing number or one-letter suffix.
+///
+/// `worker-1`, `worker2` and `worker-A` all have the role `worker`.
+pub fn role_of(host: &str) -> &str {
+    let role = host.trim_end_matches(|c: char| c.is_ascii_digit());
+    let role = match role.rsplit_once('-') {
+        Some((role, rest)) if rest.chars().count() <= 1 => role,
+        _ => role,
+    };
+    if role.is_empty() { host } else { role }
+}
