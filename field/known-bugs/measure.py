@@ -95,10 +95,12 @@ class Subject:
         if case.is_package:
             harness = str(case.directory.relative_to(FIELD))
             self.command = [str(FIELD / "sweep-package"), harness, variant]
+            self.system_file = FIELD / f"target/{harness}-{variant}/holdover.toml"
             # The script installs the package before it reads the options.
             self.prepare(*self.command, "--help")
         else:
             self.command = [holdover, "sweep", variant]
+            self.system_file = self.directory / variant
             self.environment["PYTHONPATH"] = str(self.directory / "packages")
             self.install(case.directory)
 

@@ -30,9 +30,7 @@ struct Report {
 impl Report {
     #[track_caller]
     fn of(folder: &Path, faults: &[&str]) -> Self {
-        let plan = format!(
-            "format = 2\n[plan]\nfaults = {faults:?}\n[plan.work]\nsystem_file = 'holdover.toml'\n"
-        );
+        let plan = format!("system = 'lock'\n[plan]\nfaults = {faults:?}\n");
         fs::write(folder.join("plan.toml"), plan).unwrap();
         let output = holdover(folder, &["replay", "plan.toml"]);
         let report = text(&output.stdout);
@@ -159,7 +157,7 @@ fn a_half_open_connection_has_its_cause() {
 /// A system in which one session keeps a row locked, and another one updates it.
 fn with_lock(settings: &str) -> TempDir {
     let system = format!(
-        r#"name = 'locks'
+        r#"name = 'lock'
         settle-timeout = '30s'
         hosts.db = {{ service = 'postgres', init = 'schema.sql', settings = {{ {settings} }} }}
         [hosts.holder]

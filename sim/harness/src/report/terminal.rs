@@ -252,7 +252,8 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
     let Shown { saved, run, divergence } = shown;
     let mut text = story(system, shown, page);
     text += &page.lines(&notes(&system_caveats(system)));
-    let held = if shown.is_stale() { "not checked" } else { "everything held" };
+    let is_unchecked = shown.is_stale() || divergence.is_some();
+    let held = if is_unchecked { "not checked" } else { "everything held" };
     let verdict = run.finding.as_ref().map_or(held, |finding| finding.class());
     let _ = writeln!(text, "digest {}\nverdict {}", hex::encode(run.digest), one_line(verdict));
     if let Some(finding) = &run.finding {

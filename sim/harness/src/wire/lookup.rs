@@ -6,9 +6,8 @@ use std::sync::Arc;
 
 use super::site::{SHAPE, shape_hash};
 use super::words::WrittenSite;
-use super::{Anchors, Capture, Labels, Request, Site};
+use super::{Anchors, Capture, Labels, Request, Site, role_of};
 use crate::fault::{Fault, Trigger};
-use crate::plan::role_of;
 
 /// The most sites in a message.
 const LISTED_MAX: usize = 40;

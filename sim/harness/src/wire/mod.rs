@@ -15,6 +15,7 @@ pub(crate) mod postgres;
 mod request;
 mod resp;
 mod response;
+mod role;
 mod site;
 mod sql;
 #[cfg(test)]
@@ -39,6 +40,7 @@ pub(crate) use lookup::{KnownSites, Miss};
 use names::Names;
 pub(crate) use request::{Boundary, Request};
 pub(crate) use response::ResponseClass;
+pub use role::role_of;
 pub(crate) use site::Site;
 pub(crate) use words::{When, WrittenFault, WrittenSite};
 

@@ -11,7 +11,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use holdover::fault::{Fault, PlannedFault, Trigger};
-use holdover::net::UdpSocket;
+use holdover::net::{TcpListener, TcpStream, UdpSocket};
 use holdover::plan::Plan;
 use holdover::prelude::*;
 use holdover::report::html;
@@ -20,6 +20,7 @@ use holdover::system::Closure;
 use holdover::time::{sleep, timeout};
 use holdover::trace::Trace;
 use serde_json::Value;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 const CHECK: &str = include_str!("check.js");
 
@@ -299,4 +300,71 @@ fn a_failing_test_writes_its_timeline_where_it_is_told_to() {
     let page = said.lines().find_map(|line| line.strip_prefix("timeline: "));
     let page = fs::read_to_string(page.unwrap_or_else(|| panic!("{said}"))).unwrap();
     assert!(page.contains("it is closed on Sundays"));
+}
+
+/// A message of the PostgreSQL protocol.
+fn message(tag: &[u8], body: &str) -> Vec<u8> {
+    [tag, &u32::try_from(body.len() + 4).unwrap().to_be_bytes(), body.as_bytes()].concat()
+}
+
+/// A worker that renews its lease 300 times, loses it, and writes anyway.
+fn lease_holder() -> Closure {
+    holdover::system("lease", |world| {
+        world.host("db", || async {
+            let (mut worker, _) =
+                TcpListener::bind("0.0.0.0:5432").await.unwrap().accept().await.unwrap();
+            for count in 0.. {
+                let Ok(1..) = worker.read(&mut [0; 256]).await else { return };
+                let tag = if count == 301 { "UPDATE 0\0" } else { "UPDATE 1\0" };
+                let _ = worker.write_all(&[message(b"C", tag), message(b"Z", "I")].concat()).await;
+            }
+        });
+        world.client("worker", || async {
+            let mut db = TcpStream::connect("db:5432").await?;
+            let renewal = message(b"Q", "UPDATE jobs SET lease = now() WHERE owner = 'anna'\0");
+            let write =
+                message(b"Q", "UPDATE jobs SET result = '</script>', cents = 4711 WHERE a < b\0");
+            let renewals = std::iter::repeat_n(renewal, 301);
+            for request in [message(b"", "\0\x03\0\0\0")].into_iter().chain(renewals).chain([write])
+            {
+                db.write_all(&request).await?;
+                assert!(db.read(&mut [0; 256]).await? > 0);
+            }
+            Err::<(), _>(io::Error::other("wrote without a lease"))
+        });
+    })
+}
+
+#[test]
+fn a_conversation_folds_its_polls_and_shows_a_statement_on_selection() {
+    let Some(browser) = browser() else { return };
+    let page = html::timeline(&Trace::of(&lease_holder().into(), &calm()).unwrap());
+    assert!(!page.contains("anna") && !page.contains("4711"));
+    let seen = evaluate(
+        &browser,
+        &page,
+        r#"(() => {
+            const rows = [...document.querySelectorAll("tr.message")];
+            rows.at(-2).click();
+            const texts = (all) => [...all].map((one) => one.textContent.replace("<", "less than"));
+            return {
+                rows: texts(rows.map((row) => row.querySelector(".what"))),
+                card: texts(document.querySelectorAll("aside dd")).at(-1),
+                note: texts(document.querySelectorAll(".note")).at(-1),
+            };
+        })()"#,
+    );
+    let rows: Vec<_> =
+        seen["rows"].as_array().unwrap().iter().map(|row| row.as_str().unwrap()).collect();
+    assert!(rows[0].starts_with("→ db: UPDATE jobs SET lease (300 times in "), "{seen}");
+    let expected = [
+        "→ worker: response to UPDATE jobs SET lease: UPDATE 1",
+        "→ db: UPDATE jobs SET lease",
+        "→ worker: response to UPDATE jobs SET lease: UPDATE 0",
+        "→ db: UPDATE jobs SET result, cents",
+        "→ worker: response to UPDATE jobs SET result, cents: UPDATE 1",
+    ];
+    assert_eq!(rows[1..], expected);
+    assert_eq!(seen["card"], "UPDATE jobs SET result = ?, cents = ? WHERE a less than b");
+    assert_eq!(seen["note"], "note: 501 repeated messages are omitted; the JSON trace has them");
 }
