@@ -78,7 +78,7 @@ fn a_stale_write_shows_the_read_the_rival_and_the_line_of_code() {
         "b -> redis: SET => nil (4 times in 3 s)",
         "-> redis: SET => OK",
         "wrote token=2",
-        "a -> redis: APPEND => a number, changed (sent 20 s earlier)",
+        "a -> redis: APPEND => a number (sent 20 s earlier)",
         "wrote token=1",
     ]);
     report.lacks(&["owner.", "private.text", "Redis is starting", "Ready to accept"]);

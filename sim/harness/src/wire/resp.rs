@@ -15,9 +15,11 @@ const READS: &str = "EVALSHA_RO EVAL_RO EXISTS FCALL_RO GET HEXISTS HGET HGETALL
     SMEMBERS SSCAN SUBSCRIBE TIME TTL TYPE UNSUBSCRIBE UNWATCH WATCH XINFO XLEN XPENDING XRANGE \
     XREAD ZCARD ZCOUNT ZRANGE ZRANGEBYSCORE ZRANK ZREVRANGE ZSCAN ZSCORE";
 
-/// The commands, besides those above, by which an inline command is recognised. Many protocols have lines
-/// of words.
-const INLINE: [&str; 8] = ["DEL", "EXEC", "INCR", "LPOP", "LPUSH", "MULTI", "RPUSH", "SET"];
+/// Common commands that write. Many protocols have lines of words, so only a known name makes one an inline
+/// command.
+const WRITES: &str = "APPEND BLMOVE BLPOP BRPOP BRPOPLPUSH BZPOPMIN DECR DECRBY DEL DISCARD EVAL EVALSHA \
+    EXEC EXPIRE GETDEL GETSET HDEL HINCRBY HSET HSETNX INCR INCRBY LMOVE LPOP LPUSH LREM MSET MULTI PEXPIRE \
+    PUBLISH RPOP RPOPLPUSH RPUSH SADD SET SETEX SETNX SPOP SREM UNLINK XACK XADD XREADGROUP ZADD ZPOPMIN ZREM";
 
 pub(super) fn decode(stream: &Bytes, is_known: bool) -> Decoded {
     let (mut requests, mut start) = (Vec::new(), 0);
@@ -40,11 +42,15 @@ fn command(stream: &Bytes, is_known: bool) -> Option<(usize, Vec<Bytes>)> {
     let line = &stream[..=stream.iter().position(|byte| *byte == b'\n')?];
     let words: Vec<_> = str::from_utf8(line).ok()?.split_ascii_whitespace().collect();
     let name = words.first()?.to_ascii_uppercase();
-    let is_command = SETUP.contains(&&*name) || INLINE.contains(&&*name) || is_read(&name);
+    let is_command =
+        SETUP.contains(&&*name) || is_read(&name) || WRITES.split(' ').any(|write| write == name);
     let is_http = words.last()?.starts_with("HTTP/");
-    let is_recognised = is_command && line.ends_with(b"\r\n") && !is_http;
-    let words = words.iter().map(|word| Bytes::copy_from_slice(word.as_bytes()));
-    (is_recognised || (is_known && is_name(&name))).then(|| (line.len(), words.collect()))
+    if !is_known && (!is_command || is_http || !line.ends_with(b"\r\n")) {
+        return None;
+    }
+    // In another protocol with these commands, such as memcached's, any other line is data.
+    let words = if is_command { words } else { vec!["(inline)"] };
+    Some((line.len(), words.iter().map(|word| Bytes::copy_from_slice(word.as_bytes())).collect()))
 }
 
 fn is_read(name: &str) -> bool {

@@ -110,6 +110,7 @@ fn inline_redis_commands_are_decoded() {
         texts(&[b"PING\r\n", TRANSACTION, b"hset a b c\n"]),
         ["PING", "MULTI; DEL; EXEC", "HSET"]
     );
+    assert_eq!(texts(&[b"set key 0 0 6\r\n", b"secret\r\n"]), ["SET", "(INLINE)"]);
     assert_eq!(texts(&[b"hello there\n", b"PAY anna 5\r\n"]), ["-", "-"]);
 }
 

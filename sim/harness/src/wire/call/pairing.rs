@@ -90,8 +90,11 @@ pub(super) fn responses(
             answers[index].push((reply, is_setup));
         }
     }
+    // A server may speak another protocol than its client seems to.
+    let is_understood =
+        replies.as_ref().is_some_and(|all| !all.is_empty()) || protocol == Some(Protocol::JsonRpc);
     let response = |(index, (turn, answers)): (usize, (&Turn, &Vec<(&Reply, bool)>))| {
-        if turn.request.is_some() {
+        if turn.request.is_some() && is_understood {
             return combine(answers, responses).filter(|_| answers.len() == turn.due.len());
         }
         let pieces = responses

@@ -119,6 +119,7 @@ fn a_statement_has_its_command_tag_or_error_code() {
 fn undecoded_calls_have_only_their_sizes() {
     let found = calls(&[b">\x01secret", b">\x02", b"\x03\x04", b">\x05\x06"]);
     assert_eq!(found, ["8 bytes: 2 bytes", "2 bytes: -"]);
+    assert_eq!(calls(&[b">get key\r\n", b"END\r\n"]), ["GET: 5 bytes"]);
 }
 
 #[test]
