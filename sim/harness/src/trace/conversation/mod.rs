@@ -136,5 +136,7 @@ pub(crate) fn effect_ns(call: &Call) -> u64 {
     let arrived_ns = call.arrived_ns.unwrap_or(call.sent_ns);
     let answered_ns =
         call.response.as_ref().filter(|_| call.is_to_database()).map(|response| response.at_ns);
-    answered_ns.filter(|at_ns| *at_ns > arrived_ns + BLOCKED_NS_MIN).unwrap_or(arrived_ns)
+    answered_ns
+        .filter(|at_ns| call.waits_for_data() || *at_ns > arrived_ns + BLOCKED_NS_MIN)
+        .unwrap_or(arrived_ns)
 }

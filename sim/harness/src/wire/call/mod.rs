@@ -75,6 +75,13 @@ impl Call {
         self.protocol == Some(Protocol::Postgres) && postgres::is_startup(&self.data)
     }
 
+    /// Whether it is a blocking read of Redis, such as `BLPOP`.
+    pub(crate) fn waits_for_data(&self) -> bool {
+        let is_blocking =
+            ["BL", "BR", "BZ", "XREAD"].iter().any(|start| self.request.text.starts_with(start));
+        self.protocol == Some(Protocol::Resp) && is_blocking
+    }
+
     /// Whether the server only stores data.
     pub(crate) fn is_to_database(&self) -> bool {
         matches!(self.protocol, Some(Protocol::Postgres | Protocol::Resp))
