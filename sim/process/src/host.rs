@@ -176,8 +176,9 @@ impl Guest for ProgramHost {
 
     fn source_lines(&mut self) -> Vec<SourceLine> {
         let Some(tracer) = &mut self.tracer else { return Vec::new() };
-        let lines = |supervisor: &mut Supervisor| supervisor.source_lines(&self.program);
-        tracer.run(|station| station.supervisor.as_mut().map(lines).unwrap_or_default())
+        tracer.run(|station| {
+            station.supervisor.as_mut().map(Supervisor::source_lines).unwrap_or_default()
+        })
     }
 
     fn stopped_line(&mut self, part: Option<FrozenPart>) -> Option<SourceLine> {

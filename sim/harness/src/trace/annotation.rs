@@ -33,7 +33,9 @@ pub(super) fn annotate(
         packets.into_iter().zip(0..).filter_map(|(packet, index)| Some((packet?, index))).collect();
     let message =
         |from: &str, to: &str, nth: &u64| messages.get(&(from.into(), to.into(), *nth)).copied();
-    let shown = &conversation.ranked[..conversation.ranked.len().min(ENTRIES_MAX)];
+    // A run that passes has nothing to explain.
+    let count = if trace.found.is_some() { ENTRIES_MAX } else { 0 };
+    let shown = &conversation.ranked[..conversation.ranked.len().min(count)];
     let relevant = conversation.calls_with_context(shown);
     let mut marks = Vec::new();
     for (index, call) in conversation.calls.iter().enumerate() {

@@ -3,8 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::Place;
+use super::effect::Effect;
 use super::journal::Note;
-use crate::fault::{DiskFault, Fault, GoneFault};
+use crate::fault::{Fault, GoneFault};
 
 /// A fault and the period in which it was active.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -21,82 +22,6 @@ pub struct FaultSpan {
     /// The end; `None` if the fault outlasted the run. A fault on a single message ends
     /// immediately.
     pub ends: Option<Place>,
-}
-
-/// The effect of a fault on a host.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Effect {
-    /// The process is paused.
-    Frozen,
-    /// One task, thread or process is paused.
-    Stalled,
-    /// The process is starved of CPU time.
-    Throttled,
-    /// The host has crashed, or its process has ended.
-    Down,
-    /// The host is partitioned from some or all others, in one or both directions.
-    CutOff,
-    /// The clock is skewed.
-    ClockOff,
-    /// The disk is failing, full or slow.
-    DiskFailing,
-    /// Packets are delayed, lost, duplicated or reordered.
-    BadLink,
-    /// One message or connection is affected, or a signal is sent.
-    Message,
-}
-
-impl Effect {
-    pub(super) fn of(fault: &Fault) -> Self {
-        match fault {
-            Fault::Freeze { .. }
-            | Fault::Suspend { .. }
-            | Fault::Gone(GoneFault::Freeze { .. }) => Self::Frozen,
-            Fault::Stall { .. }
-            | Fault::FreezeOne { .. }
-            | Fault::Gone(GoneFault::Stall { .. }) => Self::Stalled,
-            Fault::Throttle { .. } => Self::Throttled,
-            Fault::Crash { .. }
-            | Fault::CrashLoop { .. }
-            | Fault::Kill { .. }
-            | Fault::Terminate { .. }
-            | Fault::Upgrade { .. }
-            | Fault::Rollback { .. }
-            | Fault::Gone(GoneFault::Crash { .. })
-            | Fault::Disk(
-                DiskFault::Tear { .. } | DiskFault::PowerLoss { .. } | DiskFault::Restore { .. },
-            ) => Self::Down,
-            Fault::Partition { .. }
-            | Fault::PartitionOneWay { .. }
-            | Fault::PartitionGroups { .. }
-            | Fault::Gone(GoneFault::CutOff { .. }) => Self::CutOff,
-            Fault::ClockStep { .. } | Fault::ClockDrift { .. } => Self::ClockOff,
-            Fault::Disk(
-                DiskFault::Fail { .. }
-                | DiskFault::Slow { .. }
-                | DiskFault::Fill { .. }
-                | DiskFault::FailSync { .. }
-                | DiskFault::FailMetadata { .. }
-                | DiskFault::Latency { .. },
-            ) => Self::DiskFailing,
-            Fault::Delay { .. }
-            | Fault::SlowLink { .. }
-            | Fault::ShortReads { .. }
-            | Fault::ShortWrites { .. }
-            | Fault::DnsFailure { .. }
-            | Fault::DnsDelay { .. }
-            | Fault::LoseDatagrams { .. }
-            | Fault::DuplicateDatagrams { .. }
-            | Fault::ReorderDatagrams { .. } => Self::BadLink,
-            Fault::LoseRequest { .. }
-            | Fault::LoseResponse { .. }
-            | Fault::Late { .. }
-            | Fault::Reset { .. }
-            | Fault::LoseMessage { .. }
-            | Fault::Redeliver { .. } => Self::Message,
-        }
-    }
 }
 
 /// A span and its fault; `None` if the host is down because of an earlier fault.

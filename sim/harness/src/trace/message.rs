@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Place;
 use super::annotation::PacketId;
+use super::effect::Effect;
 use super::excerpt::shortened;
-use super::fault_span::{Effect, Strike};
+use super::fault_span::Strike;
 use super::identity::Finder;
 use super::journal::Note;
 use crate::evidence::Secrets;

@@ -22,6 +22,7 @@ mod comparison;
 pub(crate) mod conversation;
 #[cfg(feature = "model")]
 mod counterexample;
+mod effect;
 mod event;
 mod excerpt;
 mod fault_span;
@@ -39,8 +40,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::plan::Plan;
+pub use effect::Effect;
 pub use event::Event;
-pub use fault_span::{Effect, FaultSpan};
+pub use fault_span::FaultSpan;
 pub use log::Log;
 pub use message::{Fate, Message};
 pub use tenure::{Tenure, TenureKind};

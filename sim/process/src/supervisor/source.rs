@@ -5,11 +5,10 @@ use holdover_engine::world::guest::{FrozenPart, SourceLine};
 
 use super::Supervisor;
 use crate::machine::task::{Serial, Thread};
-use crate::program::Program;
 use crate::unwind::{Scope, Stacks};
 
 impl Supervisor {
-    pub(crate) fn source_lines(&mut self, _program: &Program) -> Vec<SourceLine> {
+    pub(crate) fn source_lines(&mut self) -> Vec<SourceLine> {
         let (stacks, mut lines) = (self.stacks(|_| true), Vec::new());
         let view = &self.machine.disk.view;
         for stacks in &stacks {

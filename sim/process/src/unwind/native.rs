@@ -123,6 +123,10 @@ fn ends_stack(inner: &Frame, outer: &Frame) -> bool {
     let function = inner.function.trim_end_matches(".abi0");
     // `#[tokio::main]` attributes its call to the last line of the function.
     let starts_tokio = namespace(function) == "tokio" || inner.path.ends_with("runtime/runtime.rs");
+    // Without debug information, an inlined `block_on` leaves no frame, but the idle runtime does.
+    let is_idle = function.starts_with("tokio::runtime::")
+        && (function.contains("::park") || function.ends_with("Driver::turn"));
     STACK_SWITCHES.contains(&function)
+        || is_idle
         || starts_tokio && function.contains("block_on") && outer.origin == Origin::User
 }

@@ -27,7 +27,9 @@ function summarise() {
   // Skip a sentence that repeats the heading.
   const story = trace.explanation.filter((sentence) => !found || sentence !== `${found.explanation}.`);
   const told = element("p");
-  pictures[0].say(told, story.join(" ").replaceAll("`", ""));
+  story.join(" ").split("`").forEach((text, nth) => {
+    pictures[0].say(nth % 2 ? told.appendChild(element("code")) : told, text);
+  });
   summary.append(told);
   // A sweep's page already shows the caveats above its embedded timelines.
   if (!frameElement) summary.append(...data.caveats.map((text) => element("p", { class: "note" }, `note: ${text}`)));

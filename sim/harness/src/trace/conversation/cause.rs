@@ -1,6 +1,6 @@
 //! Causes: the request whose outcome an event of the evidence reports.
 
-use super::relevance::Clues;
+use super::clues::Clues;
 use super::{Conversation, effect_ns};
 use crate::world::Record;
 

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use super::relevance::Clues;
+use super::clues::Clues;
 use super::series::has_effect;
 use super::{Conversation, effect_ns};
 use crate::run::Run;
@@ -114,7 +114,7 @@ impl Conversation {
         let earlier = self.earlier(&before, call);
         let later = self.later(&after, call, &earlier, end_ns, clues);
         let interrupted =
-            call.iter().chain(later.first()).flat_map(|index| self.transaction(*index).last());
+            call.iter().chain(later.first()).filter_map(|index| self.transaction(*index).last());
         let last_ns =
             interrupted.map(|index| effect_ns(&self.calls[*index])).fold(end_ns, u64::max);
         period_ns = fired.at_ns..=last_ns;

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use crate::fault::Fault;
 use crate::run::Run;
-use crate::trace::fault_span::Effect;
+use crate::trace::effect::Effect;
 use crate::trace::output::{Output, PrintedLine};
 use crate::wire::{Call, Capture, Labels};
 use crate::world::{FiredFault, ProcessExit, Sight, World, nanoseconds};

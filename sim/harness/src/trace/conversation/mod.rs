@@ -4,6 +4,7 @@
 //! the entries, and each report takes as many as fit.
 
 mod cause;
+mod clues;
 mod episode;
 mod history;
 mod noise;
@@ -68,7 +69,7 @@ impl Conversation {
             latency_ns_max: plan.link.latency_us_max.saturating_mul(1_000),
             end_ns: nanoseconds(run.simulated),
         };
-        let clues = relevance::Clues::of(run, grounds);
+        let clues = clues::Clues::of(run, grounds);
         let nearest = nearest_faults(run, grounds, &fault_ends_ns);
         let episode = |index: &usize| {
             let fired = &run.faults_fired[*index];
@@ -77,7 +78,7 @@ impl Conversation {
             conversation.episode(*index, fired, packet.as_ref(), fault_ends_ns[*index], &clues)
         };
         conversation.episodes = nearest.iter().take(EPISODES_MAX).map(episode).collect();
-        let evidence = relevance::essential(grounds).map(|index| &run.records[index]);
+        let evidence = clues::essential(grounds).map(|index| &run.records[index]);
         conversation.causes = conversation.causes_of(evidence, &clues);
         conversation.ranked = conversation.rank(run, grounds, &nearest, &clues, &servers);
         conversation

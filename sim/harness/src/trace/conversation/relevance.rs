@@ -2,19 +2,17 @@
 //!
 //! The evidence, the nearest faults and their episodes come first. Any other entry earns points for
 //! writing, for naming a value of the evidence, and for happening during a fault. Distance in time breaks
-//! ties. Values are compared here, but never shown.
+//! ties.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use serde_json::Value;
-
+use super::clues::{Clues, essential};
 use super::episode::distance_ns;
 use super::noise::{Purpose, Speaker};
 use super::series::{has_effect, has_same_outcome};
 use super::{Conversation, effect_ns};
-use crate::rule::fields_of;
 use crate::run::{Finding, Run, is_inspector};
 
 /// The score of an entry that every report shows.
@@ -22,9 +20,6 @@ const ESSENTIAL: i32 = 100;
 
 /// The score of an entry that precedes all that only have points.
 const IMPORTANT: i32 = 50;
-
-/// The most events of the evidence that are essential: the first and the last ones.
-const GROUNDS_MAX: usize = 5;
 
 /// A series of this many calls is a poll.
 pub(crate) const POLLS_MIN: usize = 3;
@@ -61,48 +56,6 @@ pub(crate) struct Ranked {
     pub(crate) count: Option<(usize, u64)>,
 }
 
-/// The values of the evidence, such as a job's id.
-pub(super) struct Clues(BTreeSet<String>);
-
-impl Clues {
-    pub(super) fn of(run: &Run, grounds: &[usize]) -> Self {
-        let mut values = BTreeSet::new();
-        for index in essential(grounds) {
-            let Value::Object(fields) = fields_of(&run.records[index]) else { continue };
-            values.extend(fields.iter().filter(|(name, _)| *name != "event").filter_map(
-                |(_, value)| {
-                    // A small number occurs everywhere.
-                    let number = value.as_u64().filter(|number| *number >= 100);
-                    value.as_str().map(str::to_owned).or(number.map(|number| number.to_string()))
-                },
-            ));
-        }
-        values.remove("");
-        Self(values)
-    }
-
-    /// Whether some text contains a value as a whole word.
-    pub(super) fn occur_in(&self, text: &[u8]) -> bool {
-        let is_letter = |at: Option<usize>| {
-            at.and_then(|at| text.get(at)).is_some_and(u8::is_ascii_alphanumeric)
-        };
-        self.0.iter().any(|value| {
-            let mut starts = text.windows(value.len()).enumerate();
-            starts.any(|(at, window)| {
-                window == value.as_bytes()
-                    && !is_letter(at.checked_sub(1))
-                    && !is_letter(Some(at + value.len()))
-            })
-        })
-    }
-}
-
-/// The first and the last events of the evidence.
-pub(super) fn essential(grounds: &[usize]) -> impl DoubleEndedIterator<Item = usize> {
-    let skipped = grounds.len().saturating_sub(GROUNDS_MAX);
-    grounds.iter().take(1).chain(grounds.iter().skip(1 + skipped)).copied()
-}
-
 /// The scores that are being collected.
 struct Ranking<'a> {
     conversation: &'a Conversation,
@@ -111,6 +64,15 @@ struct Ranking<'a> {
     /// The periods of the nearest faults, and the instants of the evidence.
     anchors_ns: Vec<RangeInclusive<u64>>,
     entries: BTreeMap<Entry, Score>,
+}
+
+/// An event or a line of output.
+struct Line {
+    entry: Entry,
+    at_ns: u64,
+    points: i32,
+    /// The text by which repeats are recognised. `None` if it must keep its own row.
+    text: Option<String>,
 }
 
 struct Score {
@@ -213,45 +175,46 @@ impl Ranking<'_> {
     fn add_events(&mut self, grounds: &[usize]) {
         let subject = self.run.finding.as_ref().and_then(Finding::subject);
         let essential: Vec<_> = essential(grounds).collect();
-        let mut latest = BTreeMap::new();
+        let mut by_host = BTreeMap::<_, Vec<_>>::new();
         for (index, record) in self.run.records.iter().enumerate() {
-            let (text, at_ns) = (record.event.to_string(), record.at_ns);
-            if grounds.binary_search(&index).is_ok() {
-                latest.remove(&record.host);
-                let points = if essential.contains(&index) { ESSENTIAL } else { 9 };
-                self.add(Entry::Event(index), at_ns..=at_ns, points);
-            } else if subject
-                .zip(record.event.known())
-                .is_none_or(|(subject, event)| subject.concerns(event))
+            let text = record.event.to_string();
+            let is_ground = grounds.binary_search(&index).is_ok();
+            let known = record.event.known();
+            let points = if essential.contains(&index) {
+                ESSENTIAL
+            } else if !is_ground
+                && subject.zip(known).is_some_and(|(subject, event)| !subject.concerns(event))
             {
-                let is_related = self.clues.0.is_empty() || self.clues.occur_in(text.as_bytes());
-                let points = if is_related { 9 } else { 5 };
-                self.add_unless_repeated(
-                    latest.entry(&record.host).or_default(),
-                    Entry::Event(index),
-                    text,
-                    at_ns,
-                    points,
-                );
-            }
+                continue;
+            } else if is_ground || self.clues.is_empty() || self.clues.occur_in(text.as_bytes()) {
+                9
+            } else {
+                5
+            };
+            let line = Line {
+                entry: Entry::Event(index),
+                at_ns: record.at_ns,
+                points,
+                text: (!is_ground).then_some(text),
+            };
+            by_host.entry(&record.host).or_default().push(line);
+        }
+        for lines in by_host.values() {
+            self.add_lines(lines);
         }
     }
 
-    /// Counts an entry towards the `latest` one of its host if their texts are equal, and otherwise adds it.
-    fn add_unless_repeated(
-        &mut self,
-        latest: &mut Option<(Entry, String)>,
-        entry: Entry,
-        text: String,
-        at_ns: u64,
-        points: i32,
-    ) {
-        let first = latest.as_ref().filter(|(_, first)| *first == text);
-        if let Some(score) = first.and_then(|(first, _)| self.entries.get_mut(first)) {
-            score.count = Some((score.count.map_or(1, |(count, _)| count) + 1, at_ns));
-        } else {
-            self.add(entry, at_ns..=at_ns, points);
-            *latest = Some((entry, text));
+    /// Adds the lines of one host. The first of a series of equal lines stands for all of them.
+    fn add_lines(&mut self, lines: &[Line]) {
+        for series in lines.chunk_by(|one, next| one.text.is_some() && one.text == next.text) {
+            // A line that occurs twice may be the duplicate that the reader is looking for.
+            let count = series
+                .last()
+                .filter(|_| series.len() >= POLLS_MIN)
+                .map(|last| (series.len(), last.at_ns));
+            for line in &series[..if count.is_some() { 1 } else { series.len() }] {
+                self.add(line.entry, line.at_ns..=line.at_ns, line.points).count = count;
+            }
         }
     }
 
@@ -298,8 +261,7 @@ impl Ranking<'_> {
                 lines.filter(|(.., purpose)| *purpose != Purpose::Housekeeping).collect();
             let is_blamed =
                 self.run.finding.as_ref().is_some_and(|finding| finding.host() == Some(host));
-            let mut latest = None;
-            for (place, (index, line, purpose)) in lines.iter().enumerate() {
+            let lines = lines.iter().enumerate().map(|(place, (index, line, purpose))| {
                 let points = match purpose {
                     Purpose::Trouble => 6,
                     Purpose::Startup if !is_blamed => -4,
@@ -310,19 +272,13 @@ impl Ranking<'_> {
                 // A timestamp or a counter does not make a line new.
                 let text = line.text.replace(|c: char| c.is_ascii_digit(), "");
                 let text = if *purpose == Purpose::Trouble { text } else { line.text.clone() };
-                self.add_unless_repeated(
-                    &mut latest,
-                    Entry::Output(*index),
-                    text,
-                    line.at_ns,
-                    points,
-                );
-            }
-            let mut added: Vec<_> = lines
-                .iter()
-                .map(|(index, ..)| Entry::Output(*index))
-                .filter(|entry| self.entries.contains_key(entry))
-                .collect();
+                Line { entry: Entry::Output(*index), at_ns: line.at_ns, points, text: Some(text) }
+            });
+            let lines: Vec<_> = lines.collect();
+            self.add_lines(&lines);
+            let added = lines.iter().map(|line| line.entry);
+            let mut added: Vec<_> =
+                added.filter(|entry| self.entries.contains_key(entry)).collect();
             added.sort_by_key(|entry| {
                 (
                     Reverse(self.entries[entry].points),

@@ -93,7 +93,8 @@ pub(super) fn responses(
     // A server may speak another protocol than its client seems to.
     let is_understood =
         replies.as_ref().is_some_and(|all| !all.is_empty()) || protocol == Some(Protocol::JsonRpc);
-    let response = |(index, (turn, answers)): (usize, (&Turn, &Vec<(&Reply, bool)>))| {
+    let response = |index: usize| {
+        let (turn, answers) = (&turns[index], &answers[index]);
         if turn.request.is_some() && is_understood {
             return combine(answers, responses).filter(|_| answers.len() == turn.due.len());
         }
@@ -110,7 +111,7 @@ pub(super) fn responses(
             packets: responses.numbers(&bytes)?,
         })
     };
-    turns.iter().zip(&answers).enumerate().map(response).collect()
+    (0..turns.len()).map(response).collect()
 }
 
 fn combine(answers: &[(&Reply, bool)], stream: &Stream) -> Option<Response> {

@@ -1,7 +1,7 @@
 //! PostgreSQL's lexical structure, as far as it separates values from the rest of a query.
 //!
-//! A value must never reach a label, so the rules for strings and comments are PostgreSQL's own. Small
-//! SQL lexers follow MySQL there.
+//! A value must never reach a label, so the rules for strings and comments are PostgreSQL's own. The
+//! small lexer crates follow other dialects there.
 
 /// Stands for a literal.
 const VALUE: &str = "?";

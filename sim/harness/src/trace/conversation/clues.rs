@@ -1,0 +1,57 @@
+//! The values in the evidence of a failure. They are compared with requests and output, but never shown.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::rule::fields_of;
+use crate::run::Run;
+
+/// The most events of the evidence that every report shows.
+const GROUNDS_MAX: usize = 5;
+
+/// The values of the evidence, such as a job's id.
+pub(super) struct Clues(BTreeSet<String>);
+
+impl Clues {
+    pub(super) fn of(run: &Run, grounds: &[usize]) -> Self {
+        let mut values = BTreeSet::new();
+        for index in essential(grounds) {
+            let Value::Object(fields) = fields_of(&run.records[index]) else { continue };
+            values.extend(fields.iter().filter(|(name, _)| *name != "event").filter_map(
+                |(_, value)| {
+                    // A small number occurs everywhere.
+                    let number = value.as_u64().filter(|number| *number >= 100);
+                    value.as_str().map(str::to_owned).or(number.map(|number| number.to_string()))
+                },
+            ));
+        }
+        values.remove("");
+        Self(values)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Whether some text contains a value as a whole word.
+    pub(super) fn occur_in(&self, text: &[u8]) -> bool {
+        let is_letter = |at: Option<usize>| {
+            at.and_then(|at| text.get(at)).is_some_and(u8::is_ascii_alphanumeric)
+        };
+        self.0.iter().any(|value| {
+            let mut starts = text.windows(value.len()).enumerate();
+            starts.any(|(at, window)| {
+                window == value.as_bytes()
+                    && !is_letter(at.checked_sub(1))
+                    && !is_letter(Some(at + value.len()))
+            })
+        })
+    }
+}
+
+/// The first and the last events of the evidence.
+pub(super) fn essential(grounds: &[usize]) -> impl DoubleEndedIterator<Item = usize> {
+    let skipped = grounds.len().saturating_sub(GROUNDS_MAX);
+    grounds.iter().take(1).chain(grounds.iter().skip(1 + skipped)).copied()
+}
