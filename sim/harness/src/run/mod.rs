@@ -360,7 +360,8 @@ impl Course {
         }
         if self.world.has_lingering_faults() {
             // Healing cannot cut these short, so the time for recovery starts after them.
-            let longest = heal_at.saturating_add(Duration::from_micros(GRACE_US));
+            let grace_us = GRACE_US.max(system.environment().longest_grace_us());
+            let longest = heal_at.saturating_add(Duration::from_micros(grace_us));
             let deadline = self.world.now().saturating_add(longest);
             self.part(|world| {
                 world.run_until_true(deadline, |world| !world.has_lingering_faults())

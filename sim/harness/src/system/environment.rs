@@ -3,7 +3,7 @@
 //! Search, mutation and shrinking all respect the assumptions. A pass depends on them, so they are
 //! printed with the verdict.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -46,6 +46,8 @@ pub struct Environment {
     filesystem: Filesystem,
     longest_us: Option<u64>,
     proxies: ProxyModel,
+    /// The grace period of each host that has its own.
+    graces_us: BTreeMap<String, u64>,
 }
 
 /// One assumption of a fault model.
@@ -293,6 +295,18 @@ impl Environment {
         self.longest_us
     }
 
+    /// Sets the time between a host's stop signal and its kill, in the terminations, upgrades and
+    /// rollbacks that a search generates. Saved plans keep their own.
+    #[must_use]
+    pub fn stop_grace(mut self, host: &str, grace: Duration) -> Self {
+        self.graces_us.insert(host.into(), (nanoseconds(grace) / 1_000).min(crate::plan::DAY_US));
+        self
+    }
+
+    pub(crate) fn longest_grace_us(&self) -> u64 {
+        self.graces_us.values().copied().max().unwrap_or(0)
+    }
+
     fn with(mut self, promise: Promise) -> Self {
         self.promises.push(promise);
         self
@@ -440,6 +454,12 @@ impl Environment {
             };
             change_durations(&mut fault, &limit);
         }
+        if let Fault::Terminate { host, grace_us, .. }
+        | Fault::Upgrade { host, grace_us, .. }
+        | Fault::Rollback { host, grace_us, .. } = &mut fault
+        {
+            *grace_us = self.graces_us.get(host).copied().unwrap_or(*grace_us);
+        }
         for promise in &self.promises {
             match (promise, &mut fault) {
                 (Promise::DriftPpmMax(max), Fault::ClockDrift { ppm, .. }) => {
@@ -540,6 +560,11 @@ impl fmt::Display for Environment {
         said.extend(self.proxies.assumptions());
         said.extend(
             self.longest_us.map(|us| format!("a fault lasts at most {}", Microseconds(us))),
+        );
+        said.extend(
+            self.graces_us
+                .iter()
+                .map(|(host, us)| format!("{host} has {} to stop", Microseconds(*us))),
         );
         if self.restorable.is_empty() {
             said.push("synced data is durable".into());
