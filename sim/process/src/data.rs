@@ -12,11 +12,10 @@ pub(crate) trait DataSource: Debug + Send + Sync + RefUnwindSafe {
     fn prepare(&self, start_unix_ns: u64) -> Result<(PathBuf, Hash), String>;
 }
 
-/// The data that a service preset has mounted.
+/// The data in a service preset's volume.
 #[derive(Clone, Debug)]
 pub(crate) struct Data {
-    pub(crate) key: Hash,
-    /// The index among the program's mounts.
-    pub(crate) mount: usize,
+    /// The index among the program's volumes.
+    pub(crate) volume: usize,
     pub(crate) source: Arc<dyn DataSource>,
 }

@@ -21,15 +21,22 @@ static HASHES: Mutex<BTreeMap<Revision, Hash>> = Mutex::new(BTreeMap::new());
 
 /// The SHA-256 of a regular file.
 pub(crate) fn of_file(path: &Path) -> io::Result<Hash> {
-    let file = fs::metadata(path)?;
-    if !file.is_file() {
-        return Err(io::Error::other("not a regular file"));
-    }
+    let file = regular(path)?;
     let revision = (file.dev(), file.ino(), file.len(), file.ctime(), file.ctime_nsec());
     let mut cache = HASHES.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(hash) = cache.get(&revision) {
         return Ok(*hash);
     }
+    let hash = of_contents(path)?;
+    if file.len() >= CACHED_BYTES_MIN {
+        cache.insert(revision, hash);
+    }
+    Ok(hash)
+}
+
+/// Like [`of_file`], but it always reads the file.
+pub(crate) fn of_contents(path: &Path) -> io::Result<Hash> {
+    let file = regular(path)?;
     // Files in `/proc` have a length of zero, and reading some of them never ends.
     let mut reader = BufReader::new(File::open(path)?.take(file.len()));
     let mut hasher = Sha256::new();
@@ -37,11 +44,13 @@ pub(crate) fn of_file(path: &Path) -> io::Result<Hash> {
         hasher.update(reader.buffer());
         reader.consume(length);
     }
-    let hash = hasher.finalize().into();
-    if file.len() >= CACHED_BYTES_MIN {
-        cache.insert(revision, hash);
-    }
-    Ok(hash)
+    Ok(hasher.finalize().into())
+}
+
+fn regular(path: &Path) -> io::Result<fs::Metadata> {
+    Some(fs::metadata(path)?)
+        .filter(fs::Metadata::is_file)
+        .ok_or_else(|| io::Error::other("not a regular file"))
 }
 
 /// The SHA-256 of a list, with the boundaries between its parts.

@@ -1,5 +1,6 @@
 //! A program as a host of the engine: its starts, readiness, output and exits.
 
+mod probe;
 mod visit;
 
 use std::collections::VecDeque;
@@ -14,7 +15,7 @@ use holdover_engine::world::guest::{
     Visitable,
 };
 use holdover_engine::world::isolation::Main;
-use holdover_engine::world::{START_UNIX_NS, World, nanoseconds};
+use holdover_engine::world::{World, nanoseconds};
 
 use crate::affinity::Pin;
 use crate::cache::{BootCache, Station};
@@ -23,9 +24,11 @@ use crate::failure::{Failure, SEE_DOCTOR};
 use crate::fingerprint::Hash;
 use crate::launch::{self, Visitor};
 use crate::machine::disk::Ledger;
+use crate::prepared;
 use crate::program::{Limits, Program, Readiness};
 use crate::supervisor::{Images, Supervisor, exit_code};
 use crate::tracer::Tracer;
+use probe::Probe;
 
 /// How much of a host's output a finding quotes.
 const TAIL_LINES: usize = 12;
@@ -35,10 +38,11 @@ const TAIL_LINE_CHARS: usize = 300;
 const FAILED_EXITS_MAX: u32 = 3;
 
 struct ProgramHost {
+    name: String,
     program: Program,
     /// Runs in place of the program's executable.
     closure: Option<Main>,
-    /// The reason why a service has no data for this start time.
+    /// The reason why the program could not be expanded, or its volumes filled.
     data_error: Option<String>,
     tracer: Option<Tracer<Station>>,
     /// The cache that takes the tracer after the run, and the identity of its boot.
@@ -47,6 +51,9 @@ struct ProgramHost {
     ledger: Ledger,
     /// The monotonic time by which the program must be ready, until it is.
     ready_by_ns: Option<u64>,
+    /// Exists from a start until the program has first been ready.
+    probe: Option<Probe>,
+    was_ready: bool,
     failed_exits: u32,
     has_failed: bool,
     tail: VecDeque<String>,
@@ -62,6 +69,7 @@ struct Report {
     is_idle: bool,
     lines: Vec<(usize, Vec<u8>)>,
     opened_ports: Vec<u16>,
+    passed_probe: bool,
     exit: Option<ExitStatus>,
     failure: Option<Failure>,
 }
@@ -83,13 +91,14 @@ impl Guest for ProgramHost {
         if self.is_program() { Some(self) } else { None }
     }
 
+    fn set_name(&mut self, name: &str) {
+        self.name = name.into();
+    }
+
     fn set_start_time(&mut self, unix_ns: u64) {
-        let Program { data: Some(data), mounts, .. } = &mut self.program else { return };
-        if unix_ns != START_UNIX_NS {
-            match data.source.prepare(unix_ns) {
-                Ok(prepared) => (mounts[data.mount].0, data.key) = prepared,
-                Err(reason) => self.data_error = Some(reason),
-            }
+        match prepared::fill_volumes(&self.program, &self.name, unix_ns) {
+            Ok(program) => self.program = program,
+            Err(reason) => self.data_error = Some(reason),
         }
     }
 
@@ -102,6 +111,8 @@ impl Guest for ProgramHost {
         self.ready_by_ns = Some(
             kernel.clocks().monotonic_ns.saturating_add(nanoseconds(self.program.limits.startup)),
         );
+        self.probe = Probe::new(&self.program.readiness, kernel.clocks().monotonic_ns)
+            .filter(|_| !self.was_ready);
         if self.program.next_arguments.is_some() {
             kernel.show(&Upgradable);
         }
@@ -125,8 +136,10 @@ impl Guest for ProgramHost {
             Readiness::Line(text) => {
                 report.lines.iter().any(|(_, line)| String::from_utf8_lossy(line).contains(text))
             }
+            Readiness::Http(..) | Readiness::Command(_) => self.was_ready || report.passed_probe,
         };
         if is_ready && self.ready_by_ns.take().is_some() {
+            (self.was_ready, self.probe) = (true, None);
             kernel.set_ready();
         }
         self.print(kernel, &report.lines);
@@ -140,12 +153,17 @@ impl Guest for ProgramHost {
         } else if ready_by_ns.is_some_and(|deadline_ns| deadline_ns <= kernel.clocks().monotonic_ns)
         {
             let reason = format!(
-                "it did not {} within {:?} (the limit `startup`)",
-                self.program.readiness, self.program.limits.startup
+                "it did not {} within {:?} (the limit `startup`){}",
+                self.program.readiness,
+                self.program.limits.startup,
+                self.probe.as_ref().map_or("", |probe| &probe.last_result)
             );
             self.fail(kernel, Failure::cannot_start(reason));
         } else {
-            kernel.wake_at(report.wake_at_ns.into_iter().chain(ready_by_ns).min());
+            let now_ns = kernel.clocks().monotonic_ns;
+            let probe_at_ns = self.probe.as_ref().and_then(|probe| probe.wake_at_ns(now_ns));
+            kernel
+                .wake_at([report.wake_at_ns, ready_by_ns, probe_at_ns].into_iter().flatten().min());
         }
     }
 
@@ -196,6 +214,7 @@ impl Guest for ProgramHost {
 impl ProgramHost {
     fn new(program: Program, closure: Option<Main>) -> Self {
         Self {
+            name: String::new(),
             program,
             closure,
             data_error: None,
@@ -204,6 +223,8 @@ impl ProgramHost {
             pin: None,
             ledger: Ledger::default(),
             ready_by_ns: None,
+            probe: None,
+            was_ready: false,
             failed_exits: 0,
             has_failed: false,
             tail: VecDeque::new(),
@@ -219,7 +240,7 @@ impl ProgramHost {
         kernel: &Kernel,
         start: impl FnOnce(&mut Supervisor, Option<Images>) -> io::Result<T>,
     ) -> Result<T, String> {
-        self.data_error.clone().map_or(Ok(()), Err)?;
+        self.data_error.as_ref().map_or(Ok(()), |reason| Err(kernel.mask(reason)))?;
         let advise = |error: io::Error| format!("{error}{SEE_DOCTOR}");
         let boot =
             launch::plan(&self.program, self.closure.as_ref(), self.visitor.as_ref(), kernel)?;
@@ -254,10 +275,17 @@ impl ProgramHost {
             }
             if kernel.has_halted() {
                 supervisor.lift_limits();
+                self.probe = None;
             }
             let wake_at_ns = supervisor.run(kernel);
+            let passed_probe = self
+                .probe
+                .as_mut()
+                .is_some_and(|probe| probe.advance(kernel, supervisor, &self.program.readiness));
             let machine = &mut supervisor.machine;
-            if machine.tasks.processes.len() > 1 {
+            if self.probe.is_some() {
+                // The check's tasks are not the program's.
+            } else if machine.tasks.processes.len() > 1 {
                 kernel.show(&SeveralTasks::Processes);
             } else if machine.tasks.threads.len() > 1 {
                 kernel.show(&SeveralTasks::Threads);
@@ -273,6 +301,7 @@ impl ProgramHost {
                 is_idle: wake_at_ns != Some(machine.clock.now_ns()),
                 lines: std::mem::take(&mut machine.output.lines),
                 opened_ports: std::mem::take(&mut machine.opened_ports),
+                passed_probe,
                 exit: supervisor.exit,
                 failure: machine.failure.take(),
             };

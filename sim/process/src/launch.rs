@@ -1,7 +1,7 @@
 //! Turns a program's description into the parameters of a boot.
 
 use std::ffi::{CString, OsStr, OsString};
-use std::path::{Component, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::{env, fs};
 
 use holdover_engine::world::guest::Kernel;
@@ -9,8 +9,8 @@ use holdover_engine::world::isolation::Main;
 
 use crate::fingerprint;
 use crate::isolated::Entry;
-use crate::program::Program;
-use crate::sandbox::{Boot, Command, Layout, Payload, Stream, identity};
+use crate::program::{Program, Readiness};
+use crate::sandbox::{Boot, Command, Layout, Payload, Reads, Stream, VOLATILE, identity};
 
 /// A command that will visit the host.
 pub(crate) struct Visitor {
@@ -32,6 +32,7 @@ pub(crate) fn plan(
     let layout = Layout {
         directory,
         mounts: program.mounts.iter().map(resolve_mount).collect::<Result<_, _>>()?,
+        volumes: program.volumes.iter().map(resolve_volume).collect::<Result<_, _>>()?,
         files: identity::files(&host, kernel.address(), &home.to_string_lossy()),
         size_bytes: program.limits.disk_bytes.max(1),
     };
@@ -41,17 +42,23 @@ pub(crate) fn plan(
     let next_version = program.next_version().map(|next| command(&next, None)).transpose()?;
     let environment: Vec<_> = assignments.map(c_string).collect::<Result<_, _>>()?;
     let (stdio_port, commands) = (program.stdio_port, (&payload, &arguments, &next_version));
-    let description = format!("{:?}", (&host, &layout, stdio_port, commands, &environment));
+    let probe = match &program.readiness {
+        Readiness::Command(words) => Some(probe(program, words)?),
+        _ => None,
+    };
+    let description = format!("{:?}", (&host, &layout, stdio_port, commands, &probe, &environment));
     let identity = fingerprint::of_parts([description.as_bytes()]);
     let command = visitor.map(|visitor| visit(program, visitor, &environment)).transpose()?;
     Ok(Boot {
         identity,
         host,
+        reads: program.inputs.as_ref().map(|inputs| Reads::new(inputs, &layout)),
         layout,
         stdio_port,
         payload,
         arguments,
         next_version,
+        probe,
         environment,
         command,
     })
@@ -82,7 +89,26 @@ fn command(program: &Program, closure: Option<&Main>) -> Result<(Payload, Vec<CS
     Ok((payload, program.arguments.iter().map(c_string).collect::<Result<_, _>>()?))
 }
 
+fn probe(program: &Program, words: &[OsString]) -> Result<(Payload, Vec<CString>), String> {
+    command(&Program { arguments: words.into(), ..program.clone() }, None)
+        .map_err(|reason| format!("cannot run its check `{}`: {reason}", words[0].display()))
+}
+
 fn resolve_mount((source, target): &(PathBuf, PathBuf)) -> Result<(PathBuf, PathBuf), String> {
+    let target = resolve_target(target)?;
+    let real = fs::canonicalize(source)
+        .map_err(|error| format!("cannot mount `{}`: {error}", source.display()))?;
+    Ok((real, target))
+}
+
+fn resolve_volume(
+    (source, target): &(Option<PathBuf>, PathBuf),
+) -> Result<(Option<PathBuf>, PathBuf), String> {
+    Ok((source.clone(), resolve_target(target)?))
+}
+
+/// Follows the machine's links above the target. A directory in their place would hide them.
+fn resolve_target(target: &Path) -> Result<PathBuf, String> {
     if !target.is_absolute()
         || target.parent().is_none()
         || target.components().any(|part| part == Component::ParentDir)
@@ -92,9 +118,11 @@ fn resolve_mount((source, target): &(PathBuf, PathBuf)) -> Result<(PathBuf, Path
             target.display()
         ));
     }
-    let real = fs::canonicalize(source)
-        .map_err(|error| format!("cannot mount `{}`: {error}", source.display()))?;
-    Ok((real, target.clone()))
+    let is_shown = |above: &&Path| !VOLATILE.iter().any(|volatile| above.starts_with(volatile));
+    let resolved = target.ancestors().skip(1).filter(is_shown).find_map(|above| {
+        Some(fs::canonicalize(above).ok()?.join(target.strip_prefix(above).ok()?))
+    });
+    Ok(resolved.unwrap_or_else(|| target.into()))
 }
 
 fn c_string(text: impl AsRef<OsStr>) -> Result<CString, String> {

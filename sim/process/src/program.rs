@@ -14,6 +14,7 @@ use holdover_logs::Mapping;
 use crate::data::Data;
 use crate::export::Export;
 use crate::fingerprint::{self, Hash};
+use crate::inputs::Inputs;
 
 /// Variables that say where software is installed. No others are inherited, so that a run does not
 /// depend on the shell that started it.
@@ -44,7 +45,15 @@ pub struct Program {
     pub(crate) directory: PathBuf,
     /// Each real directory, and its path on the host.
     pub(crate) mounts: Vec<(PathBuf, PathBuf)>,
+    /// The real directory with each volume's initial contents, if any, and its path on the host.
+    pub(crate) volumes: Vec<(Option<PathBuf>, PathBuf)>,
+    pub(crate) setup: Option<Vec<OsString>>,
     pub(crate) data: Option<Data>,
+    /// The identities of the volumes' initial contents, once they are prepared.
+    pub(crate) data_hashes: Vec<(&'static str, Hash)>,
+    /// Receives the real files that the program uses.
+    pub(crate) inputs: Option<Inputs>,
+    pub(crate) expands: bool,
     pub(crate) export: Option<Export>,
     pub(crate) readiness: Readiness,
     pub(crate) stdio_port: Option<u16>,
@@ -61,6 +70,8 @@ pub(crate) enum Readiness {
     Started,
     Port(u16),
     Line(String),
+    Http(u16, String),
+    Command(Vec<OsString>),
 }
 
 impl fmt::Display for Readiness {
@@ -69,6 +80,8 @@ impl fmt::Display for Readiness {
             Self::Started => f.write_str("start"),
             Self::Port(port) => write!(f, "listen on port {port}"),
             Self::Line(text) => write!(f, "print {text:?}"),
+            Self::Http(port, path) => write!(f, "answer GET {path} on port {port} with success"),
+            Self::Command(words) => write!(f, "pass the check `{}`", words[0].display()),
         }
     }
 }
@@ -115,7 +128,12 @@ impl Program {
             next_arguments: None,
             directory: ".".into(),
             mounts: Vec::new(),
+            volumes: Vec::new(),
+            setup: None,
             data: None,
+            data_hashes: Vec::new(),
+            inputs: None,
+            expands: false,
             export: None,
             readiness: Readiness::Started,
             stdio_port: None,
@@ -158,16 +176,57 @@ impl Program {
         self
     }
 
+    /// Replaces `${NAME}` in all commands and variables with the value of the program's variable,
+    /// such as `HOSTNAME`. `$${` stands for `${`. An unknown name fails the run.
+    pub fn expand(self) -> Self {
+        Self { expands: true, ..self }
+    }
+
     /// Sets the working directory. The default is that of the test.
     pub fn current_dir(self, directory: impl Into<PathBuf>) -> Self {
         Self { directory: directory.into(), ..self }
     }
 
-    /// Shows the real directory `source` at the absolute path `target` of the host's disk. Changes
+    /// Shows the real directory or file `source` at the absolute path `target` of the host's disk. Changes
     /// do not reach `source`.
     pub fn mount(mut self, source: impl Into<PathBuf>, target: impl Into<PathBuf>) -> Self {
         self.mounts.push((source.into(), target.into()));
         self
+    }
+
+    /// Adds a directory that exists, empty and durable, before the first boot. It hides whatever the
+    /// machine has at this absolute path.
+    pub fn volume(mut self, path: impl Into<PathBuf>) -> Self {
+        self.volumes.push((None, path.into()));
+        self
+    }
+
+    /// Names a command that fills the [volumes](Self::volume) before the first boot.
+    ///
+    /// It runs alone and without faults, with the program's host name, environment and files. The
+    /// volumes are cached until one of those changes, or a file that it has read.
+    pub fn setup(
+        self,
+        executable: impl AsRef<OsStr>,
+        arguments: impl IntoIterator<Item: AsRef<OsStr>>,
+    ) -> Self {
+        Self { setup: Some(Self::new(executable).args(arguments).arguments), ..self }
+    }
+
+    /// Counts the program as ready once it answers `GET path` with a status from 200 to 399.
+    pub fn ready_on_http(self, port: u16, path: &str) -> Self {
+        Self { readiness: Readiness::Http(port, path.into()), ..self }
+    }
+
+    /// Counts the program as ready once a command on its host exits with 0. The command's output
+    /// is discarded.
+    pub fn ready_on_command(
+        self,
+        executable: impl AsRef<OsStr>,
+        arguments: impl IntoIterator<Item: AsRef<OsStr>>,
+    ) -> Self {
+        let words = Self::new(executable).args(arguments).arguments;
+        Self { readiness: Readiness::Command(words), ..self }
     }
 
     /// Counts the program as ready once it listens on this TCP port or binds this UDP port. By
@@ -228,21 +287,25 @@ impl Program {
     pub(crate) fn fingerprints(&self) -> Vec<(String, Hash)> {
         let arguments = self.arguments[1..].iter().map(PathBuf::from);
         let files = self.resolve_executable().into_iter().chain(arguments).filter_map(|path| {
-            let mounted =
-                self.mounts.iter().rev().find_map(|(source, target)| {
-                    Some(source.join(path.strip_prefix(target).ok()?))
-                });
+            let mounted = self.mounts.iter().rev().find_map(|(source, target)| {
+                Some(source.iter().chain(path.strip_prefix(target).ok()?).collect())
+            });
             let hash = fingerprint::of_file(&mounted.unwrap_or_else(|| self.directory.join(&path)))
                 .ok()?;
             Some((path.file_name()?.to_string_lossy().into(), hash))
         });
-        files.chain(self.data.as_ref().map(|data| ("initial data".into(), data.key))).collect()
+        files.chain(self.data_hashes.iter().map(|(name, hash)| ((*name).into(), *hash))).collect()
     }
 
     /// The working directory as an absolute path without links.
     pub(crate) fn resolve_directory(&self) -> Result<PathBuf, String> {
-        fs::canonicalize(&self.directory).map_err(|error| {
-            format!("cannot use the directory `{}`: {error}", self.directory.display())
+        let volumes = self.volumes.iter().map(|(_, target)| target);
+        let mut targets = volumes.chain(self.mounts.iter().map(|(_, target)| target));
+        fs::canonicalize(&self.directory).or_else(|error| {
+            if targets.any(|target| self.directory.starts_with(target)) {
+                return Ok(self.directory.clone());
+            }
+            Err(format!("cannot use the directory `{}`: {error}", self.directory.display()))
         })
     }
 
@@ -271,6 +334,11 @@ impl Program {
         let search = search.map_or(OsStr::new("/usr/local/bin:/usr/bin:/bin"), OsString::as_os_str);
         env::split_paths(search).map(|directory| directory.join(name)).collect()
     }
+}
+
+/// The value that a program inherits for a variable.
+pub(crate) fn inherited(name: &str) -> Option<OsString> {
+    INHERITED.contains(&name).then(|| env::var_os(name))?
 }
 
 fn is_path(name: &OsStr) -> bool {

@@ -19,6 +19,7 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::failure::Failure;
 use crate::program::Limits;
+use crate::sandbox::Reads;
 
 pub(crate) struct Machine {
     pub(crate) tasks: task::Tasks,
@@ -43,6 +44,8 @@ pub(crate) struct Machine {
     pub(crate) probe_socket: Option<ProbeSocket>,
     /// Whether only the processes of a visit's command may run.
     pub(crate) is_paused: bool,
+    /// Exists while the program prepares data.
+    pub(crate) reads: Option<Reads>,
     pub(crate) limits: Limits,
     pub(crate) failure: Option<Failure>,
 }

@@ -10,6 +10,7 @@ use std::io::{self, Write as _};
 use std::os::fd::{AsRawFd as _, OwnedFd};
 
 use nix::errno::Errno;
+use nix::fcntl::{OFlag, open};
 use nix::sys::personality::{self, Persona};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::SigSet;
@@ -19,15 +20,17 @@ use nix::unistd::{self, Gid, Uid};
 use super::command::{self, Command};
 use super::filter;
 use super::identity::USER_ID;
+use super::reads::Reads;
 use super::root::{self, Layout, during};
 use crate::fingerprint::Hash;
 use crate::isolated::Entry;
 
 /// A system call number that Linux does not have. Process 1 calls it to wait for the next start.
-/// It returns 1 if the host is upgraded, [`START_COMMAND`], or a new last process id plus
+/// It returns 1 if the host is upgraded, [`START_COMMAND`], [`START_PROBE`], or a new last process id plus
 /// [`SET_LAST_PROCESS_ID`].
 pub(super) const SYS_AWAIT_START: i64 = 0x48_0001;
 pub(super) const START_COMMAND: i64 = 2;
+pub(super) const START_PROBE: i64 = 3;
 pub(super) const SET_LAST_PROCESS_ID: i64 = 1 << 32;
 
 /// The descriptor under which process 1 keeps `ns_last_pid`.
@@ -38,7 +41,7 @@ pub(crate) const SYS_START_FAILED: i64 = 0x48_0002;
 
 /// Everything that a sandbox needs to boot.
 pub(crate) struct Boot {
-    /// A hash of the other fields, apart from `command`. Equal executables can share a sandbox.
+    /// A hash of the other fields, apart from `command` and `reads`. Equal executables can share a sandbox.
     pub(crate) identity: Hash,
     pub(crate) host: String,
     pub(crate) layout: Layout,
@@ -48,6 +51,10 @@ pub(crate) struct Boot {
     pub(crate) arguments: Vec<CString>,
     /// The executable and arguments after an upgrade.
     pub(crate) next_version: Option<(Payload, Vec<CString>)>,
+    /// The executable and arguments of the readiness check.
+    pub(crate) probe: Option<(Payload, Vec<CString>)>,
+    /// Exists while the program prepares data. Such worlds share no sandboxes.
+    pub(crate) reads: Option<Reads>,
     pub(crate) environment: Vec<CString>,
     /// The command of a visit. Runs with a visit share no sandboxes.
     pub(crate) command: Option<Command>,
@@ -76,6 +83,7 @@ pub(super) fn run(
     let environment = pointers(&boot.environment);
     let first = (&boot.payload, pointers(&boot.arguments));
     let next = boot.next_version.as_ref().map(|(payload, words)| (payload, pointers(words)));
+    let probe = boot.probe.as_ref().map(|(payload, words)| (payload, pointers(words)));
     let visit = boot.command.as_ref();
     let visit = visit.map(|one| (one, pointers(&one.arguments), pointers(&one.environment)));
     if let Err(error) = prepare(boot, owner, output, last_process_id) {
@@ -90,11 +98,17 @@ pub(super) fn run(
         // SAFETY: this process has only one thread.
         } else if unsafe { libc::fork() } == 0 {
             undo_init();
+            if let Some((payload, arguments)) = probe.as_ref().filter(|_| command == START_PROBE) {
+                // The check fails with status 127, as in a shell.
+                let _ = discard_output()
+                    .and_then(|()| start(boot, None, payload, arguments, &environment));
+                exit();
+            }
             let (payload, arguments) = next.as_ref().filter(|_| command == 1).unwrap_or(&first);
             let Err(errno) = match visit.as_ref().filter(|_| command == START_COMMAND) {
                 Some((visit, arguments, environment)) => unistd::chdir(&boot.layout.directory)
                     .and_then(|()| command::start(visit, arguments, environment)),
-                None => start(boot, payload, arguments, &environment),
+                None => start(boot, boot.stdio_port, payload, arguments, &environment),
             };
             // SAFETY: the supervisor answers this call.
             unsafe { libc::syscall(SYS_START_FAILED, errno as i64) };
@@ -167,6 +181,7 @@ fn prepare(
         );
         libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV)
     })?;
+    during("install a seccomp filter", boot.reads.as_ref().map_or(Ok(()), Reads::install))?;
     during("install a seccomp filter", filter::install())
 }
 
@@ -179,15 +194,21 @@ fn undo_init() {
     }
 }
 
+fn discard_output() -> nix::Result<()> {
+    let null = open(c"/dev/null", OFlag::O_WRONLY, Mode::empty())?;
+    unistd::dup2_stdout(&null).and(unistd::dup2_stderr(&null))
+}
+
 fn start(
     boot: &Boot,
+    stdio_port: Option<u16>,
     payload: &Payload,
     arguments: &[*const c_char],
     environment: &[*const c_char],
 ) -> nix::Result<Infallible> {
     unistd::setpgid(unistd::getpid(), unistd::getpid())?;
     unistd::chdir(&boot.layout.directory)?;
-    if let Some(port) = boot.stdio_port {
+    if let Some(port) = stdio_port {
         super::stdio::fork_per_connection(port)?;
     }
     match payload {

@@ -6,6 +6,7 @@ mod command;
 mod filter;
 pub(crate) mod identity;
 mod init;
+mod reads;
 mod root;
 mod stdio;
 mod view;
@@ -27,6 +28,7 @@ use crate::tracee::{self, Resume, Stop, Tracee, uninterrupted};
 pub(crate) use command::{Command, Stream};
 pub(crate) use filter::HARMLESS;
 pub(crate) use init::{Boot, Payload, SYS_START_FAILED};
+pub(crate) use reads::{READING, Reads};
 use root::during;
 pub(crate) use root::{Layout, VOLATILE};
 pub(crate) use view::{View, path_of, reopen};
@@ -73,6 +75,12 @@ impl Sandbox {
     /// Creates the program's process, stopped before its `execve`.
     pub(crate) fn start(&mut self, is_upgraded: bool) -> nix::Result<Tracee> {
         self.init.finish(Ok(is_upgraded.into()))?;
+        self.run_init()?.ok_or(Errno::EAGAIN)
+    }
+
+    /// Creates the process of the readiness check, stopped before its `execve`.
+    pub(crate) fn start_probe(&mut self) -> nix::Result<Tracee> {
+        self.init.finish(Ok(init::START_PROBE as u64))?;
         self.run_init()?.ok_or(Errno::EAGAIN)
     }
 

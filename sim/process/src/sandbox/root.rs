@@ -5,10 +5,10 @@
 //! bind mount would not do, because it lets a program reach real servers through sockets and FIFOs.
 
 use std::ffi::OsString;
-use std::fs::{self, Permissions};
+use std::fs::{self, DirBuilder, Permissions};
 use std::io;
 use std::os::unix::ffi::OsStringExt as _;
-use std::os::unix::fs::{PermissionsExt as _, symlink};
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 
 use nix::NixPath as _;
@@ -35,6 +35,8 @@ const NONE: Option<&str> = None;
 pub(crate) struct Layout {
     pub(crate) directory: PathBuf,
     pub(crate) mounts: Vec<(PathBuf, PathBuf)>,
+    /// Like `mounts`, but empty if there is no source.
+    pub(crate) volumes: Vec<(Option<PathBuf>, PathBuf)>,
     /// Files that replace the machine's.
     pub(crate) files: Vec<(&'static str, String)>,
     pub(crate) size_bytes: u64,
@@ -76,14 +78,23 @@ pub(super) fn enter(layout: &Layout) -> io::Result<()> {
         fs::write(path, content)?;
     }
     // From here on the new root has links into the real one, so mount targets come first.
-    for (_, target) in &layout.mounts {
-        fs::create_dir_all(staged(target))?;
+    let empty = Path::new(STAGE).join("empty");
+    DirBuilder::new().mode(0o700).create(&empty)?;
+    let volumes =
+        layout.volumes.iter().map(|(source, target)| (source.as_ref().unwrap_or(&empty), target));
+    let mounts = volumes.chain(layout.mounts.iter().map(|(source, target)| (source, target)));
+    let (files, directories): (Vec<_>, Vec<_>) = mounts.partition(|(source, _)| source.is_file());
+    for (_, target) in &directories {
+        during(&format!("create `{}`", target.display()), fs::create_dir_all(staged(target)))?;
+    }
+    for (source, target) in files {
+        during(&format!("mount `{}`", source.display()), copy_file(source, &staged(target)))?;
     }
     builder.repeat(Path::new("/"))?;
     if VOLATILE.iter().any(|volatile| layout.directory.starts_with(volatile)) {
         builder.overlay(&layout.directory, &staged(&layout.directory), &layout.directory)?;
     }
-    for (index, (source, target)) in layout.mounts.iter().enumerate() {
+    for (index, (source, target)) in directories.into_iter().enumerate() {
         let upper = Path::new(STAGE).join(format!("upper{index}"));
         fs::create_dir(&upper)?;
         builder.overlay(source, &upper, target)?;
@@ -95,6 +106,13 @@ pub(super) fn enter(layout: &Layout) -> io::Result<()> {
     during("change the root", pivot_root(".", "."))?;
     umount2(".", MntFlags::MNT_DETACH)?;
     Ok(chdir("/")?)
+}
+
+fn copy_file(source: &Path, target: &Path) -> io::Result<()> {
+    target.parent().map(fs::create_dir_all).transpose()?;
+    fs::copy(source, target)?;
+    // Programs see the real modification times of the machine's files.
+    fs::File::open(target)?.set_modified(fs::metadata(source)?.modified()?)
 }
 
 fn mount_proc(target: &Path) -> io::Result<()> {

@@ -54,6 +54,12 @@ impl Options {
         defaults.iter().copied().filter(move |(name, _)| !is_set(name)).chain(own)
     }
 
+    /// The user's last value for a setting, in lower case.
+    pub(super) fn setting(&self, name: &str) -> Option<String> {
+        let (_, value) = self.settings.iter().rfind(|(own, _)| own.eq_ignore_ascii_case(name))?;
+        Some(value.to_ascii_lowercase())
+    }
+
     /// The contents of the init scripts, under file names that sort in their order.
     pub(super) fn read_init(&self) -> Result<Vec<(String, Vec<u8>)>, ServiceError> {
         let read = |(init, number): (&Init, u32)| {

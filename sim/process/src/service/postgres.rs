@@ -3,11 +3,9 @@
 use std::fs;
 use std::path::PathBuf;
 
-use holdover_engine::world::START_UNIX_NS;
-
 use super::error::ServiceError;
-use super::image::Recipe;
 use super::options::{Init, Options, beside, shell};
+use super::recipe::Recipe;
 use crate::program::Program;
 
 const DATA: &str = "/pgdata";
@@ -49,6 +47,9 @@ wait $!
 const START: &str =
     r#"[ ! -e "$PGDATA/postmaster.pid" ] || rm "$PGDATA/postmaster.pid"; exec "$@""#;
 
+/// The status that `pg_ctl` waits for.
+const PROBE: &str = r#"grep -qs '^ready' "$PGDATA/postmaster.pid""#;
+
 /// The installed PostgreSQL server, version 14 or later, as a host.
 ///
 /// Clients connect to `postgres://postgres@HOST/postgres` without a password. Commits are durable,
@@ -68,8 +69,7 @@ impl Postgres {
         Self::default()
     }
 
-    /// Adds a file for `psql` to run once, when the data is prepared. The cache does not track
-    /// files that a script includes or reads, so add each file separately.
+    /// Adds a file for `psql` to run once, when the data is prepared.
     pub fn init_file(mut self, path: impl Into<PathBuf>) -> Self {
         self.0.init.push(Init::File(path.into()));
         self
@@ -130,17 +130,34 @@ impl Postgres {
             scripts,
         };
         let create = shell(CREATE).arg(beside(server, "initdb")?);
-        let empty = recipe(None, create, Vec::new()).image(START_UNIX_NS)?;
+        let empty = Box::new(recipe(None, create, Vec::new()));
         let initialize =
             shell(INITIALIZE).arg(beside(server, "psql")?).arg(server).args(settings());
-        Ok(recipe(Some(empty), initialize, scripts)
+        let program = recipe(Some(empty), initialize, scripts)
             .mount(DATA, shell(START))?
             .arg(server)
             .args(settings())
             .env("PGDATA", DATA)
-            .ready_on_line("database system is ready to accept connections")
             // Fast shutdown, as in the official image. SIGTERM would wait for every client.
-            .stop_signal(libc::SIGINT))
+            .stop_signal(libc::SIGINT);
+        Ok(if self.logs_readiness() {
+            program.ready_on_line("database system is ready to accept connections")
+        } else {
+            program.ready_on_command("/bin/sh", ["-c", PROBE])
+        })
+    }
+
+    /// The log is preferred to a probe, because it costs nothing and saved plans depend on it.
+    fn logs_readiness(&self) -> bool {
+        let is_absent_or =
+            |name, test: fn(&str) -> bool| self.0.setting(name).is_none_or(|value| test(&value));
+        is_absent_or("logging_collector", |flag| {
+            flag.starts_with(['f', 'n', '0']) || flag.starts_with("of")
+        }) && is_absent_or("log_destination", |list| list.contains("stderr"))
+            && is_absent_or("log_min_messages", |level| !matches!(level, "fatal" | "panic"))
+            && is_absent_or("lc_messages", |locale| {
+                matches!(locale.split(['_', '.']).next(), Some("" | "c" | "posix" | "en"))
+            })
     }
 }
 

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use super::error::ServiceError;
-use super::image::Recipe;
 use super::options::{Init, Options, beside, shell};
+use super::recipe::Recipe;
 use crate::program::Program;
 
 const DATA: &str = "/redisdata";
@@ -38,6 +38,9 @@ cd "$DATA"
 for log in */*.incr.aof; do [ ! -s "$log" ] || echo y | "$check" --fix "$log" >/dev/null; done
 exec "$@"
 "#;
+
+/// A server that is still loading its data answers with another error.
+const PROBE: &str = r#"case $("$0" -p "$1" ping) in PONG | NOAUTH*) ;; *) exit 1 ;; esac"#;
 
 /// The installed Redis server, version 7 or later, as a host.
 ///
@@ -108,12 +111,27 @@ impl Redis {
             shell(INITIALIZE).arg(beside(server, "redis-cli")?).arg(server).args(settings());
         let recipe =
             Recipe { service: "redis", server: server.clone(), base: None, program, scripts };
-        Ok(recipe
+        let program = recipe
             .mount(DATA, shell(START))?
             .arg(beside(server, "redis-check-aof")?)
             .arg(server)
             .args(settings())
-            .env("DATA", DATA)
-            .ready_on_line("Ready to accept connections"))
+            .env("DATA", DATA);
+        if self.logs_readiness() {
+            return Ok(program.ready_on_line("Ready to accept connections"));
+        }
+        let (cli, port) = (beside(server, "redis-cli")?, self.0.setting("port"));
+        let port = port.as_deref().unwrap_or("6379");
+        let arguments = ["-c".as_ref(), PROBE.as_ref(), cli.as_os_str(), port.as_ref()];
+        Ok(program.ready_on_command("/bin/sh", arguments))
+    }
+
+    /// The log is preferred to a probe, because it costs nothing and saved plans depend on it.
+    fn logs_readiness(&self) -> bool {
+        self.0.setting("loglevel").is_none_or(|level| !matches!(&*level, "warning" | "nothing"))
+            && self
+                .0
+                .setting("logfile")
+                .is_none_or(|file| matches!(&*file, "" | "/dev/stdout" | "/dev/stderr"))
     }
 }

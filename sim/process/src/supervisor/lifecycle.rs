@@ -65,6 +65,22 @@ impl Supervisor {
         Ok(())
     }
 
+    /// Starts the readiness check beside the program. An image cannot hold it, so the start-up ends.
+    pub(crate) fn start_probe(&mut self, kernel: &Kernel) -> nix::Result<()> {
+        self.disturb_startup(kernel);
+        self.leave_startup(kernel);
+        let probe = self.machine.tasks.add(self.sandbox.start_probe()?, None, 0)?;
+        (self.probe, self.probe_exit) = (Some(probe), None);
+        Ok(())
+    }
+
+    pub(crate) fn kill_probe(&mut self) {
+        if let Some(probe) = self.probe.take() {
+            self.machine.tasks.signal(probe, libc::SIGKILL);
+            self.reap();
+        }
+    }
+
     /// Starts again after a restore has failed.
     pub(super) fn replace_main(&mut self, visible_id: i32, is_upgraded: bool) -> nix::Result<()> {
         self.kill_all();
@@ -194,6 +210,8 @@ impl Supervisor {
             if serial == self.main {
                 self.exit = Some(status);
                 self.machine.output.finish();
+            } else if Some(serial) == self.probe {
+                self.probe_exit = Some(status);
             }
         }
     }

@@ -51,6 +51,9 @@ pub(crate) struct Supervisor {
     /// The status of the main process, once it has ended.
     pub(crate) exit: Option<ExitStatus>,
     main: Serial,
+    /// The process of the latest readiness check, and its status once it has ended.
+    probe: Option<Serial>,
+    pub(crate) probe_exit: Option<ExitStatus>,
     is_closure: bool,
     schedule: ChaCha8Rng,
     turn_calls_mean: u64,
@@ -106,6 +109,7 @@ impl Supervisor {
             allows_probe_socket: false,
             probe_socket: None,
             is_paused: false,
+            reads: boot.reads.clone(),
             limits,
             failure: None,
         };
@@ -113,6 +117,8 @@ impl Supervisor {
             machine,
             exit: None,
             main: 0,
+            probe: None,
+            probe_exit: None,
             is_closure: matches!(boot.payload, Payload::Closure(_)),
             turn_calls_mean: draw_turn_calls_mean(&mut schedule),
             schedule,

@@ -15,6 +15,7 @@ mod path;
 mod poll;
 pub(crate) mod probe_socket;
 mod process;
+mod reads;
 mod request;
 mod signal;
 mod socket;
@@ -61,6 +62,9 @@ const LASTING: [i64; 6] = [
 pub(crate) fn handle(call: &mut Call<'_>) -> Outcome {
     if call.machine.allows_probe_socket && probe_socket::is_probe(call) {
         return probe_socket::answer(call);
+    }
+    if let Some(outcome) = reads::handle(call) {
+        return outcome;
     }
     observation::show(call);
     for (family, usual_effect) in FAMILIES {

@@ -57,6 +57,9 @@ pub trait Guest {
         None
     }
 
+    /// Receives the host's name when the host is added, before the start time.
+    fn set_name(&mut self, _name: &str) {}
+
     /// Receives the world's start time when the host is added.
     fn set_start_time(&mut self, _unix_ns: u64) {}
 
@@ -222,6 +225,7 @@ impl World {
     /// Runs `guest` in place of the host's closure.
     pub(super) fn set_guest(&mut self, host: usize, mut guest: Box<dyn Guest>) {
         let start_unix_ns = self.core.borrow().start_unix_ns;
+        guest.set_name(&self.core.borrow().hosts[host].name);
         guest.set_start_time(start_unix_ns);
         let state = &mut self.core.borrow_mut().hosts[host];
         (state.is_guest, state.plain_timers) = (true, false);

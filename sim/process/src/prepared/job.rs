@@ -1,0 +1,142 @@
+//! One fault-free run of a program that fills its volumes.
+
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::{fs, panic, thread};
+
+use holdover_engine::fault::{Fault, PlannedFault, Trigger};
+use holdover_engine::random::Seed;
+use holdover_engine::world::{RunEnd, World, WorldConfig};
+
+use super::store::{self, Entry, create_directory};
+use crate::export::Export;
+use crate::fingerprint::{self, Hash};
+use crate::inputs::Inputs;
+use crate::program::{Limits, Program};
+
+/// In simulated time, unless the program's limit `startup` is longer.
+const DURATION_MAX: Duration = Duration::from_secs(120);
+
+/// The least real CPU time between two system calls. Creating keys, for example, is slow.
+const COMPUTATION_MIN: Duration = Duration::from_secs(60);
+
+pub(crate) struct Job<'a> {
+    pub(crate) host: &'a str,
+    pub(crate) program: Program,
+    /// The names and contents of the files in `/run/init`.
+    pub(crate) scripts: Option<&'a [(String, Vec<u8>)]>,
+    /// The start of the runs that use the data.
+    pub(crate) start_unix_ns: u64,
+    /// The job starts this long before them, so that its timestamps are in the past.
+    pub(crate) head_start: Duration,
+}
+
+impl Job<'_> {
+    /// Returns the cached volumes, after running the job if necessary.
+    pub(crate) fn entry(self) -> Result<Entry, String> {
+        let inputs = (self.host, self.scripts, self.start_unix_ns, self.head_start);
+        let key = key(&(describe(&self.program)?, inputs));
+        let Self { host, mut program, scripts, start_unix_ns, head_start } = self;
+        store::obtain(&key, |output, work, inputs| {
+            if let Some(scripts) = scripts {
+                let directory = work.join("scripts");
+                create_directory(&directory)?;
+                for (name, content) in scripts {
+                    fs::write(directory.join(name), content)?;
+                }
+                program = program.mount(directory, "/run/init");
+            }
+            let start = UNIX_EPOCH + Duration::from_nanos(start_unix_ns);
+            let duration = duration_max(&program);
+            let program = exporting(program, output.into(), start, inputs);
+            Ok(in_new_world(start, |world| {
+                world.program_client(host, program);
+                let by_us = -(head_start.as_micros() as i64);
+                let fault = Fault::ClockStep { host: host.into(), by_us };
+                world
+                    .plan(PlannedFault { trigger: Trigger::After { at_us: None }, fault })
+                    .expect("the host exists");
+                run_clients(world, duration)
+            }))
+        })
+    }
+}
+
+pub(super) fn key(description: &impl std::fmt::Debug) -> Hash {
+    let version = env!("CARGO_PKG_VERSION");
+    fingerprint::of_parts([version.as_bytes(), format!("{description:?}").as_bytes()])
+}
+
+/// Everything that decides what a program does, apart from the files that it reads.
+pub(super) fn describe(program: &Program) -> Result<String, String> {
+    let Program { arguments, environment, volumes, limits, readiness, after, .. } = program;
+    let real =
+        |(source, target): &(PathBuf, PathBuf)| (fs::canonicalize(source).ok(), target.clone());
+    let mounts: Vec<_> = program.mounts.iter().map(real).collect();
+    let executable = program
+        .resolve_executable()
+        .map_err(|reason| format!("cannot start `{}`: {reason}", arguments[0].display()))?;
+    let paths = (executable, program.resolve_directory()?, mounts, volumes);
+    let order = (readiness, after, program.stop_signal);
+    Ok(format!("{:?}", (arguments, environment, paths, limits, order)))
+}
+
+/// Servers such as `MariaDB` list their temporary directory, and the machine's changes all the time.
+pub(super) fn with_private_temporary_files(mut program: Program) -> Program {
+    program.environment.entry("TMPDIR".into()).or_insert_with(|| "/dev/shm".into());
+    program
+}
+
+pub(super) fn duration_max(program: &Program) -> Duration {
+    program.limits.startup.clamp(DURATION_MAX, Duration::from_secs(86_400))
+}
+
+/// Makes a program record its inputs, and copy its volumes into `output` when it ends.
+pub(super) fn exporting(
+    program: Program,
+    output: PathBuf,
+    modified: SystemTime,
+    inputs: &Inputs,
+) -> Program {
+    let computation = program.limits.computation.max(COMPUTATION_MIN);
+    let sources = program.volumes.iter().map(|(_, target)| target.clone()).collect();
+    Program {
+        export: Some(Export { sources, real_target: output, modified }),
+        inputs: Some(inputs.clone()),
+        limits: Limits { computation, ..program.limits },
+        ..program.without_events()
+    }
+}
+
+/// Makes a program's volumes start with what a job has exported to `directory`.
+pub(super) fn import(program: &mut Program, directory: &Path) {
+    for (index, (source, _)) in program.volumes.iter_mut().enumerate() {
+        *source = Some(Export::volume_in(directory, index));
+    }
+}
+
+/// Uses a new thread, because the calling one may be building a world of its own.
+pub(super) fn in_new_world<T: Send>(
+    start: SystemTime,
+    run: impl FnOnce(&mut World) -> T + Send,
+) -> T {
+    let run = || {
+        let mut world = World::new(Seed(0), WorldConfig::default());
+        world.set_start_time(start);
+        run(&mut world)
+    };
+    thread::scope(|scope| scope.spawn(run).join())
+        .unwrap_or_else(|panic| panic::resume_unwind(panic))
+}
+
+pub(super) fn run_clients(world: &mut World, duration: Duration) -> Result<(), String> {
+    match (world.run_until_clients_end(duration), world.busy_clients().first()) {
+        (RunEnd::Broken { explanation, .. }, _) => Err(explanation),
+        (_, None) => Ok(()),
+        (_, Some(host)) => Err(format!(
+            "it had not finished after {} simulated seconds{}",
+            world.now().as_secs(),
+            world.last_output(host)
+        )),
+    }
+}

@@ -1,0 +1,69 @@
+//! Makes a sandbox stop at every use of a path, and finds the real file behind it.
+
+use std::path::{Path, PathBuf};
+
+use nix::errno::Errno;
+use seccompiler::{BpfProgram, SeccompAction, SeccompFilter, TargetArch};
+
+use super::root::{Layout, VOLATILE};
+use crate::inputs::Inputs;
+
+/// The calls that name or list files, and that the usual filter may let through.
+#[rustfmt::skip]
+pub(crate) const READING: [i64; 5] =
+    [libc::SYS_access, libc::SYS_getdents64, libc::SYS_open, libc::SYS_openat, libc::SYS_readlink];
+
+/// Files that a sandbox replaces entirely. Container runtimes rewrite the real ones at each start.
+const REPLACED: [&str; 3] = ["/etc/hostname", "/etc/hosts", "/etc/resolv.conf"];
+
+/// Records the real files that the programs of a sandbox use.
+#[derive(Clone)]
+pub(crate) struct Reads {
+    inputs: Inputs,
+    directory: PathBuf,
+    mounts: Vec<(PathBuf, PathBuf)>,
+    volumes: Vec<PathBuf>,
+    filter: BpfProgram,
+}
+
+impl Reads {
+    pub(crate) fn new(inputs: &Inputs, layout: &Layout) -> Self {
+        let rules = READING.map(|number| (number, Vec::new())).into();
+        let (other, matching) = (SeccompAction::Allow, SeccompAction::Trace(0));
+        let filter = SeccompFilter::new(rules, other, matching, TargetArch::x86_64);
+        Self {
+            inputs: inputs.clone(),
+            directory: layout.directory.clone(),
+            mounts: layout.mounts.clone(),
+            volumes: layout.volumes.iter().map(|(_, target)| target.clone()).collect(),
+            filter: filter.and_then(TryInto::try_into).expect("the filter is constant and valid"),
+        }
+    }
+
+    /// Adds the filter to the calling process, before the usual one.
+    pub(super) fn install(&self) -> nix::Result<()> {
+        seccompiler::apply_filter(&self.filter).map_err(|_| Errno::last())
+    }
+
+    /// Records an absolute path of the sandbox.
+    pub(crate) fn add(&self, path: &Path, is_listed: bool) {
+        if let Some(real) = self.real(path) {
+            self.inputs.add(&real, is_listed);
+        }
+    }
+
+    fn real(&self, path: &Path) -> Option<PathBuf> {
+        if self.volumes.iter().any(|volume| path.starts_with(volume)) {
+            return None;
+        }
+        for (source, target) in self.mounts.iter().rev() {
+            if let Ok(rest) = path.strip_prefix(target) {
+                return Some(source.components().chain(rest.components()).collect());
+            }
+        }
+        let is_volatile = |path: &Path| VOLATILE.iter().any(|volatile| path.starts_with(volatile));
+        let is_shown = is_volatile(&self.directory) && path.starts_with(&self.directory);
+        let is_hidden = is_volatile(path) || REPLACED.iter().any(|file| path == Path::new(file));
+        (is_shown || !is_hidden).then(|| path.into())
+    }
+}

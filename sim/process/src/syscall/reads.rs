@@ -1,0 +1,104 @@
+//! Records the paths that a program uses while it prepares data.
+
+use std::fs;
+use std::path::{Component, Path, PathBuf};
+
+use super::call::{Call, Outcome, Step, has};
+use crate::sandbox::{READING, Reads, path_of};
+
+const CURRENT: u64 = libc::AT_FDCWD as u64;
+
+/// Linux's limit of links in one lookup.
+const LINKS_MAX: usize = 40;
+
+/// Answers only the calls that stopped because they are recorded, so that the run is unchanged.
+pub(super) fn handle(call: &Call<'_>) -> Option<Outcome> {
+    let reads = call.machine.reads.as_ref()?;
+    let [first, second, third, fourth, ..] = call.arguments;
+    let names: &[_] = match call.number {
+        libc::SYS_access
+        | libc::SYS_chdir
+        | libc::SYS_chmod
+        | libc::SYS_creat
+        | libc::SYS_execve
+        | libc::SYS_lstat
+        | libc::SYS_mkdir
+        | libc::SYS_open
+        | libc::SYS_readlink
+        | libc::SYS_rmdir
+        | libc::SYS_stat
+        | libc::SYS_statfs
+        | libc::SYS_truncate
+        | libc::SYS_unlink => &[(CURRENT, first)],
+        libc::SYS_execveat
+        | libc::SYS_faccessat
+        | libc::SYS_faccessat2
+        | libc::SYS_fchmodat
+        | libc::SYS_mkdirat
+        | libc::SYS_newfstatat
+        | libc::SYS_openat
+        | libc::SYS_readlinkat
+        | libc::SYS_statx
+        | libc::SYS_unlinkat => &[(first, second)],
+        libc::SYS_link | libc::SYS_rename => &[(CURRENT, first), (CURRENT, second)],
+        libc::SYS_linkat | libc::SYS_renameat | libc::SYS_renameat2 => {
+            &[(first, second), (third, fourth)]
+        }
+        libc::SYS_getdents | libc::SYS_getdents64 => {
+            directory(call, first).inspect(|path| reads.add(path, true));
+            &[]
+        }
+        _ => return None,
+    };
+    for (start, address) in names {
+        match call.memory.read_path(*address) {
+            Ok(path) if path.is_absolute() => follow(call, reads, &path),
+            Ok(path) => drop(directory(call, *start).map(|at| follow(call, reads, &at.join(path)))),
+            Err(_) => {}
+        }
+    }
+    // The kernel opens a script's interpreter without a call.
+    if let Ok(executable) = fs::read_link(format!("/proc/{}/exe", call.thread.tracee.id)) {
+        reads.add(&executable, false);
+    }
+    let changes = |flags| has(flags, libc::O_CREAT | libc::O_TRUNC);
+    let is_own = match call.number {
+        libc::SYS_open => !changes(second),
+        libc::SYS_openat => !changes(third),
+        number => READING.contains(&number),
+    };
+    is_own.then_some(Ok(Step::Pass))
+}
+
+fn directory(call: &Call<'_>, descriptor: u64) -> Option<PathBuf> {
+    if descriptor as i32 == libc::AT_FDCWD {
+        return fs::read_link(format!("/proc/{}/cwd", call.thread.tracee.id)).ok();
+    }
+    path_of(call.borrow(descriptor).ok()?).ok().filter(|path| path.is_absolute())
+}
+
+/// Records each link on the way and the end, which need not exist. A link may lead into or out of
+/// a mount, so the real machine cannot resolve the path.
+fn follow(call: &Call<'_>, reads: &Reads, path: &Path) {
+    let (mut reached, mut rest, mut links) = (PathBuf::new(), path.to_owned(), 0);
+    while let Some(part) = rest.components().next() {
+        let mut after: PathBuf = rest.components().skip(1).collect();
+        match part {
+            Component::CurDir => {}
+            Component::ParentDir => {
+                reads.add(&reached, false);
+                reached.pop();
+            }
+            _ => reached.push(part),
+        }
+        if links < LINKS_MAX
+            && let Ok(target) = call.machine.disk.view.entry(&reached).and_then(fs::read_link)
+        {
+            reads.add(&reached, false);
+            reached.pop();
+            (after, links) = (target.join(after), links + 1);
+        }
+        rest = after;
+    }
+    reads.add(&reached, false);
+}
