@@ -49,6 +49,11 @@ pub(super) fn environment(file: &SystemFile, names: &HostNames) -> Result<Enviro
             environment = environment.never_proxy_faults(host, of_proxies);
         }
     }
+    for (name, host) in &file.hosts {
+        let Some(Time(grace)) = host.stop_grace else { continue };
+        let replicas = names.replicas(name).iter();
+        environment = replicas.fold(environment, |all, replica| all.stop_grace(replica, grace));
+    }
     for group in &faults.never_apart {
         let mut hosts = names.expand("never-apart", group)?;
         hosts.sort_unstable();

@@ -5,10 +5,12 @@ use std::path::Path;
 use holdover::process::{Limits, Mapping, Postgres, Program, Redis};
 use holdover::world::{RestartPolicy, World};
 use holdover_cli::near;
+use signal_hook::consts::signal;
 
 use super::error::Invalid;
 use super::names::HostNames;
-use super::schema::{self, Command, Host, Ready, Restart, Service};
+use super::paths;
+use super::schema::{self, Command, Host, Ready, Restart, Service, StopSignal};
 use super::secrets::Variables;
 
 /// The settings that all programs of a file share.
@@ -24,6 +26,7 @@ pub(super) struct Context<'a> {
 pub(super) struct Group {
     pub(super) name: String,
     replicas: Vec<String>,
+    aliases: Vec<String>,
     is_client: bool,
     pub(super) program: Program,
     restart: Option<Restart>,
@@ -40,6 +43,8 @@ impl Group {
             ("service", host.service.is_some()),
             ("ready", host.ready.is_some()),
             ("upgrade", host.upgrade.is_some()),
+            ("stop-signal", host.stop_signal.is_some()),
+            ("stop-grace", host.stop_grace.is_some()),
         ];
         if let Some((key, _)) = server_keys.iter().find(|(_, is_set)| is_client && *is_set) {
             return Err(Invalid::at(key, format!("`{key}` applies to hosts, not to clients")));
@@ -50,11 +55,14 @@ impl Group {
                 "a client has to finish; expected \"on-failure\" or \"never\"",
             ));
         }
+        let program = context.program(host)?;
+        check_references(&program, name, host)?;
         Ok(Self {
             name: name.into(),
             replicas: context.names.replicas(name).into(),
+            aliases: host.aliases.to_vec(),
             is_client,
-            program: context.program(host)?,
+            program,
             restart: host.restart,
         })
     }
@@ -75,6 +83,9 @@ impl Group {
         if self.replicas[0] != self.name {
             world.alias(&self.name, &self.replicas);
         }
+        for alias in &self.aliases {
+            world.alias(alias, &self.replicas);
+        }
     }
 }
 
@@ -88,9 +99,6 @@ impl Context<'_> {
                 Err(Invalid::at("settings", "`settings` needs a `service`"))
             }
             (Some(command), None) => self.command(command, host.upgrade.as_ref()),
-            (None, Some(_)) if host.upgrade.is_some() => {
-                Err(Invalid::at("upgrade", "`upgrade` needs a `command`"))
-            }
             (None, Some(service)) => self.service(service, host),
             _ => Err(Invalid::at("command", "expected either `command` or `service`")),
         };
@@ -109,6 +117,15 @@ impl Context<'_> {
     }
 
     fn service(&self, service: Service, host: &Host) -> Result<Program, Invalid> {
+        let command_keys = [
+            ("upgrade", host.upgrade.is_some()),
+            ("setup", host.setup.is_some()),
+            ("cwd", host.cwd.is_some()),
+            ("expand", host.expand),
+        ];
+        if let Some((key, _)) = command_keys.iter().find(|(_, is_set)| *is_set) {
+            return Err(Invalid::at(key, format!("`{key}` needs a `command`")));
+        }
         let init = host.init.as_ref().map(|file| self.directory.join(file));
         if let Some(file) = init.as_ref().filter(|file| !file.is_file()) {
             return Err(Invalid::at(
@@ -135,6 +152,15 @@ impl Context<'_> {
     }
 
     fn configure(&self, mut program: Program, host: &Host) -> Result<Program, Invalid> {
+        // A secret is never searched for references.
+        let literal =
+            |value: &str| if host.expand { value.replace("${", "$${") } else { value.into() };
+        let mut from_file = Vec::new();
+        for (name, value) in self.variables.of_env_file(host) {
+            let is_secret = host.secrets.contains(name);
+            program = program.env(name, if is_secret { literal(value) } else { value.clone() });
+            from_file.push(name);
+        }
         for (name, value) in &host.env {
             let value = value.to_string();
             if name.is_empty() || name.contains(['=', '\0']) || value.contains('\0') {
@@ -143,21 +169,82 @@ impl Context<'_> {
             }
             program = program.env(name, value);
         }
-        for name in host.secrets.iter() {
+        for name in host.secrets.iter().filter(|name| !from_file.contains(name)) {
             let value =
                 self.variables.value(name).map_err(|error| Invalid::at("secrets", error))?;
-            program = program.env(name, value);
+            program = program.env(name, literal(&value));
+        }
+        if host.expand {
+            program = program.expand();
+        }
+        program = paths::apply(program, host, self.directory)?;
+        if let Some(setup) = &host.setup {
+            if host.volumes.is_empty() {
+                return Err(Invalid::at(
+                    "setup",
+                    "`setup` needs `volumes`, because only those are kept",
+                ));
+            }
+            let (executable, arguments) = split("setup", setup)?;
+            program = program.setup(executable, arguments);
+        }
+        if let Some(signal) = host.stop_signal {
+            program = program.stop_signal(signal_number(signal));
         }
         program =
             self.names.expand("after", &host.after)?.into_iter().fold(program, Program::after);
         if host.limits != schema::Limits::default() {
             program = program.limits(limits(&host.limits));
         }
-        Ok(match &host.ready {
-            Some(Ready::Port(port)) => program.ready_on_port(port.get()),
-            Some(Ready::Line(text)) => program.ready_on_line(text),
-            None => program,
-        })
+        host.ready.iter().try_fold(program, ready_on)
+    }
+}
+
+fn ready_on(program: Program, ready: &Ready) -> Result<Program, Invalid> {
+    match (ready.port, &ready.http, &ready.line, &ready.command) {
+        (Some(port), None, None, None) => Ok(program.ready_on_port(port.get())),
+        (Some(port), Some(path), None, None) => {
+            if !path.starts_with('/') || !path.bytes().all(|byte| byte.is_ascii_graphic()) {
+                let message = "`http` is a path without spaces, such as \"/health\"";
+                return Err(Invalid::at("http", message).within("ready"));
+            }
+            Ok(program.ready_on_http(port.get(), path))
+        }
+        (None, None, Some(text), None) => Ok(program.ready_on_line(text)),
+        (None, None, None, Some(command)) => {
+            let (executable, arguments) = split("ready", command)?;
+            Ok(program.ready_on_command(executable, arguments))
+        }
+        _ => Err(Invalid::at(
+            "ready",
+            "`ready` needs exactly one of `port`, `port` with `http`, `line` and `command`",
+        )),
+    }
+}
+
+/// Finds now what `expand` would reject at each start.
+fn check_references(program: &Program, name: &str, host: &Host) -> Result<(), Invalid> {
+    let Err(error) = program.expanded(name) else { return Ok(()) };
+    let (key, problem) = (error.key, error.message);
+    Err(match error.variable {
+        Some(name) if host.env.contains_key(&name) => {
+            Invalid::at(&name, format!("`env.{name}`: {problem}")).within("env")
+        }
+        Some(name) => Invalid::at("env-file", format!("the variable {name}: {problem}")),
+        None => Invalid::at(key, format!("`{key}`: {problem}")),
+    })
+}
+
+fn signal_number(name: StopSignal) -> i32 {
+    match name {
+        StopSignal::Sigterm => signal::SIGTERM,
+        StopSignal::Sigint => signal::SIGINT,
+        StopSignal::Sigquit => signal::SIGQUIT,
+        StopSignal::Sighup => signal::SIGHUP,
+        StopSignal::Sigusr1 => signal::SIGUSR1,
+        StopSignal::Sigusr2 => signal::SIGUSR2,
+        StopSignal::Sigwinch => signal::SIGWINCH,
+        StopSignal::Sigkill => signal::SIGKILL,
     }
 }
 

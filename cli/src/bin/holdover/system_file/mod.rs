@@ -3,6 +3,7 @@
 mod acceptance;
 mod agents;
 mod baseline;
+mod env_file;
 mod error;
 mod event_rule;
 mod fault_name;
@@ -10,6 +11,7 @@ mod faults;
 mod hosts;
 mod invariants;
 mod names;
+mod paths;
 mod rules;
 mod schema;
 mod secrets;

@@ -34,6 +34,7 @@ impl HostNames {
             names.add(name, host.replicas).map_err(|error| error.within(section))?;
         }
         names.check_start_order(file)?;
+        names.check_aliases(file)?;
         Ok(names)
     }
 
@@ -92,6 +93,26 @@ impl HostNames {
         Ok(hosts)
     }
 
+    fn check_aliases(&self, file: &SystemFile) -> Result<(), Invalid> {
+        let mut taken = BTreeSet::new();
+        for (section, name, host) in file.host_tables() {
+            for alias in host.aliases.iter() {
+                let problem = if !is_domain(alias) {
+                    "is not a DNS name in lower case, such as `api.example.com`"
+                } else if alias == "localhost" || is_inspector(alias) {
+                    "is reserved"
+                } else if self.0.contains_key(alias) || !taken.insert(alias) {
+                    "is already the name of a host"
+                } else {
+                    continue;
+                };
+                let message = format!("`aliases`: `{}` {problem}", alias.escape_debug());
+                return Err(Invalid::at("aliases", message).within(name).within(section));
+            }
+        }
+        Ok(())
+    }
+
     fn check_start_order(&self, file: &SystemFile) -> Result<(), Invalid> {
         let mut waiting = Vec::new();
         for (section, name, host) in file.host_tables() {
@@ -111,4 +132,14 @@ impl HostNames {
             Err(Invalid::at("after", message).within(name).within(section))
         })
     }
+}
+
+/// Resolvers would take a name that ends with a number for an address.
+fn is_domain(name: &str) -> bool {
+    let is_label = |label: &str| {
+        (1..64).contains(&label.len())
+            && label.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_'))
+    };
+    let last = name.rsplit('.').next().unwrap_or_default();
+    name.len() <= 253 && name.split('.').all(is_label) && last.parse::<u64>().is_err()
 }

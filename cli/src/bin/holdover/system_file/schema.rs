@@ -49,7 +49,7 @@ pub(super) struct SystemFile {
 #[derive(Deserialize, JsonSchema, Default)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case", expecting = "a table")]
 pub(super) struct Host {
-    /// The executable and its arguments. It starts in this file's directory.
+    /// The executable and its arguments. It starts in `cwd`.
     pub(super) command: Option<Command>,
     /// The command of the next version. Sweeps upgrade and roll back each replica, with the same disk.
     pub(super) upgrade: Option<Command>,
@@ -68,6 +68,28 @@ pub(super) struct Host {
     /// Environment variables.
     #[serde(default)]
     pub(super) env: BTreeMap<String, Scalar>,
+    /// A file of NAME=VALUE lines. `env` takes precedence.
+    pub(super) env_file: Option<PathBuf>,
+    /// Replaces `${NAME}` in commands and variables with the host's variable, such as HOSTNAME.
+    #[serde(default)]
+    pub(super) expand: bool,
+    /// The working directory. The default is this file's directory.
+    pub(super) cwd: Option<PathBuf>,
+    /// Files or directories of the machine, by their absolute path on the host.
+    #[serde(default)]
+    pub(super) mounts: BTreeMap<String, PathBuf>,
+    /// Absolute paths of directories that exist, empty and durable, before the first boot.
+    #[serde(default)]
+    pub(super) volumes: Names,
+    /// A command that fills the volumes. It runs once without faults, and the result is cached.
+    pub(super) setup: Option<Command>,
+    /// Further DNS names, which resolve to all replicas.
+    #[serde(default)]
+    pub(super) aliases: Names,
+    /// The signal that asks the program to stop. The default is "SIGTERM".
+    pub(super) stop_signal: Option<StopSignal>,
+    /// The time between the stop signal and a kill.
+    pub(super) stop_grace: Option<Time>,
     /// Variables whose values come from holdover's environment and are masked in reports.
     #[serde(default)]
     pub(super) secrets: Names,
@@ -115,13 +137,31 @@ pub(super) enum Service {
     Redis,
 }
 
+/// One of `port`, `port` with `http`, `line` and `command`.
 #[derive(Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub(super) enum Ready {
+#[serde(deny_unknown_fields, expecting = "a table with `port`, `line` or `command`")]
+pub(super) struct Ready {
     /// The program listens on this port.
-    Port(NonZeroU16),
+    pub(super) port: Option<NonZeroU16>,
+    /// The program answers a GET of this path on `port` with a status from 200 to 399.
+    pub(super) http: Option<String>,
     /// The program prints a line that contains this text.
-    Line(String),
+    pub(super) line: Option<String>,
+    /// This command exits with 0 on the program's host.
+    pub(super) command: Option<Command>,
+}
+
+#[derive(Clone, Copy, Deserialize, JsonSchema)]
+#[serde(rename_all = "UPPERCASE")]
+pub(super) enum StopSignal {
+    Sigterm,
+    Sigint,
+    Sigquit,
+    Sighup,
+    Sigusr1,
+    Sigusr2,
+    Sigwinch,
+    Sigkill,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]

@@ -2,52 +2,79 @@
 
 use std::collections::BTreeMap;
 use std::env::{self, VarError};
+use std::path::{Path, PathBuf};
 
 use holdover::evidence::Secrets;
 use holdover::world::World;
 use serde_json::Value;
 
+use super::env_file;
 use super::error::Invalid;
-use super::schema::SystemFile;
+use super::schema::{Host, SystemFile};
 
 /// A shorter value in a file's `env` is more likely a name than a credential.
 const FILE_CHARS_MIN: usize = 8;
 
-/// The values of a file's `secrets`, and the credentials in its `env` tables.
+/// The values of a file's `secrets`, its env-files, and the credentials in those and in `env` tables.
 #[derive(Clone, Default)]
 pub(super) struct Variables {
     secrets: BTreeMap<String, String>,
     credentials: Vec<(String, String)>,
+    /// The variables of each env-file, by its path in the system file.
+    files: BTreeMap<PathBuf, BTreeMap<String, String>>,
 }
 
 impl Variables {
     /// Values from the command line, which take precedence over the environment.
     pub(super) fn given(values: &[(String, String)]) -> Self {
-        Self { secrets: values.iter().cloned().collect(), credentials: Vec::new() }
+        Self { secrets: values.iter().cloned().collect(), ..Self::default() }
     }
 
-    /// Finds the value of each secret that a file names.
-    pub(super) fn resolve(&self, file: &SystemFile) -> Result<Self, Invalid> {
+    /// Finds the value of each secret that a file names, and reads its env-files from `directory`.
+    pub(super) fn resolve(&self, file: &SystemFile, directory: &Path) -> Result<Self, Invalid> {
         let mut resolved = Self::default();
         for (section, host_name, host) in file.host_tables() {
+            if let Some(path) = &host.env_file {
+                let variables = env_file::read(&directory.join(path)).map_err(|problem| {
+                    Invalid::at("env-file", format!("`env-file`: {problem}"))
+                        .within(host_name)
+                        .within(section)
+                })?;
+                resolved.files.insert(path.clone(), variables);
+            }
             for name in host.secrets.iter() {
                 let locate =
                     |message| Invalid::at("secrets", message).within(host_name).within(section);
                 if host.env.contains_key(name) {
                     return Err(locate(format!("{name} is in both `env` and `secrets`; keep one")));
                 }
-                resolved.secrets.insert(name.clone(), self.value(name).map_err(locate)?);
+                let in_file = resolved.of_env_file(host).find(|(own, _)| *own == name);
+                if let Some(value) = in_file.map(|(_, value)| value.clone()) {
+                    resolved.credentials.push((name.clone(), value));
+                } else {
+                    resolved.secrets.insert(name.clone(), self.value(name).map_err(locate)?);
+                }
             }
         }
         let of_hosts = file.host_tables().flat_map(|(.., host)| &host.env);
-        for (name, value) in of_hosts.chain(file.rules.iter().flat_map(|rule| &rule.env)) {
-            let value = value.to_string();
+        let of_tables = of_hosts.chain(file.rules.iter().flat_map(|rule| &rule.env));
+        let of_tables = of_tables.map(|(name, value)| (name, value.to_string()));
+        let of_files = resolved.files.values().flatten().map(|(name, value)| (name, value.clone()));
+        for (name, value) in of_tables.chain(of_files) {
             let whole = Secrets::is_credential(name).then_some(value.as_str());
             let credential = whole.or_else(|| Secrets::password_in(&value));
             let credential = credential.filter(|text| text.chars().count() >= FILE_CHARS_MIN);
             resolved.credentials.extend(credential.map(|text| (name.clone(), text.into())));
         }
         Ok(resolved)
+    }
+
+    /// The variables in a host's env-file, if it has one.
+    pub(super) fn of_env_file(
+        &self,
+        host: &Host,
+    ) -> impl Iterator<Item = (&String, &String)> + use<'_> {
+        host.env_file.as_ref().and_then(|path| self.files.get(path)).into_iter().flatten()
     }
 
     /// Returns a variable's value, from the command line or else from the environment.
@@ -80,7 +107,8 @@ impl Variables {
 
     /// The text that distinguishes two sweeps of one file. Only a hash of it is stored.
     pub(super) fn identity(&self) -> String {
-        self.secrets.iter().flat_map(|(name, value)| ["\0", name, "=", value]).collect()
+        let all = self.secrets.iter().chain(self.files.values().flatten());
+        all.flat_map(|(name, value)| ["\0", name, "=", value]).collect()
     }
 
     /// Replaces each secret with its marker, in text that is stored and read again.

@@ -127,7 +127,7 @@ impl ProgramSystem {
         }
         let directory =
             path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."));
-        let variables = Variables::given(given).resolve(file)?;
+        let variables = Variables::given(given).resolve(file, directory)?;
         let context =
             Context { directory, mapping: &mapping, names: &names, variables: &variables };
         let command_rules =

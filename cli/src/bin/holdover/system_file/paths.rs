@@ -1,0 +1,72 @@
+//! The keys that lay out a host's files: `cwd`, `volumes` and `mounts`.
+
+use std::path::{Component, Path};
+
+use holdover::process::Program;
+use holdover_cli::near;
+
+use super::error::Invalid;
+use super::schema::Host;
+
+/// Directories that the simulated disk does not hold. `/var/run` and `/var/lock` are links into one.
+const VOLATILE: [&str; 6] = ["/dev", "/proc", "/run", "/sys", "/var/lock", "/var/run"];
+
+/// `directory` is that of the system file.
+pub(super) fn apply(
+    mut program: Program,
+    host: &Host,
+    directory: &Path,
+) -> Result<Program, Invalid> {
+    let mut targets = Vec::new();
+    for volume in host.volumes.iter().map(Path::new) {
+        add_target(&mut targets, volume).map_err(|problem| Invalid::at("volumes", problem))?;
+        if let Some(volatile) = VOLATILE.iter().find(|volatile| volume.starts_with(volatile)) {
+            let message = format!("`volumes` must be durable, but a power loss erases {volatile}");
+            return Err(Invalid::at("volumes", message));
+        }
+        program = program.volume(volume);
+    }
+    for (target, source) in &host.mounts {
+        let locate = |problem| Invalid::at(target, problem).within("mounts");
+        add_target(&mut targets, Path::new(target)).map_err(locate)?;
+        let source = directory.join(source);
+        if !source.is_dir() && !source.is_file() {
+            let (source, near) = (source.display(), near::file(&source));
+            return Err(locate(format!("`mounts`: {source} is not a file or directory{near}")));
+        }
+        program = program.mount(source, target);
+    }
+    if let Some(cwd) = &host.cwd {
+        let cwd = directory.join(cwd);
+        if !cwd.is_dir() && !targets.iter().any(|target| cwd.starts_with(target)) {
+            let message =
+                format!("`cwd`: {} is not a directory{}", cwd.display(), near::file(&cwd));
+            return Err(Invalid::at("cwd", message));
+        }
+        program = program.current_dir(cwd);
+    }
+    Ok(program)
+}
+
+fn add_target<'a>(targets: &mut Vec<&'a Path>, target: &'a Path) -> Result<(), String> {
+    let is_plain = target.is_absolute()
+        && target.parent().is_some()
+        && target.components().all(|part| part != Component::ParentDir)
+        && !target.as_os_str().as_encoded_bytes().contains(&0);
+    if !is_plain {
+        return Err(format!(
+            "`volumes` and `mounts` need absolute paths below `/`, without `..`; found `{}`",
+            target.to_string_lossy().escape_debug()
+        ));
+    }
+    if let Some(other) =
+        targets.iter().find(|other| other.starts_with(target) || target.starts_with(other))
+    {
+        let (target, other) = (target.display(), other.display());
+        return Err(format!(
+            "`volumes` and `mounts` must not overlap, but {target} and {other} do"
+        ));
+    }
+    targets.push(target);
+    Ok(())
+}

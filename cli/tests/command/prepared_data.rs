@@ -1,0 +1,120 @@
+//! `setup`, and the cache of the volumes that it fills.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+
+use std::fs;
+use std::os::unix::fs::{MetadataExt as _, symlink};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::thread;
+
+use tempfile::TempDir;
+
+use super::host_keys::{assert_has, project};
+use super::{folder, text};
+
+/// The client prints what its set-up has left in the volume, and fails.
+fn with_setup(script: &str, files: &[(&str, &str)]) -> TempDir {
+    let system = format!(
+        "[clients.till]
+        command = ['sh', '-c', 'echo \"<$(echo $(cat /data/out))>\"; exit 1']
+        volumes = '/data'
+        mounts.'/etc/app' = 'config'
+        setup = ['sh', '-c', '''exec >/data/out; {script}''']"
+    );
+    project(&system, &[files, &[("config/keep", "")]].concat())
+}
+
+/// The report of a sweep that exits with 1.
+fn failure(project: &Path, cache: &Path, limit_mb: u64) -> String {
+    let output = Command::new(env!("CARGO_BIN_EXE_holdover"))
+        .args(["sweep", "--seeds", "1", "--no-shrink"])
+        .current_dir(project)
+        .env("HOLDOVER_CACHE", cache)
+        .env("HOLDOVER_CACHE_MB", limit_mb.to_string())
+        .output()
+        .unwrap();
+    let report = text(&output.stderr) + &text(&output.stdout);
+    assert_eq!(output.status.code(), Some(1), "{report}");
+    report.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// The directories in the cache, each with its inode number.
+fn entries(cache: &Path) -> Vec<(PathBuf, u64)> {
+    let paths = fs::read_dir(cache.join("prepared")).unwrap().map(|entry| entry.unwrap().path());
+    let identify = |path: PathBuf| (path.clone(), path.metadata().unwrap().ino());
+    paths.filter(|path| path.is_dir()).map(identify).collect()
+}
+
+#[test]
+fn the_cache_notices_every_kind_of_changed_input() {
+    let script = "cat seed /etc/app/a link; [ -e flag ] && echo f; ls parts; true";
+    let files = [("seed", "1"), ("config/a", "2"), ("x", "x"), ("y", "y"), ("parts/p", "")];
+    let (project, cache) = (with_setup(script, &files), folder());
+    let (path, cache) = (project.path(), cache.path());
+    symlink("x", path.join("link")).unwrap();
+    assert_has(&failure(path, cache, 99), "<12xp>");
+    let first = entries(cache);
+    fs::write(path.join("unrelated"), "").unwrap();
+    assert_has(&failure(path, cache, 99), "<12xp>");
+    assert_eq!((first.len(), entries(cache)), (1, first));
+
+    for (file, content, expected) in [
+        ("seed", "3", "<32xp>"),
+        ("config/a", "4", "<34xp>"),
+        ("x", "z", "<34zp>"),
+        ("flag", "", "<34zf p>"),
+        ("parts/q", "", "<34zf p q>"),
+    ] {
+        fs::write(path.join(file), content).unwrap();
+        assert_has(&failure(path, cache, 99), expected);
+    }
+    fs::remove_file(path.join("link")).unwrap();
+    symlink("y", path.join("link")).unwrap();
+    assert_has(&failure(path, cache, 99), "<34yf p q>");
+}
+
+#[test]
+fn a_failing_setup_shows_its_output_and_leaves_no_entry() {
+    let (project, cache) = (with_setup("echo no such table >&2; exit 3", &[]), folder());
+    let report = failure(project.path(), cache.path(), 99);
+    assert_has(&report, "its set-up failed");
+    assert_has(&report, "no such table");
+    assert_eq!(entries(cache.path()), []);
+}
+
+#[test]
+fn concurrent_sweeps_share_one_entry() {
+    let script = "for n in $(seq 50); do /bin/true; done; echo $HOSTNAME";
+    let (project, cache) = (with_setup(script, &[]), folder());
+    thread::scope(|scope| {
+        for _ in 0..2 {
+            scope.spawn(|| assert_has(&failure(project.path(), cache.path(), 99), "<till>"));
+        }
+    });
+    assert_eq!(entries(cache.path()).len(), 1);
+}
+
+#[test]
+fn the_oldest_entries_are_evicted_but_not_one_in_use() {
+    let (project, cache) =
+        (with_setup("cat n; head -c 900000 /dev/zero >/data/big", &[]), folder());
+    for (round, limit_mb, expected) in [(1, 2, 1), (2, 2, 2), (3, 2, 2), (4, 0, 1)] {
+        fs::write(project.path().join("n"), round.to_string()).unwrap();
+        assert_has(&failure(project.path(), cache.path(), limit_mb), &format!("<{round}>"));
+        assert_eq!(entries(cache.path()).len(), expected, "round {round}");
+    }
+}
+
+#[test]
+fn each_replica_has_its_own_setup_with_file_modes_and_past_times() {
+    let system = r#"
+        [clients.till]
+        replicas = 2
+        command = ['sh', '-ec', '''[ $(cat /data/name) = $HOSTNAME ]; [ $(cat /data/time) -le $(date +%s) ]
+            [ $(stat -c %a /data/name) = 600 ]; [ $HOSTNAME = till-1 ] || { sleep 1; echo all is well; exit 1; }''']
+        volumes = '/data'
+        expand = true
+        setup = ['sh', '-c', 'umask 77; echo $0 >/data/name; sleep 60; date +%s >/data/time', '${HOSTNAME}']"#;
+    assert_has(&failure(project(system, &[]).path(), folder().path(), 99), "all is well");
+}
