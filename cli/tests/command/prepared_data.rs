@@ -1,4 +1,4 @@
-//! `setup`, and the cache of the volumes that it fills.
+//! `setup` and `prepare`, and the cache of the volumes that they fill.
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
@@ -11,7 +11,7 @@ use std::thread;
 use tempfile::TempDir;
 
 use super::host_keys::{assert_has, project};
-use super::{folder, text};
+use super::{folder, is_refused, text};
 
 /// The client prints what its set-up has left in the volume, and fails.
 fn with_setup(script: &str, files: &[(&str, &str)]) -> TempDir {
@@ -117,4 +117,79 @@ fn each_replica_has_its_own_setup_with_file_modes_and_past_times() {
         expand = true
         setup = ['sh', '-c', 'umask 77; echo $0 >/data/name; sleep 60; date +%s >/data/time', '${HOSTNAME}']"#;
     assert_has(&failure(project(system, &[]).path(), folder().path(), 99), "all is well");
+}
+
+/// It appends each request to a list, which it saves only at its stop signal.
+const STORE: &str = "import signal, socket, sys
+rows = open('/data/rows').read()
+def stop(*_):
+    open('/data/rows', 'w').write(rows)
+    sys.exit()
+signal.signal(signal.SIGINT, stop)
+server = socket.create_server(('', 80))
+while True:
+    with server.accept()[0] as peer:
+        rows += peer.recv(99).decode()
+        peer.send(rows.encode())
+";
+
+const SEND: &str = "import socket, sys
+peer = socket.create_connection(('db.example', 80))
+peer.send(open(sys.argv[1], 'rb').read())
+print('<%s>' % peer.recv(99).decode())
+sys.exit(sys.argv[1] == 'order')
+";
+
+#[test]
+fn preparing_clients_run_once_in_order_and_again_after_a_change() {
+    let system = "
+        [hosts.db]
+        command = ['/usr/bin/python3', '-S', 'code/store.py']
+        volumes = '/data'
+        setup = ['sh', '-c', 'printf empty >/data/rows']
+        aliases = 'db.example'
+        ready.port = 80
+        stop-signal = 'SIGINT'
+        [clients]
+        migrate = { command = ['/usr/bin/python3', '-S', 'code/send.py', 'schema'], after = 'db', prepare = true }
+        fill = { command = ['/usr/bin/python3', '-S', 'code/send.py', 'rows'], after = 'migrate', prepare = true }
+        till = { command = ['/usr/bin/python3', '-S', 'code/send.py', 'order'], after = 'fill' }";
+    let programs = [("code/store.py", STORE), ("code/send.py", SEND)];
+    let requests = [("schema", ",schema"), ("rows", ",rows"), ("order", ",order")];
+    let (project, cache) = (project(system, &[&programs[..], &requests].concat()), folder());
+    let (path, cache) = (project.path(), cache.path());
+    for _ in 0..2 {
+        assert_has(&failure(path, cache, 99), "<empty,schema,rows,order>");
+        assert_eq!(entries(cache).len(), 2);
+    }
+    fs::write(path.join("schema"), ",v2").unwrap();
+    assert_has(&failure(path, cache, 99), "<empty,v2,rows,order>");
+
+    fs::remove_file(path.join("rows")).unwrap();
+    let report = failure(path, cache, 99);
+    assert_has(&report, "the preparation failed");
+    assert_has(&report, "FileNotFoundError");
+    assert_eq!(entries(cache).len(), 3);
+}
+
+#[test]
+fn a_preparation_that_cannot_work_is_refused() {
+    let hosts = "hosts.db = { command = ['true'], volumes = '/data' }
+        hosts.api.command = ['true']
+        clients.till.command = ['true']";
+    let client =
+        |keys: &str| format!("clients.migrate = {{ command = ['true'], prepare = true, {keys} }}");
+    for (table, expected) in [
+        (client("after = 'api'"), "needs a host with `volumes`"),
+        (client("after = ['db', 'till']"), "cannot wait for `till`"),
+        (client("after = 'db', replicas = 2"), "`replicas` does not apply"),
+        (
+            format!("faults.never-crash = 'migrate'\n{}", client("after = 'db'")),
+            "not part of any run",
+        ),
+        ("hosts.db2 = { command = ['true'], prepare = true }".into(), "applies to clients"),
+    ] {
+        let folder = project(&format!("{hosts}\n{table}"), &[]);
+        is_refused(folder.path(), &["sweep"], &["holdover.toml:5: ", expected]);
+    }
 }

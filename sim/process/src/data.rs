@@ -1,4 +1,4 @@
-//! The initial data of a service, which depends on the time at which the run starts.
+//! The sources of initial data, which depends on the time at which the run starts.
 
 use std::fmt::Debug;
 use std::panic::RefUnwindSafe;
@@ -18,4 +18,15 @@ pub(crate) struct Data {
     /// The index among the program's volumes.
     pub(crate) volume: usize,
     pub(crate) source: Arc<dyn DataSource>,
+}
+
+/// Fills the volumes of several hosts together.
+pub(crate) trait VolumeSource: Debug + Send + Sync + RefUnwindSafe {
+    fn prepare(&self, host: &str, start_unix_ns: u64) -> Result<PreparedVolumes, String>;
+}
+
+pub(crate) struct PreparedVolumes {
+    /// As in a program.
+    pub(crate) volumes: Vec<(Option<PathBuf>, PathBuf)>,
+    pub(crate) contents: Hash,
 }

@@ -9,7 +9,7 @@ use std::time::SystemTime;
 use crate::failure::Failure;
 use crate::sandbox::View;
 
-/// Directories to keep when the program succeeds.
+/// Directories to keep when a client succeeds, or a server obeys its stop signal.
 #[derive(Clone, Debug)]
 pub(crate) struct Export {
     pub(crate) sources: Vec<PathBuf>,

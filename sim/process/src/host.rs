@@ -37,6 +37,7 @@ const TAIL_LINE_CHARS: usize = 300;
 /// A server that fails this often in a row before any fault is broken, not unlucky.
 const FAILED_EXITS_MAX: u32 = 3;
 
+#[allow(clippy::struct_excessive_bools, reason = "they are independent facts")]
 struct ProgramHost {
     name: String,
     program: Program,
@@ -54,6 +55,7 @@ struct ProgramHost {
     /// Exists from a start until the program has first been ready.
     probe: Option<Probe>,
     was_ready: bool,
+    was_told_to_stop: bool,
     failed_exits: u32,
     has_failed: bool,
     tail: VecDeque<String>,
@@ -225,6 +227,7 @@ impl ProgramHost {
             ready_by_ns: None,
             probe: None,
             was_ready: false,
+            was_told_to_stop: false,
             failed_exits: 0,
             has_failed: false,
             tail: VecDeque::new(),
@@ -272,6 +275,7 @@ impl ProgramHost {
             let supervisor = station.supervisor.as_mut()?;
             if kernel.take_sigterm() {
                 supervisor.signal_main(kernel, self.program.stop_signal);
+                self.was_told_to_stop = true;
             }
             if kernel.has_halted() {
                 supervisor.lift_limits();
@@ -290,8 +294,10 @@ impl ProgramHost {
             } else if machine.tasks.threads.len() > 1 {
                 kernel.show(&SeveralTasks::Threads);
             }
+            let has_succeeded =
+                || kernel.is_client() && supervisor.exit.is_some_and(|status| status.success());
             if let Some(export) = &self.program.export
-                && supervisor.exit.is_some_and(|status| status.success())
+                && (has_succeeded() || self.was_told_to_stop && supervisor.exit.is_some())
                 && let Err(failure) = export.save(&machine.disk.view)
             {
                 machine.failure = Some(failure);

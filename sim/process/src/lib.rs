@@ -49,5 +49,6 @@ pub use holdover_logs::{Mapping, MappingError};
 pub use host::isolate;
 pub use image::store::Starts;
 pub use launcher::{Launcher, LauncherWatch};
+pub use prepared::Preparation;
 pub use program::{Limits, Program};
 pub use service::{Postgres, Redis, ServiceError};

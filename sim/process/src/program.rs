@@ -11,7 +11,7 @@ use std::{env, fmt, fs};
 
 use holdover_logs::Mapping;
 
-use crate::data::Data;
+use crate::data::{Data, VolumeSource};
 use crate::export::Export;
 use crate::fingerprint::{self, Hash};
 use crate::inputs::Inputs;
@@ -49,6 +49,7 @@ pub struct Program {
     pub(crate) volumes: Vec<(Option<PathBuf>, PathBuf)>,
     pub(crate) setup: Option<Vec<OsString>>,
     pub(crate) data: Option<Data>,
+    pub(crate) preparation: Option<Arc<dyn VolumeSource>>,
     /// The identities of the volumes' initial contents, once they are prepared.
     pub(crate) data_hashes: Vec<(&'static str, Hash)>,
     /// Receives the real files that the program uses.
@@ -131,6 +132,7 @@ impl Program {
             volumes: Vec::new(),
             setup: None,
             data: None,
+            preparation: None,
             data_hashes: Vec::new(),
             inputs: None,
             expands: false,

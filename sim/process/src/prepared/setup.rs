@@ -1,6 +1,7 @@
 //! Gives a program's volumes their initial contents.
 
 use super::job::{self, Job};
+use crate::data::PreparedVolumes;
 use crate::program::{Program, Readiness};
 
 /// Returns the program as it runs on `host` from this time, with nothing left to expand or prepare.
@@ -10,6 +11,14 @@ pub(crate) fn fill_volumes(
     start_unix_ns: u64,
 ) -> Result<Program, String> {
     let mut program = program.expanded(host).map_err(|error| error.message)?;
+    if let Some(preparation) = program.preparation.take() {
+        let PreparedVolumes { volumes, contents } = preparation.prepare(host, start_unix_ns)?;
+        program.volumes.retain(|(_, own)| volumes.iter().all(|(_, target)| target != own));
+        program.volumes.extend(volumes);
+        program.data_hashes.push(("prepared data", contents));
+        // The preparation has started from their result.
+        return Ok(Program { data: None, setup: None, ..program });
+    }
     if let Some(data) = program.data.take() {
         let (directory, key) = data.source.prepare(start_unix_ns)?;
         program.volumes[data.volume].0 = Some(directory);

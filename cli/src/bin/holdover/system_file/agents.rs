@@ -52,9 +52,9 @@ impl Agents {
         reject_program_keys(host).map_err(locate)?;
         let (mut options, transport) =
             connect(mcp, file, names, groups).map_err(|error| locate(error.within("mcp")))?;
-        options.after.extend(
-            names.expand("after", &host.after).map_err(locate)?.into_iter().map(str::to_owned),
-        );
+        options
+            .after
+            .extend(names.awaited(&host.after).map_err(locate)?.into_iter().map(str::to_owned));
         for value in options.arguments.values_mut() {
             change_strings(value, &|text| variables.reveal(text));
         }
@@ -170,6 +170,7 @@ fn reject_program_keys(host: &Host) -> Result<(), Invalid> {
         ("mounts", !host.mounts.is_empty()),
         ("volumes", !host.volumes.is_empty()),
         ("setup", host.setup.is_some()),
+        ("prepare", host.prepare),
         ("aliases", !host.aliases.is_empty()),
         ("stop-signal", host.stop_signal.is_some()),
         ("stop-grace", host.stop_grace.is_some()),

@@ -191,8 +191,7 @@ impl Context<'_> {
         if let Some(signal) = host.stop_signal {
             program = program.stop_signal(signal_number(signal));
         }
-        program =
-            self.names.expand("after", &host.after)?.into_iter().fold(program, Program::after);
+        program = self.names.awaited(&host.after)?.into_iter().fold(program, Program::after);
         if host.limits != schema::Limits::default() {
             program = program.limits(limits(&host.limits));
         }

@@ -12,6 +12,7 @@ mod hosts;
 mod invariants;
 mod names;
 mod paths;
+mod preparation;
 mod rules;
 mod schema;
 mod secrets;

@@ -14,8 +14,14 @@ const HOSTS_MAX: usize = 64;
 /// Leaves room for a replica's number in a DNS label.
 const NAME_BYTES_MAX: usize = 60;
 
-/// Every name that a file may refer to, with the hosts that it stands for.
-pub(super) struct HostNames(BTreeMap<String, Vec<String>>);
+/// Every name that a file may refer to.
+#[derive(Default)]
+pub(super) struct HostNames {
+    /// The hosts that each name stands for.
+    hosts: BTreeMap<String, Vec<String>>,
+    /// The clients with `prepare`, each with its `after`.
+    preparing: BTreeMap<String, Vec<String>>,
+}
 
 impl SystemFile {
     /// Returns the section, name and table of each host and client.
@@ -29,12 +35,15 @@ impl SystemFile {
 
 impl HostNames {
     pub(super) fn of(file: &SystemFile) -> Result<Self, Invalid> {
-        let mut names = Self(BTreeMap::new());
+        let mut names = Self::default();
         for (section, name, host) in file.host_tables() {
             names.add(name, host.replicas).map_err(|error| error.within(section))?;
         }
         names.check_start_order(file)?;
         names.check_aliases(file)?;
+        let preparing = file.clients.iter().filter(|(_, client)| client.prepare);
+        names.preparing =
+            preparing.map(|(name, client)| (name.clone(), client.after.to_vec())).collect();
         Ok(names)
     }
 
@@ -50,7 +59,7 @@ impl HostNames {
                 ),
             ));
         }
-        let count = self.0.iter().filter(|(name, hosts)| hosts[0] == **name).count();
+        let count = self.hosts.iter().filter(|(name, hosts)| hosts[0] == **name).count();
         if !(1..=HOSTS_MAX - count).contains(&replicas.unwrap_or(1)) {
             let message =
                 format!("expected at least 1 replica, and at most {HOSTS_MAX} hosts in all");
@@ -64,7 +73,7 @@ impl HostNames {
             if key == "localhost" || is_inspector(&key) {
                 return Err(Invalid::at(name, format!("the host name `{key}` is reserved")));
             }
-            if self.0.insert(key.clone(), hosts).is_some() {
+            if self.hosts.insert(key.clone(), hosts).is_some() {
                 return Err(Invalid::at(name, format!("two hosts are named `{key}`")));
             }
         }
@@ -73,15 +82,21 @@ impl HostNames {
 
     /// Returns the hosts of a declared name.
     pub(super) fn replicas(&self, name: &str) -> &[String] {
-        &self.0[name]
+        &self.hosts[name]
     }
 
     /// Returns the hosts that the names under `key` stand for.
     pub(super) fn expand(&self, key: &str, names: &[String]) -> Result<Vec<&str>, Invalid> {
         let mut hosts = Vec::new();
         for name in names {
-            let Some(found) = self.0.get(name) else {
-                let known: Vec<_> = self.0.keys().map(String::as_str).collect();
+            if self.preparing.contains_key(name) {
+                return Err(Invalid::at(
+                    key,
+                    format!("`{name}` has `prepare`, so it is not part of any run"),
+                ));
+            }
+            let Some(found) = self.hosts.get(name) else {
+                let known: Vec<_> = self.hosts.keys().map(String::as_str).collect();
                 let (near, known) = (near::word(name, known.iter().copied()), known.join(", "));
                 return Err(Invalid::at(
                     key,
@@ -89,6 +104,22 @@ impl HostNames {
                 ));
             };
             hosts.extend(found.iter().map(String::as_str));
+        }
+        Ok(hosts)
+    }
+
+    /// Expands `after`. A client with `prepare` has already run, so it stands for what it waited for.
+    pub(super) fn awaited(&self, after: &[String]) -> Result<Vec<&str>, Invalid> {
+        let (mut names, mut next, mut hosts) = (after.to_vec(), 0, Vec::new());
+        while let Some(name) = names.get(next) {
+            next += 1;
+            if let Some(earlier) = self.preparing.get(name) {
+                let new: Vec<_> =
+                    earlier.iter().filter(|name| !names.contains(name)).cloned().collect();
+                names.extend(new);
+            } else {
+                hosts.extend(self.expand("after", std::slice::from_ref(name))?);
+            }
         }
         Ok(hosts)
     }
@@ -101,7 +132,7 @@ impl HostNames {
                     "is not a DNS name in lower case, such as `api.example.com`"
                 } else if alias == "localhost" || is_inspector(alias) {
                     "is reserved"
-                } else if self.0.contains_key(alias) || !taken.insert(alias) {
+                } else if self.hosts.contains_key(alias) || !taken.insert(alias) {
                     "is already the name of a host"
                 } else {
                     continue;

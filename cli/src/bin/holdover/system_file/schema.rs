@@ -83,6 +83,9 @@ pub(super) struct Host {
     pub(super) volumes: Names,
     /// A command that fills the volumes. It runs once without faults, and the result is cached.
     pub(super) setup: Option<Command>,
+    /// Runs this client once without faults, before all runs. Its effect on the hosts' volumes is cached.
+    #[serde(default)]
+    pub(super) prepare: bool,
     /// Further DNS names, which resolve to all replicas.
     #[serde(default)]
     pub(super) aliases: Names,

@@ -23,7 +23,7 @@ use super::rules::CommandRule;
 use super::schema::SystemFile;
 use super::secrets::Variables;
 use super::start_time::StartTime;
-use super::{faults, rules};
+use super::{faults, preparation, rules};
 
 /// Outlasts a 60-second lease and the retry after it.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(300);
@@ -119,11 +119,12 @@ impl ProgramSystem {
         let mut mapping = rules::mapping(&file.log).map_err(|error| error.within("log"))?;
         let event_rules =
             rules::over_events(&file.rules, &mut mapping).map_err(|error| error.within("rules"))?;
-        if file.clients.is_empty() {
-            return Err(Invalid::at(
-                "clients",
-                "there is no workload; add a [clients.NAME] table with a `command`",
-            ));
+        if file.clients.values().all(|client| client.prepare) {
+            let besides = if file.clients.is_empty() { "" } else { " and without `prepare`" };
+            let message = format!(
+                "there is no workload; add a [clients.NAME] table with a `command`{besides}"
+            );
+            return Err(Invalid::at("clients", message));
         }
         let directory =
             path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."));
@@ -139,6 +140,7 @@ impl ProgramSystem {
             },
         );
         let mut groups = groups.collect::<Result<Vec<_>, _>>()?;
+        preparation::apply(file, &names, &mut groups)?;
         let agents = Agents::new(file, &names, &variables, &mut groups, boots)?;
         // A relative path also works in another checkout.
         let relative = std::env::current_dir().ok().and_then(|here| path.strip_prefix(here).ok());
