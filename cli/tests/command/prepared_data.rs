@@ -92,7 +92,11 @@ fn concurrent_sweeps_share_one_entry() {
             scope.spawn(|| assert_has(&failure(project.path(), cache.path(), 99), "<till>"));
         }
     });
-    assert_eq!(entries(cache.path()).len(), 1);
+    let [(entry, _)] = &entries(cache.path())[..] else { panic!("expected one entry") };
+    // Other test executables can use it too.
+    let manifest = fs::read(entry.join("manifest")).unwrap();
+    let own = fs::canonicalize(env!("CARGO_BIN_EXE_holdover")).unwrap();
+    assert!(!String::from_utf8_lossy(&manifest).contains(own.to_str().unwrap()));
 }
 
 #[test]
@@ -108,14 +112,14 @@ fn the_oldest_entries_are_evicted_but_not_one_in_use() {
 
 #[test]
 fn each_replica_has_its_own_setup_with_file_modes_and_past_times() {
-    let system = r#"
+    let system = "
         [clients.till]
         replicas = 2
         command = ['sh', '-ec', '''[ $(cat /data/name) = $HOSTNAME ]; [ $(cat /data/time) -le $(date +%s) ]
             [ $(stat -c %a /data/name) = 600 ]; [ $HOSTNAME = till-1 ] || { sleep 1; echo all is well; exit 1; }''']
         volumes = '/data'
         expand = true
-        setup = ['sh', '-c', 'umask 77; echo $0 >/data/name; sleep 60; date +%s >/data/time', '${HOSTNAME}']"#;
+        setup = ['sh', '-c', 'umask 77; echo $0 >/data/name; sleep 60; date +%s >/data/time', '${HOSTNAME}']";
     assert_has(&failure(project(system, &[]).path(), folder().path(), 99), "all is well");
 }
 

@@ -28,6 +28,10 @@ pub(crate) struct Reads {
 
 impl Reads {
     pub(crate) fn new(inputs: &Inputs, layout: &Layout) -> Self {
+        // A mounted file is copied at the boot, long before a program opens it.
+        for (source, _) in &layout.mounts {
+            inputs.add(source, false);
+        }
         let rules = READING.map(|number| (number, Vec::new())).into();
         let (other, matching) = (SeccompAction::Allow, SeccompAction::Trace(0));
         let filter = SeccompFilter::new(rules, other, matching, TargetArch::x86_64);

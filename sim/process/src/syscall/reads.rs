@@ -45,20 +45,26 @@ pub(super) fn handle(call: &Call<'_>) -> Option<Outcome> {
             &[(first, second), (third, fourth)]
         }
         libc::SYS_getdents | libc::SYS_getdents64 => {
-            directory(call, first).inspect(|path| reads.add(path, true));
+            if let Some(path) = directory(call, first) {
+                reads.add(&path, true);
+            }
             &[]
         }
         _ => return None,
     };
     for (start, address) in names {
-        match call.memory.read_path(*address) {
-            Ok(path) if path.is_absolute() => follow(call, reads, &path),
-            Ok(path) => drop(directory(call, *start).map(|at| follow(call, reads, &at.join(path)))),
-            Err(_) => {}
+        let Ok(path) = call.memory.read_path(*address) else { continue };
+        if path.is_absolute() {
+            follow(call, reads, &path);
+        } else if let Some(directory) = directory(call, *start) {
+            follow(call, reads, &directory.join(path));
         }
     }
-    // The kernel opens a script's interpreter without a call.
-    if let Ok(executable) = fs::read_link(format!("/proc/{}/exe", call.thread.tracee.id)) {
+    // The kernel opens a script's interpreter without a call. Until the first `execve`, the
+    // executable is the test itself, on which the data does not depend.
+    if let Ok(executable) = fs::read_link(format!("/proc/{}/exe", call.thread.tracee.id))
+        && fs::read_link("/proc/self/exe").is_ok_and(|own| own != executable)
+    {
         reads.add(&executable, false);
     }
     let changes = |flags| has(flags, libc::O_CREAT | libc::O_TRUNC);
