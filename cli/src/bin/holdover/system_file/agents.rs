@@ -52,9 +52,9 @@ impl Agents {
         reject_program_keys(host).map_err(locate)?;
         let (mut options, transport) =
             connect(mcp, file, names, groups).map_err(|error| locate(error.within("mcp")))?;
-        options.after.extend(
-            names.expand("after", &host.after).map_err(locate)?.into_iter().map(str::to_owned),
-        );
+        options
+            .after
+            .extend(names.awaited(&host.after).map_err(locate)?.into_iter().map(str::to_owned));
         for value in options.arguments.values_mut() {
             change_strings(value, &|text| variables.reveal(text));
         }
@@ -164,6 +164,16 @@ fn reject_program_keys(host: &Host) -> Result<(), Invalid> {
         ("settings", !host.settings.is_empty()),
         ("env", !host.env.is_empty()),
         ("secrets", !host.secrets.is_empty()),
+        ("env-file", host.env_file.is_some()),
+        ("expand", host.expand),
+        ("cwd", host.cwd.is_some()),
+        ("mounts", !host.mounts.is_empty()),
+        ("volumes", !host.volumes.is_empty()),
+        ("setup", host.setup.is_some()),
+        ("prepare", host.prepare),
+        ("aliases", !host.aliases.is_empty()),
+        ("stop-signal", host.stop_signal.is_some()),
+        ("stop-grace", host.stop_grace.is_some()),
         ("ready", host.ready.is_some()),
         ("restart", host.restart.is_some()),
         ("limits", host.limits != Limits::default()),
