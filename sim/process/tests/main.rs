@@ -3,6 +3,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 mod bytecode;
+mod clocks;
 mod containment;
 mod cpython;
 mod failures;

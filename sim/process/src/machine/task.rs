@@ -140,6 +140,8 @@ pub(crate) enum FutexKey {
 pub(crate) struct Restlessness {
     pub(crate) fruitless_calls: u64,
     pub(crate) local_calls: u64,
+    /// Only those that stopped the thread.
+    pub(crate) clock_readings: u64,
     pub(crate) spins: u32,
 }
 

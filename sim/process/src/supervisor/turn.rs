@@ -21,6 +21,12 @@ use crate::tracee::{Status, Stop, signal_bit};
 const FRUITLESS_CALLS_FREE: u64 = 100;
 const POLL_DELAY_NS_MAX: u64 = 10_000_000;
 
+/// The same for clock readings that stop the thread: each `rdtsc`, and one in a hundred of the others.
+const READINGS_FREE: u64 = 10_000;
+
+/// After this many readings in a row, `rdtsc` advances unevenly. Saved plans depend on the earlier values.
+const EVEN_READINGS: u64 = 16;
+
 /// After this many local calls in a row, every hundredth counts as fruitless: the thread may be polling a file.
 const LOCAL_CALLS_FREE: u64 = 20_000;
 
@@ -94,7 +100,7 @@ impl Supervisor {
                     Next::Switch
                 }
                 Halt::Stopped(Stop::Signal(libc::SIGSEGV)) if self.emulate_timestamp(thread)? => {
-                    self.pace(kernel, thread, Effect::Fruitless)
+                    self.pace(kernel, thread, Effect::Reading)
                 }
                 Halt::Stopped(Stop::Signal(stop @ libc::SIGSTOP..=libc::SIGTTOU))
                     if Status::of(thread.tracee.id).defaults() & signal_bit(stop) != 0 =>
@@ -172,11 +178,12 @@ impl Supervisor {
 
     /// Charges simulated time for a completed call, and decides whether the turn goes on.
     fn pace(&mut self, kernel: &Kernel, thread: &mut Thread, effect: Effect) -> Next {
-        let Restlessness { fruitless_calls, local_calls, spins } = &mut thread.restlessness;
+        let Restlessness { fruitless_calls, local_calls, clock_readings, spins } =
+            &mut thread.restlessness;
         *spins = 0;
         let mut delay_ns = std::mem::take(&mut thread.latency_ns);
         if effect == Effect::Shared {
-            (*fruitless_calls, *local_calls) = (0, 0);
+            (*fruitless_calls, *local_calls, *clock_readings) = (0, 0, 0);
             delay_ns += kernel.call(take_delay).as_nanos() as u64;
         } else if effect == Effect::Local && {
             *local_calls += 1;
@@ -184,9 +191,12 @@ impl Supervisor {
         } {
             return if self.machine.failure.is_some() { Next::Switch } else { Next::Continue };
         } else {
-            *fruitless_calls += 1;
-            delay_ns += POLL_DELAY_NS_MAX
-                .min(fruitless_calls.saturating_sub(FRUITLESS_CALLS_FREE) * STEP_NS);
+            let (count, free) = match effect {
+                Effect::Reading => (clock_readings, READINGS_FREE),
+                _ => (fruitless_calls, FRUITLESS_CALLS_FREE),
+            };
+            *count += 1;
+            delay_ns += POLL_DELAY_NS_MAX.min(count.saturating_sub(free) * STEP_NS);
         }
         self.machine.clock.spend(STEP_NS);
         if delay_ns > 0 {
@@ -194,7 +204,7 @@ impl Supervisor {
             return Next::Switch;
         }
         let is_preempted = self.schedule.next_u64().is_multiple_of(self.turn_calls_mean)
-            || effect == Effect::Fruitless
+            || matches!(effect, Effect::Fruitless | Effect::Reading)
             || self.machine.tasks.next.is_some()
             || self.active_freezes(kernel).len() != self.frozen.len()
             || self.must_return(kernel);
@@ -217,14 +227,18 @@ impl Supervisor {
     }
 
     /// Answers `rdtsc` or `rdtscp` as a 1 GHz counter. Returns `false` for any other fault.
-    fn emulate_timestamp(&self, thread: &Thread) -> nix::Result<bool> {
+    fn emulate_timestamp(&mut self, thread: &Thread) -> nix::Result<bool> {
         let mut registers = ptrace::getregs(thread.tracee.id)?;
         match thread.tracee.memory().read::<[u8; 3]>(registers.rip) {
             Ok([0x0f, 0x31, _]) => registers.rip += 2,
             Ok([0x0f, 0x01, 0xf9]) => (registers.rip, registers.rcx) = (registers.rip + 3, 0),
             _ => return Ok(false),
         }
-        let now_ns = self.machine.clock.now_ns();
+        let mut now_ns = self.machine.clock.now_ns();
+        if thread.restlessness.clock_readings >= EVEN_READINGS {
+            // AWS-LC seeds itself from the jitter of this counter, and aborts if there is none.
+            now_ns += self.machine.random.next_u64() % STEP_NS;
+        }
         (registers.rax, registers.rdx) = (now_ns & u64::from(u32::MAX), now_ns >> 32);
         ptrace::setregs(thread.tracee.id, registers).map(|()| true)
     }

@@ -49,6 +49,8 @@ pub(crate) enum Effect {
     Shared,
     /// It found nothing to do, as in a polling loop.
     Fruitless,
+    /// It read a clock, which both polling loops and working ones do.
+    Reading,
 }
 
 /// A copy of one of the program's descriptors.

@@ -70,7 +70,7 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
 
 fn read_clock(call: &mut Call<'_>) -> Outcome {
     let ([first, second, ..], clock) = (call.arguments, &call.machine.clock);
-    call.effect = Effect::Fruitless;
+    call.effect = Effect::Reading;
     match call.number {
         libc::SYS_clock_gettime => {
             call.memory.write(second, Nanoseconds.split(clock.read_ns(first as i32)?))?;

@@ -1,0 +1,53 @@
+//! The cost and the values of clock readings in a loop.
+
+use holdover_process::Program;
+
+use crate::support::{Scene, compile_c, require};
+
+#[test]
+fn the_time_stamp_counter_has_seeded_jitter() {
+    require!("cc");
+    // Jitter entropy rejects a sample whose first, second or third difference is zero.
+    let source = r#"
+        #include <stdio.h>
+        #include <x86intrin.h>
+        int main() {
+            long start = __rdtsc(), last = start, first = 0, second = 0, stuck = 0, sum = 0;
+            for (int i = 0; i < 2000; i++) {
+                long now = __rdtsc(), step = now - last;
+                if (step <= 0) return 1;
+                stuck += step == first || step - first == second;
+                second = step - first; first = step; last = now; sum += now % 1000;
+            }
+            printf("%d %ld ms\n%ld\n", stuck < 50, (last - start + 500000) / 1000000, sum);
+        }"#;
+    let directory = tempfile::tempdir().unwrap();
+    let program = Program::new(compile_c(directory.path(), source));
+    let [one, again, other] = [1, 1, 2].map(|seed| {
+        let mut scene = Scene::new(seed);
+        scene.world.program_client("a", program.clone());
+        scene.lines()
+    });
+    assert_eq!(one[0], "0 1 2 ms");
+    assert_eq!(one, again);
+    assert_ne!(one, other);
+}
+
+#[test]
+fn a_reading_takes_a_microsecond_and_a_long_busy_wait_still_ends() {
+    require!("cc");
+    let source = r#"
+        #include <stdio.h>
+        #include <time.h>
+        double now() { struct timespec t; clock_gettime(CLOCK_MONOTONIC, &t); return t.tv_sec + t.tv_nsec / 1e9; }
+        int main() {
+            double start = now();
+            for (int i = 0; i < 500000; i++) now();
+            printf("%.2f\n", now() - start); fflush(0);
+            while (now() < start + 30.5);
+            puts("waited");
+        }"#;
+    let directory = tempfile::tempdir().unwrap();
+    let program = Program::new(compile_c(directory.path(), source));
+    assert_eq!(Scene::of(program).lines(), ["0 0.50", "30 waited"]);
+}
