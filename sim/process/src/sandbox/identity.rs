@@ -20,13 +20,15 @@ pub(crate) fn files(host: &str, address: IpAddr, home: &str) -> Vec<(&'static st
         IpAddr::V6(v6) => v6.to_bits(),
     };
     let processors = format!("0-{}\n", PROCESSORS - 1);
+    // Resolvers would search the domain of a dotted name. c-ares 1.18 cannot parse the line that stops them.
+    let search = if host.contains('.') { "search .\n" } else { "" };
     let with_real =
         |path, first: String| (path, first + &fs::read_to_string(path).unwrap_or_default());
     vec![
         ("/etc/hostname", format!("{host}\n")),
         // Other hosts are left to the name server, so that DNS faults apply.
         ("/etc/hosts", format!("127.0.0.1 localhost\n::1 localhost\n{address} {host}\n")),
-        ("/etc/resolv.conf", format!("nameserver {}\nsearch .\n", NAME_SERVER.ip())),
+        ("/etc/resolv.conf", format!("nameserver {}\n{search}", NAME_SERVER.ip())),
         ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n".into()),
         ("/etc/machine-id", format!("{machine_id:032x}\n")),
         with_real("/etc/passwd", format!("holdover:x:{USER_ID}:{USER_ID}::{home}:/bin/sh\n")),
