@@ -70,3 +70,18 @@ fn timer_and_signal_descriptors_and_an_exiting_main_thread() {
     let directory = tempfile::tempdir().unwrap();
     assert_conforms(&mut Command::new(compile_c(directory.path(), source)));
 }
+
+#[test]
+fn opening_a_fifo_waits_for_the_other_end() {
+    require!("timeout");
+    for script in [
+        "(sleep 0.1; echo writing; echo data > p) & cat p",
+        "(sleep 0.1; echo reading; cat p) & echo data > p; wait",
+        "(sleep 0.1; : > p) & cat p; echo empty",
+        "(sleep 0.1; exec 3> p; sleep 0.3; echo late) & exec 3< p; echo opened; cat <&3; wait",
+        "timeout 0.1 cat p; echo $?; timeout 0.1 tee p < /dev/null; echo $?",
+        "trap 'echo handled' USR1; (sleep 0.1; kill -USR1 $$) & { true < p; } 2> /dev/null; wait",
+    ] {
+        assert_conforms(Command::new("sh").args(["-c", &format!("mkfifo p; {script}")]));
+    }
+}

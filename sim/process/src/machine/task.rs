@@ -74,6 +74,7 @@ pub(crate) enum State {
 }
 
 /// The state of a system call that has not returned yet.
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct Wait<D = OwnedFd> {
     pub(crate) is_woken: bool,
     pub(crate) deadline: Option<Deadline>,
@@ -83,6 +84,8 @@ pub(crate) struct Wait<D = OwnedFd> {
     pub(crate) retries: bool,
     /// Retry whenever the host runs, because the awaited change happens in the world.
     pub(crate) watches_world: bool,
+    /// The call is an `open` that has blocked on a FIFO.
+    pub(crate) opens_fifo: bool,
     /// The bytes transferred so far, or the steps taken.
     pub(crate) progress: usize,
 }
@@ -96,6 +99,7 @@ impl Default for Wait {
             futex: Futex::None,
             retries: false,
             watches_world: false,
+            opens_fifo: false,
             progress: 0,
         }
     }
@@ -108,7 +112,7 @@ impl<D> Wait<D> {
         owner: Serial,
         convert: impl Fn(&D) -> Option<T>,
     ) -> Option<Wait<T>> {
-        let Self { is_woken, deadline, retries, watches_world, progress, .. } = *self;
+        let Self { is_woken, deadline, retries, watches_world, opens_fifo, progress, .. } = *self;
         let descriptors =
             self.descriptors.iter().map(|(one, events)| Some((convert(one)?, *events)));
         let mut futex = self.futex.clone();
@@ -118,7 +122,16 @@ impl<D> Wait<D> {
             Futex::None | Futex::Woken => {}
         }
         let descriptors = descriptors.collect::<Option<_>>()?;
-        Some(Wait { is_woken, deadline, descriptors, futex, retries, watches_world, progress })
+        Some(Wait {
+            is_woken,
+            deadline,
+            descriptors,
+            futex,
+            retries,
+            watches_world,
+            opens_fifo,
+            progress,
+        })
     }
 }
 

@@ -23,8 +23,13 @@ impl Supervisor {
     ) -> nix::Result<()> {
         let (tracee, limits) = (&mut thread.tracee, self.machine.limits);
         for _ in 0..CALLS_MAX {
-            let Halt::Stopped(Stop::Trap) =
-                self.watchdog.run(kernel, tracee, 0, limits.computation)?
+            let Halt::Stopped(Stop::Trap) = self.watchdog.run(
+                kernel,
+                &self.machine.disk.view,
+                tracee,
+                0,
+                limits.computation,
+            )?
             else {
                 break;
             };

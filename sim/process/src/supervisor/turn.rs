@@ -79,6 +79,7 @@ impl Supervisor {
             self.machine.clock.publish();
             let halt = self.watchdog.run(
                 kernel,
+                &self.machine.disk.view,
                 &mut thread.tracee,
                 std::mem::take(&mut signal),
                 self.machine.limits.computation,
@@ -114,6 +115,12 @@ impl Supervisor {
                 }
                 Halt::Stopped(Stop::Paused | Stop::Boundary) => Next::Continue,
                 Halt::Stopped(Stop::Exited(_)) => Next::Switch,
+                Halt::Opening => {
+                    // An image cannot hold this wait.
+                    self.disturb_startup(kernel);
+                    thread.wait.opens_fifo = true;
+                    self.answer(kernel, thread)?
+                }
                 Halt::Spinning => self.set_aside(thread),
                 Halt::Failed(failure) => {
                     self.machine.failure = Some(failure);

@@ -14,6 +14,7 @@ use nix::unistd::{Pid, gettid};
 
 use super::spin::{self, Probe};
 use crate::failure::Failure;
+use crate::sandbox::View;
 use crate::syscall;
 use crate::tracee::{Resume, Status, Stop, Tracee, uninterrupted};
 
@@ -29,6 +30,8 @@ pub(super) enum Halt {
     Stopped(Stop),
     /// The thread is in a loop that only another thread can end.
     Spinning,
+    /// The thread slept in the `open` of a FIFO, and was interrupted. Its registers are those of that call.
+    Opening,
     Failed(Failure),
 }
 
@@ -82,6 +85,7 @@ impl Watchdog {
     pub(super) fn run(
         &self,
         kernel: &Kernel,
+        view: &View,
         tracee: &mut Tracee,
         signal: i32,
         limit: Duration,
@@ -100,13 +104,15 @@ impl Watchdog {
             let used = used.saturating_sub(*since.get_or_insert(used));
             sleeping_ticks =
                 if Status::of(tracee.id).is_sleeping() { sleeping_ticks + 1 } else { 0 };
+            if sleeping_ticks > 0 && syscall::opens_fifo(view, tracee, current_call(tracee.id)) {
+                match pause(tracee)? {
+                    Some(Probe::Stopped(stop)) => return Ok(Halt::Stopped(stop)),
+                    None if tracee.was_interrupted()? => return Ok(Halt::Opening),
+                    _ => tracee.resume(Resume::Freely, 0),
+                }
+            }
             if sleeping_ticks > SLEEPING_TICKS_MAX {
-                let call =
-                    fs::read_to_string(format!("/proc/{}/syscall", tracee.id)).unwrap_or_default();
-                let number =
-                    call.split(' ').next().and_then(|number| number.parse().ok()).unwrap_or(-1);
-                let feature =
-                    format!("a blocking `{}`, such as on a named pipe", syscall::name(number));
+                let feature = format!("a blocking `{}`", syscall::name(current_call(tracee.id).0));
                 return Ok(Halt::Failed(Failure::unsupported(&feature)));
             }
             if used > limit {
@@ -149,6 +155,15 @@ fn pause(tracee: &mut Tracee) -> nix::Result<Option<Probe>> {
         }
         stop => Some(Probe::Stopped(stop)),
     })
+}
+
+/// The number of the call in which a thread sleeps, or -1, and its arguments.
+fn current_call(thread: Pid) -> (i64, [u64; 6]) {
+    let call = fs::read_to_string(format!("/proc/{thread}/syscall")).unwrap_or_default();
+    let mut fields = call.split(' ');
+    let number = fields.next().and_then(|number| number.parse().ok()).unwrap_or(-1);
+    let mut argument = || u64::from_str_radix(fields.next()?.strip_prefix("0x")?, 16).ok();
+    (number, std::array::from_fn(|_| argument().unwrap_or(0)))
 }
 
 fn user_time(thread: Pid) -> Option<Duration> {

@@ -6,6 +6,7 @@
 mod address;
 mod call;
 mod channel;
+mod fifo;
 mod file;
 mod futex;
 pub(crate) mod import;
@@ -28,6 +29,7 @@ mod transfer;
 use crate::failure::Failure;
 use crate::sandbox::HARMLESS;
 pub(crate) use call::{Call, Effect, Outcome, Step};
+pub(crate) use fifo::opens_fifo;
 pub(crate) use poll::poll_now;
 pub(crate) use request::respond;
 pub(crate) use startup::continues_startup;
@@ -59,6 +61,9 @@ const LASTING: [i64; 6] = [
 ];
 
 pub(crate) fn handle(call: &mut Call<'_>) -> Outcome {
+    if call.thread.wait.opens_fifo {
+        return fifo::open(call);
+    }
     if call.machine.allows_probe_socket && probe_socket::is_probe(call) {
         return probe_socket::answer(call);
     }

@@ -97,6 +97,9 @@ pub(crate) fn uninterrupted<T>(mut call: impl FnMut() -> nix::Result<T>) -> nix:
     }
 }
 
+/// The kernel's result for an interrupted call that `SA_RESTART` restarts.
+const ERESTARTSYS: i64 = 512;
+
 pub(crate) struct Tracee {
     /// The thread id in the supervisor's namespace.
     pub(crate) id: Pid,
@@ -206,6 +209,12 @@ impl Tracee {
         Ok(())
     }
 
+    /// Reads the registers after [`Stop::Paused`]. Returns whether the pause has ended a wait in a call.
+    pub(crate) fn was_interrupted(&mut self) -> nix::Result<bool> {
+        self.enter_program()?;
+        Ok(self.number() >= 0 && self.registers.rax as i64 == -ERESTARTSYS)
+    }
+
     /// The keys and values that the kernel has passed to a program that has not run yet.
     pub(crate) fn auxiliary_vector(&self) -> nix::Result<Vec<[u64; 2]>> {
         let memory = self.memory();
@@ -300,7 +309,6 @@ impl Tracee {
 
     /// Ends the call for a pending signal. The kernel restarts it if the handler has `SA_RESTART`.
     pub(crate) fn finish_restartably(&mut self) -> nix::Result<()> {
-        const ERESTARTSYS: i64 = 512;
         if self.is_at_entry {
             self.execute(libc::SYS_getpid, &[])?;
         }
