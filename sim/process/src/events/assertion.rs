@@ -1,7 +1,9 @@
 //! Assertions of the Antithesis SDKs, which write JSON Lines to `ANTITHESIS_SDK_LOCAL_OUTPUT`.
 
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use serde_json::Value;
+
+use crate::machine::output::SDK_MESSAGE;
 
 /// An assertion that a program declared or evaluated. Watchers receive it as `Sight::Shown`.
 ///
@@ -18,6 +20,7 @@ pub struct Assertion {
     #[serde(rename = "must_hit")]
     pub must_be_reached: bool,
     assert_type: AssertType,
+    #[serde(deserialize_with = "truth")]
     condition: bool,
     #[serde(default)]
     details: Value,
@@ -74,15 +77,26 @@ impl Assertion {
     }
 }
 
+/// The Python and TypeScript SDKs pass on any value as the condition. Empty collections are false, as in Python.
+fn truth<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
+    Ok(match Value::deserialize(deserializer)? {
+        Value::Null => false,
+        Value::Bool(value) => value,
+        Value::Number(number) => number.as_f64() != Some(0.0),
+        Value::String(text) => !text.is_empty(),
+        Value::Array(items) => !items.is_empty(),
+        Value::Object(fields) => !fields.is_empty(),
+    })
+}
+
 /// Removes an SDK's message from the end of a line, and parses it if it is an assertion.
 pub(super) fn split_off(line: &[u8]) -> (&[u8], serde_json::Result<Option<Assertion>>) {
     #[derive(Deserialize)]
     struct Message {
         antithesis_assert: Option<Assertion>,
     }
-    const START: &[u8] = b"{\"antithesis_";
     // The SDK shares the stream, so its message may follow an unfinished line.
-    let Some(start) = line.windows(START.len()).position(|bytes| bytes == START) else {
+    let Some(start) = line.windows(SDK_MESSAGE.len()).position(|bytes| bytes == SDK_MESSAGE) else {
         return (line, Ok(None));
     };
     let message = serde_json::from_slice::<Message>(&line[start..]);

@@ -8,6 +8,7 @@ use super::Supervisor;
 use crate::image::{Exec, Obstacle, ProcessImage, Subject, refuse};
 use crate::machine::disk::numbering::Numbering;
 use crate::machine::disk::stamp::Inode;
+use crate::machine::output::Unfinished;
 use crate::machine::task::{Restlessness, Serial, State, Thread, Wait};
 use crate::machine::{ProbeSocket, StartupLog};
 use crate::syscall::{Call, import, probe_socket};
@@ -28,7 +29,7 @@ pub(super) struct Snapshot {
     random: ChaCha8Rng,
     schedule: ChaCha8Rng,
     pub(super) usage: Usage,
-    unfinished_lines: [Vec<u8>; 2],
+    unfinished_lines: Unfinished,
     inodes: Numbering,
     descriptors: Vec<(u64, Inode)>,
     /// With the flags of its descriptor.

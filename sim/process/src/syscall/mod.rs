@@ -4,6 +4,7 @@
 //! thread instead. A call that no family knows fails the run.
 
 mod address;
+mod banner;
 mod call;
 mod channel;
 mod fifo;

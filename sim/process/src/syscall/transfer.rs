@@ -10,7 +10,7 @@ use nix::sys::uio::pread;
 use nix::unistd::{Whence, lseek};
 
 use super::call::{Call, Descriptor, Effect, Kind, Outcome, Step, has};
-use super::{address, channel, file, socket, system, time};
+use super::{address, banner, channel, file, socket, system, time};
 use crate::failure::Failure;
 use crate::machine::engine::ask;
 use crate::machine::stand_in::{PEER_CLOSED, readiness};
@@ -135,6 +135,9 @@ fn read(call: &mut Call<'_>) -> Outcome {
 fn write(call: &mut Call<'_>) -> Outcome {
     let (descriptor, request) = (call.descriptor(call.arguments[0])?, request(call)?);
     let (buffers, limits) = (&request.buffers, call.machine.limits);
+    if let Some(skipped) = banner::skip(call, &descriptor, buffers) {
+        return Ok(Step::Return(skipped));
+    }
     match descriptor.kind {
         Kind::Socket { .. } | Kind::Output { .. } if call.is_ahead() => Ok(Step::CatchUp),
         Kind::Socket { socket, .. } => send(call, descriptor, socket, &request),
@@ -145,7 +148,7 @@ fn write(call: &mut Call<'_>) -> Outcome {
         Kind::Output { stream } => {
             let bytes =
                 call.memory.gather(buffers, limits.output_bytes.saturating_add(1) as usize)?;
-            call.machine.output.write(stream, &bytes);
+            call.machine.output.write(stream, call.thread.visible_id, &bytes);
             if call.machine.output.total_bytes > limits.output_bytes {
                 let behavior = format!("printed more than {} bytes", limits.output_bytes);
                 return call.fail(Failure::over_limit(&behavior, "output_bytes"));
