@@ -59,3 +59,16 @@ for waiting, call in (listener, listener.accept), (udp, lambda: udp.recv(1)):
     threading.Timer(0.02, attempt, [waiting.shutdown, SHUT_RDWR]).start(); print(attempt(call))",
     );
 }
+
+#[test]
+fn listeners_on_one_port_share_its_connections() {
+    require!(PYTHON);
+    assert_script_conforms(
+        "first = create_server(('127.0.0.1', 0), reuse_port=True); address = first.getsockname()
+listeners = [first] + [create_server(address, reuse_port=True) for _ in range(2)]
+clients = [create_connection(address) for _ in range(60)]; counts = dict.fromkeys(listeners, 0)
+for _ in clients:
+    ready = select.select(listeners, [], [])[0][0]; ready.accept(); counts[ready] += 1
+print([count > 0 for count in counts.values()])",
+    );
+}

@@ -10,6 +10,7 @@ use super::{Phase, Stream};
 use crate::kernel::error;
 use crate::kernel::packet::{Packet, Payload, Signal};
 use crate::kernel::socket::{Direction, Ends, Kind, Socket, SocketId, Sockets, What};
+use crate::random::{Seed, choose};
 
 /// The queues of a listening socket.
 #[derive(Default, Debug)]
@@ -91,12 +92,25 @@ impl Sockets {
         }
     }
 
+    /// Listeners that share an address through `SO_REUSEPORT` divide the peers by a hash, as on Linux.
+    fn listener_for(&self, packet: &Packet) -> Option<(SocketId, &Socket)> {
+        let mut listeners = self
+            .bound_to(Kind::Stream, packet.target)
+            .filter(|(_, socket)| matches!(socket.what, What::Listener(_)));
+        let first = listeners.next()?;
+        let others: Vec<_> = listeners.filter(|(_, other)| other.local == first.1.local).collect();
+        if others.is_empty() {
+            return Some(first);
+        }
+        let mut hash = Seed(0).stream(&packet.source.to_string());
+        Some(*choose(&mut hash, &[vec![first], others].concat()))
+    }
+
     /// Handles a request for a connection.
     pub(super) fn grant(&mut self, packet: Packet) {
-        let listening = self.bound_to(Kind::Stream, packet.target).find_map(|(id, socket)| {
-            matches!(socket.what, What::Listener(_))
-                .then(|| (id, socket.family, socket.options.clone()))
-        });
+        let listening = self
+            .listener_for(&packet)
+            .map(|(id, socket)| (id, socket.family, socket.options.clone()));
         let Some((id, family, options)) = listening else {
             return self.outgoing.extend(packet.refusal(Signal::Reset));
         };
@@ -145,7 +159,11 @@ impl Sockets {
             && listening.has_room()
             && let Some(asking) = listening.asking.pop_front()
         {
+            let moves = self.listener_for(&asking).is_some_and(|(other, _)| other != listener);
             self.deliver_segment(asking);
+            if moves {
+                self.grant_next(listener);
+            }
         }
     }
 }
