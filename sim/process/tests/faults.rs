@@ -63,6 +63,25 @@ m = mmap.mmap(f.fileno(), 3); m[:] = b'old'; m.flush(); m[:] = b'new'; time.slee
 }
 
 #[test]
+fn a_sync_of_one_page_leaves_the_others_unsynced() {
+    require!(PYTHON);
+    for change in [
+        "m = mmap.mmap(f, 0); m[::4096] = b'new'; m.flush(4096, 1)",
+        "m = mmap.mmap(f, 0, offset=4096); os.pwrite(f, b'n', 0); m[::4096] = b'ew'; m.flush(0, 1)",
+        "os.pwrite(f, b'n', 0); os.pwrite(os.open('/f', os.O_WRONLY | os.O_DSYNC), b'e', 4096)",
+        "os.pwrite(f, b'w', 8192); os.pwritev(f, [b'e'], 4096, os.RWF_DSYNC)",
+    ] {
+        let script = format!(
+            "import mmap, os, sys, time
+if os.path.exists('/f'): print(open('/f').read()[::4096]); sys.exit()
+f = os.open('/f', os.O_CREAT | os.O_RDWR); os.write(f, b'-' * 3 * 4096); os.sync()
+{change}; time.sleep(9)"
+        );
+        assert_eq!(Scene::of(python(&script)).fault_at(1, CRASH).lines(), ["2 -e-"], "{change}");
+    }
+}
+
+#[test]
 fn disk_faults_fail_or_delay_calls() {
     require!(PYTHON);
     let script = "import errno, os, time

@@ -1,5 +1,6 @@
 //! Changes to open files: writes, syncs, mappings and locks.
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use holdover_engine::world::syscall::file as simulated;
@@ -24,7 +25,7 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
             call.machine
                 .disk
                 .name_of(&descriptor.file, &descriptor.status)
-                .map_or(Ok(Step::Pass), |path| sync(call, &path))
+                .map_or(Ok(Step::Pass), |path| sync(call, &path, &(0..usize::MAX)))
         }),
         libc::SYS_sync | libc::SYS_syncfs => call
             .machine
@@ -67,9 +68,11 @@ pub(super) fn write(
     descriptor: &Descriptor,
     mut bytes: &[u8],
     offset: Option<u64>,
+    is_synchronous: bool,
 ) -> Outcome {
     let (file, flags, path) =
         (&descriptor.file, open_flags(&descriptor.file), adopt(call, descriptor)?);
+    let mut written = 0..0;
     if let Some(path) = &path {
         let position = match offset {
             _ if flags.contains(OFlag::O_APPEND) => descriptor.status.st_size,
@@ -81,6 +84,7 @@ pub(super) fn write(
             return out_of_space(call);
         }
         bytes = &bytes[..disk::write(call.kernel, path, bytes, position)?];
+        written = position as usize..position as usize + bytes.len();
         if call.kernel.is_down() {
             // A fault came just before this write.
             return Err(Errno::EIO);
@@ -89,21 +93,23 @@ pub(super) fn write(
     match offset
         .map_or_else(|| unistd::write(file, bytes), |offset| pwrite(file, bytes, offset as i64))
     {
-        Ok(written) if written == bytes.len() => stamp::set(file, call.machine.clock.wall_ns()),
+        Ok(length) if length == bytes.len() => stamp::set(file, call.machine.clock.wall_ns()),
         Ok(_) | Err(Errno::ENOSPC) => return out_of_space(call),
         Err(errno) => return Err(errno),
     }
-    if let Some(path) = path.filter(|_| flags.contains(OFlag::O_DSYNC)) {
-        sync(call, &path)?;
+    if let Some(path) = path.filter(|_| is_synchronous || flags.contains(OFlag::O_DSYNC)) {
+        sync(call, &path, &written)?;
     }
     Ok(Step::Return(bytes.len() as u64))
 }
 
-fn sync(call: &mut Call<'_>, path: &Path) -> Outcome {
+fn sync(call: &mut Call<'_>, path: &Path, range: &Range<usize>) -> Outcome {
     // A file that the simulated disk does not have was never changed.
     if disk::is_known(call.kernel, path) {
         call.machine.disk.write_back(call.kernel, Some(path))?;
-        if let Err(errno) = with_file(call.kernel, path, libc::O_RDONLY, simulated::sync) {
+        if let Err(errno) =
+            with_file(call.kernel, path, libc::O_RDONLY, |file| simulated::sync_range(file, range))
+        {
             call.machine.disk.evict(call.kernel, path);
             return Err(errno);
         }
@@ -164,10 +170,11 @@ fn map(call: &mut Call<'_>) -> Outcome {
 fn sync_mapping(call: &mut Call<'_>) -> Outcome {
     let [start, length, flags, ..] = call.arguments;
     for mapping in mappings(call.thread.tracee.id) {
-        let overlaps =
-            mapping.addresses.start < start.saturating_add(length) && start < mapping.addresses.end;
-        if has(flags, libc::MS_SYNC) && mapping.is_shared && overlaps {
-            sync(call, Path::new(&mapping.path))?;
+        let from = start.max(mapping.addresses.start);
+        let to = start.saturating_add(length).min(mapping.addresses.end);
+        if has(flags, libc::MS_SYNC) && mapping.is_shared && from < to {
+            let offset = |address| (address - mapping.addresses.start + mapping.offset) as usize;
+            sync(call, Path::new(&mapping.path), &(offset(from)..offset(to)))?;
         }
     }
     Ok(Step::Pass)

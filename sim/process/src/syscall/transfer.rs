@@ -19,6 +19,9 @@ use crate::tracee::Buffers;
 /// The most that is copied at once between a program and a socket.
 const CHUNK_BYTES: usize = 256 << 10;
 
+/// The supported flags of `pwritev2`.
+const SYNC_FLAGS: i32 = libc::RWF_DSYNC | libc::RWF_SYNC;
+
 /// The parameters of a read or write.
 struct Request {
     buffers: Buffers,
@@ -66,7 +69,7 @@ fn request(call: &Call<'_>) -> nix::Result<Request> {
         libc::SYS_read | libc::SYS_write => plain,
         libc::SYS_pwrite64 => Request { offset: Some(fourth), ..plain },
         libc::SYS_readv | libc::SYS_writev => Request { buffers: vector()?, ..plain },
-        libc::SYS_preadv2 | libc::SYS_pwritev2 if sixth as u32 != 0 => {
+        libc::SYS_preadv2 | libc::SYS_pwritev2 if has(sixth, !SYNC_FLAGS) => {
             return Err(Errno::EOPNOTSUPP);
         }
         libc::SYS_pwritev | libc::SYS_preadv2 | libc::SYS_pwritev2 => {
@@ -157,7 +160,9 @@ fn write(call: &mut Call<'_>) -> Outcome {
         }
         Kind::File => {
             let bytes = call.memory.gather(buffers, limits.disk_bytes as usize)?;
-            file::write(call, &descriptor, &bytes, request.offset)
+            let is_synchronous =
+                call.number == libc::SYS_pwritev2 && has(call.arguments[5], SYNC_FLAGS);
+            file::write(call, &descriptor, &bytes, request.offset, is_synchronous)
         }
         Kind::Terminal => use_terminal(call, descriptor, PollFlags::POLLOUT, &request),
         Kind::Timer { .. } => Err(Errno::EINVAL),
@@ -332,7 +337,7 @@ fn send_file(call: &mut Call<'_>) -> Outcome {
     let mut bytes = vec![0; CHUNK_BYTES.min(length as usize)];
     let available = pread(&source.file, &mut bytes, offset)?;
     let step = match target.kind {
-        Kind::File => file::write(call, &target, &bytes[..available], None)?,
+        Kind::File => file::write(call, &target, &bytes[..available], None, false)?,
         Kind::Socket { socket, .. } => {
             match send_bytes(call, &target, socket, &bytes[..available], None, 0) {
                 Err(Errno::EAGAIN) => {

@@ -129,6 +129,55 @@ impl CachedFile {
         self.content.sync()
     }
 
+    /// Like [`sync`](Self::sync), but writes to pages outside `range` stay unsynced.
+    pub(super) fn sync_range(&mut self, range: &Range<usize>) -> Option<Earlier> {
+        let pages = units(range.clone(), PAGE);
+        let (start, end) = (pages.start * PAGE, pages.end.saturating_mul(PAGE));
+        let is_outside = |(_, change): &(Stamp, Change)| matches!(change, Change::Write { offset, bytes } if *offset < start || offset + bytes.len() > end);
+        if !self.log.changes.iter().any(is_outside) {
+            return self.sync();
+        }
+        let log = std::mem::take(&mut self.log);
+        let mut left: Vec<(Stamp, usize, &[u8])> = Vec::new();
+        self.content.lose_unsynced();
+        for (stamp, change) in &log.changes {
+            match change {
+                Change::Write { offset, bytes } => {
+                    let bytes = &log.bytes[bytes.clone()];
+                    let [from, to] =
+                        [start, end].map(|at| at.saturating_sub(*offset).min(bytes.len()));
+                    if from < to {
+                        self.content.write(offset + from, &bytes[from..to]);
+                    }
+                    left.extend([
+                        (*stamp, *offset, &bytes[..from]),
+                        (*stamp, offset + to, &bytes[to..]),
+                    ]);
+                }
+                Change::SetLength(length) => {
+                    self.content.set_length(*length);
+                    for (_, offset, bytes) in &mut left {
+                        *bytes = &bytes[..length.saturating_sub(*offset).min(bytes.len())];
+                    }
+                }
+                // The flushed writes count as written back.
+                Change::Flush => {
+                    for (_, offset, bytes) in left.drain(..).filter(|(.., bytes)| !bytes.is_empty())
+                    {
+                        self.content.write(offset, bytes);
+                    }
+                }
+            }
+        }
+        let earlier = self.content.sync();
+        (self.log.compacted, self.log.peak_length) = (log.compacted, log.peak_length);
+        for (stamp, offset, bytes) in left.into_iter().filter(|(.., bytes)| !bytes.is_empty()) {
+            self.log.push_write(stamp, offset, bytes);
+            self.content.write(offset, bytes);
+        }
+        earlier
+    }
+
     pub(super) fn lose_unsynced(&mut self) {
         self.log = Log::default();
         self.content.lose_unsynced();

@@ -4,6 +4,7 @@
 //! would bring back; what they forget at a sync is just what has to be put back to have a backup from before it.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::rc::Rc;
 
 use libc::{O_CREAT, O_TRUNC, O_WRONLY};
@@ -32,6 +33,11 @@ impl Files {
     /// Makes what was written to a file durable, or the names in a folder. The time is that of
     /// [`go_back`](Self::go_back).
     pub(crate) fn sync(&mut self, inode: Inode, at_ns: u64) {
+        self.sync_range(inode, &(0..usize::MAX), at_ns);
+    }
+
+    /// Of a file's data, makes only the pages that overlap `range` durable.
+    pub(crate) fn sync_range(&mut self, inode: Inode, range: &Range<usize>, at_ns: u64) {
         let stamp = self.next_stamp();
         let mut synced = vec![inode];
         while let Some(inode) = synced.pop() {
@@ -43,7 +49,7 @@ impl Files {
                     if file.is_resized() {
                         self.committed = stamp;
                     }
-                    Rc::make_mut(file).sync().map(Was::Content)
+                    Rc::make_mut(file).sync_range(range).map(Was::Content)
                 }
                 Kind::Folder(folder) => {
                     synced.append(&mut folder.synced_with);

@@ -54,6 +54,49 @@ fn states(filesystem: Filesystem, paths: &[&str], program: impl Fn(&mut Files)) 
     states.into_iter().collect()
 }
 
+proptest! {
+    #![proptest_config(tries(200))]
+
+    /// Compared with copies of the whole file. A step writes, resizes or syncs a page.
+    #[test]
+    fn a_sync_of_a_range_makes_only_its_pages_durable(
+        steps in prop::collection::vec((0..4_u8, 0..3 * content::PAGE, 1..2 * content::PAGE), 1..20),
+    ) {
+        let mut file = cache::CachedFile::default();
+        let (mut present, mut durable) = (Vec::new(), Vec::new());
+        let mut shortest = usize::MAX;
+        for ((kind, offset, length), number) in steps.into_iter().zip(1_u8..) {
+            match kind {
+                0 => {
+                    file.set_length(guarantee::Stamp::default(), offset);
+                    present.resize(offset, 0);
+                    shortest = shortest.min(offset);
+                }
+                1 => {
+                    file.sync_range(&(offset..offset + 1));
+                    durable.truncate(std::mem::replace(&mut shortest, usize::MAX));
+                    let start = offset - offset % content::PAGE;
+                    let end = present.len().min(start + content::PAGE);
+                    durable.resize(durable.len().max(end), 0);
+                    if start < end {
+                        durable[start..end].copy_from_slice(&present[start..end]);
+                    }
+                }
+                _ => {
+                    file.write(guarantee::Stamp::default(), offset, &vec![number; length]);
+                    present.resize(present.len().max(offset + length), 0);
+                    present[offset..offset + length].fill(number);
+                }
+            }
+            prop_assert_eq!(file.bytes(), &present);
+        }
+        file.lose_unsynced();
+        // A hole at the end of the file need not survive.
+        let data = |bytes: &[u8]| bytes[..bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)].to_vec();
+        prop_assert_eq!(data(file.bytes()), data(&durable));
+    }
+}
+
 #[test]
 fn replacing_by_truncation_can_leave_an_empty_file() {
     let program = |files: &mut Files| replace(files, "/a", b"new").unwrap();

@@ -3,6 +3,7 @@
 //! A crashed process keeps using its files until it is dropped, but those changes are undone.
 
 use std::io;
+use std::ops::Range;
 
 use libc::{EIO, ENOSPC};
 
@@ -152,6 +153,15 @@ impl Core {
 
     /// Makes a file durable, or the names in a folder.
     pub(in crate::world) fn sync_file(&mut self, host: usize, inode: Inode) -> io::Result<()> {
+        self.sync_file_range(host, inode, &(0..usize::MAX))
+    }
+
+    pub(in crate::world) fn sync_file_range(
+        &mut self,
+        host: usize,
+        inode: Inode,
+        range: &Range<usize>,
+    ) -> io::Result<()> {
         self.before_sync_of(host, inode);
         if self.hosts[host].is_down() {
             return Ok(()); // The power failed just now, or earlier in this poll.
@@ -165,7 +175,7 @@ impl Core {
             disk.files.drop_dirty_pages(inode);
             return Err(error(EIO));
         }
-        disk.files.sync(inode, now_ns);
+        disk.files.sync_range(inode, range, now_ns);
         self.block(host);
         Ok(())
     }

@@ -92,6 +92,14 @@ pub fn sync(descriptor: i32) -> Answer<()> {
     })
 }
 
+/// Makes the pages that overlap a range durable, as `msync` and a write with `O_DSYNC` do.
+pub fn sync_range(descriptor: i32, range: &Range<usize>) -> Answer<()> {
+    ask(|core, host| {
+        let file = core.open_file(host, descriptor)?;
+        core.sync_file_range(host, file.inode, range)
+    })
+}
+
 /// `ftruncate`.
 pub fn set_length(descriptor: i32, length: u64) -> Answer<()> {
     ask(|core, host| {
