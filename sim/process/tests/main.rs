@@ -9,6 +9,7 @@ mod containment;
 mod cpython;
 mod failures;
 mod faults;
+mod files;
 mod images;
 mod launchers;
 mod linux;

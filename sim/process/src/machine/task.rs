@@ -153,6 +153,7 @@ pub(crate) enum FutexKey {
 pub(crate) struct Restlessness {
     pub(crate) fruitless_calls: u64,
     pub(crate) local_calls: u64,
+    pub(crate) listings: u64,
     /// Only those that stopped the thread.
     pub(crate) clock_readings: u64,
     pub(crate) spins: u32,

@@ -17,7 +17,7 @@ use seccompiler::{
 
 #[rustfmt::skip]
 const FREQUENT: &[i64] = &[
-    SYS_access, SYS_brk, SYS_close, SYS_dup, SYS_epoll_ctl, SYS_fadvise64, SYS_getcwd, SYS_getdents64, SYS_getegid,
+    SYS_access, SYS_brk, SYS_close, SYS_dup, SYS_epoll_ctl, SYS_fadvise64, SYS_getcwd, SYS_getegid,
     SYS_geteuid, SYS_getgid, SYS_getpid, SYS_gettid, SYS_getuid, SYS_lseek, SYS_madvise, SYS_mprotect, SYS_mremap,
     SYS_munmap, SYS_pread64, SYS_preadv, SYS_prlimit64, SYS_readlink, SYS_rt_sigaction, SYS_rt_sigprocmask,
     SYS_rt_sigreturn, SYS_set_robust_list, SYS_sigaltstack,

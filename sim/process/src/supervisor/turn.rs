@@ -88,7 +88,10 @@ impl Supervisor {
             next = match halt {
                 Halt::Stopped(Stop::Trap) => {
                     thread.tracee.begin_call()?;
-                    self.examine_call(kernel, thread);
+                    // A listing never ends a start-up, even an overdue one.
+                    if thread.tracee.number() != libc::SYS_getdents64 {
+                        self.examine_call(kernel, thread);
+                    }
                     self.answer(kernel, thread)?
                 }
                 Halt::Stopped(Stop::Spawned { is_vfork }) => {
@@ -155,7 +158,7 @@ impl Supervisor {
         };
         let effect = if outcome == Err(Errno::EAGAIN) { Effect::Fruitless } else { call.effect };
         self.report_timeouts(kernel);
-        if effect != Effect::Local {
+        if !matches!(effect, Effect::Local | Effect::Listing) {
             let at_ns = self.machine.clock.now_ns();
             tracing::trace!(host = %kernel.host_name(), at_ns, thread = thread.visible_id, "{}{arguments:x?} = {outcome:?}", syscall::name(number));
         }
@@ -185,16 +188,17 @@ impl Supervisor {
 
     /// Charges simulated time for a completed call, and decides whether the turn goes on.
     fn pace(&mut self, kernel: &Kernel, thread: &mut Thread, effect: Effect) -> Next {
-        let Restlessness { fruitless_calls, local_calls, clock_readings, spins } =
+        let Restlessness { fruitless_calls, local_calls, listings, clock_readings, spins } =
             &mut thread.restlessness;
         *spins = 0;
         let mut delay_ns = std::mem::take(&mut thread.latency_ns);
         if effect == Effect::Shared {
-            (*fruitless_calls, *local_calls, *clock_readings) = (0, 0, 0);
+            (*fruitless_calls, *local_calls, *listings, *clock_readings) = (0, 0, 0, 0);
             delay_ns += kernel.call(take_delay).as_nanos() as u64;
-        } else if effect == Effect::Local && {
-            *local_calls += 1;
-            *local_calls < LOCAL_CALLS_FREE || *local_calls % 100 != 0
+        } else if matches!(effect, Effect::Local | Effect::Listing) && {
+            let count = if effect == Effect::Local { local_calls } else { listings };
+            *count += 1;
+            *count < LOCAL_CALLS_FREE || *count % 100 != 0
         } {
             return if self.machine.failure.is_some() { Next::Switch } else { Next::Continue };
         } else {

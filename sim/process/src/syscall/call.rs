@@ -45,6 +45,8 @@ pub(crate) enum Effect {
     /// It takes no time and is no occasion to switch threads. So a run does not depend on how many
     /// files a program reads, which varies with its installation.
     Local,
+    /// Like `Local`, but counted apart, because saved plans depend on the number of local calls.
+    Listing,
     /// Another thread or host may notice it.
     Shared,
     /// It found nothing to do, as in a polling loop.

@@ -7,6 +7,7 @@ mod address;
 mod banner;
 mod call;
 mod channel;
+mod directory;
 mod fifo;
 mod file;
 mod futex;
@@ -38,10 +39,11 @@ pub(crate) use startup::continues_startup;
 /// Returns `None` for a call of another family.
 type Family = fn(&mut Call<'_>) -> Option<Outcome>;
 
-const FAMILIES: [(Family, Effect); 14] = [
+const FAMILIES: [(Family, Effect); 15] = [
     (transfer::handle, Effect::Shared),
     (import::handle, Effect::Local),
     (stat::handle, Effect::Local),
+    (directory::handle, Effect::Listing),
     (futex::handle, Effect::Shared),
     (poll::handle, Effect::Shared),
     (time::handle, Effect::Shared),

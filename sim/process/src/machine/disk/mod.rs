@@ -30,6 +30,8 @@ pub(crate) struct Ledger {
     adopted: BTreeSet<PathBuf>,
     /// The modes of sockets and FIFOs, which the simulated disk keeps as empty files, by inode.
     special: BTreeMap<u64, u32>,
+    /// The key of the hash that orders directories, once it has been needed.
+    pub(crate) order: Option<u64>,
 }
 
 pub(crate) struct Disk {

@@ -38,6 +38,11 @@ pub(crate) fn set_on_path(view: &View, path: &Path, wall_ns: u64) {
     }
 }
 
+/// Whether the host has changed a file.
+pub(crate) fn is_set(real: &FileStat) -> bool {
+    real.st_atime >= MARK_S
+}
+
 /// A real device and inode number.
 pub(crate) type Inode = (u64, u64);
 
@@ -61,10 +66,18 @@ impl Stamps {
         (self.numbers, self.count) = Default::default();
     }
 
+    /// The inode number that the program sees.
+    pub(crate) fn number(&mut self, real: &FileStat) -> u64 {
+        *self.numbers.entry((real.st_dev, real.st_ino)).or_insert_with(|| {
+            self.count += 1;
+            self.count + 1
+        })
+    }
+
     /// Replaces everything that differs between runs. Directories date from the start of the run.
     pub(crate) fn normalize(&mut self, status: &mut FileStat, start_unix_ns: u64) {
         let kind = status.st_mode & libc::S_IFMT;
-        let time = if status.st_atime >= MARK_S {
+        let time = if is_set(status) {
             (status.st_atime - MARK_S, status.st_atime_nsec)
         } else if kind == libc::S_IFREG
             && status.st_nlink > 0
@@ -81,10 +94,7 @@ impl Stamps {
         if kind == libc::S_IFDIR {
             (status.st_size, status.st_nlink) = (4096, status.st_nlink.min(1));
         }
-        status.st_ino = *self.numbers.entry((status.st_dev, status.st_ino)).or_insert_with(|| {
-            self.count += 1;
-            self.count + 1
-        });
+        status.st_ino = self.number(status);
         (status.st_dev, status.st_blksize, status.st_blocks) =
             (1, 4096, (status.st_size + 4095) / 4096 * 8);
     }

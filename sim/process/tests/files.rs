@@ -1,0 +1,42 @@
+//! Directory order, inode numbers and file times.
+
+use std::process::Command;
+
+use crate::linux::assert_conforms;
+use crate::support::{PYTHON, Scene, python, require};
+
+#[test]
+fn a_changed_directory_has_a_seeded_order_that_outlasts_a_power_loss() {
+    require!(PYTHON);
+    let script = "import os, sys, time
+if os.path.exists('/spool'): print(*os.listdir('/spool'), sep=''); sys.exit()
+os.mkdir('/spool')
+for name in 'abcdefghijklmnop': open(f'/spool/{name}', 'w')
+os.sync(); print(*os.listdir('/spool'), sep=''); time.sleep(9)";
+    let [one, again, other] = [1, 1, 2].map(|seed| {
+        let mut scene = Scene::new(seed);
+        scene.world.program_client("a", python(script));
+        let lines = scene.fault_at(1, "crash = { host = 'a', restart_after_us = 0 }").lines();
+        assert_eq!(lines[0][2..], lines[1][2..]);
+        assert_eq!(lines[0][2..].len(), 16);
+        lines
+    });
+    assert_eq!(one, again);
+    assert_ne!(one, other);
+}
+
+#[test]
+fn a_long_listing_has_each_name_once_while_names_are_removed() {
+    require!(PYTHON);
+    let directory = tempfile::tempdir().unwrap();
+    for index in 0..400 {
+        std::fs::write(directory.path().join(format!("{index:0200}")), "").unwrap();
+    }
+    let script = "import os, sys
+os.mkdir('new')
+for index in range(400): open(f'new/{index:0200}', 'w')
+print(all(entry.inode() == os.stat(entry).st_ino for entry in os.scandir('new')))
+for path in 'new', sys.argv[1]:
+    print(len([os.unlink(entry) for entry in os.scandir(path)]), os.listdir(path))";
+    assert_conforms(Command::new(PYTHON).args(["-S", "-c", script]).arg(directory.path()));
+}
