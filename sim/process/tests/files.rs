@@ -40,3 +40,27 @@ for path in 'new', sys.argv[1]:
     print(len([os.unlink(entry) for entry in os.scandir(path)]), os.listdir(path))";
     assert_conforms(Command::new(PYTHON).args(["-S", "-c", script]).arg(directory.path()));
 }
+
+#[test]
+fn an_inode_number_is_reused_once_its_file_is_gone() {
+    require!(PYTHON);
+    let script = "import ctypes, os
+def create(name): open(name, 'w').write('x'); return os.stat(name).st_ino
+first = create('/a'); os.unlink('/a'); print(create('/a') == first)
+create('/b'); os.rename('/b', '/a'); print(create('/b') == first)
+held = os.open('/b', 0); os.unlink('/b'); print(create('/b') == first)
+mapped = create('/c'); file = os.open('/c', 0); ctypes.CDLL(None).mmap(0, 1, 1, 2, file, 0); os.close(file)
+os.unlink('/c'); print(create('/c') == mapped)";
+    assert_eq!(Scene::of(python(script)).lines(), ["0 True", "0 True", "0 False", "0 False"]);
+}
+
+#[test]
+fn changes_within_a_tick_share_a_time_unless_it_was_read() {
+    require!(PYTHON);
+    let script = "import os, time
+a, b = (os.open(name, os.O_CREAT | os.O_WRONLY) for name in ('/a', '/b'))
+time.sleep(0.1 - time.time() % 0.004); os.write(a, b'x'); os.write(b, b'x')
+before = os.stat(a).st_mtime_ns; print(before == os.stat(b).st_mtime_ns)
+os.write(a, b'x'); print(os.stat(a).st_mtime_ns > before)";
+    assert_eq!(Scene::of(python(script)).lines(), ["0 True", "0 True"]);
+}

@@ -58,6 +58,11 @@ fn adopt(call: &mut Call<'_>, descriptor: &Descriptor) -> nix::Result<Option<Pat
     path.map(|path| call.machine.disk.adopt(call.kernel, &path).map(|()| path)).transpose()
 }
 
+fn touch(call: &mut Call<'_>, Descriptor { file, status, .. }: &Descriptor) {
+    let (inode, wall_ns) = ((status.st_dev, status.st_ino), call.machine.clock.wall_ns());
+    stamp::set(file, call.machine.disk.stamps.record_change(inode, wall_ns));
+}
+
 pub(super) fn out_of_space(call: &mut Call<'_>) -> Outcome {
     let behavior = format!("filled its disk of {} bytes", call.machine.limits.disk_bytes);
     call.fail(Failure::over_limit(&behavior, "disk_bytes"))
@@ -93,7 +98,7 @@ pub(super) fn write(
     match offset
         .map_or_else(|| unistd::write(file, bytes), |offset| pwrite(file, bytes, offset as i64))
     {
-        Ok(length) if length == bytes.len() => stamp::set(file, call.machine.clock.wall_ns()),
+        Ok(length) if length == bytes.len() => touch(call, descriptor),
         Ok(_) | Err(Errno::ENOSPC) => return out_of_space(call),
         Err(errno) => return Err(errno),
     }
@@ -146,7 +151,7 @@ fn resize(call: &mut Call<'_>) -> Outcome {
         })?;
     }
     unistd::ftruncate(&descriptor.file, end as i64)?;
-    stamp::set(&descriptor.file, call.machine.clock.wall_ns());
+    touch(call, &descriptor);
     SUCCESS
 }
 
@@ -160,7 +165,7 @@ fn map(call: &mut Call<'_>) -> Outcome {
     if !has(flags, libc::MAP_ANONYMOUS) && protection as i32 != libc::PROT_READ {
         let descriptor = call.descriptor(descriptor)?;
         if adopt(call, &descriptor)?.is_some() {
-            stamp::set(&descriptor.file, call.machine.clock.wall_ns());
+            touch(call, &descriptor);
             call.machine.disk.track_mapping(reopen(&descriptor.file).map_err(errno)?);
         }
     }

@@ -3,6 +3,7 @@
 //! Each asks the simulated disk for an injected error, runs in the sandbox, and is then repeated on
 //! the simulated disk.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -16,6 +17,7 @@ use crate::machine::clock;
 use crate::machine::disk::{bytes, is_durable, stamp, with_file};
 use crate::machine::engine::{ask, errno};
 use crate::sandbox::path_of;
+use crate::tracee::mappings;
 
 const CURRENT: u64 = libc::AT_FDCWD as u64;
 
@@ -127,10 +129,36 @@ fn change(
     Ok(Step::Return(result))
 }
 
-fn touch<'a>(call: &Call<'_>, paths: impl IntoIterator<Item = &'a Path>) {
+/// Advances a file's change time, and returns it.
+fn record_change(call: &mut Call<'_>, path: &Path) -> u64 {
+    let (disk, wall_ns) = (&mut call.machine.disk, call.machine.clock.wall_ns());
+    disk.view.inode(path).map_or(wall_ns, |inode| disk.stamps.record_change(inode, wall_ns))
+}
+
+fn touch<'a>(call: &mut Call<'_>, paths: impl IntoIterator<Item = &'a Path>) {
     for path in paths {
-        stamp::set_on_path(&call.machine.disk.view, path, call.machine.clock.wall_ns());
+        let changed_ns = record_change(call, path);
+        stamp::set_on_path(&call.machine.disk.view, path, changed_ns);
     }
+}
+
+/// The file at `path`, if the program knows its number and removing this name would free that.
+fn last_use(call: &Call<'_>, path: &Path) -> Option<stamp::Inode> {
+    let real = metadata(call, path).filter(|real| real.is_file() && real.nlink() == 1)?;
+    let inode = Some((real.dev(), real.ino()))
+        .filter(|inode| call.machine.disk.stamps.has_number(*inode))?;
+    // The last thread of each process, because the first may have exited.
+    let threads = call.machine.tasks.threads.values().map(AsRef::as_ref).chain([&*call.thread]);
+    let processes: BTreeMap<_, _> =
+        threads.map(|thread| (thread.process, thread.tracee.id)).collect();
+    let is_used = processes.into_values().any(|id| {
+        let descriptors = fs::read_dir(format!("/proc/{id}/fd")).into_iter().flatten().flatten();
+        let mut files = descriptors.filter_map(|entry| fs::metadata(entry.path()).ok());
+        files.any(|file| (file.dev(), file.ino()) == inode)
+            || mappings(id).iter().any(|mapping| Path::new(&mapping.path) == path)
+    });
+    // A file that had several names could be mapped under another.
+    (!is_used && !call.machine.disk.links.contains_key(&inode)).then_some(inode)
 }
 
 pub(super) fn create(call: &mut Call<'_>, directory: u64, path: &Path) -> Outcome {
@@ -142,6 +170,9 @@ pub(super) fn create(call: &mut Call<'_>, directory: u64, path: &Path) -> Outcom
     let step =
         change(call, &[&path], true, |call| call.machine.disk.record_creation(call.kernel, &path))?;
     touch(call, path.ancestors().take(2));
+    if let Some(real) = metadata(call, &path).filter(fs::Metadata::is_file) {
+        call.machine.disk.stamps.reuse_number((real.dev(), real.ino()));
+    }
     Ok(step)
 }
 
@@ -186,7 +217,11 @@ fn remove(call: &mut Call<'_>, name: Name, is_directory: bool) -> Outcome {
         return Ok(Step::Pass);
     };
     let remove = if is_directory { simulated::remove_folder } else { simulated::remove_file };
+    let freed = last_use(call, &path);
     change(call, &[&path], false, |call| ask(call.kernel, || remove(HERE, bytes(&path))))?;
+    if let Some(inode) = freed {
+        call.machine.disk.stamps.release(inode);
+    }
     touch(call, path.parent());
     SUCCESS
 }
@@ -195,9 +230,14 @@ fn rename(call: &mut Call<'_>, old: Name, new: Name) -> Outcome {
     let Some((old, new)) = locate(call, old, false)?.zip(locate(call, new, false)?) else {
         return Ok(Step::Pass);
     };
+    let freed = last_use(call, &new).filter(|_| old != new);
     change(call, &[&old, &new], true, |call| {
         ask(call.kernel, || simulated::rename((HERE, bytes(&old)), (HERE, bytes(&new)), false))
     })?;
+    if let Some(inode) = freed {
+        call.machine.disk.stamps.release(inode);
+    }
+    record_change(call, &new);
     for name in call.machine.disk.links.values_mut().filter(|name| **name == old) {
         name.clone_from(&new);
     }
@@ -215,6 +255,7 @@ fn link(call: &mut Call<'_>, old: Name, new: Name, follows: bool) -> Outcome {
             call.machine.disk.record_creation(call.kernel, &new)
         })?,
     };
+    record_change(call, &new);
     touch(call, new.parent());
     if let Some(real) = metadata(call, &new) {
         call.machine.disk.links.insert((real.dev(), real.ino()), new);
@@ -224,25 +265,38 @@ fn link(call: &mut Call<'_>, old: Name, new: Name, follows: bool) -> Outcome {
 
 fn set_permissions(call: &mut Call<'_>, name: Name, mode: u64) -> Outcome {
     let Some(path) = locate(call, name, true)? else { return Ok(Step::Pass) };
-    change(call, &[&path], false, |call| {
+    let step = change(call, &[&path], false, |call| {
         ask(call.kernel, || simulated::set_permissions_at(HERE, bytes(&path), mode as u32))
-    })
+    })?;
+    record_change(call, &path);
+    Ok(step)
 }
 
 fn set_times(call: &mut Call<'_>, name: Name, follows: bool, times: u64, unit: Unit) -> Outcome {
     let Some(path) = locate(call, name, follows)? else { return Ok(Step::Pass) };
-    let modified = times + size_of::<libc::timespec>() as u64;
-    let modified_ns =
-        match if times == 0 { libc::UTIME_NOW } else { call.memory.read(modified + 8)? } {
-            libc::UTIME_OMIT => return SUCCESS,
-            libc::UTIME_NOW => call.machine.clock.wall_ns(),
-            _ => call.read_time_ns(modified, unit)?,
-        };
+    let read = |address: u64| {
+        Ok::<_, Errno>(
+            match if times == 0 { libc::UTIME_NOW } else { call.memory.read(address + 8)? } {
+                libc::UTIME_OMIT => None,
+                libc::UTIME_NOW => Some(call.machine.clock.wall_ns()),
+                _ => Some(call.read_time_ns(address, unit)?),
+            },
+        )
+    };
+    let Some(modified_ns) = read(times + size_of::<libc::timespec>() as u64)? else {
+        return SUCCESS;
+    };
+    let accessed_ns = read(times).ok().flatten();
     change(call, &[&path], false, |call| {
         ask(call.kernel, || {
             simulated::set_times_at(HERE, bytes(&path), false, None, Some(modified_ns))
         })
     })?;
-    stamp::set_on_path(&call.machine.disk.view, &path, modified_ns);
+    record_change(call, &path);
+    let disk = &mut call.machine.disk;
+    stamp::set_on_path(&disk.view, &path, modified_ns);
+    if let Some((inode, accessed_ns)) = disk.view.inode(&path).zip(accessed_ns) {
+        disk.stamps.set_access_time(inode, accessed_ns);
+    }
     SUCCESS
 }

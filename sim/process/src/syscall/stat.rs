@@ -81,8 +81,12 @@ fn extend(status: &FileStat) -> libc::statx {
         (libc::major(status.st_rdev), libc::minor(status.st_rdev));
     (extended.stx_size, extended.stx_blocks) = (status.st_size as u64, status.st_blocks as u64);
     extended.stx_blksize = status.st_blksize as u32;
-    for time in [&mut extended.stx_atime, &mut extended.stx_mtime, &mut extended.stx_ctime] {
-        (time.tv_sec, time.tv_nsec) = (status.st_mtime, status.st_mtime_nsec as u32);
+    for (time, seconds, fraction) in [
+        (&mut extended.stx_atime, status.st_atime, status.st_atime_nsec),
+        (&mut extended.stx_mtime, status.st_mtime, status.st_mtime_nsec),
+        (&mut extended.stx_ctime, status.st_ctime, status.st_ctime_nsec),
+    ] {
+        (time.tv_sec, time.tv_nsec) = (seconds, fraction as u32);
     }
     extended
 }

@@ -3,7 +3,7 @@
 //! The real kernel would put the real time on a changed file. So the simulated modification time is
 //! stored in the access time, which the kernel leaves alone, shifted into a range that marks it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::os::fd::AsFd;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
@@ -17,6 +17,9 @@ use crate::machine::clock::SECOND_NS;
 use crate::sandbox::View;
 
 const MARK_S: i64 = 1 << 36;
+
+/// The resolution of file times, as on a kernel with 250 ticks per second.
+const TICK_NS: u64 = 4_000_000;
 
 fn marked(wall_ns: u64) -> TimeSpec {
     TimeSpec::new(MARK_S + (wall_ns / SECOND_NS) as i64, (wall_ns % SECOND_NS) as i64)
@@ -46,6 +49,7 @@ pub(crate) fn is_set(real: &FileStat) -> bool {
 /// A real device and inode number.
 pub(crate) type Inode = (u64, u64);
 
+#[derive(Default)]
 pub(crate) struct Stamps {
     /// The devices whose files are made at boot or on demand.
     pub(super) generated: [u64; 2],
@@ -53,17 +57,65 @@ pub(crate) struct Stamps {
     pub(super) numbers: BTreeMap<Inode, u64>,
     /// How many numbers have been given out.
     pub(super) count: u64,
+    /// The numbers of deleted files, which new files get first, as on ext4.
+    free: BTreeSet<u64>,
+    /// The files that have changed since the boot.
+    times: BTreeMap<Inode, Times>,
+    /// The time of the latest change.
+    latest_ns: u64,
+}
+
+#[derive(Default)]
+struct Times {
+    changed_ns: u64,
+    /// Whether the program has read them since that change.
+    is_seen: bool,
+    /// An access time that the program has set.
+    accessed_ns: Option<u64>,
 }
 
 impl Stamps {
     pub(super) fn new(view: &View) -> io::Result<Self> {
         let device =
             |path| fs::symlink_metadata(view.entry(Path::new(path))?).map(|real| real.dev());
-        Ok(Self { generated: [device("/")?, device("/proc")?], numbers: BTreeMap::new(), count: 0 })
+        Ok(Self { generated: [device("/")?, device("/proc")?], ..Self::default() })
     }
 
     pub(crate) fn forget(&mut self) {
-        (self.numbers, self.count) = Default::default();
+        *self = Self { generated: self.generated, ..Self::default() };
+    }
+
+    /// Records a change, and returns its time. As since Linux 6.13, changes within a tick share a time,
+    /// unless that would hide one from a program that has read the file's times.
+    pub(crate) fn record_change(&mut self, inode: Inode, wall_ns: u64) -> u64 {
+        let (tick_ns, times) = (wall_ns - wall_ns % TICK_NS, self.times.entry(inode).or_default());
+        if !(tick_ns..=wall_ns).contains(&self.latest_ns) {
+            self.latest_ns = tick_ns;
+        }
+        if std::mem::take(&mut times.is_seen) && times.changed_ns >= self.latest_ns {
+            self.latest_ns = wall_ns;
+        }
+        times.changed_ns = self.latest_ns;
+        self.latest_ns
+    }
+
+    pub(crate) fn set_access_time(&mut self, inode: Inode, wall_ns: u64) {
+        self.times.entry(inode).or_default().accessed_ns = Some(wall_ns);
+    }
+
+    pub(crate) fn has_number(&self, inode: Inode) -> bool {
+        self.numbers.contains_key(&inode)
+    }
+
+    /// Frees the number of a file that no longer exists.
+    pub(crate) fn release(&mut self, inode: Inode) {
+        self.times.remove(&inode);
+        self.free.extend(self.numbers.remove(&inode));
+    }
+
+    /// Gives a new file a free number, if there is one.
+    pub(crate) fn reuse_number(&mut self, inode: Inode) {
+        self.numbers.extend(self.free.pop_first().map(|number| (inode, number)));
     }
 
     /// The inode number that the program sees.
@@ -91,6 +143,12 @@ impl Stamps {
         (status.st_atime, status.st_atime_nsec) = time;
         (status.st_mtime, status.st_mtime_nsec) = time;
         (status.st_ctime, status.st_ctime_nsec) = time;
+        if let Some(times) = self.times.get_mut(&(status.st_dev, status.st_ino)) {
+            let split = |ns: u64| ((ns / SECOND_NS) as i64, (ns % SECOND_NS) as i64);
+            times.is_seen = true;
+            (status.st_ctime, status.st_ctime_nsec) = split(times.changed_ns);
+            (status.st_atime, status.st_atime_nsec) = times.accessed_ns.map_or(time, split);
+        }
         if kind == libc::S_IFDIR {
             (status.st_size, status.st_nlink) = (4096, status.st_nlink.min(1));
         }
