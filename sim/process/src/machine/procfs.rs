@@ -3,6 +3,7 @@
 //! The sandbox mounts a real `/proc` for its links, such as `self/exe` and `self/fd`. Reads of files
 //! that reflect the machine's load or hardware are answered from here.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
 use std::io;
@@ -14,21 +15,35 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::Rng as _;
 
 use super::clock::{Clock, SECOND_NS};
-use crate::sandbox::identity::{MEMORY_BYTES, PROCESSORS};
+use crate::sandbox::identity::{MEMORY_BYTES, PROCESSORS, USER_ID};
 use crate::sandbox::{View, path_of, reopen};
 
 /// The size of every process, in pages.
 const RESIDENT_PAGES: u64 = 4096;
 
+const IO_COUNTERS: [&str; 7] =
+    ["rchar", "wchar", "syscr", "syscw", "read_bytes", "write_bytes", "cancelled_write_bytes"];
+
+const INTERFACE_HEADINGS: &str = "Inter-|   Receive                                                |  Transmit
+ face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed
+";
+
 pub(crate) struct Procfs {
     pub(crate) device: u64,
     pub(crate) boot_id: String,
+    /// The start of each process in ticks since the boot, by its id. A zombie still has one.
+    starts: BTreeMap<i32, u64>,
 }
 
 impl Procfs {
     pub(crate) fn new(view: &View, random: &mut ChaCha8Rng) -> io::Result<Self> {
         let device = fs::symlink_metadata(view.entry(Path::new("/proc"))?)?.dev();
-        Ok(Self { device, boot_id: uuid(random) })
+        Ok(Self { device, boot_id: uuid(random), starts: BTreeMap::new() })
+    }
+
+    pub(crate) fn record_start(&mut self, visible_id: i32, clock: &Clock) {
+        let boot_ns = clock.read_ns(libc::CLOCK_BOOTTIME).unwrap_or(0);
+        self.starts.insert(visible_id, boot_ns / (SECOND_NS / 100));
     }
 
     /// Returns `None` for a file whose real contents are the same in every run.
@@ -73,7 +88,8 @@ impl Procfs {
                 for index in 0..PROCESSORS {
                     let _ = writeln!(
                         text,
-                        "processor\t: {index}\nmodel name\t: simulated\ncpu MHz\t\t: 1000.000\n"
+                        "processor\t: {index}\nmodel name\t: simulated\ncpu MHz\t\t: 1000.000\n\
+                         physical id\t: 0\ncore id\t\t: {index}\ncpu cores\t: {PROCESSORS}\n"
                     );
                 }
             }
@@ -89,23 +105,22 @@ impl Procfs {
                     (clock.wall_ns() / SECOND_NS).saturating_sub(uptime_s)
                 );
             }
-            (_, "stat") => text = process_stat(&real()).unwrap_or_default(),
-            (_, "status") => {
-                let stable = [
-                    "Name:", "Umask:", "Tgid:", "Pid:", "PPid:", "Threads:", "SigBlk:", "SigIgn:",
-                    "SigCgt:",
-                ];
-                text.extend(
-                    real()
-                        .split_inclusive('\n')
-                        .filter(|line| stable.iter().any(|label| line.starts_with(label))),
-                );
-                let _ = writeln!(
-                    text,
-                    "TracerPid:\t0\nVmSize:\t{0} kB\nVmRSS:\t{0} kB",
-                    RESIDENT_PAGES * 4
-                );
+            (_, "stat") => {
+                let id = path.iter().nth(2).and_then(|id| id.to_str()?.parse().ok());
+                let start = id.and_then(|id| self.starts.get(&id)).copied().unwrap_or(0);
+                text = process_stat(&real(), start).unwrap_or_default();
             }
+            (parent, _) if parent.ends_with("/fdinfo") => {
+                // The position and the flags.
+                text.extend(real().split_inclusive('\n').take(2));
+            }
+            (_, "io") => {
+                for label in IO_COUNTERS {
+                    let _ = writeln!(text, "{label}: 0");
+                }
+            }
+            (_, "dev") => text = format!("{INTERFACE_HEADINGS}    lo:{}\n", " 0".repeat(16)),
+            (_, "status") => text = process_status(&real()),
             _ => {}
         }
         Some(text)
@@ -113,16 +128,34 @@ impl Procfs {
 }
 
 /// Clears the counters of `/proc/PID/stat`. Fields are numbered as in `proc_pid_stat(5)`.
-fn process_stat(real: &str) -> Option<String> {
+fn process_stat(real: &str, start: u64) -> Option<String> {
     let (name, rest) = real.rsplit_once(')')?;
     let fields = rest.split_whitespace().zip(3..).map(|(field, number)| match number {
         3 if field != "Z" => "S".into(),
         3..=6 | 20 | 25..=28 | 45.. => field.into(),
+        22 => start.to_string(),
         23 => (RESIDENT_PAGES * 4096).to_string(),
         24 => RESIDENT_PAGES.to_string(),
         _ => "0".into(),
     });
     Some(format!("{name}) {}\n", fields.collect::<Vec<String>>().join(" ")))
+}
+
+/// Keeps the lines of `/proc/PID/status` that are the same in every run, and adds fixed ones.
+fn process_status(real: &str) -> String {
+    let stable =
+        ["Name:", "Umask:", "Tgid:", "Pid:", "PPid:", "Threads:", "SigBlk:", "SigIgn:", "SigCgt:"];
+    let lines = real.split_inclusive('\n');
+    let kept: String =
+        lines.filter(|line| stable.iter().any(|label| line.starts_with(label))).collect();
+    let state = if real.contains("\nState:\tZ") { "Z (zombie)" } else { "S (sleeping)" };
+    let (ids, size_kb) = (format!("\t{USER_ID}").repeat(4), RESIDENT_PAGES * 4);
+    format!(
+        "{kept}TracerPid:\t0\nVmSize:\t{size_kb} kB\nVmRSS:\t{size_kb} kB\nVmHWM:\t{size_kb} kB\n\
+         State:\t{state}\nUid:{ids}\nGid:{ids}\nCpus_allowed_list:\t0-{}\n\
+         voluntary_ctxt_switches:\t0\nnonvoluntary_ctxt_switches:\t0\n",
+        PROCESSORS - 1
+    )
 }
 
 fn uuid(random: &mut ChaCha8Rng) -> String {

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use holdover_engine::world::guest::NAME_SERVER;
 
 /// The user and group of every program. It is not root, which `PostgreSQL` would refuse.
-pub(super) const USER_ID: u32 = 1000;
+pub(crate) const USER_ID: u32 = 1000;
 
 /// The number of processors that a program sees.
 pub(crate) const PROCESSORS: u32 = 2;

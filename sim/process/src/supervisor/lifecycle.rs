@@ -50,7 +50,16 @@ impl Supervisor {
     fn spawn_main(&mut self, is_upgraded: bool) -> nix::Result<()> {
         self.main = self.machine.tasks.add(self.sandbox.start(is_upgraded)?, None, 0)?;
         (self.last, self.exit) = ((self.main, self.main), None);
+        self.record_start(self.main);
         Ok(())
+    }
+
+    /// Does nothing for a thread that is not the first of its process.
+    fn record_start(&mut self, serial: Serial) {
+        let Machine { tasks, procfs, clock, .. } = &mut self.machine;
+        if let Some(process) = tasks.processes.get(&serial) {
+            procfs.record_start(process.visible_id, clock);
+        }
     }
 
     /// Starts the main process with an id, and with standard streams like those of a new sandbox.
@@ -110,6 +119,7 @@ impl Supervisor {
         let tasks = &mut self.machine.tasks;
         let is_command = tasks.is_command(parent.process);
         tasks.processes.entry(child).and_modify(|process| process.is_command = is_command);
+        self.record_start(child);
         if is_vfork {
             parent.state = State::Lending(child);
         }
