@@ -8,7 +8,7 @@ use std::path::Path;
 use holdover_engine::world::syscall::{self as simulated, Address, Ended, Family};
 use nix::errno::Errno;
 use nix::poll::PollFlags;
-use nix::sys::socket::{getsockopt, sockopt};
+use nix::sys::socket::{getsockopt, setsockopt, sockopt};
 
 use super::call::{Call, Descriptor, Kind, Outcome, SUCCESS, Step};
 use super::{address, channel, interface, path};
@@ -96,6 +96,9 @@ fn on_simulated(
         (Err(Errno::EAGAIN), libc::SYS_accept | libc::SYS_accept4) => {
             channel::await_ready(call, descriptor.file, PollFlags::POLLIN, 0)
         }
+        (Ok(Step::Return(accepted)), libc::SYS_accept | libc::SYS_accept4) => {
+            inherit_timeouts(call, &descriptor.file, accepted).and(outcome)
+        }
         (Err(pending @ (Errno::EINPROGRESS | Errno::EALREADY)), _) => {
             call.thread.wait.progress = 1;
             channel::await_ready(call, descriptor.file, PollFlags::POLLOUT, 0)
@@ -103,6 +106,17 @@ fn on_simulated(
         }
         _ => outcome,
     }
+}
+
+/// The simulated kernel passes on a listener's other options, but a stand-in stores these.
+fn inherit_timeouts(call: &Call<'_>, listener: &OwnedFd, accepted: u64) -> nix::Result<()> {
+    let accepted = call.borrow(accepted)?;
+    setsockopt(
+        &accepted,
+        sockopt::ReceiveTimeout,
+        &getsockopt(listener, sockopt::ReceiveTimeout)?,
+    )?;
+    setsockopt(&accepted, sockopt::SendTimeout, &getsockopt(listener, sockopt::SendTimeout)?)
 }
 
 fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {

@@ -346,6 +346,14 @@ fn send_file(call: &mut Call<'_>) -> Outcome {
                 result => Step::Return(result? as u64),
             }
         }
+        Kind::Channel if target.status.st_mode & libc::S_IFMT == libc::S_IFSOCK => {
+            return match channel::attempt(call, &target.file, call.number, &[]) {
+                Err(Errno::EAGAIN) => {
+                    channel::await_ready(call, target.file, PollFlags::POLLOUT, 0)
+                }
+                result => result.map(Step::Return),
+            };
+        }
         _ => return Err(Errno::EINVAL),
     };
     match step {
