@@ -1,11 +1,13 @@
 //! Checks whether this machine can run programs, by running one.
 
 use std::fs;
-use std::path::Path;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use holdover_engine::random::Seed;
 use holdover_engine::world::{RunEnd, World, WorldConfig};
+use nix::unistd::{getegid, geteuid};
 
 use crate::failure::SEE_DOCTOR;
 use crate::program::Program;
@@ -43,6 +45,8 @@ const SETTINGS: [(&str, &[&str], &str); 4] = [
         "Yama restricts ptrace. Run `sudo sysctl kernel.yama.ptrace_scope=1`; leaving level 3 needs a reboot.",
     ),
 ];
+
+const CAP_SETFCAP: u64 = 1 << 31;
 
 const IN_CONTAINER: &str = "A container must allow user namespaces and mounts. Docker: `--security-opt seccomp=unconfined \
     --security-opt apparmor=unconfined --security-opt systempaths=unconfined`. Kubernetes and GitLab runners: a privileged \
@@ -84,10 +88,33 @@ fn remedies() -> Vec<String> {
     if !read("filesystems").contains("overlay") {
         remedies.push("The overlay file system is not loaded. Run `sudo modprobe overlay`.");
     }
+    if read("cpuinfo").contains("VirtualApple") {
+        remedies.push("Rosetta cannot trace programs. Use an x86-64 machine, or a virtual machine that emulates a whole one.");
+    }
+    let capabilities = read("self/status")
+        .split_once("CapEff:")
+        .and_then(|(_, rest)| u64::from_str_radix(rest.split_whitespace().next()?, 16).ok());
+    if geteuid().is_root() && capabilities.is_some_and(|bits| bits & CAP_SETFCAP == 0) {
+        remedies.push("Root needs `CAP_SETFCAP` to create a user namespace. Run as another user, or add it. Docker: `--cap-add SETFCAP`.");
+    }
+    let mut remedies: Vec<_> = remedies.into_iter().map(String::from).collect();
+    remedies.extend(closed_ancestor().map(|path| {
+        format!("A sandbox cannot enter `{}`, which belongs to another user. Run as that user, without `sudo`.", path.display())
+    }));
     let is_container =
         ["/.dockerenv", "/run/.containerenv"].iter().any(|marker| Path::new(marker).exists());
     if is_container || remedies.is_empty() {
-        remedies.push(IN_CONTAINER);
+        remedies.push(IN_CONTAINER.into());
     }
-    remedies.into_iter().map(String::from).collect()
+    remedies
+}
+
+/// A directory on the way to the working directory that only root's privileges open. A sandbox has none.
+fn closed_ancestor() -> Option<PathBuf> {
+    let is_closed = |real: fs::Metadata| {
+        let search = if real.gid() == getegid().as_raw() { 0o010 } else { 0o001 };
+        geteuid().is_root() && real.uid() != 0 && real.mode() & search == 0
+    };
+    let directory = std::env::current_dir().ok()?;
+    directory.ancestors().find(|path| fs::metadata(path).is_ok_and(is_closed)).map(PathBuf::from)
 }
