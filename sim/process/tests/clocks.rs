@@ -13,13 +13,13 @@ fn the_time_stamp_counter_has_seeded_jitter() {
         #include <x86intrin.h>
         int main() {
             long start = __rdtsc(), last = start, first = 0, second = 0, stuck = 0, sum = 0;
-            for (int i = 0; i < 2000; i++) {
+            for (int i = 0; i < 20000; i++) {
                 long now = __rdtsc(), step = now - last;
                 if (step <= 0) return 1;
                 stuck += step == first || step - first == second;
                 second = step - first; first = step; last = now; sum += now % 1000;
             }
-            printf("%d %ld ms\n%ld\n", stuck < 50, (last - start + 500000) / 1000000, sum);
+            printf("%d %ld ms\n%ld\n", stuck < 500, (last - start + 500000) / 1000000, sum);
         }"#;
     let directory = tempfile::tempdir().unwrap();
     let program = Program::new(compile_c(directory.path(), source));
@@ -28,7 +28,7 @@ fn the_time_stamp_counter_has_seeded_jitter() {
         scene.world.program_client("a", program.clone());
         scene.lines()
     });
-    assert_eq!(one[0], "0 1 2 ms");
+    assert_eq!(one[0], "0 1 20 ms");
     assert_eq!(one, again);
     assert_ne!(one, other);
 }

@@ -183,10 +183,12 @@ impl Clock {
         }
     }
 
-    /// Accounts for the readings that the thread has taken since [`publish`](Self::publish).
-    pub(crate) fn collect(&mut self) {
-        let seen_ns = self.page.words()[0].load(Relaxed);
-        self.spend(seen_ns.saturating_sub(self.now_ns).min(READINGS_PER_TRAP * STEP_NS));
+    /// Accounts for the readings that the thread has taken since [`publish`](Self::publish). Returns
+    /// whether there were any.
+    pub(crate) fn collect(&mut self) -> bool {
+        let spent_ns = self.page.words()[0].load(Relaxed).saturating_sub(self.now_ns);
+        self.spend(spent_ns.min(READINGS_PER_TRAP * STEP_NS));
+        spent_ns > 0
     }
 }
 

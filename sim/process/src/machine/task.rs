@@ -156,6 +156,7 @@ pub(crate) struct Restlessness {
     pub(crate) listings: u64,
     /// Only those that stopped the thread.
     pub(crate) clock_readings: u64,
+    pub(crate) timestamps: u64,
     pub(crate) spins: u32,
 }
 

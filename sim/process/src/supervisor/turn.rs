@@ -21,11 +21,14 @@ use crate::tracee::{Status, Stop, signal_bit};
 const FRUITLESS_CALLS_FREE: u64 = 100;
 const POLL_DELAY_NS_MAX: u64 = 10_000_000;
 
-/// The same for clock readings that stop the thread: each `rdtsc`, and one in a hundred of the others.
+/// The same for clock readings that stop the thread, as one in a hundred does.
 const READINGS_FREE: u64 = 10_000;
 
-/// After this many readings in a row, `rdtsc` advances unevenly. Saved plans depend on the earlier values.
-const EVEN_READINGS: u64 = 16;
+/// The same for `rdtsc`. AWS-LC needs about 70,000 to seed itself.
+const TIMESTAMPS_FREE: u64 = 200_000;
+
+/// After this many in a row, `rdtsc` advances unevenly. Saved plans depend on the earlier values.
+const EVEN_TIMESTAMPS: u64 = 16;
 
 /// After this many local calls in a row, every hundredth counts as fruitless: the thread may be polling a file.
 const LOCAL_CALLS_FREE: u64 = 20_000;
@@ -84,7 +87,7 @@ impl Supervisor {
                 std::mem::take(&mut signal),
                 self.machine.limits.computation,
             )?;
-            self.machine.clock.collect();
+            let has_read_clock = self.machine.clock.collect();
             next = match halt {
                 Halt::Stopped(Stop::Trap) => {
                     thread.tracee.begin_call()?;
@@ -104,7 +107,9 @@ impl Supervisor {
                     Next::Switch
                 }
                 Halt::Stopped(Stop::Signal(libc::SIGSEGV)) if self.emulate_timestamp(thread)? => {
-                    self.pace(kernel, thread, Effect::Reading)
+                    // A loop that compares the counter with a clock calibrates it, and would take long.
+                    let effect = if has_read_clock { Effect::Fruitless } else { Effect::Timestamp };
+                    self.pace(kernel, thread, effect)
                 }
                 Halt::Stopped(Stop::Signal(stop @ libc::SIGSTOP..=libc::SIGTTOU))
                     if Status::of(thread.tracee.id).defaults() & signal_bit(stop) != 0 =>
@@ -188,12 +193,19 @@ impl Supervisor {
 
     /// Charges simulated time for a completed call, and decides whether the turn goes on.
     fn pace(&mut self, kernel: &Kernel, thread: &mut Thread, effect: Effect) -> Next {
-        let Restlessness { fruitless_calls, local_calls, listings, clock_readings, spins } =
-            &mut thread.restlessness;
+        let Restlessness {
+            fruitless_calls,
+            local_calls,
+            listings,
+            clock_readings,
+            timestamps,
+            spins,
+        } = &mut thread.restlessness;
         *spins = 0;
         let mut delay_ns = std::mem::take(&mut thread.latency_ns);
         if effect == Effect::Shared {
-            (*fruitless_calls, *local_calls, *listings, *clock_readings) = (0, 0, 0, 0);
+            (*fruitless_calls, *local_calls, *listings) = (0, 0, 0);
+            (*clock_readings, *timestamps) = (0, 0);
             delay_ns += kernel.call(take_delay).as_nanos() as u64;
         } else if matches!(effect, Effect::Local | Effect::Listing) && {
             let count = if effect == Effect::Local { local_calls } else { listings };
@@ -204,6 +216,7 @@ impl Supervisor {
         } else {
             let (count, free) = match effect {
                 Effect::Reading => (clock_readings, READINGS_FREE),
+                Effect::Timestamp => (timestamps, TIMESTAMPS_FREE),
                 _ => (fruitless_calls, FRUITLESS_CALLS_FREE),
             };
             *count += 1;
@@ -216,6 +229,7 @@ impl Supervisor {
         }
         let is_preempted = self.schedule.next_u64().is_multiple_of(self.turn_calls_mean)
             || matches!(effect, Effect::Fruitless | Effect::Reading)
+            || effect == Effect::Timestamp && thread.restlessness.timestamps <= EVEN_TIMESTAMPS
             || self.machine.tasks.next.is_some()
             || self.active_freezes(kernel).len() != self.frozen.len()
             || self.must_return(kernel);
@@ -246,7 +260,7 @@ impl Supervisor {
             _ => return Ok(false),
         }
         let mut now_ns = self.machine.clock.now_ns();
-        if thread.restlessness.clock_readings >= EVEN_READINGS {
+        if thread.restlessness.timestamps >= EVEN_TIMESTAMPS {
             // AWS-LC seeds itself from the jitter of this counter, and aborts if there is none.
             now_ns += self.machine.random.next_u64() % STEP_NS;
         }

@@ -53,6 +53,8 @@ pub(crate) enum Effect {
     Fruitless,
     /// It read a clock, which both polling loops and working ones do.
     Reading,
+    /// It was `rdtsc`, with no other clock reading just before.
+    Timestamp,
 }
 
 /// A copy of one of the program's descriptors.
