@@ -4,6 +4,7 @@
 
 mod assertions;
 mod bytecode;
+mod calls;
 mod clocks;
 mod containment;
 mod cpython;
