@@ -51,3 +51,27 @@ fn a_reading_takes_a_microsecond_and_a_long_busy_wait_still_ends() {
     let program = Program::new(compile_c(directory.path(), source));
     assert_eq!(Scene::of(program).lines(), ["0 0.50", "30 waited"]);
 }
+
+#[test]
+fn the_benchmark_of_dotnet_ends_after_few_rounds() {
+    require!("cc");
+    let source = r#"
+        #define _GNU_SOURCE
+        #include <sched.h>
+        #include <stdio.h>
+        #include <time.h>
+        long now() { struct timespec t; clock_gettime(CLOCK_MONOTONIC, &t); return t.tv_sec * 1000000000 + t.tv_nsec; }
+        int measure(int count, int (*operation)()) {
+            for (long took = 0; took <= 1000 && count < 9999; ) {
+                count *= 2; took = now();
+                for (int i = 0; i < count; i++) operation();
+                took = now() - took;
+            }
+            return count;
+        }
+        int nothing() { return 0; }
+        int main() { int first = measure(8, sched_getcpu); printf("%d %d\n", first, measure(first / 4, nothing)); }"#;
+    let directory = tempfile::tempdir().unwrap();
+    let program = Program::new(compile_c(directory.path(), source));
+    assert_eq!(Scene::of(program).lines(), ["0 64 32"]);
+}

@@ -34,7 +34,7 @@ pub(crate) const FILE: &str = "/dev/.holdover";
 pub(crate) const PAGE_BYTES: u64 = 4096;
 
 /// The lowest address that Linux distributions allow. It holds the monotonic time, the remaining
-/// readings, and an offset for each clock id.
+/// readings, an offset for each clock id, and the duration of a reading.
 const DATA: u64 = 0x1_0000;
 const CODE: u64 = DATA + PAGE_BYTES;
 
@@ -56,11 +56,11 @@ global_asm!(
     ".pushsection .rodata.holdover_clock, \"a\"",
     ".balign {stub}; .globl holdover_clock_stubs; holdover_clock_stubs:",
     "mov ${clock_gettime}, %eax; mov %edi, %edi; cmp $11, %edi; ja 9f; mov ${served}, %ecx; bt %edi, %ecx; jnc 9f",
-    "decq {data}+8; js 9f; addq ${step}, {data}; mov {data}, %rax; add {data}+16(,%rdi,8), %rax",
+    "decq {data}+8; js 9f; mov {data}+112, %rax; add %rax, {data}; mov {data}, %rax; add {data}+16(,%rdi,8), %rax",
     "xor %edx, %edx; mov $1000000000, %ecx; div %rcx; mov %rax, (%rsi); mov %rdx, 8(%rsi); xor %eax, %eax; ret",
     ".balign {stub}",
     "mov ${gettimeofday}, %eax; test %rsi, %rsi; jnz 9f; test %rdi, %rdi; jz 9f",
-    "decq {data}+8; js 9f; addq ${step}, {data}; mov {data}, %rax; add {data}+16, %rax",
+    "decq {data}+8; js 9f; mov {data}+112, %rax; add %rax, {data}; mov {data}, %rax; add {data}+16, %rax",
     "xor %edx, %edx; mov $1000, %ecx; div %rcx; xor %edx, %edx; mov $1000000, %ecx; div %rcx",
     "mov %rax, (%rdi); mov %rdx, 8(%rdi); xor %eax, %eax; ret",
     ".balign {stub}",
@@ -73,7 +73,6 @@ global_asm!(
     ".popsection",
     stub = const STUB_BYTES,
     data = const DATA,
-    step = const STEP_NS,
     served = const SERVED_CLOCKS,
     clock_gettime = const libc::SYS_clock_gettime,
     gettimeofday = const libc::SYS_gettimeofday,
@@ -174,8 +173,9 @@ impl Clock {
     }
 
     /// Updates the page before a thread runs.
-    pub(crate) fn publish(&self) {
-        let [now, readings, offsets @ ..] = self.page.words();
+    pub(crate) fn publish(&self, reading_ns: u64) {
+        let [now, readings, offsets @ .., step] = self.page.words();
+        step.store(reading_ns, Relaxed);
         now.store(self.now_ns, Relaxed);
         readings.store(READINGS_PER_TRAP, Relaxed);
         for (offset, clock) in offsets.iter().zip(0..) {
@@ -185,9 +185,9 @@ impl Clock {
 
     /// Accounts for the readings that the thread has taken since [`publish`](Self::publish). Returns
     /// whether there were any.
-    pub(crate) fn collect(&mut self) -> bool {
+    pub(crate) fn collect(&mut self, reading_ns: u64) -> bool {
         let spent_ns = self.page.words()[0].load(Relaxed).saturating_sub(self.now_ns);
-        self.spend(spent_ns.min(READINGS_PER_TRAP * STEP_NS));
+        self.spend(spent_ns.min(READINGS_PER_TRAP * reading_ns));
         spent_ns > 0
     }
 }

@@ -7,8 +7,8 @@ use std::sync::atomic::AtomicU64;
 
 use nix::errno::Errno;
 
-/// The monotonic time, the remaining readings, and an offset for each clock id.
-type Words = [AtomicU64; 14];
+/// The monotonic time, the remaining readings, an offset for each clock id, and the duration of a reading.
+type Words = [AtomicU64; 15];
 
 pub(super) struct ClockPage(NonNull<Words>);
 

@@ -7,6 +7,7 @@ pub(crate) mod engine;
 pub(crate) mod output;
 pub(crate) mod procfs;
 mod source;
+pub(crate) mod speed_check;
 pub(crate) mod stand_in;
 pub(crate) mod task;
 pub(crate) mod timer;

@@ -8,6 +8,7 @@ use nix::poll::PollFlags;
 use nix::unistd::Pid;
 
 use super::clock::Deadline;
+use super::speed_check::SpeedCheck;
 use crate::tracee::{Status, Tracee};
 use crate::unwind::Unwinder;
 
@@ -58,6 +59,7 @@ pub(crate) struct Thread {
     /// Extra simulated time that the current call takes.
     pub(crate) latency_ns: u64,
     pub(crate) restlessness: Restlessness,
+    pub(crate) speed_check: SpeedCheck,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -217,6 +219,7 @@ impl Tasks {
             clear_on_exit,
             latency_ns: 0,
             restlessness: Restlessness::default(),
+            speed_check: SpeedCheck::default(),
         };
         self.threads.insert(serial, Box::new(thread));
         Ok(serial)

@@ -9,6 +9,7 @@ use crate::image::{Exec, Obstacle, ProcessImage, Subject, refuse};
 use crate::machine::disk::numbering::Numbering;
 use crate::machine::disk::stamp::Inode;
 use crate::machine::output::Unfinished;
+use crate::machine::speed_check::SpeedCheck;
 use crate::machine::task::{Restlessness, Serial, State, Thread, Wait};
 use crate::machine::{ProbeSocket, StartupLog};
 use crate::syscall::{Call, import, probe_socket};
@@ -53,6 +54,7 @@ struct ThreadState {
     clear_on_exit: u64,
     latency_ns: u64,
     restlessness: Restlessness,
+    speed_check: SpeedCheck,
 }
 
 impl Snapshot {
@@ -110,6 +112,7 @@ impl Supervisor {
                 clear_on_exit,
                 latency_ns,
                 restlessness,
+                speed_check: thread.speed_check,
             });
         }
         threads.sort_by_key(|thread| thread.serial);
@@ -173,6 +176,7 @@ impl Supervisor {
                 (saved.state, wait, saved.restlessness);
             (thread.may_have_signal, thread.clear_on_exit, thread.latency_ns) =
                 (saved.may_have_signal, saved.clear_on_exit, saved.latency_ns);
+            thread.speed_check = saved.speed_check;
         }
         tasks.next = snapshot.next.map(|next| main + next);
         (tasks.serials, tasks.last_visible_id) =

@@ -79,7 +79,8 @@ impl Supervisor {
             }
         }
         while next == Next::Continue {
-            self.machine.clock.publish();
+            let reading_ns = thread.speed_check.reading_ns();
+            self.machine.clock.publish(reading_ns);
             let halt = self.watchdog.run(
                 kernel,
                 &self.machine.disk.view,
@@ -87,10 +88,13 @@ impl Supervisor {
                 std::mem::take(&mut signal),
                 self.machine.limits.computation,
             )?;
-            let has_read_clock = self.machine.clock.collect();
+            let has_read_clock = self.machine.clock.collect(reading_ns);
             next = match halt {
                 Halt::Stopped(Stop::Trap) => {
                     thread.tracee.begin_call()?;
+                    if thread.tracee.number() == libc::SYS_getcpu {
+                        thread.speed_check.count(has_read_clock);
+                    }
                     // A listing never ends a start-up, even an overdue one.
                     if thread.tracee.number() != libc::SYS_getdents64 {
                         self.examine_call(kernel, thread);
