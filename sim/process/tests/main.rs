@@ -2,11 +2,15 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
+mod assertions;
 mod bytecode;
+mod calls;
+mod clocks;
 mod containment;
 mod cpython;
 mod failures;
 mod faults;
+mod files;
 mod images;
 mod launchers;
 mod linux;

@@ -8,6 +8,7 @@ use nix::poll::PollFlags;
 use nix::unistd::Pid;
 
 use super::clock::Deadline;
+use super::speed_check::SpeedCheck;
 use crate::tracee::{Status, Tracee};
 use crate::unwind::Unwinder;
 
@@ -58,6 +59,7 @@ pub(crate) struct Thread {
     /// Extra simulated time that the current call takes.
     pub(crate) latency_ns: u64,
     pub(crate) restlessness: Restlessness,
+    pub(crate) speed_check: SpeedCheck,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -74,6 +76,7 @@ pub(crate) enum State {
 }
 
 /// The state of a system call that has not returned yet.
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct Wait<D = OwnedFd> {
     pub(crate) is_woken: bool,
     pub(crate) deadline: Option<Deadline>,
@@ -83,6 +86,8 @@ pub(crate) struct Wait<D = OwnedFd> {
     pub(crate) retries: bool,
     /// Retry whenever the host runs, because the awaited change happens in the world.
     pub(crate) watches_world: bool,
+    /// The call is an `open` that has blocked on a FIFO.
+    pub(crate) opens_fifo: bool,
     /// The bytes transferred so far, or the steps taken.
     pub(crate) progress: usize,
 }
@@ -96,6 +101,7 @@ impl Default for Wait {
             futex: Futex::None,
             retries: false,
             watches_world: false,
+            opens_fifo: false,
             progress: 0,
         }
     }
@@ -108,7 +114,7 @@ impl<D> Wait<D> {
         owner: Serial,
         convert: impl Fn(&D) -> Option<T>,
     ) -> Option<Wait<T>> {
-        let Self { is_woken, deadline, retries, watches_world, progress, .. } = *self;
+        let Self { is_woken, deadline, retries, watches_world, opens_fifo, progress, .. } = *self;
         let descriptors =
             self.descriptors.iter().map(|(one, events)| Some((convert(one)?, *events)));
         let mut futex = self.futex.clone();
@@ -118,7 +124,16 @@ impl<D> Wait<D> {
             Futex::None | Futex::Woken => {}
         }
         let descriptors = descriptors.collect::<Option<_>>()?;
-        Some(Wait { is_woken, deadline, descriptors, futex, retries, watches_world, progress })
+        Some(Wait {
+            is_woken,
+            deadline,
+            descriptors,
+            futex,
+            retries,
+            watches_world,
+            opens_fifo,
+            progress,
+        })
     }
 }
 
@@ -140,6 +155,10 @@ pub(crate) enum FutexKey {
 pub(crate) struct Restlessness {
     pub(crate) fruitless_calls: u64,
     pub(crate) local_calls: u64,
+    pub(crate) listings: u64,
+    /// Only those that stopped the thread.
+    pub(crate) clock_readings: u64,
+    pub(crate) timestamps: u64,
     pub(crate) spins: u32,
 }
 
@@ -200,6 +219,7 @@ impl Tasks {
             clear_on_exit,
             latency_ns: 0,
             restlessness: Restlessness::default(),
+            speed_check: SpeedCheck::default(),
         };
         self.threads.insert(serial, Box::new(thread));
         Ok(serial)

@@ -21,6 +21,15 @@ use crate::tracee::{Status, Stop, signal_bit};
 const FRUITLESS_CALLS_FREE: u64 = 100;
 const POLL_DELAY_NS_MAX: u64 = 10_000_000;
 
+/// The same for clock readings that stop the thread, as one in a hundred does.
+const READINGS_FREE: u64 = 10_000;
+
+/// The same for `rdtsc`. AWS-LC needs about 70,000 to seed itself.
+const TIMESTAMPS_FREE: u64 = 200_000;
+
+/// After this many in a row, `rdtsc` advances unevenly. Saved plans depend on the earlier values.
+const EVEN_TIMESTAMPS: u64 = 16;
+
 /// After this many local calls in a row, every hundredth counts as fruitless: the thread may be polling a file.
 const LOCAL_CALLS_FREE: u64 = 20_000;
 
@@ -70,18 +79,26 @@ impl Supervisor {
             }
         }
         while next == Next::Continue {
-            self.machine.clock.publish();
+            let reading_ns = thread.speed_check.reading_ns();
+            self.machine.clock.publish(reading_ns);
             let halt = self.watchdog.run(
                 kernel,
+                &self.machine.disk.view,
                 &mut thread.tracee,
                 std::mem::take(&mut signal),
                 self.machine.limits.computation,
             )?;
-            self.machine.clock.collect();
+            let has_read_clock = self.machine.clock.collect(reading_ns);
             next = match halt {
                 Halt::Stopped(Stop::Trap) => {
                     thread.tracee.begin_call()?;
-                    self.examine_call(kernel, thread);
+                    if thread.tracee.number() == libc::SYS_getcpu {
+                        thread.speed_check.count(has_read_clock);
+                    }
+                    // A listing never ends a start-up, even an overdue one.
+                    if thread.tracee.number() != libc::SYS_getdents64 {
+                        self.examine_call(kernel, thread);
+                    }
                     self.answer(kernel, thread)?
                 }
                 Halt::Stopped(Stop::Spawned { is_vfork }) => {
@@ -94,7 +111,9 @@ impl Supervisor {
                     Next::Switch
                 }
                 Halt::Stopped(Stop::Signal(libc::SIGSEGV)) if self.emulate_timestamp(thread)? => {
-                    self.pace(kernel, thread, Effect::Fruitless)
+                    // A loop that compares the counter with a clock calibrates it, and would take long.
+                    let effect = if has_read_clock { Effect::Fruitless } else { Effect::Timestamp };
+                    self.pace(kernel, thread, effect)
                 }
                 Halt::Stopped(Stop::Signal(stop @ libc::SIGSTOP..=libc::SIGTTOU))
                     if Status::of(thread.tracee.id).defaults() & signal_bit(stop) != 0 =>
@@ -108,6 +127,12 @@ impl Supervisor {
                 }
                 Halt::Stopped(Stop::Paused | Stop::Boundary) => Next::Continue,
                 Halt::Stopped(Stop::Exited(_)) => Next::Switch,
+                Halt::Opening => {
+                    // An image cannot hold this wait.
+                    self.disturb_startup(kernel);
+                    thread.wait.opens_fifo = true;
+                    self.answer(kernel, thread)?
+                }
                 Halt::Spinning => self.set_aside(thread),
                 Halt::Failed(failure) => {
                     self.machine.failure = Some(failure);
@@ -142,7 +167,7 @@ impl Supervisor {
         };
         let effect = if outcome == Err(Errno::EAGAIN) { Effect::Fruitless } else { call.effect };
         self.report_timeouts(kernel);
-        if effect != Effect::Local {
+        if !matches!(effect, Effect::Local | Effect::Listing) {
             let at_ns = self.machine.clock.now_ns();
             tracing::trace!(host = %kernel.host_name(), at_ns, thread = thread.visible_id, "{}{arguments:x?} = {outcome:?}", syscall::name(number));
         }
@@ -172,21 +197,34 @@ impl Supervisor {
 
     /// Charges simulated time for a completed call, and decides whether the turn goes on.
     fn pace(&mut self, kernel: &Kernel, thread: &mut Thread, effect: Effect) -> Next {
-        let Restlessness { fruitless_calls, local_calls, spins } = &mut thread.restlessness;
+        let Restlessness {
+            fruitless_calls,
+            local_calls,
+            listings,
+            clock_readings,
+            timestamps,
+            spins,
+        } = &mut thread.restlessness;
         *spins = 0;
         let mut delay_ns = std::mem::take(&mut thread.latency_ns);
         if effect == Effect::Shared {
-            (*fruitless_calls, *local_calls) = (0, 0);
+            (*fruitless_calls, *local_calls, *listings) = (0, 0, 0);
+            (*clock_readings, *timestamps) = (0, 0);
             delay_ns += kernel.call(take_delay).as_nanos() as u64;
-        } else if effect == Effect::Local && {
-            *local_calls += 1;
-            *local_calls < LOCAL_CALLS_FREE || *local_calls % 100 != 0
+        } else if matches!(effect, Effect::Local | Effect::Listing) && {
+            let count = if effect == Effect::Local { local_calls } else { listings };
+            *count += 1;
+            *count < LOCAL_CALLS_FREE || *count % 100 != 0
         } {
             return if self.machine.failure.is_some() { Next::Switch } else { Next::Continue };
         } else {
-            *fruitless_calls += 1;
-            delay_ns += POLL_DELAY_NS_MAX
-                .min(fruitless_calls.saturating_sub(FRUITLESS_CALLS_FREE) * STEP_NS);
+            let (count, free) = match effect {
+                Effect::Reading => (clock_readings, READINGS_FREE),
+                Effect::Timestamp => (timestamps, TIMESTAMPS_FREE),
+                _ => (fruitless_calls, FRUITLESS_CALLS_FREE),
+            };
+            *count += 1;
+            delay_ns += POLL_DELAY_NS_MAX.min(count.saturating_sub(free) * STEP_NS);
         }
         self.machine.clock.spend(STEP_NS);
         if delay_ns > 0 {
@@ -194,7 +232,8 @@ impl Supervisor {
             return Next::Switch;
         }
         let is_preempted = self.schedule.next_u64().is_multiple_of(self.turn_calls_mean)
-            || effect == Effect::Fruitless
+            || matches!(effect, Effect::Fruitless | Effect::Reading)
+            || effect == Effect::Timestamp && thread.restlessness.timestamps <= EVEN_TIMESTAMPS
             || self.machine.tasks.next.is_some()
             || self.active_freezes(kernel).len() != self.frozen.len()
             || self.must_return(kernel);
@@ -217,14 +256,18 @@ impl Supervisor {
     }
 
     /// Answers `rdtsc` or `rdtscp` as a 1 GHz counter. Returns `false` for any other fault.
-    fn emulate_timestamp(&self, thread: &Thread) -> nix::Result<bool> {
+    fn emulate_timestamp(&mut self, thread: &Thread) -> nix::Result<bool> {
         let mut registers = ptrace::getregs(thread.tracee.id)?;
         match thread.tracee.memory().read::<[u8; 3]>(registers.rip) {
             Ok([0x0f, 0x31, _]) => registers.rip += 2,
             Ok([0x0f, 0x01, 0xf9]) => (registers.rip, registers.rcx) = (registers.rip + 3, 0),
             _ => return Ok(false),
         }
-        let now_ns = self.machine.clock.now_ns();
+        let mut now_ns = self.machine.clock.now_ns();
+        if thread.restlessness.timestamps >= EVEN_TIMESTAMPS {
+            // AWS-LC seeds itself from the jitter of this counter, and aborts if there is none.
+            now_ns += self.machine.random.next_u64() % STEP_NS;
+        }
         (registers.rax, registers.rdx) = (now_ns & u64::from(u32::MAX), now_ns >> 32);
         ptrace::setregs(thread.tracee.id, registers).map(|()| true)
     }

@@ -45,10 +45,16 @@ pub(crate) enum Effect {
     /// It takes no time and is no occasion to switch threads. So a run does not depend on how many
     /// files a program reads, which varies with its installation.
     Local,
+    /// Like `Local`, but counted apart, because saved plans depend on the number of local calls.
+    Listing,
     /// Another thread or host may notice it.
     Shared,
     /// It found nothing to do, as in a polling loop.
     Fruitless,
+    /// It read a clock, which both polling loops and working ones do.
+    Reading,
+    /// It was `rdtsc`, with no other clock reading just before.
+    Timestamp,
 }
 
 /// A copy of one of the program's descriptors.

@@ -4,8 +4,11 @@
 //! thread instead. A call that no family knows fails the run.
 
 mod address;
+mod banner;
 mod call;
 mod channel;
+mod directory;
+mod fifo;
 mod file;
 mod futex;
 pub(crate) mod import;
@@ -29,6 +32,7 @@ mod transfer;
 use crate::failure::Failure;
 use crate::sandbox::HARMLESS;
 pub(crate) use call::{Call, Effect, Outcome, Step};
+pub(crate) use fifo::opens_fifo;
 pub(crate) use poll::poll_now;
 pub(crate) use request::respond;
 pub(crate) use startup::continues_startup;
@@ -36,10 +40,11 @@ pub(crate) use startup::continues_startup;
 /// Returns `None` for a call of another family.
 type Family = fn(&mut Call<'_>) -> Option<Outcome>;
 
-const FAMILIES: [(Family, Effect); 14] = [
+const FAMILIES: [(Family, Effect); 15] = [
     (transfer::handle, Effect::Shared),
     (import::handle, Effect::Local),
     (stat::handle, Effect::Local),
+    (directory::handle, Effect::Listing),
     (futex::handle, Effect::Shared),
     (poll::handle, Effect::Shared),
     (time::handle, Effect::Shared),
@@ -60,6 +65,9 @@ const LASTING: [i64; 6] = [
 ];
 
 pub(crate) fn handle(call: &mut Call<'_>) -> Outcome {
+    if call.thread.wait.opens_fifo {
+        return fifo::open(call);
+    }
     if call.machine.allows_probe_socket && probe_socket::is_probe(call) {
         return probe_socket::answer(call);
     }

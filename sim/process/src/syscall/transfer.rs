@@ -10,7 +10,7 @@ use nix::sys::uio::pread;
 use nix::unistd::{Whence, lseek};
 
 use super::call::{Call, Descriptor, Effect, Kind, Outcome, Step, has};
-use super::{address, channel, file, socket, system, time};
+use super::{address, banner, channel, file, socket, system, time};
 use crate::failure::Failure;
 use crate::machine::engine::ask;
 use crate::machine::stand_in::{PEER_CLOSED, readiness};
@@ -18,6 +18,9 @@ use crate::tracee::Buffers;
 
 /// The most that is copied at once between a program and a socket.
 const CHUNK_BYTES: usize = 256 << 10;
+
+/// The supported flags of `pwritev2`.
+const SYNC_FLAGS: i32 = libc::RWF_DSYNC | libc::RWF_SYNC;
 
 /// The parameters of a read or write.
 struct Request {
@@ -66,7 +69,7 @@ fn request(call: &Call<'_>) -> nix::Result<Request> {
         libc::SYS_read | libc::SYS_write => plain,
         libc::SYS_pwrite64 => Request { offset: Some(fourth), ..plain },
         libc::SYS_readv | libc::SYS_writev => Request { buffers: vector()?, ..plain },
-        libc::SYS_preadv2 | libc::SYS_pwritev2 if sixth as u32 != 0 => {
+        libc::SYS_preadv2 | libc::SYS_pwritev2 if has(sixth, !SYNC_FLAGS) => {
             return Err(Errno::EOPNOTSUPP);
         }
         libc::SYS_pwritev | libc::SYS_preadv2 | libc::SYS_pwritev2 => {
@@ -135,6 +138,9 @@ fn read(call: &mut Call<'_>) -> Outcome {
 fn write(call: &mut Call<'_>) -> Outcome {
     let (descriptor, request) = (call.descriptor(call.arguments[0])?, request(call)?);
     let (buffers, limits) = (&request.buffers, call.machine.limits);
+    if let Some(skipped) = banner::skip(call, &descriptor, buffers) {
+        return Ok(Step::Return(skipped));
+    }
     match descriptor.kind {
         Kind::Socket { .. } | Kind::Output { .. } if call.is_ahead() => Ok(Step::CatchUp),
         Kind::Socket { socket, .. } => send(call, descriptor, socket, &request),
@@ -145,7 +151,7 @@ fn write(call: &mut Call<'_>) -> Outcome {
         Kind::Output { stream } => {
             let bytes =
                 call.memory.gather(buffers, limits.output_bytes.saturating_add(1) as usize)?;
-            call.machine.output.write(stream, &bytes);
+            call.machine.output.write(stream, call.thread.visible_id, &bytes);
             if call.machine.output.total_bytes > limits.output_bytes {
                 let behavior = format!("printed more than {} bytes", limits.output_bytes);
                 return call.fail(Failure::over_limit(&behavior, "output_bytes"));
@@ -154,7 +160,9 @@ fn write(call: &mut Call<'_>) -> Outcome {
         }
         Kind::File => {
             let bytes = call.memory.gather(buffers, limits.disk_bytes as usize)?;
-            file::write(call, &descriptor, &bytes, request.offset)
+            let is_synchronous =
+                call.number == libc::SYS_pwritev2 && has(call.arguments[5], SYNC_FLAGS);
+            file::write(call, &descriptor, &bytes, request.offset, is_synchronous)
         }
         Kind::Terminal => use_terminal(call, descriptor, PollFlags::POLLOUT, &request),
         Kind::Timer { .. } => Err(Errno::EINVAL),
@@ -329,7 +337,7 @@ fn send_file(call: &mut Call<'_>) -> Outcome {
     let mut bytes = vec![0; CHUNK_BYTES.min(length as usize)];
     let available = pread(&source.file, &mut bytes, offset)?;
     let step = match target.kind {
-        Kind::File => file::write(call, &target, &bytes[..available], None)?,
+        Kind::File => file::write(call, &target, &bytes[..available], None, false)?,
         Kind::Socket { socket, .. } => {
             match send_bytes(call, &target, socket, &bytes[..available], None, 0) {
                 Err(Errno::EAGAIN) => {
@@ -337,6 +345,14 @@ fn send_file(call: &mut Call<'_>) -> Outcome {
                 }
                 result => Step::Return(result? as u64),
             }
+        }
+        Kind::Channel if target.status.st_mode & libc::S_IFMT == libc::S_IFSOCK => {
+            return match channel::attempt(call, &target.file, call.number, &[]) {
+                Err(Errno::EAGAIN) => {
+                    channel::await_ready(call, target.file, PollFlags::POLLOUT, 0)
+                }
+                result => result.map(Step::Return),
+            };
         }
         _ => return Err(Errno::EINVAL),
     };
