@@ -94,7 +94,8 @@ child = subprocess.Popen(
     stderr=slave,
     env={**os.environ, "TERM": "vt100"},
     start_new_session=True,
-    preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0),
+    # This script has no threads.
+    preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0),  # noqa: PLW1509
 )
 try:
     globals()[sys.argv[1]]()
