@@ -48,6 +48,9 @@ const SETTINGS: [(&str, &[&str], &str); 4] = [
 
 const CAP_SETFCAP: u64 = 1 << 31;
 
+/// `CAP_SETGID` and `CAP_SETUID`.
+const CAP_SET_IDS: u64 = 1 << 6 | 1 << 7;
+
 const IN_CONTAINER: &str = "A container must allow user namespaces and mounts. Docker: `--security-opt seccomp=unconfined \
     --security-opt apparmor=unconfined --security-opt systempaths=unconfined`. Kubernetes and GitLab runners: a privileged \
     container. gVisor is not supported.";
@@ -98,8 +101,12 @@ fn remedies() -> Vec<String> {
         remedies.push("Root needs `CAP_SETFCAP` to create a user namespace. Run as another user, or add it. Docker: `--cap-add SETFCAP`.");
     }
     let mut remedies: Vec<_> = remedies.into_iter().map(String::from).collect();
-    remedies.extend(closed_ancestor().map(|path| {
-        format!("A sandbox cannot enter `{}`, which belongs to another user. Run as that user, without `sudo`.", path.display())
+    let maps_others = capabilities.is_some_and(|bits| bits & CAP_SET_IDS == CAP_SET_IDS);
+    remedies.extend(closed_ancestor().filter(|_| !maps_others).map(|path| {
+        format!(
+            "A sandbox cannot enter `{}`, which belongs to another user. Run as that user, or give root `CAP_SETUID` and `CAP_SETGID`.",
+            path.display()
+        )
     }));
     let is_container =
         ["/.dockerenv", "/run/.containerenv"].iter().any(|marker| Path::new(marker).exists());
@@ -109,7 +116,7 @@ fn remedies() -> Vec<String> {
     remedies
 }
 
-/// A directory on the way to the working directory that only root's privileges open. A sandbox has none.
+/// A directory on the way to the working directory that only root's privileges open.
 fn closed_ancestor() -> Option<PathBuf> {
     let is_closed = |real: fs::Metadata| {
         let search = if real.gid() == getegid().as_raw() { 0o010 } else { 0o001 };

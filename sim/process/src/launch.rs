@@ -10,7 +10,7 @@ use holdover_engine::world::isolation::Main;
 use crate::fingerprint;
 use crate::isolated::Entry;
 use crate::program::{Program, Readiness};
-use crate::sandbox::{Boot, Command, Layout, Payload, Reads, Stream, VOLATILE, identity};
+use crate::sandbox::{Boot, Command, Layout, Owners, Payload, Reads, Stream, VOLATILE, identity};
 
 /// A command that will visit the host.
 pub(crate) struct Visitor {
@@ -29,9 +29,11 @@ pub(crate) fn plan(
     let mut environment = program.environment.clone();
     environment.entry("HOSTNAME".into()).or_insert_with(|| host.clone().into());
     let home = environment.entry("HOME".into()).or_insert_with(|| "/tmp".into());
+    let mounts: Vec<_> = program.mounts.iter().map(resolve_mount).collect::<Result<_, _>>()?;
     let layout = Layout {
+        owners: Owners::of(mounts.iter().map(|(source, _)| &**source).chain([&*directory])),
         directory,
-        mounts: program.mounts.iter().map(resolve_mount).collect::<Result<_, _>>()?,
+        mounts,
         volumes: program.volumes.iter().map(resolve_volume).collect::<Result<_, _>>()?,
         files: identity::files(&host, kernel.address(), &home.to_string_lossy()),
         size_bytes: program.limits.disk_bytes.max(1),

@@ -30,6 +30,7 @@ mod launcher;
 mod machine;
 mod prepared;
 mod program;
+mod rdrand;
 mod relay;
 mod sandbox;
 mod service;

@@ -38,6 +38,12 @@ for index in range(400): open(f'new/{index:0200}', 'w')
 print(all(entry.inode() == os.stat(entry).st_ino for entry in os.scandir('new')))
 for path in 'new', sys.argv[1]:
     print(len([os.unlink(entry) for entry in os.scandir(path)]), os.listdir(path))";
+    let mut seeded = Scene::booting(1, Some(1), None);
+    let project = tempfile::tempdir().unwrap();
+    seeded
+        .world
+        .program_client("a", python(script).arg(directory.path()).current_dir(project.path()));
+    assert_eq!(seeded.lines(), ["0 True", "0 400 []", "0 400 []"]);
     assert_conforms(Command::new(PYTHON).args(["-S", "-c", script]).arg(directory.path()));
 }
 
@@ -63,4 +69,38 @@ time.sleep(0.1 - time.time() % 0.004); os.write(a, b'x'); os.write(b, b'x')
 before = os.stat(a).st_mtime_ns; print(before == os.stat(b).st_mtime_ns)
 os.write(a, b'x'); print(os.stat(a).st_mtime_ns > before)";
     assert_eq!(Scene::of(python(script)).lines(), ["0 True", "0 True"]);
+}
+
+#[test]
+fn an_unchanged_directory_is_ordered_by_the_boot_seed_alone() {
+    require!(PYTHON);
+    let script = "import os
+print(*(f'{entry.name}{entry.inode()}' for entry in os.scandir()))";
+    let [one, reversed, other] =
+        [(1, false), (1, true), (2, false)].map(|(boot_seed, is_reversed)| {
+            // A tmpfs lists by age, so the real orders differ.
+            let directory = tempfile::tempdir_in("/dev/shm").unwrap();
+            let mut names: Vec<_> = ('a'..='p').map(String::from).collect();
+            if is_reversed {
+                names.reverse();
+            }
+            for name in names {
+                std::fs::write(directory.path().join(name), "").unwrap();
+            }
+            let mut scene = Scene::booting(u64::from(is_reversed), Some(boot_seed), None);
+            scene.world.program_client("a", python(script).current_dir(directory.path()));
+            scene.lines()
+        });
+    assert_eq!(one[0].split(' ').count(), 17);
+    assert_eq!(one, reversed);
+    assert_ne!(one, other);
+}
+
+#[test]
+fn a_descriptor_and_a_path_show_the_same_owner() {
+    require!(PYTHON);
+    let script = "import os
+file = open('/new', 'w')
+for status in os.stat('/new'), os.fstat(file.fileno()): print(status.st_uid == os.getuid(), status.st_gid == os.getgid())";
+    assert_eq!(Scene::of(python(script)).lines(), ["0 True True"; 2]);
 }

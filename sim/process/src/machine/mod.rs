@@ -20,7 +20,7 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::failure::Failure;
 use crate::program::Limits;
-use crate::sandbox::Reads;
+use crate::sandbox::{Owners, Reads};
 
 pub(crate) struct Machine {
     pub(crate) tasks: task::Tasks,
@@ -31,6 +31,9 @@ pub(crate) struct Machine {
     pub(crate) output: output::Output,
     pub(crate) procfs: procfs::Procfs,
     pub(crate) random: ChaCha8Rng,
+    /// The values of `rdrand`. Saved plans depend on `random` not advancing for them.
+    pub(crate) processor_random: ChaCha8Rng,
+    pub(crate) owners: Owners,
     pub(crate) address: IpAddr,
     /// A real socket in the sandbox, once the program has asked about network interfaces.
     pub(crate) interfaces: Option<OwnedFd>,

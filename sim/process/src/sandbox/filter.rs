@@ -50,11 +50,18 @@ fn compile() -> Result<BpfProgram, seccompiler::BackendError> {
     };
     let lacks = |argument, bits: i32| all_of(argument, &[(MaskedEq(bits as u64), 0)]);
     let request = |request| all_of(1, &[(Eq, request as i32)]);
+    // Code from a file may contain `rdrand`.
+    let clear = |argument, bits: i32| {
+        SeccompCondition::new(argument, SeccompCmpArgLen::Dword, MaskedEq(bits as u64), 0)
+    };
+    let private_data = SeccompRule::new(vec![clear(2, PROT_EXEC)?, clear(3, MAP_SHARED)?])?;
+    let private_memory =
+        all_of(3, &[(MaskedEq((MAP_SHARED | MAP_ANONYMOUS) as u64), MAP_ANONYMOUS)])?;
     let mut rules: BTreeMap<_, _> = FREQUENT.iter().map(|number| (*number, Vec::new())).collect();
     rules.extend([
         (SYS_open, vec![lacks(1, O_CREAT | O_TRUNC)?]),
         (SYS_openat, vec![lacks(2, O_CREAT | O_TRUNC)?]),
-        (SYS_mmap, vec![lacks(3, MAP_SHARED)?]),
+        (SYS_mmap, vec![private_data, private_memory]),
         (SYS_fcntl, vec![all_of(1, &[(Ne, F_SETLKW), (Ne, F_OFD_SETLKW)])?]),
         (SYS_ioctl, vec![request(TCGETS)?, request(FIONBIO)?, request(FIOCLEX)?]),
     ]);

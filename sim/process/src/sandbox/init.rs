@@ -5,7 +5,7 @@
 
 use std::convert::Infallible;
 use std::ffi::{CString, c_char};
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Write as _};
 use std::os::fd::{AsRawFd as _, OwnedFd};
 
@@ -15,11 +15,10 @@ use nix::sys::personality::{self, Persona};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::SigSet;
 use nix::sys::stat::{Mode, umask};
-use nix::unistd::{self, Gid, Uid};
+use nix::unistd;
 
 use super::command::{self, Command};
 use super::filter;
-use super::identity::USER_ID;
 use super::reads::Reads;
 use super::root::{self, Layout, during};
 use crate::fingerprint::Hash;
@@ -69,10 +68,10 @@ pub(crate) enum Payload {
 
 /// The main function of process 1. Starts the program whenever the supervisor lets it continue.
 ///
-/// `owner` is the real user and group, or `None` in namespaces that have been set up before.
+/// `is_new` is false in namespaces that have been set up before.
 pub(super) fn run(
     boot: &Boot,
-    owner: Option<(Uid, Gid)>,
+    is_new: bool,
     output: [&OwnedFd; 2],
     last_process_id: Option<&File>,
 ) -> ! {
@@ -86,7 +85,7 @@ pub(super) fn run(
     let probe = boot.probe.as_ref().map(|(payload, words)| (payload, pointers(words)));
     let visit = boot.command.as_ref();
     let visit = visit.map(|one| (one, pointers(&one.arguments), pointers(&one.environment)));
-    if let Err(error) = prepare(boot, owner, output, last_process_id) {
+    if let Err(error) = prepare(boot, is_new, output, last_process_id) {
         let _ = unistd::write(io::stderr(), error.to_string().as_bytes());
         exit();
     }
@@ -130,21 +129,9 @@ pub(super) fn exit() -> ! {
     unsafe { libc::_exit(127) }
 }
 
-fn build(boot: &Boot, (user, group): (Uid, Gid)) -> io::Result<()> {
-    for (file, content) in [
-        ("setgroups", "deny".to_owned()),
-        ("uid_map", format!("{USER_ID} {user} 1")),
-        ("gid_map", format!("{USER_ID} {group} 1")),
-    ] {
-        during("set up a user namespace", fs::write(format!("/proc/self/{file}"), content))?;
-    }
-    during("set the host name", unistd::sethostname(&boot.host))?;
-    root::enter(&boot.layout)
-}
-
 fn prepare(
     boot: &Boot,
-    owner: Option<(Uid, Gid)>,
+    is_new: bool,
     [stdout, stderr]: [&OwnedFd; 2],
     last_process_id: Option<&File>,
 ) -> io::Result<()> {
@@ -152,7 +139,13 @@ fn prepare(
     unistd::dup2_stderr(stderr)?;
     unistd::setsid()?;
     umask(Mode::S_IWGRP | Mode::S_IWOTH);
-    owner.map_or_else(root::replace_proc, |owner| build(boot, owner))?;
+    if is_new {
+        during("set the host name", unistd::sethostname(&boot.host))?;
+        root::enter(&boot.layout)?;
+    } else {
+        root::replace_proc()?;
+    }
+    during("pass on root's capabilities", boot.layout.owners.pass_on_privileges())?;
     unistd::dup2_stdin(File::open("/dev/null")?)?;
     for (resource, soft, hard) in [
         // Unlike 0, a limit of 1 also keeps the kernel from starting a crash reporter.

@@ -6,6 +6,7 @@ mod command;
 mod filter;
 pub(crate) mod identity;
 mod init;
+mod owners;
 mod reads;
 mod root;
 mod stdio;
@@ -28,6 +29,7 @@ use crate::tracee::{self, Resume, Stop, Tracee, uninterrupted};
 pub(crate) use command::{Command, Stream};
 pub(crate) use filter::HARMLESS;
 pub(crate) use init::{Boot, Payload, SYS_START_FAILED};
+pub(crate) use owners::Owners;
 pub(crate) use reads::{READING, Reads};
 use root::during;
 pub(crate) use root::{Layout, VOLATILE};
@@ -60,6 +62,9 @@ impl Sandbox {
         fcntl(&stderr.0, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
         let init = spawn_init(boot, [&stdout.1, &stderr.1], namespaces.as_deref())?;
         let mut sandbox = Self { init, identity: boot.identity, output: [stdout.0, stderr.0] };
+        if namespaces.is_none() {
+            during("set up a user namespace", boot.layout.owners.map(sandbox.init.id))?;
+        }
         if sandbox.run_init().is_err() {
             let mut message = [0; 1024];
             let length = unistd::read(&sandbox.output[1], &mut message).unwrap_or(0);
@@ -156,7 +161,7 @@ fn spawn_init(
     output: [&OwnedFd; 2],
     namespaces: Option<&[File]>,
 ) -> io::Result<Tracee> {
-    let owner = namespaces.is_none().then(|| (unistd::geteuid(), unistd::getegid()));
+    let is_new = namespaces.is_none();
     let (is_traced, announce) = unistd::pipe()?;
     // SAFETY: the child follows the rules in `init`, and never returns.
     let ForkResult::Parent { child } = during("fork", unsafe { unistd::fork() })? else {
@@ -173,14 +178,14 @@ fn spawn_init(
             | CloneFlags::CLONE_NEWIPC;
         flags.set(
             CloneFlags::CLONE_NEWUSER | CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWUTS,
-            namespaces.is_none(),
+            is_new,
         );
         let mut kept = namespaces.into_iter().flatten();
         let joined = kept.try_for_each(|namespace| setns(namespace, CloneFlags::empty()));
         let mut stack = vec![0; 256 << 10];
         // SAFETY: on success this process is killed inside the call, so the clone has the memory to itself.
         unsafe {
-            let main = Box::new(|| init::run(boot, owner, output, last_process_id.as_ref()));
+            let main = Box::new(|| init::run(boot, is_new, output, last_process_id.as_ref()));
             let result = joined.and_then(|()| clone(main, &mut stack, flags, Some(libc::SIGCHLD)));
             libc::_exit(result.err().map_or(0, |errno| errno as i32))
         }

@@ -16,6 +16,8 @@ use nix::errno::Errno;
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::unistd::{chdir, pivot_root};
 
+use super::owners::Owners;
+
 /// The mount point of the tmpfs while the root is built. Hosts do not see its real contents anyway.
 const STAGE: &str = "/sys";
 const NEW_ROOT: &str = "/sys/root";
@@ -29,6 +31,13 @@ const WRITABLE: [&str; 5] = ["/tmp", "/var/cache", "/var/lib", "/var/log", "/var
 /// Files outside any overlay are copied up to this size. Larger ones are read-only.
 const COPY_BYTES_MAX: u64 = 1 << 20;
 
+/// A mount point inside the working directory leaves no overlay for the rest of it. Up to this many
+/// bytes of that rest are copied, so that larger files are writable too, and renames work.
+const PROJECT_COPY_BYTES_MAX: u64 = 32 << 20;
+
+/// A subdirectory with more entries in all gets an overlay, which is quicker.
+const PROJECT_COPY_ENTRIES_MAX: usize = 200;
+
 const NONE: Option<&str> = None;
 
 #[derive(Debug)]
@@ -40,6 +49,7 @@ pub(crate) struct Layout {
     /// Files that replace the machine's.
     pub(crate) files: Vec<(&'static str, String)>,
     pub(crate) size_bytes: u64,
+    pub(crate) owners: Owners,
 }
 
 /// Adds the failed step to an error.
@@ -57,8 +67,12 @@ pub(super) fn enter(layout: &Layout) -> io::Result<()> {
         "make mounts private",
         mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_PRIVATE, NONE),
     )?;
-    let mut builder =
-        Builder { mount_points: mount_points()?, overlays: 0, required: &layout.directory };
+    let mut builder = Builder {
+        mount_points: mount_points()?,
+        overlays: 0,
+        required: &layout.directory,
+        spare_bytes: PROJECT_COPY_BYTES_MAX.min(layout.size_bytes / 4),
+    };
     let options = format!("size={},nr_inodes=200000", layout.size_bytes);
     during(
         "mount a tmpfs",
@@ -133,6 +147,8 @@ struct Builder<'a> {
     overlays: usize,
     /// A path without which the program cannot run.
     required: &'a Path,
+    /// The remainder of [`PROJECT_COPY_BYTES_MAX`].
+    spare_bytes: u64,
 }
 
 impl Builder<'_> {
@@ -158,7 +174,9 @@ impl Builder<'_> {
         let (real, target) = (fs::symlink_metadata(path)?, staged(path));
         if real.is_dir() {
             fs::create_dir_all(&target)?;
-            if self.mount_points.iter().any(|point| point != path && point.starts_with(path)) {
+            if self.mount_points.iter().any(|point| point != path && point.starts_with(path))
+                || self.is_small_part_of_project(path)
+            {
                 self.repeat(path)?;
             } else if fs::read_dir(path).map_or(true, |mut entries| entries.next().is_some()) {
                 self.overlay(path, &target, path)?;
@@ -166,13 +184,43 @@ impl Builder<'_> {
         } else if real.is_symlink() {
             symlink(fs::read_link(path)?, target)?;
         } else if real.is_file() && !target.exists() {
-            if real.len() <= COPY_BYTES_MAX {
+            // GPU runtimes mount single files among thousands of programs and libraries.
+            let is_installed = path.starts_with("/usr") && !self.is_in_project(path);
+            if self.is_in_project(path) && real.len() <= self.spare_bytes {
+                self.spare_bytes -= real.len();
+                fs::copy(path, target)?;
+            } else if real.len() <= COPY_BYTES_MAX && !is_installed {
                 fs::copy(path, target)?;
             } else {
                 bind_read_only(path)?;
             }
         }
         Ok(())
+    }
+
+    fn is_in_project(&self, path: &Path) -> bool {
+        path.starts_with(self.required) && path != self.required && self.required != Path::new("/")
+    }
+
+    fn is_small_part_of_project(&self, directory: &Path) -> bool {
+        if !self.is_in_project(directory)
+            || self.mount_points.iter().any(|point| point == directory)
+        {
+            return false;
+        }
+        let (mut pending, mut entries, mut bytes) = (vec![directory.to_owned()], 0, 0);
+        while let Some(directory) = pending.pop() {
+            let Ok(listing) = fs::read_dir(directory) else { return false };
+            for entry in listing.flatten() {
+                let Ok(real) = entry.metadata() else { return false };
+                (entries, bytes) = (entries + 1, bytes + real.len());
+                if entries > PROJECT_COPY_ENTRIES_MAX || bytes > self.spare_bytes {
+                    return false;
+                }
+                pending.extend(real.is_dir().then(|| entry.path()));
+            }
+        }
+        true
     }
 
     fn overlay(&mut self, lower: &Path, upper: &Path, target: &Path) -> io::Result<()> {

@@ -17,23 +17,14 @@ const CALLS_MAX: usize = 1000;
 impl Supervisor {
     /// Runs the thread until it does anything but emit events or log them.
     pub(super) fn collect_last_events(
-        &self,
+        &mut self,
         kernel: &Kernel,
         thread: &mut Thread,
     ) -> nix::Result<()> {
-        let (tracee, limits) = (&mut thread.tracee, self.machine.limits);
+        let limits = self.machine.limits;
         for _ in 0..CALLS_MAX {
-            let Halt::Stopped(Stop::Trap) = self.watchdog.run(
-                kernel,
-                &self.machine.disk.view,
-                tracee,
-                0,
-                limits.computation,
-            )?
-            else {
-                break;
-            };
-            tracee.begin_call()?;
+            let Halt::Stopped(Stop::Trap) = self.resume(kernel, thread, 0)? else { break };
+            let tracee = &mut thread.tracee;
             let result = match (tracee.number(), tracee.arguments()) {
                 (libc::SYS_write, [1 | 2, _, length, ..]) => length,
                 (SYS_REQUEST, _) => match syscall::respond(kernel, tracee, limits) {

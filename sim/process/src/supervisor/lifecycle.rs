@@ -11,6 +11,7 @@ use crate::machine::stand_in::StandIns;
 use crate::machine::task::{FutexKey, Serial, State, Thread};
 use crate::machine::timer::Timers;
 use crate::machine::{Machine, clock};
+use crate::rdrand;
 use crate::sandbox::Sandbox;
 use crate::syscall::interface;
 use crate::tracee::{self, Stop, uninterrupted};
@@ -48,7 +49,11 @@ impl Supervisor {
     }
 
     fn spawn_main(&mut self, is_upgraded: bool) -> nix::Result<()> {
-        self.main = self.machine.tasks.add(self.sandbox.start(is_upgraded)?, None, 0)?;
+        let tracee = self.sandbox.start(is_upgraded)?;
+        if self.is_closure {
+            rdrand::patch_process(&self.machine.disk.view, &tracee)?;
+        }
+        self.main = self.machine.tasks.add(tracee, None, 0)?;
         (self.last, self.exit) = ((self.main, self.main), None);
         self.record_start(self.main);
         Ok(())
@@ -143,7 +148,7 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Takes over the clock and the random bytes that the kernel passes to a new program.
+    /// Takes over the clock of a new program, and its random bytes from the kernel and the processor.
     pub(super) fn prepare_program(&mut self, thread: &mut Thread) -> nix::Result<()> {
         let machine = &mut self.machine;
         machine.tasks.threads.retain(|_, other| other.process != thread.process);
@@ -163,6 +168,7 @@ impl Supervisor {
                 _ => {}
             }
         }
+        rdrand::patch_process(&machine.disk.view, &thread.tracee)?;
         thread.tracee.finish(Ok(0))
     }
 

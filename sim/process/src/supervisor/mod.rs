@@ -79,6 +79,13 @@ fn draw_turn_calls_mean(schedule: &mut ChaCha8Rng) -> u64 {
     TURN_CALLS[schedule.next_u64() as usize % TURN_CALLS.len()]
 }
 
+/// An independent stream with the same key.
+fn beside(random: &ChaCha8Rng) -> ChaCha8Rng {
+    let mut other = random.clone();
+    other.set_stream(!random.get_stream());
+    other
+}
+
 impl Supervisor {
     /// Powers a host on, in a new sandbox or in one that [`retire`](Self::retire) has returned.
     pub(crate) fn boot(
@@ -100,7 +107,9 @@ impl Supervisor {
             output: Output::new(&sandbox.output)?,
             procfs: Procfs::new(&view, &mut random)?,
             disk: Disk::recover(kernel, view, ledger)?,
+            processor_random: beside(&random),
             random,
+            owners: boot.layout.owners.clone(),
             address: kernel.address(),
             interfaces: None,
             opened_ports: Vec::new(),
@@ -137,6 +146,7 @@ impl Supervisor {
 
     fn use_streams(&mut self, random: ChaCha8Rng, mut schedule: ChaCha8Rng) {
         self.turn_calls_mean = draw_turn_calls_mean(&mut schedule);
+        self.machine.processor_random = beside(&random);
         (self.machine.random, self.schedule) = (random, schedule);
     }
 

@@ -28,6 +28,7 @@ pub(super) struct Snapshot {
     busy_ns: u64,
     write_back_ns: u64,
     random: ChaCha8Rng,
+    processor_random: ChaCha8Rng,
     schedule: ChaCha8Rng,
     pub(super) usage: Usage,
     unfinished_lines: Unfinished,
@@ -128,6 +129,7 @@ impl Supervisor {
             busy_ns: machine.clock.busy_ns,
             write_back_ns: self.write_back_ns,
             random: machine.random.clone(),
+            processor_random: machine.processor_random.clone(),
             schedule: self.schedule.clone(),
             usage: Usage {
                 calls: self.calls - at_start.calls,
@@ -190,6 +192,7 @@ impl Supervisor {
         snapshot.inodes.apply(&machine.disk.view, &descriptors, &mut machine.disk.stamps);
         machine.clock.resume_at(snapshot.now_ns, snapshot.busy_ns);
         machine.random = snapshot.random.clone();
+        machine.processor_random = snapshot.processor_random.clone();
         machine.output.unfinished.clone_from(&snapshot.unfinished_lines);
         machine.output.total_bytes += snapshot.usage.output_bytes;
         (self.schedule, self.write_back_ns) = (snapshot.schedule.clone(), snapshot.write_back_ns);

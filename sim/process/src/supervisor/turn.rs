@@ -11,8 +11,10 @@ use rand_core::Rng as _;
 use super::Supervisor;
 use super::watchdog::Halt;
 use crate::failure::Failure;
+use crate::machine::Machine;
 use crate::machine::clock::STEP_NS;
 use crate::machine::task::{Restlessness, Serial, State, Thread, Wait};
+use crate::rdrand;
 use crate::syscall::{self, Call, Effect, Step};
 use crate::tracee::{Status, Stop, signal_bit};
 
@@ -81,17 +83,10 @@ impl Supervisor {
         while next == Next::Continue {
             let reading_ns = thread.speed_check.reading_ns();
             self.machine.clock.publish(reading_ns);
-            let halt = self.watchdog.run(
-                kernel,
-                &self.machine.disk.view,
-                &mut thread.tracee,
-                std::mem::take(&mut signal),
-                self.machine.limits.computation,
-            )?;
+            let halt = self.resume(kernel, thread, std::mem::take(&mut signal))?;
             let has_read_clock = self.machine.clock.collect(reading_ns);
             next = match halt {
                 Halt::Stopped(Stop::Trap) => {
-                    thread.tracee.begin_call()?;
                     if thread.tracee.number() == libc::SYS_getcpu {
                         thread.speed_check.count(has_read_clock);
                     }
@@ -146,13 +141,54 @@ impl Supervisor {
         Ok(next)
     }
 
+    /// Runs the thread to its next halt, and reads its call if it makes one. The stops for `rdrand` take
+    /// no time and switch no thread, so a program that ignores its values runs as it would without them.
+    pub(super) fn resume(
+        &mut self,
+        kernel: &Kernel,
+        thread: &mut Thread,
+        mut signal: i32,
+    ) -> nix::Result<Halt> {
+        let tracee = &mut thread.tracee;
+        loop {
+            let Machine { disk, limits, tasks, processor_random, .. } = &mut self.machine;
+            let signal = std::mem::take(&mut signal);
+            let halt = self.watchdog.run(kernel, &disk.view, tracee, signal, limits.computation)?;
+            match halt {
+                Halt::Stopped(Stop::Trap) => {
+                    tracee.begin_call()?;
+                    if !rdrand::maps_code(tracee) {
+                        return Ok(halt);
+                    }
+                    rdrand::map_code(&tasks.processes[&thread.process], tracee)?;
+                }
+                Halt::Stopped(Stop::Signal(libc::SIGILL))
+                    if rdrand::emulate(tracee, || processor_random.next_u64())? =>
+                {
+                    kernel.beat();
+                    if let Err(failure) = self.count_call() {
+                        return Ok(Halt::Failed(failure));
+                    }
+                }
+                _ => return Ok(halt),
+            }
+        }
+    }
+
+    fn count_call(&mut self) -> Result<(), Failure> {
+        self.calls += 1;
+        let limit = self.machine.limits.system_calls;
+        if self.calls > limit {
+            let behavior = format!("made more than {limit} system calls");
+            return Err(Failure::over_limit(&behavior, "system_calls"));
+        }
+        Ok(())
+    }
+
     /// Runs the handler of the thread's system call, and applies its decision.
     fn answer(&mut self, kernel: &Kernel, thread: &mut Thread) -> nix::Result<Next> {
-        self.calls += 1;
-        if self.calls > self.machine.limits.system_calls {
-            let behavior =
-                format!("made more than {} system calls", self.machine.limits.system_calls);
-            self.machine.failure = Some(Failure::over_limit(&behavior, "system_calls"));
+        if let Err(failure) = self.count_call() {
+            self.machine.failure = Some(failure);
             return Ok(Next::Switch);
         }
         thread.wait.is_woken = false;

@@ -1,10 +1,11 @@
-//! Lists a changed directory in a seeded order, like the hash order of ext4.
+//! Lists a directory in a seeded order, like the hash order of ext4.
 //!
-//! The sandbox would list it in the order of creation, or in reverse, depending on the kernel. An
-//! unchanged directory keeps its real order, on which saved plans and boot images depend.
+//! The real order depends on the machine's kernel and file system. A changed directory takes its order
+//! from the run's seed, and an unchanged one from the boot seed, which keeps boot images valid. Without a
+//! boot seed it keeps its real order, on which saved plans depend.
 
 use std::ffi::CStr;
-use std::ops::RangeInclusive;
+use std::ops::Range;
 use std::os::fd::{AsRawFd as _, OwnedFd};
 
 use nix::errno::Errno;
@@ -17,8 +18,12 @@ use super::call::{Call, Outcome, Step};
 use crate::fingerprint;
 use crate::machine::disk::stamp;
 
-/// The offsets of a seeded listing. File systems accept them, but do not use them.
-const OFFSETS: RangeInclusive<i64> = 1 << 31..=u32::MAX as i64;
+/// The offsets in the listings of changed and unchanged directories. File systems accept them, but do not use them.
+const CHANGED: Range<i64> = 2 << 30..3 << 30;
+const UNCHANGED: Range<i64> = 3 << 30..END;
+
+/// The offset after a complete listing, which saves reading the directory again.
+const END: i64 = u32::MAX as i64;
 
 /// The fields of a `linux_dirent64`, after its inode number and its offset.
 const LENGTH_AT: usize = 16;
@@ -30,25 +35,29 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
 
 fn list(call: &mut Call<'_>) -> Outcome {
     let [descriptor, address, room, ..] = call.arguments;
-    if !call.machine.disk.is_changed {
+    let (disk, boot_seed) = (&call.machine.disk, call.kernel.boot_seed());
+    if !disk.is_changed && boot_seed.is_none() {
         return Ok(Step::Pass);
     }
     let directory = call.borrow(descriptor)?;
     let status = fstat(&directory)?;
-    if status.st_mode & libc::S_IFMT != libc::S_IFDIR || !stamp::is_set(&status) {
+    if status.st_mode & libc::S_IFMT != libc::S_IFDIR || disk.stamps.is_in_procfs(&status) {
         return Ok(Step::Pass);
     }
-    let start = lseek(&directory, 0, Whence::SeekCur)?;
-    if start != 0 && !OFFSETS.contains(&start) {
-        // The listing began before the first change.
-        return Ok(Step::Pass);
-    }
-    let disk = &mut call.machine.disk;
-    let key =
-        *disk.ledger.order.get_or_insert_with(|| call.kernel.random("directories").next_u64());
+    let (start, disk) = (lseek(&directory, 0, Whence::SeekCur)?, &mut call.machine.disk);
+    // A listing keeps the order in which it began.
+    let (key, offsets) = match boot_seed {
+        _ if start == END => return Ok(Step::Return(0)),
+        _ if CHANGED.contains(&start) || start == 0 && stamp::is_set(&status) => {
+            let draw = || call.kernel.random("directories").next_u64();
+            (*disk.ledger.order.get_or_insert_with(draw), CHANGED)
+        }
+        Some(seed) if UNCHANGED.contains(&start) || start == 0 => (seed.0, UNCHANGED),
+        _ => return Ok(Step::Pass),
+    };
     let mut records: Vec<_> = read_all(&directory)?
         .into_iter()
-        .map(|record| (offset_after(key, name_of(&record)), record))
+        .map(|record| (offsets.start + rank(key, name_of(&record)), record))
         .collect();
     records.retain(|(offset, _)| *offset > start);
     records.sort_by(|one, other| (one.0, name_of(&one.1)).cmp(&(other.0, name_of(&other.1))));
@@ -61,14 +70,20 @@ fn list(call: &mut Call<'_>) -> Outcome {
             break;
         }
         for (offset, record) in group {
-            let real = fstatat(&directory, name_of(record), AtFlags::AT_SYMLINK_NOFOLLOW);
-            let inode = real.map_or(1, |real| disk.stamps.number(&real));
+            let inode = if offsets == CHANGED {
+                let real = fstatat(&directory, name_of(record), AtFlags::AT_SYMLINK_NOFOLLOW);
+                real.map_or(1, |real| disk.stamps.number(&real))
+            } else {
+                // Looking up every installed module would slow start-ups. On overlayfs it can differ from `st_ino` too.
+                *offset as u64
+            };
             listing.extend([inode.to_ne_bytes(), offset.to_ne_bytes()].as_flattened());
             listing.extend(&record[LENGTH_AT..]);
             end = *offset;
         }
     }
-    lseek(&directory, end, Whence::SeekSet)?;
+    let is_complete = records.last().is_none_or(|(last, _)| *last == end);
+    lseek(&directory, if is_complete { END } else { end }, Whence::SeekSet)?;
     if listing.is_empty() && !records.is_empty() {
         return Err(Errno::EINVAL);
     }
@@ -80,15 +95,14 @@ fn name_of(record: &[u8]) -> &CStr {
     CStr::from_bytes_until_nul(&record[NAME_AT..]).unwrap_or_default()
 }
 
-/// The offset from which a listing continues after a name. It does not depend on the other names.
-fn offset_after(key: u64, name: &CStr) -> i64 {
+/// The place of a name in a listing, which does not depend on the other names.
+fn rank(key: u64, name: &CStr) -> i64 {
     let hash = fingerprint::of_parts([&key.to_le_bytes(), name.to_bytes()]);
-    let rank = match name.to_bytes() {
+    match name.to_bytes() {
         b"." => 0,
         b".." => 1,
-        _ => 2 + i64::from(u32::from_le_bytes([hash[0], hash[1], hash[2], hash[3]]) >> 2),
-    };
-    OFFSETS.start() + rank
+        _ => 2 + i64::from(u32::from_le_bytes([hash[0], hash[1], hash[2], hash[3]]) >> 3),
+    }
 }
 
 /// Reads through the program's own descriptor, because opening another could be refused.

@@ -1,4 +1,4 @@
-//! File status, without the real times, inode numbers and free space.
+//! File status, without the real times, inode numbers, owners and free space.
 
 use std::path::PathBuf;
 
@@ -8,6 +8,7 @@ use super::call::{Call, Outcome, SUCCESS, has};
 use super::path::resolve;
 use crate::machine::Machine;
 use crate::machine::clock::SCRATCH;
+use crate::sandbox::Owners;
 
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
     let [first, second, third, fourth, fifth, _] = call.arguments;
@@ -52,10 +53,14 @@ fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Re
         && directory as i32 != libc::AT_FDCWD
         && (path == 0 || call.memory.read::<u8>(path)? == 0);
     let mut status = if is_of_descriptor {
-        fstat(call.borrow(directory)?)?
+        let mut status = fstat(call.borrow(directory)?)?;
+        call.machine.owners.translate_real(&mut status);
+        status
     } else {
         call.execute(libc::SYS_newfstatat, &[directory, path, SCRATCH, flags])?;
-        call.memory.read(SCRATCH)?
+        let mut status = call.memory.read(SCRATCH)?;
+        Owners::translate_mapped(&mut status);
+        status
     };
     if call.machine.startup_log.as_ref().is_some_and(|log| log.inodes.lacks(&status)) {
         let name = if is_of_descriptor { PathBuf::new() } else { call.memory.read_path(path)? };

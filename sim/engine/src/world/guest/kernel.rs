@@ -76,6 +76,11 @@ impl Kernel {
         Some(seed.stream(&format!("host {name}, start at {now_ns}: {label}")))
     }
 
+    /// The value that was passed to `World::set_boot_seed`.
+    pub fn boot_seed(&self) -> Option<crate::random::Seed> {
+        self.core.borrow().guest_settings.boot_seed
+    }
+
     /// The value that was passed to `World::set_guest_cache`.
     pub fn guest_cache(&self) -> Option<Arc<dyn Any + Send + Sync>> {
         self.core.borrow().guest_settings.cache.clone()

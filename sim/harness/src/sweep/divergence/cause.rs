@@ -63,12 +63,12 @@ impl Clues {
         };
         let causes = match (is_from_file || self.is_in_program, self.symptom) {
             (true, Symptom::Order) => {
-                "a hash table or shuffle that is seeded by the processor's random numbers (`rdrand`), \
+                "a hash table or shuffle that is seeded by `rdrand` in generated code or a FIPS module, \
                  or the listing of a real directory that changes"
             }
             (true, _) => {
-                "the processor's random numbers (`rdrand`) or `cpuid`; a real file that changes, or its \
-                 times; or a read of /proc/sys, or a `pread` of /proc or /dev/urandom"
+                "`rdrand` in generated code, a FIPS module or a function without unwind tables; `cpuid` or `rdpid`; \
+                 a real file that changes, or its times; or a read of /proc/sys, or a `pread` of /proc or /dev/urandom"
             }
             (false, Symptom::Order) => {
                 "hash map order, a `tokio::select!` without `biased;`, or a real thread"

@@ -81,6 +81,10 @@ impl Stamps {
         Ok(Self { generated: [device("/")?, device("/proc")?], ..Self::default() })
     }
 
+    pub(crate) fn is_in_procfs(&self, real: &FileStat) -> bool {
+        real.st_dev == self.generated[1]
+    }
+
     pub(crate) fn forget(&mut self) {
         *self = Self { generated: self.generated, ..Self::default() };
     }

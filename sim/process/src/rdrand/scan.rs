@@ -1,0 +1,106 @@
+//! Finds `rdrand` and `rdseed` in an executable or a shared library.
+//!
+//! Their bytes also occur inside other instructions and in tables. A match therefore counts only if
+//! decoding from the start of its function reaches it. The call frame information lists the functions.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::sync::{Mutex, PoisonError};
+use std::{io, iter};
+
+use addr2line::gimli::{BaseAddresses, EhFrame, EhFrameHdr, LittleEndian, UnwindSection};
+use iced_x86::{Decoder, DecoderOptions, Mnemonic};
+use nix::sys::stat::FileStat;
+use object::read::elf::ElfFile64;
+use object::{Endianness, Object as _, ObjectSection as _, ReadCache, SectionKind};
+
+/// The FIPS builds of AWS-LC and `BoringSSL` hash their own code, and abort with this message if it has changed.
+/// It is stored in parts, because isolated hosts run in an executable that contains this crate.
+const INTEGRITY_MESSAGE: [&str; 3] = ["FIPS", "integrity", "test"];
+
+/// Libraries that programs unpack are new files in every run.
+const CACHED_FILES_MAX: usize = 4096;
+
+/// The inode number, size and modification time. The device differs between sandboxes.
+type Revision = (u64, i64, i64, i64);
+
+/// The offsets of the opcodes in a file. Each revision of a file is read once.
+pub(super) fn cached(status: &FileStat, open: impl FnOnce() -> io::Result<File>) -> Vec<u64> {
+    static CACHE: Mutex<BTreeMap<Revision, Vec<u64>>> = Mutex::new(BTreeMap::new());
+    let cache = || CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+    let revision = (status.st_ino, status.st_size, status.st_mtime, status.st_mtime_nsec);
+    if let Some(offsets) = cache().get(&revision) {
+        return offsets.clone();
+    }
+    let Ok(file) = open() else { return Vec::new() };
+    let (offsets, mut cache) = (scan(&ReadCache::new(file)).unwrap_or_default(), cache());
+    if cache.len() == CACHED_FILES_MAX {
+        cache.clear();
+    }
+    cache.insert(revision, offsets.clone());
+    offsets
+}
+
+fn scan(data: &ReadCache<File>) -> Option<Vec<u64>> {
+    let file = ElfFile64::<Endianness, _>::parse(data).ok()?;
+    let mut offsets = Vec::new();
+    for section in file.sections().filter(|section| section.kind() == SectionKind::Text) {
+        let (code, address) = (section.data().ok()?, section.address());
+        for opcode in matches(code, &[0x0f, 0xc7]) {
+            if matches!(code.get(opcode + 2), Some(0xf0..))
+                && let Some(function) = function_at(&file, address.wrapping_add(opcode as u64))
+                && let Some(start) = function.checked_sub(address)
+                && code.get(start as usize..opcode + 3).is_some_and(ends_with_rdrand)
+            {
+                offsets.push(section.file_range()?.0 + opcode as u64);
+            }
+        }
+    }
+    (!offsets.is_empty() && !checks_its_code(&file)).then_some(offsets)
+}
+
+fn checks_its_code<'a>(file: &impl object::Object<'a>) -> bool {
+    let constants = file.section_by_name(".rodata").and_then(|section| section.data().ok());
+    let message = INTEGRITY_MESSAGE.join(" ");
+    matches(constants.unwrap_or_default(), message.as_bytes()).next().is_some()
+}
+
+/// The first address of the function that contains `address`.
+fn function_at<'a>(file: &impl object::Object<'a>, address: u64) -> Option<u64> {
+    let (section, index) =
+        (file.section_by_name(".eh_frame")?, file.section_by_name(".eh_frame_hdr"));
+    let frames = EhFrame::new(section.data().ok()?, LittleEndian);
+    let bases = BaseAddresses::default().set_eh_frame(section.address());
+    let function = if let Some(index) = index {
+        let bases = bases.set_eh_frame_hdr(index.address());
+        let index = EhFrameHdr::new(index.data().ok()?, LittleEndian).parse(&bases, 8).ok()?;
+        index.table()?.fde_for_address(&frames, &bases, address, EhFrame::cie_from_offset)
+    } else {
+        frames.fde_for_address(&bases, address, EhFrame::cie_from_offset)
+    };
+    Some(function.ok()?.initial_address())
+}
+
+fn ends_with_rdrand(code: &[u8]) -> bool {
+    let mut last = Mnemonic::INVALID;
+    for instruction in Decoder::new(64, code, DecoderOptions::NONE) {
+        last = instruction.mnemonic();
+        if instruction.is_invalid() {
+            break;
+        }
+    }
+    matches!(last, Mnemonic::Rdrand | Mnemonic::Rdseed)
+}
+
+/// The offsets of `needle`. The C library searches quickly even if this crate is not optimised.
+fn matches<'a>(bytes: &'a [u8], needle: &'a [u8]) -> impl Iterator<Item = usize> + 'a {
+    let find = move |from: usize| {
+        let rest = &bytes[from..];
+        // SAFETY: both slices are valid for reads of their lengths.
+        let found = unsafe {
+            libc::memmem(rest.as_ptr().cast(), rest.len(), needle.as_ptr().cast(), needle.len())
+        };
+        (!found.is_null()).then(|| found.addr() - bytes.as_ptr().addr())
+    };
+    iter::successors(find(0), move |previous| find(previous + 1))
+}
