@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 
+use crate::container::Overrides;
 use crate::program::{Program, Readiness, inherited};
 
 /// Linux's limit for one argument or variable.
@@ -48,6 +49,7 @@ impl Program {
         };
         for (key, words) in [
             ("command", Some(&mut program.arguments)),
+            ("entrypoint", program.overrides.as_mut().and_then(|own| own.entrypoint.as_mut())),
             ("upgrade", program.next_arguments.as_mut()),
             ("setup", program.setup.as_mut()),
             ("ready", probe),
@@ -80,7 +82,13 @@ impl Scope<'_> {
         // As in `PATH = "bin:${PATH}"`.
         let is_own = self.open.last().is_some_and(|last| last == name);
         let Some(text) = self.program.environment.get(OsStr::new(name)).filter(|_| !is_own) else {
-            let outer = if name == "HOSTNAME" { Some(self.host.into()) } else { inherited(name) };
+            let outer = match &self.program.overrides {
+                _ if name == "HOSTNAME" => Some(self.host.into()),
+                Some(Overrides { image, .. }) => {
+                    image.as_ref().and_then(|image| image.variable(name)).map(OsString::from)
+                }
+                None => inherited(name),
+            };
             return outer.ok_or_else(|| {
                 format!("the host has no variable {name}; set it, or write `$${{{name}}}` to keep the text")
             });

@@ -19,6 +19,7 @@ use holdover_engine::world::{World, nanoseconds};
 
 use crate::affinity::Pin;
 use crate::cache::{BootCache, Station};
+use crate::container::Container;
 use crate::events::EventReader;
 use crate::failure::{Failure, SEE_DOCTOR};
 use crate::fingerprint::Hash;
@@ -110,6 +111,12 @@ impl Guest for ProgramHost {
     }
 
     fn start(&mut self, kernel: &Kernel) {
+        if self.program.readiness == Readiness::Started
+            && !kernel.is_client()
+            && let Some(Container { health_check: Some(words), .. }) = &self.program.container
+        {
+            self.program.readiness = Readiness::Command(words.clone());
+        }
         self.ready_by_ns = Some(
             kernel.clocks().monotonic_ns.saturating_add(nanoseconds(self.program.limits.startup)),
         );

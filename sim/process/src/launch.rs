@@ -7,6 +7,7 @@ use std::{env, fs};
 use holdover_engine::world::guest::Kernel;
 use holdover_engine::world::isolation::Main;
 
+use crate::container::Image;
 use crate::fingerprint;
 use crate::isolated::Entry;
 use crate::program::{Program, Readiness};
@@ -29,13 +30,25 @@ pub(crate) fn plan(
     let mut environment = program.environment.clone();
     environment.entry("HOSTNAME".into()).or_insert_with(|| host.clone().into());
     let home = environment.entry("HOME".into()).or_insert_with(|| "/tmp".into());
-    let mounts: Vec<_> = program.mounts.iter().map(resolve_mount).collect::<Result<_, _>>()?;
+    let image = program.container.as_ref().map(|container| &*container.image);
+    let mounts = program.mounts.iter().map(|mount| resolve_mount(mount, image));
+    let mounts: Vec<_> = mounts.collect::<Result<_, _>>()?;
+    let volumes = program
+        .volumes
+        .iter()
+        .map(|(source, target)| Ok((source.clone(), resolve_target(target, image)?)));
+    let project = image.is_none().then_some(&*directory);
+    let mut files = identity::files(&host, kernel.address());
+    files.extend(
+        image.is_none().then(|| identity::accounts(&home.to_string_lossy())).into_iter().flatten(),
+    );
     let layout = Layout {
-        owners: Owners::of(mounts.iter().map(|(source, _)| &**source).chain([&*directory])),
+        owners: Owners::of(mounts.iter().map(|(source, _)| &**source).chain(project)),
+        container: program.container.clone(),
         directory,
         mounts,
-        volumes: program.volumes.iter().map(resolve_volume).collect::<Result<_, _>>()?,
-        files: identity::files(&host, kernel.address(), &home.to_string_lossy()),
+        volumes: volumes.collect::<Result<_, String>>()?,
+        files,
         size_bytes: program.limits.disk_bytes.max(1),
     };
     let assignments =
@@ -96,21 +109,18 @@ fn probe(program: &Program, words: &[OsString]) -> Result<(Payload, Vec<CString>
         .map_err(|reason| format!("cannot run its check `{}`: {reason}", words[0].display()))
 }
 
-fn resolve_mount((source, target): &(PathBuf, PathBuf)) -> Result<(PathBuf, PathBuf), String> {
-    let target = resolve_target(target)?;
+fn resolve_mount(
+    (source, target): &(PathBuf, PathBuf),
+    image: Option<&Image>,
+) -> Result<(PathBuf, PathBuf), String> {
+    let target = resolve_target(target, image)?;
     let real = fs::canonicalize(source)
         .map_err(|error| format!("cannot mount `{}`: {error}", source.display()))?;
     Ok((real, target))
 }
 
-fn resolve_volume(
-    (source, target): &(Option<PathBuf>, PathBuf),
-) -> Result<(Option<PathBuf>, PathBuf), String> {
-    Ok((source.clone(), resolve_target(target)?))
-}
-
-/// Follows the machine's links above the target. A directory in their place would hide them.
-fn resolve_target(target: &Path) -> Result<PathBuf, String> {
+/// Follows the links above the target. A directory in their place would hide them.
+fn resolve_target(target: &Path, image: Option<&Image>) -> Result<PathBuf, String> {
     if !target.is_absolute()
         || target.parent().is_none()
         || target.components().any(|part| part == Component::ParentDir)
@@ -119,6 +129,11 @@ fn resolve_target(target: &Path) -> Result<PathBuf, String> {
             "cannot mount at `{}`: expected an absolute path below `/`, without `..`",
             target.display()
         ));
+    }
+    if let Some(image) = image {
+        let resolved = image.resolve(target);
+        return resolved
+            .map_err(|error| format!("cannot mount at `{}`: {error}", target.display()));
     }
     let is_shown = |above: &&Path| !VOLATILE.iter().any(|volatile| above.starts_with(volatile));
     let resolved = target.ancestors().skip(1).filter(is_shown).find_map(|above| {

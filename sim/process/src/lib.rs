@@ -13,6 +13,7 @@
 mod affinity;
 mod bytecode;
 mod cache;
+mod container;
 mod cpu_time;
 mod data;
 mod doctor;
@@ -34,6 +35,7 @@ mod rdrand;
 mod relay;
 mod sandbox;
 mod service;
+mod store;
 mod supervisor;
 mod syscall;
 mod tracee;

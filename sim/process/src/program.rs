@@ -11,6 +11,7 @@ use std::{env, fmt, fs};
 
 use holdover_logs::Mapping;
 
+use crate::container::{Container, Overrides};
 use crate::data::{Data, VolumeSource};
 use crate::export::Export;
 use crate::fingerprint::{self, Hash};
@@ -21,7 +22,7 @@ use crate::inputs::Inputs;
 const INHERITED: [&str; 7] =
     ["HOME", "JAVA_HOME", "LD_LIBRARY_PATH", "NODE_PATH", "PATH", "PYTHONPATH", "VIRTUAL_ENV"];
 
-const DEFAULTS: [(&str, &str); 6] = [
+pub(crate) const DEFAULTS: [(&str, &str); 6] = [
     ("ANTITHESIS_SDK_LOCAL_OUTPUT", "/dev/stderr"),
     ("LANG", "C.UTF-8"),
     // A cache on the simulated disk would never be used again.
@@ -39,7 +40,11 @@ const DEFAULTS: [(&str, &str); 6] = [
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Program {
+    /// While there are `overrides`, the first one is the image's name.
     pub(crate) arguments: Vec<OsString>,
+    pub(crate) overrides: Option<Overrides>,
+    /// Replaces `overrides` once the image's settings have been applied.
+    pub(crate) container: Option<Container>,
     pub(crate) next_arguments: Option<Vec<OsString>>,
     pub(crate) environment: BTreeMap<OsString, OsString>,
     pub(crate) directory: PathBuf,
@@ -126,6 +131,8 @@ impl Program {
         Self {
             arguments: vec![executable.as_ref().into()],
             environment: inherited.chain(defaults).collect(),
+            overrides: None,
+            container: None,
             next_arguments: None,
             directory: ".".into(),
             mounts: Vec::new(),
@@ -289,25 +296,36 @@ impl Program {
     pub(crate) fn fingerprints(&self) -> Vec<(String, Hash)> {
         let arguments = self.arguments[1..].iter().map(PathBuf::from);
         let files = self.resolve_executable().into_iter().chain(arguments).filter_map(|path| {
-            let mounted = self.mounts.iter().rev().find_map(|(source, target)| {
-                Some(source.iter().chain(path.strip_prefix(target).ok()?).collect())
-            });
-            let hash = fingerprint::of_file(&mounted.unwrap_or_else(|| self.directory.join(&path)))
-                .ok()?;
+            // The image's digest covers its own files.
+            let unmounted = || self.container.is_none().then(|| self.directory.join(&path));
+            let hash = fingerprint::of_file(&self.mounted(&path).or_else(unmounted)?).ok()?;
             Some((path.file_name()?.to_string_lossy().into(), hash))
         });
         files.chain(self.data_hashes.iter().map(|(name, hash)| ((*name).into(), *hash))).collect()
     }
 
+    /// The real file behind a path that lies in a mount.
+    fn mounted(&self, path: &Path) -> Option<PathBuf> {
+        let path = if self.container.is_some() { &self.directory.join(path) } else { path };
+        self.mounts.iter().rev().find_map(|(source, target)| {
+            Some(source.iter().chain(path.strip_prefix(target).ok()?).collect())
+        })
+    }
+
     /// The working directory as an absolute path without links.
     pub(crate) fn resolve_directory(&self) -> Result<PathBuf, String> {
+        let describe =
+            |error| format!("cannot use the directory `{}`: {error}", self.directory.display());
+        if let Some(container) = &self.container {
+            return container.image.resolve(&self.directory).map_err(describe);
+        }
         let volumes = self.volumes.iter().map(|(_, target)| target);
         let mut targets = volumes.chain(self.mounts.iter().map(|(_, target)| target));
         fs::canonicalize(&self.directory).or_else(|error| {
             if targets.any(|target| self.directory.starts_with(target)) {
                 return Ok(self.directory.clone());
             }
-            Err(format!("cannot use the directory `{}`: {error}", self.directory.display()))
+            Err(describe(error))
         })
     }
 
@@ -318,13 +336,19 @@ impl Program {
             return Ok(name.into());
         }
         let is_executable = |path: &PathBuf| {
-            fs::metadata(self.directory.join(path))
-                .is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
+            let absolute = self.directory.join(path);
+            let real = match &self.container {
+                Some(container) => self.mounted(path).or_else(|| container.image.locate(&absolute)),
+                None => Some(absolute),
+            };
+            real.and_then(|real| fs::metadata(real).ok())
+                .is_some_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
         };
+        let owner = if self.container.is_some() { "the image's " } else { "" };
         self.search(name)
             .into_iter()
             .find(is_executable)
-            .ok_or_else(|| "it was not found in PATH; install it, or give its path".into())
+            .ok_or_else(|| format!("it was not found in {owner}PATH; install it, or give its path"))
     }
 
     /// The paths that a command's name can stand for, in order.

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::fingerprint::{self, Hash};
-use crate::prepared::cache_directory;
+use crate::store::cache_directory;
 
 const DISK_BYTES_MAX: u64 = 256 << 20;
 const MEMORY_BYTES_MAX: usize = 64 << 20;

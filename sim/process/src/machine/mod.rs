@@ -18,6 +18,7 @@ use std::os::fd::OwnedFd;
 use holdover_engine::world::guest::Kernel;
 use rand_chacha::ChaCha8Rng;
 
+use crate::container::Container;
 use crate::failure::Failure;
 use crate::program::Limits;
 use crate::sandbox::{Owners, Reads};
@@ -34,6 +35,8 @@ pub(crate) struct Machine {
     /// The values of `rdrand`. Saved plans depend on `random` not advancing for them.
     pub(crate) processor_random: ChaCha8Rng,
     pub(crate) owners: Owners,
+    /// Exists if the host runs an image.
+    pub(crate) container: Option<Container>,
     pub(crate) address: IpAddr,
     /// A real socket in the sandbox, once the program has asked about network interfaces.
     pub(crate) interfaces: Option<OwnedFd>,

@@ -9,6 +9,7 @@ use nix::unistd::Pid;
 
 use super::clock::Deadline;
 use super::speed_check::SpeedCheck;
+use crate::container::Credentials;
 use crate::tracee::{Status, Tracee};
 use crate::unwind::Unwinder;
 
@@ -43,6 +44,8 @@ pub(crate) struct Process {
     pub(crate) is_command: bool,
     /// It is known to have the filter of `syscall::import`. Adding that twice has no effect.
     pub(crate) traps_opens: bool,
+    /// Its ids in an image, once they differ from those with which the host starts.
+    pub(crate) credentials: Option<Credentials>,
 }
 
 pub(crate) struct Thread {
@@ -205,6 +208,7 @@ impl Tasks {
                     unreported_stop: None,
                     is_command: false,
                     traps_opens: false,
+                    credentials: None,
                 },
             );
         }

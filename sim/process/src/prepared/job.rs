@@ -8,11 +8,11 @@ use holdover_engine::fault::{Fault, PlannedFault, Trigger};
 use holdover_engine::random::Seed;
 use holdover_engine::world::{RunEnd, World, WorldConfig};
 
-use super::store::{self, Entry, create_directory};
 use crate::export::Export;
 use crate::fingerprint::{self, Hash};
 use crate::inputs::Inputs;
 use crate::program::{Limits, Program};
+use crate::store::{self, Entry, create_directory};
 
 /// In simulated time, unless the program's limit `startup` is longer.
 const DURATION_MAX: Duration = Duration::from_secs(120);
@@ -77,7 +77,7 @@ pub(super) fn describe(program: &Program) -> Result<String, String> {
         .resolve_executable()
         .map_err(|reason| format!("cannot start `{}`: {reason}", arguments[0].display()))?;
     let paths = (executable, program.resolve_directory()?, mounts, volumes);
-    let order = (readiness, after, program.stop_signal);
+    let order = (readiness, after, program.stop_signal, &program.container);
     Ok(format!("{:?}", (arguments, environment, paths, limits, order)))
 }
 

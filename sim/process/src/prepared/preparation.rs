@@ -1,21 +1,20 @@
 //! Clients that run once against servers, whose volumes are then cached.
 
-use std::path::PathBuf;
-use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use holdover_engine::fault::{FOR_EVER_US, Fault, PlannedFault, Trigger};
-use holdover_engine::world::{RunEnd, START_TIMES_UNIX_S, World, nanoseconds};
+use holdover_engine::world::{RunEnd, World, nanoseconds};
 
 use super::job;
-use super::setup::fill_volumes;
-use super::store::{self, create_directory};
-use crate::data::{PreparedVolumes, VolumeSource};
 use crate::export::Export;
 use crate::program::Program;
 
+/// The time that a host has to itself after its first boot. A health check can pass while an entrypoint
+/// still runs its init scripts on a temporary server.
+const SETTLE_FOR: Duration = Duration::from_secs(20);
+
 /// In simulated time.
-const STOP_WITHIN: Duration = Duration::from_secs(300);
+pub(super) const STOP_WITHIN: Duration = Duration::from_secs(300);
 
 /// Clients, such as migrations, that run once without faults before all runs.
 ///
@@ -32,22 +31,15 @@ const STOP_WITHIN: Duration = Duration::from_secs(300);
 #[must_use]
 #[non_exhaustive]
 pub struct Preparation {
-    members: Vec<Member>,
-    aliases: Vec<(String, Vec<String>)>,
+    pub(super) members: Vec<Member>,
+    pub(super) aliases: Vec<(String, Vec<String>)>,
 }
 
 #[derive(Clone, Debug)]
-struct Member {
-    name: String,
-    program: Program,
-    is_client: bool,
-}
-
-impl Program {
-    /// Starts every run with the volumes that the host of the same name has after `preparation`.
-    pub fn prepared_by(self, preparation: Preparation) -> Self {
-        Self { preparation: Some(Arc::new(preparation)), ..self }
-    }
+pub(super) struct Member {
+    pub(super) name: String,
+    pub(super) program: Program,
+    pub(super) is_client: bool,
 }
 
 impl Preparation {
@@ -74,7 +66,7 @@ impl Preparation {
         self
     }
 
-    fn run(
+    pub(super) fn run(
         &self,
         world: &mut World,
         members: Vec<Member>,
@@ -94,7 +86,17 @@ impl Preparation {
         for (name, hosts) in &self.aliases {
             world.alias(name, hosts);
         }
-        job::run_clients(world, duration)?;
+        if let [Member { name, is_client: false, .. }] = &self.members[..] {
+            let waiter = format!("{name}-waiter");
+            world.client(&waiter, || async {});
+            world.start_after(&waiter, name);
+            job::run_clients(world, duration)?;
+            if let RunEnd::Broken { explanation, .. } = world.run_for(SETTLE_FOR) {
+                return Err(explanation);
+            }
+        } else {
+            job::run_clients(world, duration)?;
+        }
         let trigger = Trigger::At { at_us: nanoseconds(world.now()) / 1_000 + 1 };
         for (host, _) in &exports {
             let (host, trigger) = (host.clone(), trigger.clone());
@@ -113,40 +115,5 @@ impl Preparation {
                 world.last_output(host)
             )),
         }
-    }
-}
-
-impl VolumeSource for Preparation {
-    fn prepare(&self, host: &str, start_unix_ns: u64) -> Result<PreparedVolumes, String> {
-        let own = self.members.iter().position(|member| member.name == host && !member.is_client);
-        let own = own.ok_or_else(|| format!("its preparation has no host `{host}`"))?;
-        let durations = self.members.iter().map(|member| job::duration_max(&member.program));
-        let duration = durations.max().unwrap_or_default();
-        // It ends before the runs start, so that its timestamps are in their past.
-        let end = Duration::from_nanos(start_unix_ns);
-        let begin = end
-            .saturating_sub(duration + STOP_WITHIN)
-            .max(Duration::from_secs(START_TIMES_UNIX_S.start));
-        let (mut members, mut descriptions) = (self.members.clone(), Vec::new());
-        for Member { name, program, is_client } in &mut members {
-            let locate = |reason| format!("the preparation failed on {name}: {reason}");
-            let filled = fill_volumes(program, name, nanoseconds(begin)).map_err(locate)?;
-            *program = job::with_private_temporary_files(filled);
-            descriptions.push((name.clone(), *is_client, job::describe(program).map_err(locate)?));
-        }
-        let mut program = members[own].program.clone();
-        let key = job::key(&(descriptions, &self.aliases, start_unix_ns));
-        let entry = store::obtain(&key, |output, _, inputs| {
-            for (index, Member { program, is_client, .. }) in members.iter_mut().enumerate() {
-                let target: PathBuf = output.join(index.to_string());
-                create_directory(&target)?;
-                *program = job::exporting(program.clone(), target, UNIX_EPOCH + end, inputs);
-                program.export.take_if(|export| *is_client || export.sources.is_empty());
-            }
-            Ok(job::in_new_world(UNIX_EPOCH + begin, |world| self.run(world, members, duration)))
-        });
-        let entry = entry.map_err(|reason| format!("the preparation failed: {reason}"))?;
-        job::import(&mut program, &entry.directory.join(own.to_string()));
-        Ok(PreparedVolumes { volumes: program.volumes, contents: entry.contents })
     }
 }

@@ -1,8 +1,23 @@
 //! Gives a program's volumes their initial contents.
 
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
+
+use holdover_engine::world::{START_TIMES_UNIX_S, nanoseconds};
+
 use super::job::{self, Job};
-use crate::data::PreparedVolumes;
+use super::preparation::{Member, Preparation, STOP_WITHIN};
+use crate::data::{PreparedVolumes, VolumeSource};
 use crate::program::{Program, Readiness};
+use crate::store::{self, create_directory};
+
+impl Program {
+    /// Starts every run with the volumes that the host of the same name has after `preparation`.
+    pub fn prepared_by(self, preparation: Preparation) -> Self {
+        Self { preparation: Some(Arc::new(preparation)), ..self }
+    }
+}
 
 /// Returns the program as it runs on `host` from this time, with nothing left to expand or prepare.
 pub(crate) fn fill_volumes(
@@ -10,7 +25,9 @@ pub(crate) fn fill_volumes(
     host: &str,
     start_unix_ns: u64,
 ) -> Result<Program, String> {
-    let mut program = program.expanded(host).map_err(|error| error.message)?;
+    let loaded = program.clone().load_image(Path::new("."))?;
+    let mut program = loaded.expanded(host).map_err(|error| error.message)?;
+    let has_entrypoint = program.apply_image()?;
     if let Some(preparation) = program.preparation.take() {
         let PreparedVolumes { volumes, contents } = preparation.prepare(host, start_unix_ns)?;
         program.volumes.retain(|(_, own)| volumes.iter().all(|(_, target)| target != own));
@@ -41,6 +58,48 @@ pub(crate) fn fill_volumes(
         let entry = job.entry().map_err(|reason| format!("its set-up failed: {reason}"))?;
         job::import(&mut program, &entry.directory);
         program.data_hashes.push(("set-up data", entry.contents));
+    } else if has_entrypoint && !program.volumes.is_empty() && program.after.is_empty() {
+        // A program that cannot run alone initialises itself in each run, where any error is reported.
+        let first_boot = Preparation::new().host(host, program.clone());
+        if let Ok(PreparedVolumes { volumes, contents }) = first_boot.prepare(host, start_unix_ns) {
+            program.volumes = volumes;
+            program.data_hashes.push(("initial data", contents));
+        }
     }
     Ok(program)
+}
+
+impl VolumeSource for Preparation {
+    fn prepare(&self, host: &str, start_unix_ns: u64) -> Result<PreparedVolumes, String> {
+        let own = self.members.iter().position(|member| member.name == host && !member.is_client);
+        let own = own.ok_or_else(|| format!("its preparation has no host `{host}`"))?;
+        let durations = self.members.iter().map(|member| job::duration_max(&member.program));
+        let duration = durations.max().unwrap_or_default();
+        // It ends before the runs start, so that its timestamps are in their past.
+        let end = Duration::from_nanos(start_unix_ns);
+        let begin = end
+            .saturating_sub(duration + STOP_WITHIN)
+            .max(Duration::from_secs(START_TIMES_UNIX_S.start));
+        let (mut members, mut descriptions) = (self.members.clone(), Vec::new());
+        for Member { name, program, is_client } in &mut members {
+            let locate = |reason| format!("the preparation failed on {name}: {reason}");
+            let filled = fill_volumes(program, name, nanoseconds(begin)).map_err(locate)?;
+            *program = job::with_private_temporary_files(filled);
+            descriptions.push((name.clone(), *is_client, job::describe(program).map_err(locate)?));
+        }
+        let mut program = members[own].program.clone();
+        let key = job::key(&(descriptions, &self.aliases, start_unix_ns));
+        let entry = store::obtain(&key, |output, _, inputs| {
+            for (index, Member { program, is_client, .. }) in members.iter_mut().enumerate() {
+                let target: PathBuf = output.join(index.to_string());
+                create_directory(&target)?;
+                *program = job::exporting(program.clone(), target, UNIX_EPOCH + end, inputs);
+                program.export.take_if(|export| *is_client || export.sources.is_empty());
+            }
+            Ok(job::in_new_world(UNIX_EPOCH + begin, |world| self.run(world, members, duration)))
+        });
+        let entry = entry.map_err(|reason| format!("the preparation failed: {reason}"))?;
+        job::import(&mut program, &entry.directory.join(own.to_string()));
+        Ok(PreparedVolumes { volumes: program.volumes, contents: entry.contents })
+    }
 }

@@ -41,6 +41,22 @@ pub(crate) const HARMLESS: &[i64] = &[
 pub(super) static FILTER: LazyLock<BpfProgram> =
     LazyLock::new(|| compile().expect("the filter is constant and valid"));
 
+/// Stops the calls that ask for the user, which is simulated in an image.
+pub(super) static USER_FILTER: LazyLock<BpfProgram> =
+    LazyLock::new(|| trapping(&[SYS_getegid, SYS_geteuid, SYS_getgid, SYS_getuid]));
+
+/// A further filter, which stops calls that the usual one lets through.
+pub(super) fn trapping(numbers: &[i64]) -> BpfProgram {
+    let rules = numbers.iter().map(|number| (*number, Vec::new())).collect();
+    let filter = SeccompFilter::new(
+        rules,
+        SeccompAction::Allow,
+        SeccompAction::Trace(0),
+        TargetArch::x86_64,
+    );
+    filter.and_then(TryInto::try_into).expect("the filter is constant and valid")
+}
+
 fn compile() -> Result<BpfProgram, seccompiler::BackendError> {
     let all_of = |argument: u8, tests: &[(SeccompCmpOp, i32)]| {
         let conditions = tests.iter().map(|(test, value)| {
@@ -69,11 +85,11 @@ fn compile() -> Result<BpfProgram, seccompiler::BackendError> {
         .try_into()
 }
 
-/// Applies the filter to the calling process and its descendants.
-pub(super) fn install() -> nix::Result<()> {
+/// Applies a filter to the calling process and its descendants.
+pub(super) fn install(filter: &BpfProgram) -> nix::Result<()> {
     nix::sys::prctl::set_no_new_privs()?;
     let program =
-        sock_fprog { len: FILTER.len() as u16, filter: FILTER.as_ptr().cast_mut().cast() };
+        sock_fprog { len: filter.len() as u16, filter: filter.as_ptr().cast_mut().cast() };
     // Without the flag, older kernels slow the program down with speculation barriers.
     // SAFETY: the kernel only reads the program, whose instructions have the layout of `sock_filter`.
     let result = unsafe {

@@ -14,7 +14,7 @@ pub(crate) const PROCESSORS: u32 = 2;
 /// The memory that a program sees.
 pub(crate) const MEMORY_BYTES: u64 = 8 << 30;
 
-pub(crate) fn files(host: &str, address: IpAddr, home: &str) -> Vec<(&'static str, String)> {
+pub(crate) fn files(host: &str, address: IpAddr) -> Vec<(&'static str, String)> {
     let machine_id = match address {
         IpAddr::V4(v4) => v4.to_bits().into(),
         IpAddr::V6(v6) => v6.to_bits(),
@@ -22,8 +22,6 @@ pub(crate) fn files(host: &str, address: IpAddr, home: &str) -> Vec<(&'static st
     let processors = format!("0-{}\n", PROCESSORS - 1);
     // Resolvers would search the domain of a dotted name. c-ares 1.18 cannot parse the line that stops them.
     let search = if host.contains('.') { "search .\n" } else { "" };
-    let with_real =
-        |path, first: String| (path, first + &fs::read_to_string(path).unwrap_or_default());
     vec![
         ("/etc/hostname", format!("{host}\n")),
         // Other hosts are left to the name server, so that DNS faults apply.
@@ -31,10 +29,17 @@ pub(crate) fn files(host: &str, address: IpAddr, home: &str) -> Vec<(&'static st
         ("/etc/resolv.conf", format!("nameserver {}\n{search}", NAME_SERVER.ip())),
         ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n".into()),
         ("/etc/machine-id", format!("{machine_id:032x}\n")),
-        with_real("/etc/passwd", format!("holdover:x:{USER_ID}:{USER_ID}::{home}:/bin/sh\n")),
-        with_real("/etc/group", format!("holdover:x:{USER_ID}:\n")),
         ("/sys/devices/system/cpu/online", processors.clone()),
         ("/sys/devices/system/cpu/possible", processors.clone()),
         ("/sys/devices/system/cpu/present", processors),
     ]
+}
+
+/// The machine's users and groups, and the program's. An image has its own.
+pub(crate) fn accounts(home: &str) -> [(&'static str, String); 2] {
+    [
+        ("/etc/passwd", format!("holdover:x:{USER_ID}:{USER_ID}::{home}:/bin/sh\n")),
+        ("/etc/group", format!("holdover:x:{USER_ID}:\n")),
+    ]
+    .map(|(path, first)| (path, first + &fs::read_to_string(path).unwrap_or_default()))
 }

@@ -145,7 +145,8 @@ fn prepare(
     } else {
         root::replace_proc()?;
     }
-    during("pass on root's capabilities", boot.layout.owners.pass_on_privileges())?;
+    let is_image = boot.layout.container.is_some();
+    during("pass on root's capabilities", boot.layout.owners.pass_on_privileges(is_image))?;
     unistd::dup2_stdin(File::open("/dev/null")?)?;
     for (resource, soft, hard) in [
         // Unlike 0, a limit of 1 also keeps the kernel from starting a crash reporter.
@@ -175,7 +176,10 @@ fn prepare(
         libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV)
     })?;
     during("install a seccomp filter", boot.reads.as_ref().map_or(Ok(()), Reads::install))?;
-    during("install a seccomp filter", filter::install())
+    if boot.layout.container.is_some() {
+        during("install a seccomp filter", filter::install(&filter::USER_FILTER))?;
+    }
+    during("install a seccomp filter", filter::install(&filter::FILTER))
 }
 
 /// Undoes the settings that only process 1 needs.

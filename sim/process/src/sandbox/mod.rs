@@ -58,6 +58,7 @@ impl Sandbox {
             None => None,
         };
         LazyLock::force(&filter::FILTER);
+        LazyLock::force(&filter::USER_FILTER);
         let (stdout, stderr) = (unistd::pipe()?, unistd::pipe()?);
         fcntl(&stderr.0, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
         let init = spawn_init(boot, [&stdout.1, &stderr.1], namespaces.as_deref())?;

@@ -20,7 +20,10 @@ use super::identity::USER_ID;
 const NOBODY: u32 = 65534;
 
 /// `CAP_CHOWN`, `CAP_DAC_OVERRIDE` and `CAP_FOWNER`.
-const OVERRIDING: [u64; 3] = [0, 1, 3];
+const OVERRIDING: &[u64] = &[0, 1, 3];
+
+/// Also `CAP_SETGID`, `CAP_SETUID` and `CAP_SETPCAP`, for which tools such as `setpriv` look.
+const OF_AN_IMAGE: &[u64] = &[0, 1, 3, 6, 7, 8];
 
 /// Each list starts with the caller's id.
 #[derive(Clone, Debug)]
@@ -62,22 +65,23 @@ impl Owners {
         Ok(())
     }
 
-    /// Lets the programs that the calling process executes use the files of the other users.
-    pub(super) fn pass_on_privileges(&self) -> nix::Result<()> {
+    /// Lets the programs that the calling process executes use the files of the other users, or act as an image's root.
+    pub(super) fn pass_on_privileges(&self, is_image: bool) -> nix::Result<()> {
         const VERSION_3: u32 = 0x2008_0522;
         const INHERITABLE: usize = 2;
-        if self.users.len() == 1 {
+        if self.users.len() == 1 && !is_image {
             return Ok(());
         }
+        let capabilities = if is_image { OF_AN_IMAGE } else { OVERRIDING };
         let (mut header, mut sets) = ([VERSION_3, 0], [0_u32; 6]);
         // SAFETY: the arrays have the layout of the header and of two `__user_cap_data_struct`s.
         // The calls of `prctl` take no pointer.
         unsafe {
             Errno::result(libc::syscall(libc::SYS_capget, &raw mut header, &raw mut sets))?;
-            sets[INHERITABLE] = OVERRIDING.iter().map(|capability| 1 << capability).sum();
+            sets[INHERITABLE] = capabilities.iter().map(|capability| 1 << capability).sum();
             Errno::result(libc::syscall(libc::SYS_capset, &raw mut header, &raw const sets))?;
             let raise = libc::PR_CAP_AMBIENT_RAISE as u64;
-            for capability in OVERRIDING {
+            for capability in capabilities.iter().copied() {
                 Errno::result(libc::prctl(libc::PR_CAP_AMBIENT, raise, capability, 0_u64, 0_u64))?;
             }
             // Otherwise `access` would ignore them.

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use nix::errno::Errno;
-use seccompiler::{BpfProgram, SeccompAction, SeccompFilter, TargetArch};
+use seccompiler::BpfProgram;
 
+use super::filter;
 use super::root::{Layout, VOLATILE};
 use crate::inputs::Inputs;
 
@@ -23,6 +23,7 @@ pub(crate) struct Reads {
     directory: PathBuf,
     mounts: Vec<(PathBuf, PathBuf)>,
     volumes: Vec<PathBuf>,
+    has_image: bool,
     filter: BpfProgram,
 }
 
@@ -32,21 +33,19 @@ impl Reads {
         for (source, _) in &layout.mounts {
             inputs.add(source, false);
         }
-        let rules = READING.map(|number| (number, Vec::new())).into();
-        let (other, matching) = (SeccompAction::Allow, SeccompAction::Trace(0));
-        let filter = SeccompFilter::new(rules, other, matching, TargetArch::x86_64);
         Self {
             inputs: inputs.clone(),
             directory: layout.directory.clone(),
             mounts: layout.mounts.clone(),
             volumes: layout.volumes.iter().map(|(_, target)| target.clone()).collect(),
-            filter: filter.and_then(TryInto::try_into).expect("the filter is constant and valid"),
+            has_image: layout.container.is_some(),
+            filter: filter::trapping(&READING),
         }
     }
 
     /// Adds the filter to the calling process, before the usual one.
     pub(super) fn install(&self) -> nix::Result<()> {
-        seccompiler::apply_filter(&self.filter).map_err(|_| Errno::last())
+        filter::install(&self.filter)
     }
 
     /// Records an absolute path of the sandbox.
@@ -68,6 +67,6 @@ impl Reads {
         let is_volatile = |path: &Path| VOLATILE.iter().any(|volatile| path.starts_with(volatile));
         let is_shown = is_volatile(&self.directory) && path.starts_with(&self.directory);
         let is_hidden = is_volatile(path) || REPLACED.iter().any(|file| path == Path::new(file));
-        (is_shown || !is_hidden).then(|| path.into())
+        (!self.has_image && (is_shown || !is_hidden)).then(|| path.into())
     }
 }

@@ -1,4 +1,4 @@
-//! Builds a host's file system: the machine's files, with all changes kept in memory.
+//! Builds a host's file system: the files of the machine or of an image, with all changes kept in memory.
 //!
 //! An unprivileged overlay cannot cover a directory that contains mount points. So the root is a
 //! tmpfs that repeats those directories, with an overlay on each subtree that has none. A read-only
@@ -17,6 +17,7 @@ use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::unistd::{chdir, pivot_root};
 
 use super::owners::Owners;
+use crate::container::Container;
 
 /// The mount point of the tmpfs while the root is built. Hosts do not see its real contents anyway.
 const STAGE: &str = "/sys";
@@ -50,6 +51,8 @@ pub(crate) struct Layout {
     pub(crate) files: Vec<(&'static str, String)>,
     pub(crate) size_bytes: u64,
     pub(crate) owners: Owners,
+    /// Replaces the machine's files.
+    pub(crate) container: Option<Container>,
 }
 
 /// Adds the failed step to an error.
@@ -67,10 +70,12 @@ pub(super) fn enter(layout: &Layout) -> io::Result<()> {
         "make mounts private",
         mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_PRIVATE, NONE),
     )?;
+    let image = layout.container.as_ref().map(|container| &*container.image.root);
     let mut builder = Builder {
-        mount_points: mount_points()?,
+        source: image.unwrap_or(Path::new("/")),
+        mount_points: if image.is_some() { Vec::new() } else { mount_points()? },
         overlays: 0,
-        required: &layout.directory,
+        project: image.is_none().then_some(&layout.directory),
         spare_bytes: PROJECT_COPY_BYTES_MAX.min(layout.size_bytes / 4),
     };
     let options = format!("size={},nr_inodes=200000", layout.size_bytes);
@@ -81,9 +86,14 @@ pub(super) fn enter(layout: &Layout) -> io::Result<()> {
     for directory in VOLATILE.iter().chain(&["/dev/shm", "/run/lock"]) {
         fs::create_dir_all(staged(directory))?;
     }
-    for directory in WRITABLE.iter().map(Path::new).chain([&*layout.directory]) {
-        if fs::canonicalize(directory).is_ok_and(|real| real == directory) {
-            fs::create_dir_all(staged(directory))?;
+    if let Some(image) = image {
+        repeat_directories(&image.join("run"), &staged("/run"))?;
+        fs::create_dir_all(staged(&layout.directory))?;
+    } else {
+        for directory in WRITABLE.iter().map(Path::new).chain([&*layout.directory]) {
+            if fs::canonicalize(directory).is_ok_and(|real| real == directory) {
+                fs::create_dir_all(staged(directory))?;
+            }
         }
     }
     for (path, content) in &layout.files {
@@ -105,7 +115,7 @@ pub(super) fn enter(layout: &Layout) -> io::Result<()> {
         during(&format!("mount `{}`", source.display()), copy_file(source, &staged(target)))?;
     }
     builder.repeat(Path::new("/"))?;
-    if VOLATILE.iter().any(|volatile| layout.directory.starts_with(volatile)) {
+    if image.is_none() && VOLATILE.iter().any(|volatile| layout.directory.starts_with(volatile)) {
         builder.overlay(&layout.directory, &staged(&layout.directory), &layout.directory)?;
     }
     for (index, (source, target)) in directories.into_iter().enumerate() {
@@ -120,6 +130,18 @@ pub(super) fn enter(layout: &Layout) -> io::Result<()> {
     during("change the root", pivot_root(".", "."))?;
     umount2(".", MntFlags::MNT_DETACH)?;
     Ok(chdir("/")?)
+}
+
+/// Images create the directories for their sockets, such as `/run/postgresql`.
+fn repeat_directories(source: &Path, target: &Path) -> io::Result<()> {
+    if fs::symlink_metadata(source).is_ok_and(|real| real.is_dir()) {
+        fs::create_dir_all(target)?;
+        for child in fs::read_dir(source)? {
+            let name = child?.file_name();
+            repeat_directories(&source.join(&name), &target.join(&name))?;
+        }
+    }
+    Ok(())
 }
 
 fn copy_file(source: &Path, target: &Path) -> io::Result<()> {
@@ -143,19 +165,25 @@ pub(super) fn replace_proc() -> io::Result<()> {
 }
 
 struct Builder<'a> {
+    /// The real directory that becomes the root.
+    source: &'a Path,
     mount_points: Vec<PathBuf>,
     overlays: usize,
-    /// A path without which the program cannot run.
-    required: &'a Path,
+    /// The working directory, if it is one of the machine's.
+    project: Option<&'a PathBuf>,
     /// The remainder of [`PROJECT_COPY_BYTES_MAX`].
     spare_bytes: u64,
 }
 
 impl Builder<'_> {
-    /// Makes the entries of a real directory appear in the new root.
+    fn real(&self, path: &Path) -> PathBuf {
+        self.source.join(path.strip_prefix("/").unwrap_or(path))
+    }
+
+    /// Makes the entries of a directory appear in the new root.
     fn repeat(&mut self, directory: &Path) -> io::Result<()> {
-        let mut entries: Vec<_> =
-            fs::read_dir(directory)?.flatten().map(|entry| entry.path()).collect();
+        let entries = fs::read_dir(self.real(directory))?.flatten();
+        let mut entries: Vec<_> = entries.map(|entry| directory.join(entry.file_name())).collect();
         entries.sort();
         for path in entries
             .iter()
@@ -163,7 +191,9 @@ impl Builder<'_> {
         {
             // Unreadable directories and file systems without overlay support appear empty.
             let result = self.add(path);
-            if self.required.starts_with(path) || path == Path::new("/usr") {
+            if self.project.is_some_and(|project| project.starts_with(path))
+                || path == Path::new("/usr")
+            {
                 result?;
             }
         }
@@ -171,35 +201,38 @@ impl Builder<'_> {
     }
 
     fn add(&mut self, path: &Path) -> io::Result<()> {
-        let (real, target) = (fs::symlink_metadata(path)?, staged(path));
+        let (source, target) = (self.real(path), staged(path));
+        let real = fs::symlink_metadata(&source)?;
         if real.is_dir() {
             fs::create_dir_all(&target)?;
             if self.mount_points.iter().any(|point| point != path && point.starts_with(path))
                 || self.is_small_part_of_project(path)
             {
                 self.repeat(path)?;
-            } else if fs::read_dir(path).map_or(true, |mut entries| entries.next().is_some()) {
-                self.overlay(path, &target, path)?;
+            } else if fs::read_dir(&source).map_or(true, |mut entries| entries.next().is_some()) {
+                self.overlay(&source, &target, path)?;
             }
         } else if real.is_symlink() {
-            symlink(fs::read_link(path)?, target)?;
+            symlink(fs::read_link(source)?, target)?;
         } else if real.is_file() && !target.exists() {
             // GPU runtimes mount single files among thousands of programs and libraries.
             let is_installed = path.starts_with("/usr") && !self.is_in_project(path);
             if self.is_in_project(path) && real.len() <= self.spare_bytes {
                 self.spare_bytes -= real.len();
-                fs::copy(path, target)?;
+                fs::copy(source, target)?;
             } else if real.len() <= COPY_BYTES_MAX && !is_installed {
-                fs::copy(path, target)?;
+                fs::copy(source, target)?;
             } else {
-                bind_read_only(path)?;
+                bind_read_only(&source, &target)?;
             }
         }
         Ok(())
     }
 
     fn is_in_project(&self, path: &Path) -> bool {
-        path.starts_with(self.required) && path != self.required && self.required != Path::new("/")
+        self.project.is_some_and(|project| {
+            path.starts_with(project) && path != project && project.parent().is_some()
+        })
     }
 
     fn is_small_part_of_project(&self, directory: &Path) -> bool {
@@ -244,7 +277,7 @@ impl Builder<'_> {
 
 fn add_devices() -> io::Result<()> {
     for device in ["/dev/full", "/dev/null", "/dev/random", "/dev/urandom", "/dev/zero"] {
-        during("add a device", bind_read_only(Path::new(device)))?;
+        during("add a device", bind_read_only(Path::new(device), &staged(device)))?;
     }
     for (name, target) in [("fd", ""), ("stdin", "/0"), ("stdout", "/1"), ("stderr", "/2")] {
         symlink(format!("/proc/self/fd{target}"), staged("/dev").join(name))?;
@@ -252,10 +285,9 @@ fn add_devices() -> io::Result<()> {
     Ok(())
 }
 
-fn bind_read_only(path: &Path) -> io::Result<()> {
-    let target = staged(path);
-    fs::write(&target, "")?;
-    mount(Some(path), &target, NONE, MsFlags::MS_BIND, NONE)?;
+fn bind_read_only(source: &Path, target: &Path) -> io::Result<()> {
+    fs::write(target, "")?;
+    mount(Some(source), target, NONE, MsFlags::MS_BIND, NONE)?;
     // Unlike a remount, this keeps the flags that a user namespace may not clear.
     let change = libc::mount_attr {
         attr_set: libc::MOUNT_ATTR_RDONLY,
@@ -275,7 +307,7 @@ fn bind_read_only(path: &Path) -> io::Result<()> {
         )
     })?;
     if let Err(error) = Errno::result(result) {
-        umount2(&target, MntFlags::MNT_DETACH)?;
+        umount2(target, MntFlags::MNT_DETACH)?;
         return Err(error.into());
     }
     Ok(())

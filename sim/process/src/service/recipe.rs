@@ -10,8 +10,9 @@ use super::error::ServiceError;
 use crate::data::{Data, DataSource};
 use crate::export::Export;
 use crate::fingerprint::{self, Hash};
-use crate::prepared::{Entry, Job};
+use crate::prepared::Job;
 use crate::program::Program;
+use crate::store::Entry;
 
 /// The directory that a recipe fills. Writes under `/run` bypass the simulated disk.
 const DATA: &str = "/run/data";

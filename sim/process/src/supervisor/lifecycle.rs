@@ -139,7 +139,10 @@ impl Supervisor {
         let child = self.machine.tasks.add(parent.tracee.take_child()?, process, clear_on_exit)?;
         let tasks = &mut self.machine.tasks;
         let is_command = tasks.is_command(parent.process);
-        tasks.processes.entry(child).and_modify(|process| process.is_command = is_command);
+        let credentials = tasks.processes[&parent.process].credentials.clone();
+        if let Some(process) = tasks.processes.get_mut(&child) {
+            (process.is_command, process.credentials) = (is_command, credentials);
+        }
         self.record_start(child);
         if is_vfork {
             parent.state = State::Lending(child);
@@ -154,6 +157,10 @@ impl Supervisor {
         machine.tasks.threads.retain(|_, other| other.process != thread.process);
         machine.tasks.release_lender(thread.process);
         machine.timers.forget(thread.process, true);
+        let process = machine.tasks.processes.get_mut(&thread.process);
+        if let Some(credentials) = process.and_then(|process| process.credentials.as_mut()) {
+            credentials.execute();
+        }
         (thread.serial, thread.visible_id) =
             (thread.process, machine.tasks.processes[&thread.process].visible_id);
         thread.tracee.advance_to_boundary()?;

@@ -110,6 +110,7 @@ impl Supervisor {
             processor_random: beside(&random),
             random,
             owners: boot.layout.owners.clone(),
+            container: boot.layout.container.clone(),
             address: kernel.address(),
             interfaces: None,
             opened_ports: Vec::new(),

@@ -64,7 +64,9 @@ pub(crate) fn restore(call: &mut Call<'_>) -> nix::Result<()> {
 }
 
 fn notice_import(call: &mut Call<'_>, address: u64) -> Option<()> {
-    if call.machine.tasks.processes[&call.thread.process].traps_opens
+    // An image's interpreter cannot run outside its sandbox.
+    if call.machine.container.is_some()
+        || call.machine.tasks.processes[&call.thread.process].traps_opens
         || call.memory.read_path(address).ok()?.extension()? != "py"
     {
         return None;

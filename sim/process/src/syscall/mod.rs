@@ -28,6 +28,7 @@ mod stat;
 mod system;
 mod time;
 mod transfer;
+mod user;
 
 use crate::failure::Failure;
 use crate::sandbox::HARMLESS;
@@ -40,8 +41,9 @@ pub(crate) use startup::continues_startup;
 /// Returns `None` for a call of another family.
 type Family = fn(&mut Call<'_>) -> Option<Outcome>;
 
-const FAMILIES: [(Family, Effect); 15] = [
+const FAMILIES: [(Family, Effect); 16] = [
     (transfer::handle, Effect::Shared),
+    (user::handle, Effect::Local),
     (import::handle, Effect::Local),
     (stat::handle, Effect::Local),
     (directory::handle, Effect::Listing),

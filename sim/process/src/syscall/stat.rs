@@ -1,11 +1,13 @@
 //! File status, without the real times, inode numbers, owners and free space.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use nix::errno::Errno;
 use nix::sys::stat::{FileStat, fstat};
 
 use super::call::{Call, Outcome, SUCCESS, has};
 use super::path::resolve;
+use super::user::{UNCHANGED, credentials};
 use crate::machine::Machine;
 use crate::machine::clock::SCRATCH;
 use crate::sandbox::Owners;
@@ -24,6 +26,11 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
                     .and_then(|status| memory.write(fifth, extend(&status)))
                     .and(SUCCESS),
             );
+        }
+        libc::SYS_chown | libc::SYS_lchown | libc::SYS_fchown | libc::SYS_fchownat
+            if call.machine.container.is_some() =>
+        {
+            return Some(change_owner(call));
         }
         libc::SYS_statfs | libc::SYS_fstatfs => {
             const BLOCKS: u64 = 16 << 20;
@@ -48,11 +55,47 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
     Some(result.and_then(|status| memory.write(address, status)).and(SUCCESS))
 }
 
-fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Result<FileStat> {
-    let is_of_descriptor = has(flags, libc::AT_EMPTY_PATH)
+/// Records an owner in an image. The real file belongs to the only real user.
+fn change_owner(call: &mut Call<'_>) -> Outcome {
+    let ([first, second, third, fourth, fifth, _], current) =
+        (call.arguments, libc::AT_FDCWD as u64);
+    let (directory, path, flags, ids) = match call.number {
+        libc::SYS_chown => (current, first, 0, [second, third]),
+        libc::SYS_lchown => (current, first, libc::AT_SYMLINK_NOFOLLOW as u64, [second, third]),
+        libc::SYS_fchown => (first, 0, libc::AT_EMPTY_PATH as u64, [second, third]),
+        _ => (first, second, fifth, [third, fourth]),
+    };
+    let old = status(call, directory, path, flags)?;
+    let new =
+        |index: usize, old| Some(ids[index] as u32).filter(|id| *id != UNCHANGED).unwrap_or(old);
+    let owner = (new(0, old.st_uid), new(1, old.st_gid));
+    if credentials(call).is_some_and(|own| own.users[1] != 0) && owner.0 != old.st_uid {
+        return Err(Errno::EPERM);
+    }
+    if let Some(path) = locate(call, directory, path, flags)? {
+        call.machine.disk.ledger.owners.insert(path, owner);
+    }
+    call.machine.disk.is_changed = true;
+    SUCCESS
+}
+
+fn is_of_descriptor(call: &Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Result<bool> {
+    Ok(has(flags, libc::AT_EMPTY_PATH)
         && directory as i32 != libc::AT_FDCWD
-        && (path == 0 || call.memory.read::<u8>(path)? == 0);
-    let mut status = if is_of_descriptor {
+        && (path == 0 || call.memory.read::<u8>(path)? == 0))
+}
+
+/// The absolute path of the file that these arguments of `fstatat` name, if it has one.
+fn locate(call: &Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Result<Option<PathBuf>> {
+    if is_of_descriptor(call, directory, path, flags)? {
+        return Ok(resolve(call, directory, Path::new(""), false));
+    }
+    let follows = !has(flags, libc::AT_SYMLINK_NOFOLLOW);
+    Ok(resolve(call, directory, &call.memory.read_path(path)?, follows))
+}
+
+fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Result<FileStat> {
+    let mut status = if is_of_descriptor(call, directory, path, flags)? {
         let mut status = fstat(call.borrow(directory)?)?;
         call.machine.owners.translate_real(&mut status);
         status
@@ -63,13 +106,19 @@ fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Re
         status
     };
     if call.machine.startup_log.as_ref().is_some_and(|log| log.inodes.lacks(&status)) {
-        let name = if is_of_descriptor { PathBuf::new() } else { call.memory.read_path(path)? };
-        let follows = !is_of_descriptor && !has(flags, libc::AT_SYMLINK_NOFOLLOW);
-        let path = resolve(call, directory, &name, follows);
+        let path = locate(call, directory, path, flags)?;
         let Machine { startup_log, disk, .. } = &mut *call.machine;
         if let Some(log) = startup_log {
             log.inodes.add(&disk.view, &status, path);
         }
+    }
+    if let Some((own, container)) = credentials(call).zip(call.machine.container.as_ref()) {
+        // Any other file appears to belong to the caller, which has usually created it.
+        let known = locate(call, directory, path, flags)?.and_then(|path| {
+            let changed = call.machine.disk.ledger.owners.get(&path).copied();
+            changed.or_else(|| container.image.owner(&path))
+        });
+        (status.st_uid, status.st_gid) = known.unwrap_or(own.effective());
     }
     call.machine.disk.stamps.normalize(&mut status, call.kernel.start_unix_ns());
     Ok(status)

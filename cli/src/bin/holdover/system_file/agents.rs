@@ -158,6 +158,7 @@ fn change_arguments(mut calls: Vec<Vec<Call>>, change: &impl Fn(&str) -> String)
 fn reject_program_keys(host: &Host) -> Result<(), Invalid> {
     let keys = [
         ("command", host.command.is_some()),
+        ("image", host.image.is_some() || host.entrypoint.is_some() || host.user.is_some()),
         ("upgrade", host.upgrade.is_some()),
         ("service", host.service.is_some()),
         ("init", host.init.is_some()),
@@ -206,7 +207,8 @@ fn connect(
         _ => return Err(Invalid::at("stdio", "expected either `stdio` or `url`")),
     };
     names.expand(key, std::slice::from_ref(&server))?;
-    let table = file.hosts.get(&server).filter(|host| host.command.is_some());
+    let table =
+        file.hosts.get(&server).filter(|host| host.command.is_some() || host.image.is_some());
     let Some((table, group)) = table.zip(groups.iter_mut().find(|group| group.name == server))
     else {
         return Err(Invalid::at(

@@ -91,29 +91,61 @@ impl Group {
 
 impl Context<'_> {
     pub(super) fn program(&self, host: &Host) -> Result<Program, Invalid> {
-        let program = match (&host.command, host.service) {
-            (Some(_), None) if host.init.is_some() => {
-                Err(Invalid::at("init", "`init` needs a `service`"))
+        let only_with = |needed: &str, keys: [(&str, bool); 2]| match keys.iter().find(|key| key.1)
+        {
+            Some((key, _)) => Err(Invalid::at(key, format!("`{key}` needs {needed}"))),
+            None => Ok(()),
+        };
+        if host.image.is_none() {
+            only_with(
+                "an `image`",
+                [("entrypoint", host.entrypoint.is_some()), ("user", host.user.is_some())],
+            )?;
+        }
+        let program = match (host.service, host.command.is_some() || host.image.is_some()) {
+            (None, true) => {
+                only_with(
+                    "a `service`",
+                    [("init", host.init.is_some()), ("settings", !host.settings.is_empty())],
+                )?;
+                self.command(host)
             }
-            (Some(_), None) if !host.settings.is_empty() => {
-                Err(Invalid::at("settings", "`settings` needs a `service`"))
-            }
-            (Some(command), None) => self.command(command, host.upgrade.as_ref()),
-            (None, Some(service)) => self.service(service, host),
-            _ => Err(Invalid::at("command", "expected either `command` or `service`")),
+            (Some(service), false) => self.service(service, host),
+            _ => Err(Invalid::at(
+                "command",
+                "expected either `command` or `service`, or an `image` with an optional `command`",
+            )),
         };
         self.configure(program?.defined_by_file(), host)
     }
 
-    fn command(&self, command: &Command, upgrade: Option<&Command>) -> Result<Program, Invalid> {
-        let (executable, arguments) = split("command", command)?;
+    fn command(&self, host: &Host) -> Result<Program, Invalid> {
         let reveal = |word: &String| self.variables.reveal(word);
-        let mut program = Program::new(executable).args(arguments.iter().map(reveal));
-        if let Some(upgrade) = upgrade {
+        let words = host.command.as_ref().map(|command| split("command", command)).transpose()?;
+        let (executable, arguments) = words.unwrap_or_default();
+        let mut program = match &host.image {
+            Some(name) => self.image(name, host)?.args(words.map(|_| executable)),
+            None => Program::new(executable).current_dir(self.directory),
+        };
+        program = program.args(arguments.iter().map(reveal));
+        if let Some(upgrade) = &host.upgrade {
             let (executable, arguments) = split("upgrade", upgrade)?;
             program = program.upgrade(executable, arguments.iter().map(reveal));
         }
-        Ok(program.current_dir(self.directory).mapping(self.mapping.clone()))
+        Ok(program.mapping(self.mapping.clone()))
+    }
+
+    fn image(&self, name: &str, host: &Host) -> Result<Program, Invalid> {
+        let mut program = host.entrypoint.iter().fold(Program::image(name), Program::entrypoint);
+        if let Some(user) = &host.user {
+            program = program.user(&user.to_string());
+        }
+        program.load_image(self.directory).map_err(|reason| {
+            Invalid::at(
+                "image",
+                format!("cannot use the image `{}`: {reason}", name.escape_debug()),
+            )
+        })
     }
 
     fn service(&self, service: Service, host: &Host) -> Result<Program, Invalid> {
@@ -179,7 +211,7 @@ impl Context<'_> {
         }
         program = paths::apply(program, host, self.directory)?;
         if let Some(setup) = &host.setup {
-            if host.volumes.is_empty() {
+            if host.volumes.is_empty() && host.image.is_none() {
                 return Err(Invalid::at(
                     "setup",
                     "`setup` needs `volumes`, because only those are kept",

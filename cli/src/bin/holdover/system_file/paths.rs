@@ -36,7 +36,9 @@ pub(super) fn apply(
         }
         program = program.mount(source, target);
     }
-    if let Some(cwd) = &host.cwd {
+    if let Some(cwd) = host.cwd.as_ref().filter(|_| host.image.is_some()) {
+        program = program.current_dir(cwd);
+    } else if let Some(cwd) = &host.cwd {
         let cwd = directory.join(cwd);
         if !cwd.is_dir() && !targets.iter().any(|target| cwd.starts_with(target)) {
             let message =

@@ -75,8 +75,8 @@ fn needed_by<'a>(
                     format!("a client with `prepare` cannot wait for `{name}`, which has none");
                 return Err(Invalid::at("after", message));
             }
-            keeps_data |=
-                section == "hosts" && (host.service.is_some() || !host.volumes.is_empty());
+            keeps_data |= section == "hosts"
+                && (host.service.is_some() || host.image.is_some() || !host.volumes.is_empty());
             waiting.push(host);
         }
     }

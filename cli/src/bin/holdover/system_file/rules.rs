@@ -112,8 +112,13 @@ fn event_rule(rule: &Rule, mapping: &mut Mapping) -> Result<Option<EventRule>, I
         let message = "a rule needs exactly one of `unique`, `never`, `monotonic`, `maps-to-one`, `eventually`, `command` and `same-result`";
         return Err(Invalid::at("name", message));
     }
-    if commands == 0 && !rule.env.is_empty() {
-        return Err(Invalid::at("env", "`env` needs a `command` or `same-result`"));
+    let command_keys = [
+        ("env", !rule.env.is_empty()),
+        ("image", rule.image.is_some()),
+        ("mounts", !rule.mounts.is_empty()),
+    ];
+    if let Some((key, _)) = command_keys.iter().find(|(_, is_set)| commands == 0 && *is_set) {
+        return Err(Invalid::at(key, format!("`{key}` needs a `command` or `same-result`")));
     }
     if commands > 0 && rule.allow_absent {
         return Err(Invalid::at(
@@ -145,8 +150,14 @@ pub(super) fn commands(rules: &[Rule], context: &Context<'_>) -> Result<Vec<Comm
                 format!("at most {COMMANDS_MAX} rules can be commands"),
             ));
         }
-        let host =
-            Host { command: Some(command.clone()), env: rule.env.clone(), ..Host::default() };
+        let host = Host {
+            command: Some(command.clone()),
+            env: rule.env.clone(),
+            image: rule.image.clone(),
+            entrypoint: rule.image.as_ref().map(|_| Vec::new()),
+            mounts: rule.mounts.clone(),
+            ..Host::default()
+        };
         let program = context.program(&host).map_err(|error| error.within(index))?;
         all.push(CommandRule {
             name: rule.name.clone(),

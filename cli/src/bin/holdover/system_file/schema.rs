@@ -49,7 +49,13 @@ pub(super) struct SystemFile {
 #[derive(Deserialize, JsonSchema, Default)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case", expecting = "a table")]
 pub(super) struct Host {
-    /// The executable and its arguments. It starts in `cwd`.
+    /// A container image as the root file system: an OCI layout, a `docker save` archive, or an image that docker or podman has.
+    pub(super) image: Option<String>,
+    /// Replaces the image's entrypoint, and discards its command.
+    pub(super) entrypoint: Option<Vec<String>>,
+    /// Replaces the image's user with "USER" or "USER:GROUP", each a name or a number.
+    pub(super) user: Option<Scalar>,
+    /// The executable and its arguments. It starts in `cwd`. With `image`, it replaces the image's command.
     pub(super) command: Option<Command>,
     /// The command of the next version. Sweeps upgrade and roll back each replica, with the same disk.
     pub(super) upgrade: Option<Command>,
@@ -73,7 +79,7 @@ pub(super) struct Host {
     /// Replaces `${NAME}` in commands and variables with the host's variable, such as HOSTNAME.
     #[serde(default)]
     pub(super) expand: bool,
-    /// The working directory. The default is this file's directory.
+    /// The working directory. The default is this file's directory, or the image's.
     pub(super) cwd: Option<PathBuf>,
     /// Files or directories of the machine, by their absolute path on the host.
     #[serde(default)]
@@ -252,6 +258,11 @@ pub(super) struct Rule {
     pub(super) command: Option<Command>,
     /// A program that runs like `command`, and whose output must equal that of a fault-free run.
     pub(super) same_result: Option<Command>,
+    /// A container image in which the command runs, without the image's entrypoint.
+    pub(super) image: Option<String>,
+    /// Files or directories of the machine, by their absolute path on the command's host.
+    #[serde(default)]
+    pub(super) mounts: BTreeMap<String, PathBuf>,
     /// Environment variables of the command.
     #[serde(default)]
     pub(super) env: BTreeMap<String, Scalar>,

@@ -16,7 +16,7 @@ use super::{Disk, bytes, is_known, read, stamp, with_file};
 use crate::machine::engine::ask;
 
 pub(super) fn restore(kernel: &Kernel, disk: &mut Disk) -> io::Result<()> {
-    disk.is_changed = !disk.ledger.adopted.is_empty();
+    disk.is_changed = !disk.ledger.adopted.is_empty() || !disk.ledger.owners.is_empty();
     for deleted in disk.ledger.adopted.iter().rev().filter(|path| !is_known(kernel, path)) {
         if let Ok(entry) = disk.view.entry(deleted) {
             remove(entry.as_ref())?;

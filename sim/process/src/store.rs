@@ -1,4 +1,4 @@
-//! The cache of prepared data, which any number of processes share.
+//! The cache of prepared data and unpacked container images, which any number of processes share.
 //!
 //! An entry is a directory that never changes. Its name is a key and the checksum of its manifest,
 //! which lists the files that went into it. A process keeps a shared lock on the manifest of each
@@ -51,7 +51,7 @@ pub(crate) fn cache_directory() -> Result<PathBuf, String> {
 
 /// Returns the entry of `key` whose inputs are unchanged. If there is none, `build` fills the
 /// directory that it gets first. The second one is for temporary files.
-pub(super) fn obtain(
+pub(crate) fn obtain(
     key: &Hash,
     build: impl FnOnce(&Path, &Path, &Inputs) -> io::Result<Result<(), String>>,
 ) -> Result<Entry, String> {
@@ -59,7 +59,8 @@ pub(super) fn obtain(
         return known;
     }
     let cache = cache_directory()?;
-    let store = Store { root: cache.join("prepared"), limit_bytes: limit_bytes()? };
+    let store =
+        Store { root: cache.join("prepared"), limit_bytes: limit_bytes(LIMIT_VARIABLE, LIMIT_MB)? };
     Pulse::unwatched(|| store.obtain(key, build)).map_err(|error| {
         format!(
             "cannot write to the cache `{}`: {error}; set HOLDOVER_CACHE to another directory",
@@ -81,12 +82,13 @@ fn remember(key: &Hash, outcome: Outcome) -> Result<Entry, String> {
     outcome.0
 }
 
-fn limit_bytes() -> Result<u64, String> {
-    let Some(text) = env::var_os(LIMIT_VARIABLE) else { return Ok(LIMIT_MB << 20) };
+/// Reads a variable that counts megabytes.
+pub(crate) fn limit_bytes(variable: &str, default_mb: u64) -> Result<u64, String> {
+    let Some(text) = env::var_os(variable) else { return Ok(default_mb << 20) };
     let megabytes = text.to_str().and_then(|text| text.parse::<u64>().ok());
     megabytes
         .map(|megabytes| megabytes.saturating_mul(1 << 20))
-        .ok_or_else(|| format!("{LIMIT_VARIABLE} must be a whole number of megabytes"))
+        .ok_or_else(|| format!("{variable} must be a whole number of megabytes"))
 }
 
 impl Entry {
@@ -217,7 +219,7 @@ impl Store {
     }
 }
 
-pub(super) fn create_directory(path: &Path) -> io::Result<()> {
+pub(crate) fn create_directory(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
