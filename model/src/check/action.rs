@@ -6,31 +6,31 @@ use crate::lease::Epoch;
 use crate::role::worker::Stage;
 use crate::role::{Actor, Signal};
 
-/// One choice of the search, on numbers.
+/// A transition of the search, in terms of interned ids.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Action {
     /// A message is delivered.
     Deliver(u32),
-    /// A message is delivered, and a copy of it stays under way.
+    /// A message is delivered, and a copy stays in flight.
     Duplicate(u32),
     /// A message is lost.
     Lose(u32),
     /// A signal reaches the role in a slot.
     Signal(u8, u32),
-    /// The role in a slot crashes and starts again.
+    /// The role in a slot crashes and restarts.
     Crash(u8),
     /// The role in a slot restarts with the other design of a rollout.
     Switch { slot: u8, to_new: bool },
-    /// The clock goes on by one lease term.
+    /// The clock advances by one lease term.
     Tick,
-    /// The authority's records are copied.
+    /// The authority's records are backed up.
     BackUp,
-    /// The authority starts again with the copied records.
+    /// The authority restarts from the backup.
     Restore,
 }
 
 impl Action {
-    /// To whom it happens.
+    /// The role that the action affects.
     pub(crate) fn actor(self, space: &Space) -> Option<&Actor> {
         let actors = space.system.actors();
         match self {
@@ -45,7 +45,7 @@ impl Action {
         }
     }
 
-    /// The action in words, after the name of its actor.
+    /// Describes the action, to follow the name of its actor.
     pub(crate) fn describe(self, space: &Space) -> String {
         let letter = |number| {
             let letter = space.letter(number);

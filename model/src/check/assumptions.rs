@@ -15,7 +15,7 @@ pub struct Assumptions {
 }
 
 impl Assumptions {
-    /// Nothing is assumed.
+    /// Returns the empty set of assumptions.
     pub fn none() -> Self {
         Self::default()
     }

@@ -21,38 +21,37 @@ use crate::role::supervisor::Supervisor;
 use crate::role::worker::Worker;
 use crate::role::{Actor, Context, Delay, Entropy, Message, Output, Role, Signal};
 
-/// A lease lasts one tick of the clock that all roles share.
+/// The lease duration, which is one tick of the shared clock.
 pub const LEASE_TERM: Duration = Duration::from_secs(1);
 
-/// How many terms every clock shows at the beginning, so that it can be set back.
+/// The initial clock reading in lease terms. It is positive so that clocks can be set back.
 const TERMS_BEFORE: i32 = 8;
 
-/// What the clock shows that all machines share.
 pub(crate) fn shared_clock(tick: u8) -> Timestamp {
     clock(tick, 0)
 }
 
-/// What a machine's clock shows that is so many terms ahead.
+/// The time on a machine whose clock is `terms_ahead` of the shared one.
 fn clock(tick: u8, terms_ahead: i8) -> Timestamp {
     let terms = TERMS_BEFORE + i32::from(tick) + i32::from(terms_ahead);
     Timestamp::default().after(LEASE_TERM * u32::try_from(terms).unwrap_or(0))
 }
 
-/// A role and its durable twin: the role as it will be after a crash.
+/// A role, and the state to which a crash would reset it.
 ///
-/// The twin is a fresh role into which every record was loaded, so nothing here has to
-/// know which records replace which. Records that a role keeps late are durable from its
-/// next step on: a crash before that loses them.
+/// The durable state is a fresh role into which every record was loaded, so the checker need not
+/// know which records replace others. Late records become durable at the role's next step, and a
+/// crash before then loses them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Host<R> {
     live: R,
     kept: R,
-    /// The twin as it will be, while late records are on their way.
+    /// The durable state including late records, while those are pending.
     late: Option<R>,
 }
 
 impl<R: Role> Host<R> {
-    /// A role that has not started.
+    /// Wraps a role that has not started.
     pub fn new(role: R) -> Self {
         Self { kept: role.clone(), live: role, late: None }
     }
@@ -90,7 +89,7 @@ impl<R: Role> Host<R> {
     }
 }
 
-/// What a role wants done after a step, without the records, which are kept already.
+/// The output of a step, without the records, which are already persisted.
 #[derive(PartialEq, Eq)]
 struct Effects {
     sends: Vec<(Actor, Message)>,
@@ -146,7 +145,7 @@ impl Machine {
         if let (Self::Authority(host), Input::Restore(backup)) = (&mut *self, input)
             && let Self::Authority(backup) = &backup.machine
         {
-            // The count is kept outside of the backup.
+            // The restore count is stored outside the backup.
             let times = host.live.incarnation() + 1;
             host.kept = backup.kept.clone();
             let mut effects = host.step(context, input);
@@ -160,22 +159,22 @@ impl Machine {
         with_host!(self, host => host.live.is_out_of_date(signal))
     }
 
-    /// The worker, if that is what this is.
+    /// Returns the role if it is a worker.
     pub fn worker(&self) -> Option<&Worker> {
         if let Self::Worker(host) = self { Some(&host.live) } else { None }
     }
 
-    /// The agent, if that is what this is.
+    /// Returns the role if it is an agent.
     pub fn agent(&self) -> Option<&Agent> {
         if let Self::Agent(host) = self { Some(&host.live) } else { None }
     }
 
-    /// The ledger, if that is what this is.
+    /// Returns the role if it is the ledger.
     pub fn ledger(&self) -> Option<&Ledger> {
         if let Self::Ledger(host) = self { Some(&host.live) } else { None }
     }
 
-    /// The destination, if that is what this is.
+    /// Returns the destination, including a co-located one.
     pub fn destination(&self) -> Option<&Destination> {
         match self {
             Self::Destination(host) => Some(&host.live),
@@ -184,7 +183,7 @@ impl Machine {
         }
     }
 
-    /// The authority, if that is what this is.
+    /// Returns the authority, including a co-located one.
     pub fn authority(&self) -> Option<&Authority> {
         match self {
             Self::Authority(host) => Some(&host.live),
@@ -194,32 +193,32 @@ impl Machine {
     }
 }
 
-/// What can reach a role.
-#[expect(clippy::large_enum_variant, reason = "it lives as long as one step")]
+/// The input to one step of a role.
+#[expect(clippy::large_enum_variant, reason = "inputs are short-lived")]
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Input {
-    /// It starts, or crashes and starts again, with what it has kept.
+    /// The role starts, or restarts from its durable state.
     Start,
-    /// It starts again with what an earlier self had kept. A co-located store is not
-    /// restored in parts: for it this is a start.
+    /// The role restarts from a backup. A co-located store is never partly restored, so it treats
+    /// this as `Start`.
     Restore(Arc<Component>),
     /// A message.
     Message {
-        /// Who sent it.
+        /// The sender.
         from: Actor,
-        /// What it says.
+        /// The message.
         message: Message,
     },
-    /// A timer of its own, or a stimulus from outside.
+    /// A timer or an external stimulus.
     Signal(Signal),
 }
 
-/// When an armed signal may fire.
+/// The timing of an armed signal.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Pace {
-    /// At any time: an agent begins when it likes.
+    /// At any time, as when an agent starts.
     AtWill,
-    /// After a delay that the role asked for.
+    /// After a delay that the role requested.
     After(Delay),
 }
 
@@ -228,33 +227,33 @@ pub enum Pace {
 pub struct Component {
     machine: Machine,
     armed: BTreeMap<Signal, Pace>,
-    /// How many steps so far depended on the random number they were given.
+    /// The number of steps so far that depended on their random number.
     draws: u32,
-    /// By how many lease terms its machine's clock is ahead of the one that all share.
+    /// The offset of its clock from the shared one, in lease terms.
     terms_ahead: i8,
-    /// Its machine is gone for good.
+    /// Whether its machine has failed permanently.
     is_gone: bool,
     /// In a rollout, whether it runs the new design.
     pub(crate) runs_new: bool,
 }
 
-/// A role after a step, and what it wants to be known.
+/// The result of one step of a role.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Step {
     /// The role's state.
     pub component: Component,
     /// Messages to send.
     pub sends: Vec<(Actor, Message)>,
-    /// How many of them leave at once; the others are held back for a while.
+    /// The number of `sends` that leave immediately. The rest are delayed.
     pub prompt: usize,
-    /// Facts that are now true.
+    /// Events to emit.
     pub events: Vec<Event>,
-    /// The settings that had a say in it: whatever the others are, the step is the same.
+    /// The settings that the step read. It is independent of all others.
     pub asked: SettingSet,
 }
 
 impl Component {
-    /// A role that has not started.
+    /// Wraps a role that has not started.
     pub fn new(machine: Machine) -> Self {
         Self {
             machine,
@@ -266,12 +265,12 @@ impl Component {
         }
     }
 
-    /// The role.
+    /// Returns the role.
     pub fn machine(&self) -> &Machine {
         &self.machine
     }
 
-    /// What a backup holds of this role: what it has kept, and nothing else.
+    /// Returns a copy that has only the durable state.
     #[must_use]
     pub fn backup(&self) -> Self {
         let mut machine = self.machine.clone();
@@ -288,7 +287,7 @@ impl Component {
         component
     }
 
-    /// The same, but a worker never gives an operation up.
+    /// Returns a copy without a worker's attempt limit.
     pub(crate) fn without_giving_up(&self) -> Self {
         let mut component = self.clone();
         if let Machine::Worker(host) = &mut component.machine {
@@ -301,8 +300,8 @@ impl Component {
         component
     }
 
-    /// The component after what concerns its machine only, and not the role.
-    fn happened_to(&self, input: &Input) -> Option<Self> {
+    /// Handles an input that affects only the machine. Returns `None` if the role must handle it.
+    fn machine_step(&self, input: &Input) -> Option<Self> {
         match input {
             _ if self.is_gone => Some(self.clone()),
             Input::Signal(Signal::Vanish) => {
@@ -316,16 +315,16 @@ impl Component {
         }
     }
 
-    /// The signals that wait to be fired.
+    /// Returns the pending signals.
     pub fn armed(&self) -> impl Iterator<Item = (&Signal, Pace)> {
         self.armed.iter().map(|(signal, pace)| (signal, *pace))
     }
 
-    /// Takes one step. `tick` is the time on the shared clock, `slot` tells roles apart.
+    /// Takes one step. `tick` is the time on the shared clock, and `slot` identifies the role.
     ///
-    /// A random number has to differ from all others and still be a function of the state.
-    /// So it counts the steps that needed one; whether a step that has drawn one does is found
-    /// out by taking it with another number too. `number` is given where something better is known.
+    /// The step's random number must be unique and yet a function of the state. Unless `number`
+    /// supplies it, it is derived from the slot and a counter. The counter advances only if another
+    /// number would have changed the step.
     #[must_use]
     pub fn step(
         &self,
@@ -335,7 +334,7 @@ impl Component {
         number: Option<u64>,
         input: &Input,
     ) -> Step {
-        if let Some(component) = self.happened_to(input) {
+        if let Some(component) = self.machine_step(input) {
             let asked = SettingSet::default();
             return Step { component, sends: Vec::new(), prompt: 0, events: Vec::new(), asked };
         }

@@ -3,12 +3,12 @@
 use std::fmt;
 
 use crate::check::action::Action;
-use crate::check::lens::Lens;
+use crate::check::cache::SpaceCache;
+use crate::check::in_flight::{InFlight, Post};
 use crate::check::livelock::Livelock;
-use crate::check::mail::{Mail, Post};
 use crate::check::moment::{Moment, moment};
 use crate::check::refutation::Refutation;
-use crate::check::settle::Calm;
+use crate::check::settle::SettlingStates;
 use crate::check::space::Space;
 use crate::check::successors::Successors;
 use crate::design::setting::SettingId;
@@ -31,7 +31,7 @@ pub struct Counterexample {
 
 impl Counterexample {
     /// Appends a livelock cycle to this run.
-    pub(crate) fn and_round(mut self, livelock: Livelock) -> Self {
+    pub(crate) fn with_cycle(mut self, livelock: Livelock) -> Self {
         self.repeats_from = Some(self.steps.len() + livelock.repeats_from);
         self.steps.extend(livelock.steps);
         self.violation.explanation.push_str(
@@ -58,13 +58,13 @@ impl fmt::Display for Counterexample {
     }
 }
 
-/// Follows a path of fingerprints from the first state. After the last one comes the step
-/// that breaks an invariant, or nothing more if nothing settles from there.
+/// Replays a path of fingerprints from the initial state, and appends the violating step. A
+/// deadlock has no such step.
 pub(crate) fn follow(space: &Space, path: &[u64]) -> Counterexample {
-    let mut lens = Lens::new(space);
+    let mut cache = SpaceCache::new(space);
     let mut successors = Successors::default();
     let mut steps = Vec::new();
-    let mut state = match lens.initial() {
+    let mut state = match cache.initial() {
         Ok(state) => state,
         Err(violation) => {
             let refutation = Refutation::new(&space.system, &steps, None);
@@ -77,87 +77,97 @@ pub(crate) fn follow(space: &Space, path: &[u64]) -> Counterexample {
             };
         }
     };
-    let mut mail = Mail::default();
-    mail.send(space, &state[space.head()..], None);
+    let mut in_flight = InFlight::default();
+    in_flight.send(space, &state[space.head()..], None);
     for next in &path[1..] {
-        lens.expand_chosen(&state, &mut successors);
+        cache.expand_reduced(&state, &mut successors);
         let chosen: Vec<_> = successors
             .iter()
             .filter_map(|(action, successor)| Some((action, successor?.to_vec())))
             .collect();
-        let (stretch, last) = chosen
+        let (merged_steps, last) = chosen
             .into_iter()
             .find_map(|(action, successor)| {
-                let stretch = stretch(&mut lens, action, successor)?;
-                (lens.fingerprint(&stretch.1) == *next).then_some(stretch)
+                let merged_steps = merged_steps(&mut cache, action, successor)?;
+                (cache.fingerprint(&merged_steps.1) == *next).then_some(merged_steps)
             })
-            .expect("a path leads from state to state");
-        for (action, reached) in stretch {
-            let step = moment(&mut lens, &mut mail, &state, action, steps.len());
+            .expect("each state on the path is a successor of the last");
+        for (action, reached) in merged_steps {
+            let step = moment(&mut cache, &mut in_flight, &state, action, steps.len());
             steps.push(step);
             state = reached;
         }
         assert_eq!(state, last);
     }
-    lens.expand_chosen(&state, &mut successors);
-    let broken = break_invariant(&mut lens, &mail, &successors, &state, &mut steps);
-    let wedge = broken.is_none().then(|| {
-        let is_wedged = !Calm::new().settles(&mut lens, &state);
-        // If that was seen by more than this look, anything may have had a say in it.
-        if is_wedged { lens.asked } else { SettingId::all().collect() }
+    cache.expand_reduced(&state, &mut successors);
+    let broken = find_violation(&mut cache, &in_flight, &successors, &state, &mut steps);
+    let deadlock_settings = broken.is_none().then(|| {
+        let is_deadlocked = !SettlingStates::new().settles(&mut cache, &state);
+        // If this check does not reproduce the deadlock, any setting may be involved.
+        if is_deadlocked { cache.asked } else { SettingId::all().collect() }
     });
     let violation = broken.unwrap_or_else(|| {
-        *space.monitor_of(&state).finish().expect_err("a settled state is not wedged")
+        *space.monitor_of(&state).finish().expect_err("a deadlocked state is not settled")
     });
-    let refutation = Refutation::new(&space.system, &steps, wedge);
-    Counterexample { steps, violation, under_way: mail.under_way(), repeats_from: None, refutation }
+    let refutation = Refutation::new(&space.system, &steps, deadlock_settings);
+    Counterexample {
+        steps,
+        violation,
+        under_way: in_flight.into_posts(),
+        repeats_from: None,
+        refutation,
+    }
 }
 
 /// Actions, each with the state after it.
-type Stretch = Vec<(Action, Vec<u32>)>;
+type MergedSteps = Vec<(Action, Vec<u32>)>;
 
-/// A step and those that are taken at once after it; `None` if they break an invariant.
-fn stretch(lens: &mut Lens<'_>, action: Action, state: Vec<u32>) -> Option<(Stretch, Vec<u32>)> {
+/// Returns a step and the eager steps that follow it, or `None` if they violate an invariant.
+fn merged_steps(
+    cache: &mut SpaceCache<'_>,
+    action: Action,
+    state: Vec<u32>,
+) -> Option<(MergedSteps, Vec<u32>)> {
     let mut successors = Successors::default();
-    let mut stretch = vec![(action, state.clone())];
+    let mut merged_steps = vec![(action, state.clone())];
     let mut last = state;
-    while lens.space.reductions.partial_order && lens.step_at_once(&last, &mut successors) {
-        let (action, next) = successors.iter().next().expect("there is one step");
+    while cache.space.reductions.partial_order && cache.eager_step(&last, &mut successors) {
+        let (action, next) = successors.iter().next().expect("an eager step has one successor");
         last = next?.to_vec();
-        stretch.push((action, last.clone()));
+        merged_steps.push((action, last.clone()));
     }
-    Some((stretch, last))
+    Some((merged_steps, last))
 }
 
-/// Takes the step after this state that breaks an invariant. If there is none, then what
-/// is broken is that the state should settle.
-fn break_invariant(
-    lens: &mut Lens<'_>,
-    mail: &Mail,
+/// Appends the steps from `state` to a safety violation. Returns `None` if there is none, which
+/// means that the state is deadlocked.
+fn find_violation(
+    cache: &mut SpaceCache<'_>,
+    in_flight: &InFlight,
     successors: &Successors,
     state: &[u32],
     steps: &mut Vec<Moment>,
 ) -> Option<Violation> {
-    let space = lens.space;
+    let space = cache.space;
     let mut monitor = space.monitor_of(state).as_ref().clone();
     let mut ahead = Successors::default();
     for (action, successor) in successors.iter() {
         let before = steps.len();
-        let mut mail = mail.clone();
-        let step = moment(lens, &mut mail, state, action, before);
+        let mut in_flight = in_flight.clone();
+        let step = moment(cache, &mut in_flight, state, action, before);
         steps.push(step);
         let Some(successor) = successor else {
             let step = &steps[before];
             return space.system.observe(&mut monitor, &step.events);
         };
         let mut current = successor.to_vec();
-        while space.reductions.partial_order && lens.step_at_once(&current, &mut ahead) {
-            let (action, next) = ahead.iter().next().expect("there is one step");
-            let step = moment(lens, &mut mail, &current, action, steps.len());
+        while space.reductions.partial_order && cache.eager_step(&current, &mut ahead) {
+            let (action, next) = ahead.iter().next().expect("an eager step has one successor");
+            let step = moment(cache, &mut in_flight, &current, action, steps.len());
             steps.push(step);
             let Some(next) = next else {
                 let mut monitor = space.monitor_of(&current).as_ref().clone();
-                let events = &steps.last().expect("it was just added").events;
+                let events = &steps.last().expect("a step was just pushed").events;
                 return space.system.observe(&mut monitor, events);
             };
             current = next.to_vec();

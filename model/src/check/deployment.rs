@@ -187,7 +187,7 @@ impl Deployment {
     }
 
     pub(crate) fn impact(&self) -> Impact {
-        *self.impact.lock().expect("no thread panics")
+        *self.impact.lock().expect("lock is not poisoned")
     }
 
     /// Records a step that read `asked`. `differs` repeats it under the other design, and is called
@@ -203,7 +203,7 @@ impl Deployment {
         };
         let known = self.impact();
         if widened(known) != known && differs() {
-            let mut impact = self.impact.lock().expect("no thread panics");
+            let mut impact = self.impact.lock().expect("lock is not poisoned");
             *impact = widened(*impact);
         }
     }

@@ -1,14 +1,14 @@
 //! Successor generation, with reductions applied.
 
 use crate::check::bounds::Budget;
+use crate::check::cache::SpaceCache;
 use crate::check::kind::Kind;
-use crate::check::lens::Lens;
-use crate::check::space::{InputNumber, NONE, Purse};
+use crate::check::space::{InputNumber, NONE, RemainingBudget};
 use crate::check::successors::Successors;
 use crate::check::system::Leave;
 
-impl Lens<'_> {
-    /// Adds everything that the search has to look at after a state.
+impl SpaceCache<'_> {
+    /// Computes the successors that the search must visit, each merged with its eager steps.
     pub(crate) fn expand(&mut self, state: &[u32], out: &mut Successors) {
         if !self.space.reductions.partial_order {
             return self.expand_fully(state, out);
@@ -16,13 +16,13 @@ impl Lens<'_> {
         let mut steps = std::mem::take(&mut self.steps_ahead);
         let mut ahead = std::mem::take(&mut self.ahead);
         out.clear();
-        self.expand_chosen(state, &mut steps);
+        self.expand_reduced(state, &mut steps);
         for (action, successor) in steps.iter() {
             let start = out.words.len();
             let mut breaks = successor.is_none();
             out.words.extend_from_slice(successor.unwrap_or_default());
-            while !breaks && self.step_at_once(&out.words[start..], &mut ahead) {
-                let (_, next) = ahead.iter().next().expect("there is one step");
+            while !breaks && self.eager_step(&out.words[start..], &mut ahead) {
+                let (_, next) = ahead.iter().next().expect("an eager step has one successor");
                 breaks = next.is_none();
                 out.words.truncate(start);
                 out.words.extend_from_slice(next.unwrap_or_default());
@@ -36,120 +36,131 @@ impl Lens<'_> {
         self.ahead = ahead;
     }
 
-    /// The only step that is taken from a state, if there is one that can be taken at once.
-    pub(crate) fn step_at_once(&mut self, state: &[u32], out: &mut Successors) -> bool {
+    /// Computes the ample set, and returns whether it is a single step.
+    pub(crate) fn eager_step(&mut self, state: &[u32], out: &mut Successors) -> bool {
         out.clear();
-        let purse = self.purse(state[self.space.slots() + 1]);
-        self.expand_at_once(state, purse, out);
+        let remaining = self.remaining(state[self.space.slots() + 1]);
+        self.expand_ample(state, remaining, out);
         out.len() == 1
     }
 
-    /// Adds the steps that can be taken at once, or else every step.
-    pub(crate) fn expand_chosen(&mut self, state: &[u32], out: &mut Successors) {
+    /// Computes the ample set if there is one, and otherwise every step.
+    pub(crate) fn expand_reduced(&mut self, state: &[u32], out: &mut Successors) {
         out.clear();
         if self.space.reductions.partial_order {
-            let purse = self.purse(state[self.space.slots() + 1]);
-            self.expand_at_once(state, purse, out);
+            let remaining = self.remaining(state[self.space.slots() + 1]);
+            self.expand_ample(state, remaining, out);
         }
         if out.is_empty() {
             self.expand_fully(state, out);
         }
     }
 
-    /// Adds everything that can follow a state.
     fn expand_fully(&mut self, state: &[u32], out: &mut Successors) {
         out.clear();
         let space = self.space;
-        let purse = self.purse(state[space.slots() + 1]);
-        self.deliveries(state, purse, out);
+        let remaining = self.remaining(state[space.slots() + 1]);
+        self.deliveries(state, remaining, out);
         for slot in 0..space.slots() {
-            self.signals(state, purse, slot, &|_| true, out);
-            self.crash(state, purse, slot, out);
+            self.signals(state, remaining, slot, &|_| true, out);
+            self.crash(state, remaining, slot, out);
         }
-        self.stimuli(state, purse, &|_| true, out);
-        self.switches(state, purse, out);
-        if let Some(left) = purse.left.spend(Budget::Expiries) {
-            self.tick(state, Purse { left, tick: purse.tick + 1, ..purse }, out);
+        self.stimuli(state, remaining, &|_| true, out);
+        self.switches(state, remaining, out);
+        if let Some(budgets) = remaining.budgets.spend(Budget::Expiries) {
+            self.tick(
+                state,
+                RemainingBudget { budgets, tick: remaining.tick + 1, ..remaining },
+                out,
+            );
         }
-        if let Some(left) = purse.left.spend(Budget::Restores) {
-            self.restore(state, purse, left, out);
+        if let Some(budgets) = remaining.budgets.spend(Budget::Restores) {
+            self.restore(state, remaining, budgets, out);
         }
     }
 
-    /// Adds everything that can follow a state once faults have stopped, what promises most
-    /// to settle it first: deliveries, timers, at last the passing of time.
-    pub(crate) fn expand_calm(&mut self, state: &[u32], out: &mut Successors) {
+    /// Computes the successors once faults have stopped, with the most promising first: deliveries,
+    /// then timers, then a clock tick.
+    pub(crate) fn expand_fault_free(&mut self, state: &[u32], out: &mut Successors) {
         out.clear();
-        let purse = self.purse(state[self.space.slots() + 1]);
-        self.deliveries(state, purse, out);
+        let remaining = self.remaining(state[self.space.slots() + 1]);
+        self.deliveries(state, remaining, out);
         for slot in (0..self.space.slots()).rev() {
-            self.signals(state, purse, slot, &|_| true, out);
+            self.signals(state, remaining, slot, &|_| true, out);
         }
-        if let Some(tick) = purse.tick.checked_add(1).filter(|_| !self.is_kept_up(state, purse)) {
-            self.tick(state, Purse { tick, ..purse }, out);
+        if let Some(tick) =
+            remaining.tick.checked_add(1).filter(|_| !self.has_perpetual_lease(state, remaining))
+        {
+            self.tick(state, RemainingBudget { tick, ..remaining }, out);
         }
     }
 
-    /// Whether a worker renews a lease for as long as it holds it, whether or not its work gets on:
-    /// then the term of that lease never ends, for each renewal comes in time.
-    fn is_kept_up(&mut self, state: &[u32], purse: Purse) -> bool {
+    /// Whether a worker renews a lease even without progress. Renewals are timely once faults have
+    /// stopped, so that lease never expires.
+    fn has_perpetual_lease(&mut self, state: &[u32], remaining: RemainingBudget) -> bool {
         (self.space.agents()..self.space.supervisor).any(|slot| {
             self.armed(state[slot]).any(|index| {
                 let (signal, leave) = self.signals[index];
                 leave == Leave::Spends(Budget::Renewals)
-                    && self.renews_for_ever(state, purse, slot, signal)
+                    && self.renews_without_progress(state, remaining, slot, signal)
             })
         })
     }
 
-    fn renews_for_ever(&mut self, state: &[u32], purse: Purse, slot: usize, signal: u32) -> bool {
-        let later = purse.tick.saturating_add(1);
+    fn renews_without_progress(
+        &mut self,
+        state: &[u32],
+        remaining: RemainingBudget,
+        slot: usize,
+        signal: u32,
+    ) -> bool {
+        let later = remaining.tick.saturating_add(1);
         let input = InputNumber::Signal(signal);
         let once = self.step(slot, state[slot], later, input);
-        // Twice without any progress in between.
+        // The second renewal has no progress before it.
         let again = self.step(slot, once.component, later, input);
         let authority = self.space.authority;
         self.sends(again).to_vec().into_iter().any(|letter| {
-            let heard = self.step(authority, state[authority], later, InputNumber::Letter(letter));
-            heard.component != state[authority]
+            let renewed =
+                self.step(authority, state[authority], later, InputNumber::Letter(letter));
+            renewed.component != state[authority]
         })
     }
 
-    /// Adds the first delivery that can follow a state once faults have stopped; if nothing
-    /// is under way, everything.
-    pub(crate) fn expand_first_calm(&mut self, state: &[u32], out: &mut Successors) {
+    /// Like `expand_fault_free`, but computes only the first delivery if a message is in flight.
+    pub(crate) fn expand_first_fault_free(&mut self, state: &[u32], out: &mut Successors) {
         let head = self.space.head();
         if state.len() == head {
-            return self.expand_calm(state, out);
+            return self.expand_fault_free(state, out);
         }
         out.clear();
-        let purse = self.purse(state[self.space.slots() + 1]);
-        self.delivery(state, purse, head, out);
+        let remaining = self.remaining(state[self.space.slots() + 1]);
+        self.delivery(state, remaining, head, out);
     }
 
-    /// Replaces a state by the one in which faults have stopped.
-    pub(crate) fn calm_down(&mut self, state: &mut Vec<u32>) {
-        let purse = self.purse(state[self.space.slots() + 1]);
-        state[self.space.slots() + 1] = self.purse_number(purse.calm());
+    /// Clears the budgets and the backup, and discards the supervisor's messages.
+    pub(crate) fn stop_faults(&mut self, state: &mut Vec<u32>) {
+        let remaining = self.remaining(state[self.space.slots() + 1]);
+        state[self.space.slots() + 1] = self.remaining_number(remaining.without_faults());
         state[self.space.slots() + 2] = NONE;
         let head = self.space.head();
-        let mut place = head;
-        while place < state.len() {
-            if self.facts(state[place]).kind == Kind::Supervision {
-                state.remove(place);
+        let mut index = head;
+        while index < state.len() {
+            if self.facts(state[index]).kind == Kind::Supervision {
+                state.remove(index);
             } else {
-                place += 1;
+                index += 1;
             }
         }
     }
 
-    /// Deliveries, losses and duplications of what is under way.
-    fn deliveries(&mut self, state: &[u32], purse: Purse, out: &mut Successors) {
+    /// Adds the delivery, loss and duplication of each message that can arrive next.
+    fn deliveries(&mut self, state: &[u32], remaining: RemainingBudget, out: &mut Successors) {
         let head = self.space.head();
         for index in head..state.len() {
-            let is_again = index > head && self.rank(state[index - 1]) == self.rank(state[index]);
-            if !is_again && !self.is_refused(state, purse, state[index]) {
-                self.delivery(state, purse, index, out);
+            let is_queued = index > head && self.rank(state[index - 1]) == self.rank(state[index]);
+            if !is_queued && !self.is_refused(state, remaining, state[index]) {
+                self.delivery(state, remaining, index, out);
             }
         }
     }

@@ -1,8 +1,8 @@
 //! Cached properties of interned messages and components, used by the reductions.
 
+use crate::check::cache::{SpaceCache, memoize};
 use crate::check::component::Machine;
 use crate::check::kind::{self, Facts};
-use crate::check::lens::{Lens, remembered};
 use crate::check::space::{LINK_BITS, NONE, Space};
 use crate::identity::AttemptId;
 use crate::role::Message;
@@ -10,12 +10,12 @@ use crate::role::agent::Agent;
 use crate::role::relevance::{Fate, Reach};
 use crate::role::worker::Worker;
 
-/// What reductions ask about a component.
+/// A cached query about a component.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-enum Asked {
+enum Query {
     HasJob,
     HasAnswer,
-    IntentsWritten,
+    HasAsked,
     IsIdle,
     IsUnoccupied,
     Reach,
@@ -31,7 +31,7 @@ enum Asked {
     FirstOpenAttempt,
 }
 
-impl Lens<'_> {
+impl SpaceCache<'_> {
     pub(crate) fn facts(&mut self, letter: u32) -> Facts {
         let index = (letter >> LINK_BITS) as usize;
         if index >= self.facts.len() {
@@ -48,16 +48,16 @@ impl Lens<'_> {
         })
     }
 
-    fn ask(
+    fn cached(
         &mut self,
-        asked: Asked,
+        query: Query,
         component: u32,
-        about: u32,
+        argument: u32,
         answer: impl FnOnce(&Space, &Machine) -> u32,
     ) -> u32 {
         let space = self.space;
-        // There are 16 questions at most.
-        let key = (asked as u64) << 60 | u64::from(component) << 32 | u64::from(about);
+        // The key has four bits for the query, so there can be at most 16.
+        let key = (query as u64) << 60 | u64::from(component) << 32 | u64::from(argument);
         *self
             .answers
             .entry(key)
@@ -65,30 +65,29 @@ impl Lens<'_> {
     }
 
     pub(crate) fn has_job(&mut self, component: u32, key: u32) -> bool {
-        self.ask(Asked::HasJob, component, key, |space, machine| {
+        self.cached(Query::HasJob, component, key, |space, machine| {
             let key = *space.intents.value(key);
             machine.worker().is_some_and(|worker| worker.has_job(key)).into()
         }) == 1
     }
 
     pub(crate) fn is_idle(&mut self, component: u32) -> bool {
-        self.ask(Asked::IsIdle, component, 0, |_, machine| {
+        self.cached(Query::IsIdle, component, 0, |_, machine| {
             machine.worker().is_some_and(Worker::is_idle).into()
         }) == 1
     }
 
     pub(crate) fn is_unoccupied(&mut self, component: u32) -> bool {
-        self.ask(Asked::IsUnoccupied, component, 0, |_, machine| {
+        self.cached(Query::IsUnoccupied, component, 0, |_, machine| {
             machine.worker().is_some_and(Worker::is_unoccupied).into()
         }) == 1
     }
 
-    /// How far the step of a job reaches that a message to it leads to; `None` if it leads
-    /// to none.
+    /// Classifies the job step that a message triggers, or returns `None` if it triggers none.
     pub(crate) fn reach_of(&mut self, component: u32, letter: u32, after: u32) -> Option<Reach> {
         const ALL: [Reach; 4] = [Reach::Job, Reach::LosesLease, Reach::SeeksLease, Reach::Ends];
         let key = self.facts(letter).key;
-        let reach = self.ask(Asked::Reach, component, letter, |space, machine| {
+        let reach = self.cached(Query::Reach, component, letter, |space, machine| {
             let (after, key) = (space.components.value(after), *space.intents.value(key));
             let reach = machine.worker().zip(after.machine().worker());
             reach.and_then(|(before, after)| before.reach(after, key)).map_or(NONE, |r| r as u32)
@@ -96,80 +95,76 @@ impl Lens<'_> {
         ALL.get(reach as usize).copied()
     }
 
-    /// Whether every job of a worker but this one has a lease to work under.
     pub(crate) fn others_have_leases(&mut self, component: u32, key: u32) -> bool {
-        self.ask(Asked::OthersHaveLeases, component, key, |space, machine| {
+        self.cached(Query::OthersHaveLeases, component, key, |space, machine| {
             let key = *space.intents.value(key);
             machine.worker().is_some_and(|worker| worker.others_have_leases(key)).into()
         }) == 1
     }
 
-    /// Whether a worker's job has seen that the state it was to replace is gone.
     pub(crate) fn finds_state_gone(&mut self, component: u32, key: u32) -> bool {
-        self.ask(Asked::FindsStateGone, component, key, |space, machine| {
+        self.cached(Query::FindsStateGone, component, key, |space, machine| {
             let key = *space.intents.value(key);
             machine.worker().is_some_and(|worker| worker.finds_state_gone(key)).into()
         }) == 1
     }
 
-    /// Whether nothing can change any more in what the ledger says of an intent.
     pub(crate) fn has_closed(&mut self, component: u32, key: u32) -> bool {
-        self.ask(Asked::HasClosed, component, key, |space, machine| {
+        self.cached(Query::HasClosed, component, key, |space, machine| {
             let key = *space.intents.value(key);
             machine.ledger().is_some_and(|ledger| ledger.has_closed(key)).into()
         }) == 1
     }
 
-    /// Whether a mutation with this intent is inside the destination.
     pub(crate) fn has_inside(&mut self, component: u32, key: u32) -> bool {
-        self.ask(Asked::HasInside, component, key, |space, machine| {
+        self.cached(Query::HasInside, component, key, |space, machine| {
             let key = *space.intents.value(key);
             machine.destination().is_some_and(|destination| destination.has_inside(key)).into()
         }) == 1
     }
 
     pub(crate) fn jobs(&mut self, component: u32) -> u32 {
-        self.ask(Asked::Jobs, component, 0, |_, machine| {
+        self.cached(Query::Jobs, component, 0, |_, machine| {
             let jobs = machine.worker().map_or(0, Worker::jobs);
             u32::try_from(jobs).expect("a worker has few jobs")
         })
     }
 
     pub(crate) fn awaits_lease(&mut self, component: u32) -> bool {
-        self.ask(Asked::AwaitsLease, component, 0, |_, machine| {
+        self.cached(Query::AwaitsLease, component, 0, |_, machine| {
             machine.worker().is_some_and(Worker::awaits_lease).into()
         }) == 1
     }
 
     pub(crate) fn is_installing_for(&mut self, component: u32, slot: usize) -> bool {
-        let about = u32::try_from(slot).expect("a slot is below 16");
-        self.ask(Asked::IsInstallingFor, component, about, |space, machine| {
+        let argument = u32::try_from(slot).expect("slots fit in four bits");
+        self.cached(Query::IsInstallingFor, component, argument, |space, machine| {
             let worker = space.system.actors()[slot].name();
             machine.authority().is_some_and(|a| a.is_installing_for(worker)).into()
         }) == 1
     }
 
     pub(crate) fn has_answer(&mut self, component: u32, key: u32) -> bool {
-        self.ask(Asked::HasAnswer, component, key, |space, machine| {
+        self.cached(Query::HasAnswer, component, key, |space, machine| {
             let key = *space.intents.value(key);
             machine.agent().is_some_and(|agent| agent.has_answer(key)).into()
         }) == 1
     }
 
     pub(crate) fn has_asked(&mut self, component: u32) -> bool {
-        self.ask(Asked::IntentsWritten, component, 0, |_, machine| {
+        self.cached(Query::HasAsked, component, 0, |_, machine| {
             machine.agent().is_some_and(Agent::has_asked).into()
         }) == 1
     }
 
     pub(crate) fn is_done_with(&mut self, component: u32, letter: u32) -> bool {
-        self.ask(Asked::IsDoneWith, component, letter, |space, machine| {
+        self.cached(Query::IsDoneWith, component, letter, |space, machine| {
             is_done_with(machine, &space.letter(letter).message).into()
         }) == 1
     }
 
     pub(crate) fn awaited_fate(&mut self, component: u32, key: u32) -> Option<Fate> {
-        let fate = self.ask(Asked::AwaitedFate, component, key, |space, machine| {
+        let fate = self.cached(Query::AwaitedFate, component, key, |space, machine| {
             let key = *space.intents.value(key);
             match machine.worker().and_then(|worker| worker.awaited_fate(key)) {
                 Some(Fate::OfTry(attempt)) => attempt.0 << 1,
@@ -186,7 +181,7 @@ impl Lens<'_> {
     }
 
     pub(crate) fn first_open_attempt(&mut self, component: u32, key: u32) -> Option<AttemptId> {
-        let attempt = self.ask(Asked::FirstOpenAttempt, component, key, |space, machine| {
+        let attempt = self.cached(Query::FirstOpenAttempt, component, key, |space, machine| {
             let key = *space.intents.value(key);
             let attempts_max = space.system.bounds().attempts_max;
             let attempt = machine.ledger().and_then(|l| l.first_open_attempt(key, attempts_max));
@@ -195,17 +190,16 @@ impl Lens<'_> {
         (attempt != NONE).then_some(AttemptId(attempt))
     }
 
-    /// Whether every request is answered and every operation settled.
+    /// Whether every request has a response and every operation is settled.
     pub(crate) fn is_settled(&mut self, state: &[u32]) -> bool {
         let (space, monitor) = (self.space, state[self.space.slots()]);
         let is_settled = || u32::from(space.monitors.value(monitor).is_settled());
-        remembered(&mut self.settled, monitor, is_settled) == 1
+        memoize(&mut self.settled, monitor, is_settled) == 1
     }
 }
 
-/// Whether the receiver by itself can tell that a message about a lease, to the fence, or
-/// to the destination will change nothing there, whenever it comes: a worker, as long as it
-/// does not crash.
+/// Whether the receiver's state alone shows that a message is obsolete, now and later. For a
+/// worker, this holds only until it crashes.
 fn is_done_with(receiver: &Machine, message: &Message) -> bool {
     if let Some(authority) = receiver.authority() {
         return match message {

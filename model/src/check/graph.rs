@@ -1,18 +1,18 @@
 //! The state graph of a search, for drawing.
 //!
-//! It is made after the verdict, by exploring once more. People read one step after the other, and each
-//! operation by its own name. So no steps are left out or joined here, and no operations exchanged: there
-//! can be more states than the search had to look at with these reductions.
+//! The graph comes from a second exploration without symmetry or partial-order reduction, so that
+//! readers see every step and each operation keeps its name. It can therefore have more states than
+//! the verdict reports.
 
 use std::collections::BTreeMap;
 
 use crate::check::action::Action;
 use crate::check::bounds::Bounds;
+use crate::check::cache::SpaceCache;
 use crate::check::counterexample::Counterexample;
-use crate::check::lens::Lens;
-use crate::check::mail::Mail;
+use crate::check::in_flight::InFlight;
 use crate::check::moment::moment;
-use crate::check::reduction::manner::Manner;
+use crate::check::reduction::premises::ReductionSet;
 use crate::check::rule_set::RuleSet;
 use crate::check::space::Space;
 use crate::check::successors::Successors;
@@ -31,7 +31,7 @@ use crate::invariant::Violation;
 ///
 /// let (design, bounds) = (Design::default(), Bounds { operations: 1, ..Bounds::default() });
 /// let verdict = check(&design, &[bounds], Options::default());
-/// let graph = Graph::of(&design, &verdict, 300).expect("it is a small system");
+/// let graph = Graph::of(&design, &verdict, 300).expect("the graph fits the limit");
 /// assert!(graph.is_whole);
 /// assert_eq!(graph.steps[0].to_string(), "agent-1 begins");
 /// ```
@@ -140,165 +140,170 @@ impl Graph {
 
 fn space(system: System, reductions: Reductions, assumptions: Assumptions) -> Space {
     let readable = Reductions { symmetry: false, partial_order: false, ..reductions };
-    let manner = Manner::of(system.design(), system.bounds(), readable);
-    Space::looked_at(system, manner, assumptions)
+    let reduction_set = ReductionSet::of(system.design(), system.bounds(), readable);
+    Space::with_reductions(system, reduction_set, assumptions)
 }
 
 struct Explorer<'a> {
-    lens: Lens<'a>,
-    places: BTreeMap<Vec<u32>, usize>,
-    /// The states as the search has them; nothing for those that it would not have.
+    cache: SpaceCache<'a>,
+    indices: BTreeMap<Vec<u32>, usize>,
+    /// The packed form of each state. Empty for states outside the search.
     packed: Vec<Vec<u32>>,
     states: Vec<State>,
     steps: Vec<Step>,
-    /// What each step is for the search.
+    /// The search's action for each step.
     actions: Vec<Option<Action>>,
 }
 
 impl<'a> Explorer<'a> {
-    /// `None` if an invariant is broken before anything has happened.
+    /// Returns `None` if the initial state violates an invariant.
     fn new(space: &'a Space) -> Option<Self> {
-        let mut lens = Lens::new(space);
-        let initial = lens.initial().ok()?;
+        let mut cache = SpaceCache::new(space);
+        let initial = cache.initial().ok()?;
         let mut explorer = Self {
-            lens,
-            places: BTreeMap::new(),
+            cache,
+            indices: BTreeMap::new(),
             packed: Vec::new(),
             states: Vec::new(),
             steps: Vec::new(),
             actions: Vec::new(),
         };
-        explorer.enter(initial, 0);
+        explorer.intern(initial, 0);
         Some(explorer)
     }
 
-    /// Explores level by level, as the search does, to the end of the first level from which an
-    /// invariant is broken. False if there are more states than this.
+    /// Explores breadth first, to the end of the first level with a violation. Returns `false` if
+    /// that exceeds `states_max`.
     fn explore(&mut self, states_max: usize) -> bool {
-        let mut place = 0;
+        let mut index = 0;
         let mut depth_max = usize::MAX;
-        while place < self.states.len() && self.states[place].depth <= depth_max {
+        while index < self.states.len() && self.states[index].depth <= depth_max {
             if self.states.len() > states_max {
                 return false;
             }
-            for step in self.expand(place) {
+            for step in self.expand(index) {
                 if matches!(self.states[self.steps[step].to].outlook, Outlook::Broken(_)) {
-                    depth_max = self.states[place].depth;
+                    depth_max = self.states[index].depth;
                 }
             }
-            place += 1;
+            index += 1;
         }
         self.states.len() <= states_max
     }
 
-    /// Marks the steps of a counterexample, with all that could have happened instead of each.
+    /// Marks the steps of a counterexample, and adds the alternatives to each.
     fn follow(&mut self, found: &Counterexample) {
-        let space = self.lens.space;
-        let mut mail = Mail::default();
-        mail.send(space, &self.packed[0][space.head()..], None);
-        let mut way = vec![0];
+        let space = self.cache.space;
+        let mut in_flight = InFlight::default();
+        in_flight.send(space, &self.packed[0][space.head()..], None);
+        let mut path = vec![0];
         let mut taken = Vec::new();
         let mut successors = Successors::default();
         for (number, step) in found.steps.iter().enumerate() {
-            let at = way[number];
+            let at = path[number];
             let state = self.packed[at].clone();
             successors.clear();
             if !state.is_empty() {
-                self.lens.expand(&state, &mut successors);
+                self.cache.expand(&state, &mut successors);
             }
             let same = successors.iter().find_map(|(action, next)| {
-                let mut mail = mail.clone();
-                let is_same = moment(&mut self.lens, &mut mail, &state, action, number) == *step;
-                is_same.then(|| (action, next.map(<[u32]>::to_vec), mail))
+                let mut in_flight = in_flight.clone();
+                let is_same =
+                    moment(&mut self.cache, &mut in_flight, &state, action, number) == *step;
+                is_same.then(|| (action, next.map(<[u32]>::to_vec), in_flight))
             });
             let depth = self.states[at].depth + 1;
             if let Some((action, next, after)) = same {
-                mail = after;
+                in_flight = after;
                 taken.push((at, action));
-                way.extend(next.map(|next| self.enter(next, depth)));
+                path.extend(next.map(|next| self.intern(next, depth)));
                 continue;
             }
-            // From here on the system is left to itself, which is no part of the search.
+            // The remaining steps are the fault-free continuation, which is outside the search.
             let to = match found.repeats_from {
-                Some(first) if number + 1 == found.steps.len() => way[first],
+                Some(first) if number + 1 == found.steps.len() => path[first],
                 _ => self.add(State { depth, outlook: Outlook::Steps }, Vec::new()),
             };
             let (actor, action) = (step.actor.clone(), step.action.clone());
             let events = step.events.clone();
             self.steps.push(Step { from: at, to, actor, action, events, is_taken: true });
             self.actions.push(None);
-            way.push(to);
+            path.push(to);
         }
         for (at, action) in taken {
             self.expand(at);
-            let is_it =
+            let is_match =
                 |step: usize| self.steps[step].from == at && self.actions[step] == Some(action);
-            let step = (0..self.steps.len()).find(|step| is_it(*step)).expect("it was possible");
+            let step = (0..self.steps.len())
+                .find(|step| is_match(*step))
+                .expect("the counterexample's step is enabled");
             self.steps[step].is_taken = true;
         }
-        // One more state than steps: the last step has broken nothing.
-        if way.len() > found.steps.len() {
-            let stuck = way[found.repeats_from.unwrap_or(found.steps.len())];
+        // If the last step has a target state, the violation is one of liveness.
+        if path.len() > found.steps.len() {
+            let stuck = path[found.repeats_from.unwrap_or(found.steps.len())];
             self.states[stuck].outlook = Outlook::Stuck(found.violation.clone());
         }
     }
 
-    /// Adds the steps that break an invariant after states at which nobody has looked.
+    /// Adds the violating steps of unexpanded states.
     fn look_ahead(&mut self) {
         let mut successors = Successors::default();
-        for place in 0..self.states.len() {
-            if self.states[place].outlook != Outlook::Unknown {
+        for index in 0..self.states.len() {
+            if self.states[index].outlook != Outlook::Unknown {
                 continue;
             }
-            let state = self.packed[place].clone();
-            self.lens.expand(&state, &mut successors);
+            let state = self.packed[index].clone();
+            self.cache.expand(&state, &mut successors);
             for (action, _) in successors.iter().filter(|(_, next)| next.is_none()) {
-                self.step(place, &state, action, None);
+                self.step(index, &state, action, None);
             }
         }
     }
 
-    /// Adds everything that can happen in a state, if that was not done before.
-    fn expand(&mut self, place: usize) -> std::ops::Range<usize> {
+    /// Adds the steps of a state unless it is already expanded, and returns their indices.
+    fn expand(&mut self, index: usize) -> std::ops::Range<usize> {
         let first = self.steps.len();
-        if self.states[place].outlook == Outlook::Unknown {
-            let state = self.packed[place].clone();
+        if self.states[index].outlook == Outlook::Unknown {
+            let state = self.packed[index].clone();
             let mut successors = Successors::default();
-            self.lens.expand(&state, &mut successors);
+            self.cache.expand(&state, &mut successors);
             for (action, next) in successors.iter() {
-                self.step(place, &state, action, next);
+                self.step(index, &state, action, next);
             }
             let is_end = successors.is_empty();
-            self.states[place].outlook = if is_end { Outlook::Nothing } else { Outlook::Steps };
+            self.states[index].outlook = if is_end { Outlook::Nothing } else { Outlook::Steps };
         }
         first..self.steps.len()
     }
 
     fn step(&mut self, from: usize, state: &[u32], action: Action, next: Option<&[u32]>) {
-        let space = self.lens.space;
-        let outcome = self.lens.outcome_of(state, action);
-        let events = outcome.map_or_else(Vec::new, |made| space.events(made.events).to_vec());
+        let space = self.cache.space;
+        let outcome = self.cache.outcome_of(state, action);
+        let events = outcome.map_or_else(Vec::new, |result| space.events(result.events).to_vec());
         let depth = self.states[from].depth + 1;
         let to = if let Some(next) = next {
-            self.enter(next.to_vec(), depth)
+            self.intern(next.to_vec(), depth)
         } else {
             let mut monitor = space.monitor_of(state).as_ref().clone();
-            let violation =
-                space.system.observe(&mut monitor, &events).expect("this step breaks an invariant");
+            let violation = space
+                .system
+                .observe(&mut monitor, &events)
+                .expect("a step without a target is a violation");
             self.add(State { depth, outlook: Outlook::Broken(violation) }, Vec::new())
         };
         let actor = action.actor(space).map_or("clock", |actor| actor.name()).to_owned();
-        let action_in_words = action.describe(space);
-        self.steps.push(Step { from, to, actor, action: action_in_words, events, is_taken: false });
+        let description = action.describe(space);
+        self.steps.push(Step { from, to, actor, action: description, events, is_taken: false });
         self.actions.push(Some(action));
     }
 
-    /// The place of a state, which is a new one if it was never seen.
-    fn enter(&mut self, packed: Vec<u32>, depth: usize) -> usize {
-        if let Some(place) = self.places.get(&packed) {
-            return *place;
+    /// Returns the index of a state, adding it if it is new.
+    fn intern(&mut self, packed: Vec<u32>, depth: usize) -> usize {
+        if let Some(index) = self.indices.get(&packed) {
+            return *index;
         }
-        self.places.insert(packed.clone(), self.states.len());
+        self.indices.insert(packed.clone(), self.states.len());
         self.add(State { depth, outlook: Outlook::Unknown }, packed)
     }
 

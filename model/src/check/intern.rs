@@ -1,7 +1,6 @@
 //! Interning: equal values get equal numbers.
 //!
-//! Two threads may meet the same new values in another order, so the numbers differ from
-//! run to run. Nothing that is reported depends on them.
+//! The numbers depend on thread scheduling, so no reported result may depend on them.
 
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, BuildHasherDefault, Hash, Hasher};
@@ -9,13 +8,13 @@ use std::sync::{Arc, RwLock};
 
 use hashbrown::HashTable;
 
-/// A quick hash for keys that nobody chooses to do harm.
+/// A fast hasher for trusted keys.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct QuickHasher(u64);
 
 const MIX: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// Multiplies and folds the halves of the product, so that every bit matters.
+/// Multiplies, and folds the halves of the product so that every input bit affects the result.
 pub(crate) fn mix(a: u64, b: u64) -> u64 {
     let product = u128::from(a ^ MIX) * u128::from(b ^ 0xd1b5_4a32_d192_ed03);
     #[expect(clippy::cast_possible_truncation, reason = "the halves are folded together")]
@@ -56,22 +55,22 @@ impl Hasher for QuickHasher {
 pub(crate) type QuickMap<K, V> = HashMap<K, V, BuildHasherDefault<QuickHasher>>;
 pub(crate) type QuickSet<T> = HashSet<T, BuildHasherDefault<QuickHasher>>;
 
-/// Gives numbers to values, and values to numbers. Shared between threads.
+/// A thread-safe, two-way map between values and numbers.
 #[derive(Debug)]
 pub(crate) struct Interner<T>(RwLock<Table<T>>);
 
 #[derive(Debug)]
 struct Table<T> {
     numbers: HashTable<u32>,
-    /// By number. Values are large, so each is hashed once.
+    /// The hash of each value, cached because values are large.
     hashes: Vec<u64>,
     values: Vec<Arc<T>>,
 }
 
 impl<T: Eq> Table<T> {
     fn find(&self, hash: u64, value: &T) -> Option<u32> {
-        let is_it = |number: &u32| *self.values[*number as usize] == *value;
-        self.numbers.find(hash, is_it).copied()
+        let is_match = |number: &u32| *self.values[*number as usize] == *value;
+        self.numbers.find(hash, is_match).copied()
     }
 }
 
@@ -81,13 +80,13 @@ impl<T: Eq + Hash> Interner<T> {
         Self(RwLock::new(Table { numbers, hashes, values }))
     }
 
-    /// The number of this value.
+    /// Returns the number of `value`, assigning one if it is new.
     pub(crate) fn number(&self, value: T) -> u32 {
         let hash = BuildHasherDefault::<QuickHasher>::default().hash_one(&value);
-        if let Some(number) = self.0.read().expect("no thread panics").find(hash, &value) {
+        if let Some(number) = self.0.read().expect("lock is not poisoned").find(hash, &value) {
             return number;
         }
-        let mut table = self.0.write().expect("no thread panics");
+        let mut table = self.0.write().expect("lock is not poisoned");
         if let Some(number) = table.find(hash, &value) {
             return number;
         }
@@ -99,12 +98,11 @@ impl<T: Eq + Hash> Interner<T> {
         number
     }
 
-    /// The value of this number.
     pub(crate) fn value(&self, number: u32) -> Arc<T> {
-        Arc::clone(&self.0.read().expect("no thread panics").values[number as usize])
+        Arc::clone(&self.0.read().expect("lock is not poisoned").values[number as usize])
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.0.read().expect("no thread panics").values.len()
+        self.0.read().expect("lock is not poisoned").values.len()
     }
 }

@@ -1,36 +1,34 @@
 //! Model checking of many similar designs, without repeating equivalent searches.
 //!
-//! A search is a function of the design's answers. Where it never asked for a setting, the search
-//! of a design with another value of that setting is the same search: nothing breaks there,
-//! either. The same holds where it did ask, if every step that did is the same step under the
-//! other value. So whatever one search has shown about its neighbours is remembered, and not
-//! searched for again. That is exact, and not a guess: see [`Asked`](crate::design::asked::Asked).
+//! A search depends only on the settings that it [reads](crate::design::asked::Asked). Its result
+//! therefore holds for a design that differs in unread settings. It also holds if the design
+//! differs in a setting that was read, provided that every step that read it has the same result
+//! under the other value.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{PoisonError, RwLock};
 
 use crate::check::bounds::Bounds;
+use crate::check::cache::SpaceCache;
 use crate::check::counterexample::Counterexample;
-use crate::check::lens::Lens;
 use crate::check::neighbour::asked_by;
-use crate::check::reduction::manner::Manner;
+use crate::check::reduction::premises::ReductionSet;
 use crate::check::{Explored, Options, Query, Reductions, explore};
 use crate::design::Design;
 use crate::design::setting::SettingSet;
 
-/// A search with more states than this starts again on several threads, if it may use them.
+/// A search with more states than this restarts on several threads, if they are available.
 const SINGLE_THREAD_STATES_MAX: u64 = 100_000;
 
 /// Searches already run in parallel, and each additional thread has a cache of its own.
 const THREADS_MAX: usize = 4;
 
-/// That within a bound nothing breaks in a design, nor in any that agrees with it about what was
-/// asked.
+/// A passing search, which covers every design that agrees with `design` on the `asked` settings.
 #[derive(Clone, Debug)]
 struct Proof {
     design: Design,
-    /// How it was searched: for a design that allows to leave out less, this is no proof.
-    manner: Manner,
+    /// The reductions used. The proof covers only designs for which they are sound.
+    reduction_set: ReductionSet,
     asked: SettingSet,
 }
 
@@ -79,7 +77,6 @@ impl<'a> Judge<'a> {
         Self { threads: threads.min(THREADS_MAX), ..self }
     }
 
-    /// Whether it was told to stop.
     pub(crate) fn is_stopped(&self) -> bool {
         self.stop.is_some_and(|stop| stop.load(Ordering::Relaxed))
     }
@@ -105,41 +102,43 @@ impl<'a> Judge<'a> {
         explore(query, &mut options, &mut |_| ()).report.exhausted
     }
 
-    /// Judges a design within one bound.
+    /// Checks a design within one bound.
     pub(crate) fn within(&self, design: &Design, bounds: &Bounds) -> Judged {
-        self.before(design, bounds, &[])
+        self.within_sharing(design, bounds, &[])
     }
 
     /// Checks several designs within one bound. Designs with identical steps share one search.
     pub fn each_within(&self, designs: &[&Design], bounds: &Bounds) -> Vec<Judged> {
-        let places = designs.iter().enumerate();
-        places.map(|(place, design)| self.before(design, bounds, &designs[place + 1..])).collect()
+        let indexed = designs.iter().enumerate();
+        indexed
+            .map(|(index, design)| self.within_sharing(design, bounds, &designs[index + 1..]))
+            .collect()
     }
 
-    /// Judges a design, and with it those that come after it, if they may be searched like it.
-    fn before(&self, design: &Design, bounds: &Bounds, others: &[&Design]) -> Judged {
-        let manner = |design: &Design| Manner::of(design, bounds, Reductions::all());
-        let own = manner(design);
+    /// Checks a design, and extends the result to those `others` that allow the same reductions.
+    fn within_sharing(&self, design: &Design, bounds: &Bounds, others: &[&Design]) -> Judged {
+        let reduction_set = |design: &Design| ReductionSet::of(design, bounds, Reductions::all());
+        let own = reduction_set(design);
         if let Some(Proof { asked, .. }) = self.proof(design, bounds, own) {
             self.spared.fetch_add(1, Ordering::Relaxed);
             return Judged::Holds { asked, is_spared: true };
         }
-        let is_open =
-            |other: &&Design| manner(other) == own && self.proof(other, bounds, own).is_none();
+        let is_open = |other: &&Design| {
+            reduction_set(other) == own && self.proof(other, bounds, own).is_none()
+        };
         let open: Vec<_> = others.iter().copied().filter(is_open).collect();
         self.search(design, bounds, own, &open)
     }
 
-    /// Judges a design, and with it those of its neighbours that take the same steps within this
-    /// bound. What a search left out says nothing about a neighbour that does not allow to leave
-    /// it out; so for such neighbours there is a search of its own, which is still one for all.
+    /// Checks a design, and extends the result to the neighbours that take the same steps.
+    /// Neighbours that allow fewer reductions need another search, one per group.
     pub(crate) fn survey(&self, design: &Design, bounds: &Bounds, neighbours: &[Design]) -> Judged {
         let mut groups = groups(design, bounds, neighbours.iter()).into_iter();
-        let (manner, group) = groups.next().expect("its own is the first");
-        let judged = self.search(design, bounds, manner, &group);
+        let (reduction_set, group) = groups.next().expect("the design's own group is first");
+        let judged = self.search(design, bounds, reduction_set, &group);
         if matches!(judged, Judged::Holds { .. }) {
-            groups.for_each(|(manner, group)| {
-                self.search(design, bounds, manner, &group);
+            groups.for_each(|(reduction_set, group)| {
+                self.search(design, bounds, reduction_set, &group);
             });
         }
         judged
@@ -149,11 +148,11 @@ impl<'a> Judge<'a> {
     /// that can save at least two others.
     pub(crate) fn extend_proof(&self, design: &Design, bounds: &Bounds, neighbours: &[Design]) {
         let is_open = |other: &&Design| {
-            self.proof(other, bounds, Manner::of(other, bounds, Reductions::all())).is_none()
+            self.proof(other, bounds, ReductionSet::of(other, bounds, Reductions::all())).is_none()
         };
-        for (manner, group) in groups(design, bounds, neighbours.iter().filter(is_open)) {
+        for (reduction_set, group) in groups(design, bounds, neighbours.iter().filter(is_open)) {
             if group.len() > 1 {
-                self.search(design, bounds, manner, &group);
+                self.search(design, bounds, reduction_set, &group);
             }
         }
     }
@@ -162,7 +161,7 @@ impl<'a> Judge<'a> {
         &self,
         design: &Design,
         bounds: &Bounds,
-        manner: Manner,
+        reduction_set: ReductionSet,
         neighbours: &[&Design],
     ) -> Judged {
         if self.is_stopped() {
@@ -170,22 +169,22 @@ impl<'a> Judge<'a> {
         }
         self.searches.fetch_add(1, Ordering::Relaxed);
         let mut options = Options {
-            // Comparing neighbours needs every step in one lens.
+            // Comparing neighbours needs every step in one cache.
             threads: 1,
             memory_mib_max: self.memory_mib_max,
             stop: self.stop,
             ..Options::default()
         };
-        let mut alike = Vec::new();
-        let examine = &mut |lens: &Lens<'_>| {
+        let mut equivalent = Vec::new();
+        let examine = &mut |cache: &SpaceCache<'_>| {
             let asked =
-                neighbours.iter().filter_map(|other| Some((*other, asked_by(lens, other)?)));
-            alike = asked.collect();
+                neighbours.iter().filter_map(|other| Some((*other, asked_by(cache, other)?)));
+            equivalent = asked.collect();
         };
         let query = |states_max| Query {
-            manner,
+            reduction_set,
             states_max,
-            ..Query::new(design, bounds, manner.reductions)
+            ..Query::new(design, bounds, reduction_set.reductions)
         };
         let states_max =
             (self.threads > 1 && neighbours.is_empty()).then_some(SINGLE_THREAD_STATES_MAX);
@@ -204,13 +203,14 @@ impl<'a> Judge<'a> {
             return Judged::NotExhausted;
         }
         let asked = report.asked;
-        alike.push((design, asked));
-        let proof = |(design, asked): (&Design, _)| Proof { design: design.clone(), manner, asked };
-        self.learn(bounds, alike.into_iter().map(proof));
+        equivalent.push((design, asked));
+        let proof =
+            |(design, asked): (&Design, _)| Proof { design: design.clone(), reduction_set, asked };
+        self.add_proofs(bounds, equivalent.into_iter().map(proof));
         Judged::Holds { asked, is_spared: false }
     }
 
-    fn learn(&self, bounds: &Bounds, new: impl Iterator<Item = Proof>) {
+    fn add_proofs(&self, bounds: &Bounds, new: impl Iterator<Item = Proof>) {
         let mut known = self.proofs.write().unwrap_or_else(PoisonError::into_inner);
         match known.iter_mut().find(|(known, _)| known == bounds) {
             Some((_, proofs)) => proofs.extend(new),
@@ -218,13 +218,18 @@ impl<'a> Judge<'a> {
         }
     }
 
-    /// What a search has shown that left out no more than `manner`.
-    fn proof(&self, design: &Design, bounds: &Bounds, manner: Manner) -> Option<Proof> {
+    /// Finds a proof that covers `design` and used no reductions beyond `reduction_set`.
+    fn proof(
+        &self,
+        design: &Design,
+        bounds: &Bounds,
+        reduction_set: ReductionSet,
+    ) -> Option<Proof> {
         let known = self.proofs.read().unwrap_or_else(PoisonError::into_inner);
         let (_, proofs) = known.iter().find(|(known, _)| known == bounds)?;
         let covers = |proof: &&Proof| {
-            // What an invariant checks depends on what is claimed.
-            proof.manner.and(manner) == proof.manner
+            // The invariants depend on the claims.
+            proof.reduction_set.and(reduction_set) == proof.reduction_set
                 && proof.design.guarantee.includes(design.guarantee)
                 && !design.differing(&proof.design).meets(proof.asked)
         };
@@ -238,14 +243,14 @@ fn groups<'a>(
     design: &Design,
     bounds: &Bounds,
     neighbours: impl Iterator<Item = &'a Design>,
-) -> Vec<(Manner, Vec<&'a Design>)> {
-    let own = Manner::of(design, bounds, Reductions::all());
-    let mut groups: Vec<(Manner, Vec<&Design>)> = vec![(own, Vec::new())];
+) -> Vec<(ReductionSet, Vec<&'a Design>)> {
+    let own = ReductionSet::of(design, bounds, Reductions::all());
+    let mut groups: Vec<(ReductionSet, Vec<&Design>)> = vec![(own, Vec::new())];
     for neighbour in neighbours {
-        let manner = own.and(Manner::of(neighbour, bounds, Reductions::all()));
-        match groups.iter_mut().find(|(known, _)| *known == manner) {
+        let reduction_set = own.and(ReductionSet::of(neighbour, bounds, Reductions::all()));
+        match groups.iter_mut().find(|(known, _)| *known == reduction_set) {
             Some((_, group)) => group.push(neighbour),
-            None => groups.push((manner, vec![neighbour])),
+            None => groups.push((reduction_set, vec![neighbour])),
         }
     }
     groups
@@ -270,10 +275,10 @@ mod tests {
         ]
     }
 
-    /// What is spared has to be what a search would have said: of every second neighbour within one bound, with
-    /// `HOLDOVER_TABLES=1` of each.
+    /// Compares reused results with fresh searches, for every second neighbour within one bound, or
+    /// for each with `HOLDOVER_TABLES=1`.
     #[test]
-    fn a_search_that_is_spared_would_have_found_nothing() {
+    fn reused_results_match_fresh_searches() {
         let every = if std::env::var_os("HOLDOVER_TABLES").is_some() { 1 } else { 2 };
         for name in ["push-before-ready", "co-located-gate"] {
             let design = Design::named(name).unwrap();
@@ -310,12 +315,12 @@ mod tests {
                     assert_eq!(judged, own.verdict, "{name} with {change} within {bounds}");
                 }
             }
-            assert!(spared > 4, "{name}: only {spared} were spared");
+            assert!(spared > 4, "{name}: only {spared} searches were avoided");
         }
     }
 
-    /// The same design, which does not claim any more that an old holder is ever fenced.
-    fn modest(design: &Design) -> Design {
+    /// The same design without its fencing claim.
+    fn weaker(design: &Design) -> Design {
         design.with(Change {
             setting: "guarantee.fenced-from".parse().unwrap(),
             to: crate::design::change::SettingValue::Word("never"),
@@ -323,32 +328,33 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_says_nothing_about_another_claim() {
+    fn a_proof_covers_only_weaker_claims() {
         let design = Design::named("highest-seen").unwrap();
-        let modest = modest(&design);
+        let weaker = weaker(&design);
         let bounds = &bounds()[0];
         let judge = Judge::new(1024, None);
-        assert!(matches!(judge.within(&modest, bounds), Judged::Holds { .. }));
+        assert!(matches!(judge.within(&weaker, bounds), Judged::Holds { .. }));
         assert!(matches!(judge.within(&design, bounds), Judged::Breaks(_)));
 
-        // Whoever claims less is safe as well.
+        // A proof covers weaker claims.
         let safe = Design::default();
         assert!(matches!(judge.within(&safe, bounds), Judged::Holds { is_spared: false, .. }));
-        let modest = Design { guarantee: modest.guarantee, ..safe };
-        assert!(matches!(judge.within(&modest, bounds), Judged::Holds { is_spared: true, .. }));
+        let weaker = Design { guarantee: weaker.guarantee, ..safe };
+        assert!(matches!(judge.within(&weaker, bounds), Judged::Holds { is_spared: true, .. }));
     }
 
-    /// The same steps, but the bolder design breaks what it claims.
+    /// Both designs take the same steps, but only one violates its claims.
     #[test]
-    fn who_claims_more_is_searched_anew() {
-        let bold = Design::named("highest-seen").unwrap();
-        let judged = Judge::new(1024, None).each_within(&[&modest(&bold), &bold], &bounds()[0]);
+    fn a_stronger_claim_needs_its_own_search() {
+        let stronger = Design::named("highest-seen").unwrap();
+        let judged =
+            Judge::new(1024, None).each_within(&[&weaker(&stronger), &stronger], &bounds()[0]);
         assert!(matches!(judged[..], [Judged::Holds { .. }, Judged::Breaks(_)]), "{judged:?}");
     }
 
-    /// Designs that take the same steps are searched once, whatever they are called.
+    /// Designs that take the same steps share a search, regardless of their names.
     #[test]
-    fn several_designs_are_judged_as_each_would_be() {
+    fn equivalent_designs_share_a_search() {
         let bounds = &bounds()[0];
         let [safe, broken] =
             ["push-before-ready", "highest-seen"].map(|name| Design::named(name).unwrap());
@@ -361,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn once_it_is_stopped_nothing_is_known() {
+    fn a_stopped_search_is_not_exhausted() {
         let stop = AtomicBool::new(true);
         let judge = Judge::new(1024, Some(&stop));
         assert!(matches!(judge.within(&Design::default(), &bounds()[0]), Judged::NotExhausted));

@@ -4,58 +4,57 @@ use crate::intent::IntentHash;
 use crate::role::Message;
 use crate::role::relevance::Fate;
 
-/// What a message is, as far as reductions care.
+/// The properties of a message that the reductions use.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Facts {
     pub(crate) kind: Kind,
-    /// The number of the intent that it is about.
+    /// The interned hash of its intent.
     pub(crate) key: u32,
-    /// For a message to the destination: what the answer is about.
+    /// For a request to the destination, the outcome that the response reports.
     pub(crate) answer: Option<Fate>,
-    /// For a message between supervisor and authority: the question that began it is
-    /// answered already.
+    /// Whether this supervision message comes after the `Inspect` that began the takeover.
     pub(crate) is_last: bool,
 }
 
-/// What a message is, as far as reductions care.
+/// A class of messages that the reductions treat alike.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Kind {
-    /// A request for an effect, to a worker.
+    /// An agent's request to a worker.
     Perform,
-    /// The ledger's word, to a worker.
+    /// A response from the ledger.
     View,
-    /// The destination's word about tries.
+    /// The destination's report of an outcome.
     Fate(Fate),
-    /// To the ledger.
+    /// A request to the ledger.
     ToLedger,
-    /// A try, or a question about tries, to the destination.
+    /// `Apply` or `Reconcile`.
     ToDestination,
-    /// About a lease of the past, perhaps: to the authority.
+    /// `Release` or `Renew`.
     Lease,
-    /// Between supervisor and authority.
+    /// A message between the supervisor and the authority.
     Supervision,
-    /// To the fence.
+    /// A fence update.
     Admit,
-    /// An answer to an agent.
+    /// A response to an agent.
     Answered,
     /// A resource's state.
     State,
-    /// A question for it.
+    /// A request for a resource's state.
     Read,
-    /// A lease.
+    /// A lease grant.
     Ready,
-    /// Whether a lease is current: a question or its answer.
+    /// `Confirm` or `Confirmed`.
     Confirmation,
-    /// The destination's word about its fence.
+    /// The acknowledgement of a fence update.
     Fence,
-    /// A request for a lease.
+    /// A lease request.
     Acquire,
-    /// Its refusal.
+    /// The denial of a lease request.
     Denied,
 }
 
 impl Kind {
-    /// Whether somebody has asked for it, and may wait for it no longer.
+    /// Whether this is a response, which its receiver may have stopped waiting for.
     pub(crate) fn is_reply(self) -> bool {
         match self {
             Self::View
@@ -78,7 +77,7 @@ impl Kind {
     }
 }
 
-/// What a message is, and which intent it is about.
+/// Returns the class of a message and its intent.
 pub(crate) fn classify(message: &Message) -> (Kind, Option<IntentHash>) {
     match message {
         Message::Perform { intent, .. } => (Kind::Perform, Some(intent.hash())),
@@ -115,7 +114,7 @@ pub(crate) fn classify(message: &Message) -> (Kind, Option<IntentHash>) {
     }
 }
 
-/// What the destination answers to a message.
+/// The outcome that the destination reports in response to a message.
 pub(crate) fn answer(message: &Message) -> Option<Fate> {
     match message {
         Message::Apply { envelope, .. } => Some(Fate::OfTry(envelope.attempt_id)),

@@ -1,22 +1,19 @@
 //! Livelock detection: fair cycles in which an operation never completes.
 //!
-//! That a settled state can be reached (see `settle`) does not mean that it is. Two workers that
-//! take each other's tries for failed are always one step from the end, and never get there.
+//! A settled state can stay reachable (see `settle`) without ever being reached. For example, two
+//! workers can abort each other's attempts forever.
 //!
-//! From every state that the search has seen, the system is left to itself: no fault happens any
-//! more, nobody gives up, links keep their order, and messages are faster than timers. *Prompt*
-//! steps (a message arrives, what was let in has its effect) come first; timers fire, and time
-//! passes, where there is none. The states of such runs, by their [shapes](super::shape), are a
-//! graph. A run that never ends goes round in one of its strongly connected components. It is *fair*
-//! if whatever stays possible all the way round happens: every message that stays under way arrives,
-//! every timer that stays armed fires. A component in which that is so, and in which something is
-//! not settled, is a livelock.
+//! Each state of the search is continued without faults or attempt limits, over ordered links.
+//! Steps have a [`StepPriority`]: messages and admitted effects come first, and timers fire only when
+//! there are none. The continuations form a graph of [shapes](super::shape), in which an infinite
+//! run stays within one strongly connected component. The run is weakly fair if it takes every step
+//! that stays enabled. A component of unsettled states with such a run is a livelock.
 //!
-//! Where prompt steps never end, timers fire all the same. So there they are added before it is
-//! judged whether the circle is still one.
+//! Timers also fire during an endless exchange of messages, so a component's starved steps are
+//! added before it is judged.
 //!
-//! Shapes could take two states for one that differ in what can follow. So a circle that was found is
-//! gone round step by step before it is reported.
+//! Shapes can merge states that behave differently, so a cycle is replayed on concrete states
+//! before it is reported.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -25,11 +22,11 @@ use serde::Serialize;
 
 use crate::check::action::Action;
 use crate::check::bounds::Bounds;
+use crate::check::cache::SpaceCache;
+use crate::check::in_flight::InFlight;
 use crate::check::intern::QuickMap;
-use crate::check::lens::Lens;
-use crate::check::mail::Mail;
 use crate::check::moment::{Moment, moment};
-use crate::check::reduction::manner::Manner;
+use crate::check::reduction::premises::ReductionSet;
 use crate::check::settle::Start;
 use crate::check::shape::Shapes;
 use crate::check::space::{NONE, Queue, Space, link};
@@ -38,34 +35,33 @@ use crate::check::{Assumptions, Reductions};
 use crate::design::setting::SettingSet;
 use crate::role::Signal;
 
-/// A graph with more states than this is given up.
+/// The search is abandoned if the graph exceeds this many states.
 const STATES_MAX: usize = 300_000;
 
-/// A run that is longer than this without an end or a circle is given up, and with it the graph: what
-/// is kept in it grows with every step.
+/// The search is abandoned if a run exceeds this length without ending or repeating, which suggests
+/// that its state grows without bound.
 const STEPS_MAX: usize = 300;
 
-/// From more states than this not every fair run is looked at.
+/// With more start states than this, only runs with equal latencies are searched.
 const STARTS_MAX: usize = 500;
 
-/// How often a circle is gone round to be sure that it is one.
+/// The number of times that a cycle is replayed to confirm it.
 const ROUNDS: usize = 3;
 
-/// Whether livelocks are looked for within a bound: where there is one operation, and one try of it.
-/// Here nobody gives up, so what comes of more tries is seen from there, and two workers that are at
-/// odds about one operation are enough.
-pub(crate) fn is_looked_for_within(bounds: &Bounds) -> bool {
+/// Whether a bound gets the livelock search. One operation is enough for two workers to conflict,
+/// and one attempt is enough because the continuation has no attempt limit.
+pub(crate) fn applies_to(bounds: &Bounds) -> bool {
     bounds.operations == 1 && bounds.attempts_max == 1
 }
 
-/// A run without end.
+/// An infinite run, as a prefix and a cycle.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Livelock {
-    /// Where it begins: the search's name for the state.
+    /// The fingerprint of the state in the main search from which it starts.
     pub(crate) origin: u64,
-    /// The way into the circle, and once round.
+    /// The prefix, followed by one round of the cycle.
     pub(crate) steps: Vec<Moment>,
-    /// Which of the steps is the first of the circle.
+    /// The index of the cycle's first step.
     pub(crate) repeats_from: usize,
 }
 
@@ -91,57 +87,63 @@ impl fmt::Display for Settling {
     }
 }
 
-/// What a look for livelocks has found.
-pub(crate) struct Looked {
+/// The result of a livelock search.
+pub(crate) struct LivelockResult {
     pub(crate) livelock: Option<Livelock>,
     pub(crate) settling: Settling,
-    /// The settings that had a say in any step.
+    /// The settings that any step read.
     pub(crate) asked: SettingSet,
 }
 
-/// Looks for a livelock that can be reached from any of these states: first where all messages take
-/// equally long, for then there is one run from each state, and two that do the same thing in step
-/// are the likeliest never to end; then, if they are few, in every fair run. If these are not all
-/// states that there are, a livelock may be found, but nothing is shown.
-pub(crate) fn look(space: &Space, starts: &[Start], are_all: bool) -> Looked {
-    let mut looked =
-        Looked { livelock: None, settling: Settling::SomeRun, asked: SettingSet::default() };
+/// Searches for a livelock from `starts`.
+///
+/// The first pass gives all messages the same latency, which leaves one run per state and favours
+/// workers that conflict in lockstep. If there are few starts, a second pass covers every fair run.
+/// Unless `are_all` is set, the search can find a livelock but cannot rule one out.
+pub(crate) fn search(space: &Space, starts: &[Start], are_all: bool) -> LivelockResult {
+    let mut result = LivelockResult {
+        livelock: None,
+        settling: Settling::SomeRun,
+        asked: SettingSet::default(),
+    };
     for settling in [Settling::EvenRun, Settling::EveryFairRun] {
         let is_even = settling == Settling::EvenRun;
         if !is_even && starts.len() > STARTS_MAX {
             break;
         }
         let queue = if is_even { Queue::All } else { Queue::EachLink };
-        let manner = Manner { reductions: Reductions::none(), rules: space.rules };
-        let mut calm = Space::looked_at(space.system.clone(), manner, Assumptions::none());
-        (calm.tells_haste, calm.queue) = (true, queue);
+        let reduction_set =
+            ReductionSet { reductions: Reductions::none(), premises: space.premises };
+        let mut fault_free =
+            Space::with_reductions(space.system.clone(), reduction_set, Assumptions::none());
+        (fault_free.marks_held_back, fault_free.queue) = (true, queue);
         // A run that keeps repeating an effect never returns to the same shape.
-        calm.settles_past_violations = false;
-        let mut graph = Graph::new(&calm, is_even);
+        fault_free.settles_past_violations = false;
+        let mut graph = Graph::new(&fault_free, is_even);
         for (number, (state, _)) in starts.iter().enumerate() {
-            let state = carry_over(space, &calm, state);
-            graph.enter(state, Before::Start(number));
+            let state = carry_over(space, &fault_free, state);
+            graph.intern(state, Predecessor::Start(number));
         }
         let is_exhausted = graph.explore();
-        let circle = graph.unfair_to_nobody();
-        looked.livelock = circle.and_then(|circle| graph.go_round(starts, &circle));
-        looked.asked = looked.asked.or(graph.lens.asked);
-        if looked.livelock.is_some() || !is_exhausted || !are_all {
+        let cycle = graph.fair_cycle();
+        result.livelock = cycle.and_then(|cycle| graph.replay(starts, &cycle));
+        result.asked = result.asked.or(graph.cache.asked);
+        if result.livelock.is_some() || !is_exhausted || !are_all {
             break;
         }
-        looked.settling = settling;
+        result.settling = settling;
     }
-    looked
+    result
 }
 
-/// The same state in the space in which nobody gives up.
+/// Copies a state into the livelock search's space, removing the attempt limit.
 fn carry_over(from: &Space, to: &Space, state: &[u32]) -> Vec<u32> {
     let slots = from.slots();
     let component =
         |number: &u32| to.components.number(from.components.value(*number).without_giving_up());
     let mut carried: Vec<u32> = state[..slots].iter().map(component).collect();
     carried.push(to.monitors.number(from.monitor_of(state).as_ref().clone()));
-    carried.push(to.purses.number(from.purse_of(state)));
+    carried.push(to.remaining_budgets.number(from.remaining_of(state)));
     carried.push(NONE);
     let letter = |number: &u32| to.letter_number(from.letter(*number).as_ref().clone());
     let mut letters: Vec<u32> = state[from.head()..].iter().map(letter).collect();
@@ -150,60 +152,60 @@ fn carry_over(from: &Space, to: &Space, state: &[u32]) -> Vec<u32> {
     carried
 }
 
-/// How a state was first reached.
+/// The origin of a node's first visit.
 #[derive(Clone, Copy, Debug)]
-enum Before {
+enum Predecessor {
     Start(usize),
     Step(usize),
 }
 
-/// A step: what it is, whatever the counters are, and where it leads.
+/// A step. Its label identifies the action independently of counter values.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Edge {
     label: u64,
     to: usize,
 }
 
-/// How soon a step comes, where it comes at all: the soonest first.
+/// The order in which enabled steps are taken, earliest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Haste {
-    /// A message arrives; what was let in has its effect.
-    Prompt,
-    /// A message leaves that was held back.
+enum StepPriority {
+    /// A message arrives, or an admitted write commits.
+    Immediate,
+    /// A delayed message is sent.
     HeldBack,
-    /// What was asked is asked again.
-    AskedAgain,
-    /// A lease ends, or is not needed any more.
-    Leased,
-    /// An agent has waited for long enough.
-    Impatient,
+    /// A request times out.
+    Timeout,
+    /// A lease timer fires, or the clock advances.
+    LeaseTimer,
+    /// An agent starts or times out.
+    AgentTimer,
 }
 
 struct Node {
     state: Vec<u32>,
-    before: Before,
-    /// How many steps it is away from its start.
+    before: Predecessor,
+    /// The distance from its start state.
     steps: usize,
     edges: Vec<Edge>,
-    /// The labels of all steps that are possible, also of those that wait for others.
-    possible: Vec<u64>,
+    /// The labels of all enabled steps, of any priority.
+    enabled: Vec<u64>,
     is_settled: bool,
 }
 
 struct Graph<'a> {
-    /// Of several steps that could come next, the one that has waited longest does.
+    /// Whether latencies are equal, so that only the oldest step of a priority is taken.
     is_even: bool,
-    lens: Lens<'a>,
+    cache: SpaceCache<'a>,
     shapes: Shapes<'a>,
     nodes: Vec<Node>,
-    /// How many of them were expanded.
+    /// The number of nodes expanded so far.
     expanded: usize,
     known: QuickMap<u64, usize>,
     successors: Successors,
 }
 
-/// A walk that comes back to where it began, as the nodes that it goes through.
-struct Circle {
+/// A closed walk from the node `first`.
+struct Cycle {
     first: usize,
     edges: Vec<Edge>,
 }
@@ -212,7 +214,7 @@ impl<'a> Graph<'a> {
     fn new(space: &'a Space, is_even: bool) -> Self {
         Self {
             is_even,
-            lens: Lens::new(space),
+            cache: SpaceCache::new(space),
             shapes: Shapes::new(space),
             nodes: Vec::new(),
             expanded: 0,
@@ -221,100 +223,103 @@ impl<'a> Graph<'a> {
         }
     }
 
-    /// The number of the node that a state belongs to; it is a new one, perhaps.
-    fn enter(&mut self, state: Vec<u32>, before: Before) -> usize {
-        let is_settled = self.lens.is_settled(&state);
+    /// Returns the node for a state's shape, adding it if it is new.
+    fn intern(&mut self, state: Vec<u32>, before: Predecessor) -> usize {
+        let is_settled = self.cache.is_settled(&state);
         let shape = self.shapes.of(&state) ^ u64::from(is_settled);
         if let Some(known) = self.known.get(&shape) {
             return *known;
         }
         self.known.insert(shape, self.nodes.len());
-        let (edges, possible) = (Vec::new(), Vec::new());
+        let (edges, enabled) = (Vec::new(), Vec::new());
         let steps = match before {
-            Before::Start(_) => 0,
-            Before::Step(node) => self.nodes[node].steps + 1,
+            Predecessor::Start(_) => 0,
+            Predecessor::Step(node) => self.nodes[node].steps + 1,
         };
-        self.nodes.push(Node { state, before, steps, edges, possible, is_settled });
+        self.nodes.push(Node { state, before, steps, edges, enabled, is_settled });
         self.nodes.len() - 1
     }
 
-    /// Every step that can follow a state, each with its label and its haste.
-    fn steps(&mut self, state: &[u32]) -> Vec<(Action, u64, Haste, Vec<u32>)> {
+    /// The enabled steps of a state, with their labels, priorities and targets.
+    fn steps(&mut self, state: &[u32]) -> Vec<(Action, u64, StepPriority, Vec<u32>)> {
         let frame = self.shapes.frame(state);
         let mut successors = std::mem::take(&mut self.successors);
-        self.lens.expand_calm(state, &mut successors);
+        self.cache.expand_fault_free(state, &mut successors);
         let steps = successors.iter().filter_map(|(action, next)| {
             let next = next?.to_vec();
-            let (label, haste) = match action {
+            let (label, priority) = match action {
                 Action::Deliver(letter) => {
-                    let is_held_back = self.lens.space.letter(letter).is_held_back;
-                    let haste = if is_held_back { Haste::HeldBack } else { Haste::Prompt };
-                    (self.shapes.of_letter(letter, frame), haste)
+                    let is_held_back = self.cache.space.letter(letter).is_held_back;
+                    let priority =
+                        if is_held_back { StepPriority::HeldBack } else { StepPriority::Immediate };
+                    (self.shapes.of_letter(letter, frame), priority)
                 }
                 Action::Signal(slot, signal) => {
                     let label = self.shapes.of_signal(signal, frame) ^ u64::from(slot);
-                    let haste = match *self.lens.space.signal(signal) {
-                        Signal::Effect(..) | Signal::Insert(..) => Haste::Prompt,
-                        Signal::JobTimeout(..) | Signal::FenceResend(..) => Haste::AskedAgain,
-                        Signal::Begin(_) | Signal::TaskTimeout(..) => Haste::Impatient,
-                        _ => Haste::Leased,
+                    let priority = match *self.cache.space.signal(signal) {
+                        Signal::Effect(..) | Signal::Insert(..) => StepPriority::Immediate,
+                        Signal::JobTimeout(..) | Signal::FenceResend(..) => StepPriority::Timeout,
+                        Signal::Begin(_) | Signal::TaskTimeout(..) => StepPriority::AgentTimer,
+                        _ => StepPriority::LeaseTimer,
                     };
-                    (label, haste)
+                    (label, priority)
                 }
-                _ => (0, Haste::Leased),
+                _ => (0, StepPriority::LeaseTimer),
             };
-            Some((action, label, haste, next))
+            Some((action, label, priority, next))
         });
         let steps = steps.collect();
         self.successors = successors;
         steps
     }
 
-    /// Adds those steps of a node that come the soonest.
+    /// Adds a node's steps of the earliest priority.
     fn expand(&mut self, node: usize) {
         let state = self.nodes[node].state.clone();
         let steps = self.steps(&state);
-        let Some(soonest) = steps.iter().map(|(_, _, haste, _)| *haste).min() else { return };
-        self.nodes[node].possible = steps.iter().map(|(_, label, ..)| *label).collect();
-        let soonest = steps.into_iter().filter(|(_, _, haste, _)| *haste == soonest);
-        for (_, label, _, next) in soonest.take(if self.is_even { 1 } else { usize::MAX }) {
-            let to = self.enter(next, Before::Step(node));
+        let Some(earliest) = steps.iter().map(|(_, _, priority, _)| *priority).min() else {
+            return;
+        };
+        self.nodes[node].enabled = steps.iter().map(|(_, label, ..)| *label).collect();
+        let earliest = steps.into_iter().filter(|(_, _, priority, _)| *priority == earliest);
+        for (_, label, _, next) in earliest.take(if self.is_even { 1 } else { usize::MAX }) {
+            let to = self.intern(next, Predecessor::Step(node));
             self.nodes[node].edges.push(Edge { label, to });
         }
     }
 
-    /// Adds the steps of a node that have waited for too long.
-    fn expand_overdue(&mut self, node: usize, overdue: &[u64]) {
+    /// Adds a node's starved steps.
+    fn expand_starved(&mut self, node: usize, starved: &[u64]) {
         let state = self.nodes[node].state.clone();
         for (_, label, _, next) in self.steps(&state) {
-            if overdue.contains(&label) && self.edge(node, label).is_none() {
-                let to = self.enter(next, Before::Step(node));
+            if starved.contains(&label) && self.edge(node, label).is_none() {
+                let to = self.intern(next, Predecessor::Step(node));
                 self.nodes[node].edges.push(Edge { label, to });
             }
         }
     }
 
-    /// Explores everything; false if that is too much.
+    /// Builds the graph. Returns `false` if it exceeds a limit.
     fn explore(&mut self) -> bool {
         let mut known = BTreeSet::new();
         loop {
-            if !self.run_on() {
+            if !self.expand_pending() {
                 return false;
             }
-            // Where one can go round for ever, those that wait do not wait until then.
+            // Fairness: a step that a cycle starves is eventually taken.
             let mut is_done = true;
-            for circle in self.circles() {
-                let overdue = self.overdue(&circle);
+            for cycle in self.cyclic_components() {
+                let starved = self.starved(&cycle);
                 if self.is_even {
-                    // There is one run from each state: it comes back, or leads to another circle.
-                    if known.insert(circle.iter().min().copied()) {
+                    // There is one run from each state, so one exit from each cycle is enough.
+                    if known.insert(cycle.iter().min().copied()) {
                         is_done = false;
-                        self.expand_overdue(circle[0], &overdue);
+                        self.expand_starved(cycle[0], &starved);
                     }
-                } else if !overdue.is_empty() {
+                } else if !starved.is_empty() {
                     is_done = false;
-                    for node in &circle {
-                        self.expand_overdue(*node, &overdue);
+                    for node in &cycle {
+                        self.expand_starved(*node, &starved);
                     }
                 }
             }
@@ -324,8 +329,8 @@ impl<'a> Graph<'a> {
         }
     }
 
-    /// Expands every node that was not; false if there are too many.
-    fn run_on(&mut self) -> bool {
+    /// Expands all pending nodes. Returns `false` if that exceeds a limit.
+    fn expand_pending(&mut self) -> bool {
         while self.expanded < self.nodes.len() {
             if self.nodes.len() > STATES_MAX || self.nodes[self.expanded].steps > STEPS_MAX {
                 return false;
@@ -338,34 +343,35 @@ impl<'a> Graph<'a> {
         true
     }
 
-    /// What is possible all the way round and never happens there.
-    fn overdue(&self, circle: &[usize]) -> Vec<u64> {
-        let has_turn = |label: &u64| circle.iter().any(|node| self.edge(*node, *label).is_some());
-        let mut overdue = self.due(circle);
-        overdue.retain(|label| !has_turn(label));
-        overdue
+    /// The steps that are enabled throughout a component but never taken in it.
+    fn starved(&self, cycle: &[usize]) -> Vec<u64> {
+        let is_taken = |label: &u64| cycle.iter().any(|node| self.edge(*node, *label).is_some());
+        let mut starved = self.always_enabled(cycle);
+        starved.retain(|label| !is_taken(label));
+        starved
     }
 
-    /// What is possible all the way round.
-    fn due(&self, circle: &[usize]) -> Vec<u64> {
-        let mut due = self.nodes[circle[0]].possible.clone();
-        due.retain(|label| circle.iter().all(|node| self.nodes[*node].possible.contains(label)));
-        due.sort_unstable();
-        due.dedup();
-        due
+    /// The steps that are enabled throughout a component.
+    fn always_enabled(&self, cycle: &[usize]) -> Vec<u64> {
+        let mut always_enabled = self.nodes[cycle[0]].enabled.clone();
+        always_enabled
+            .retain(|label| cycle.iter().all(|node| self.nodes[*node].enabled.contains(label)));
+        always_enabled.sort_unstable();
+        always_enabled.dedup();
+        always_enabled
     }
 
     fn edge(&self, node: usize, label: u64) -> Option<&Edge> {
         self.nodes[node].edges.iter().find(|edge| edge.label == label)
     }
 
-    /// The strongly connected components in which one can go round (R. Tarjan, 1972).
-    fn circles(&self) -> Vec<Vec<usize>> {
+    /// The strongly connected components that contain a cycle, by Tarjan's algorithm.
+    fn cyclic_components(&self) -> Vec<Vec<usize>> {
         const UNSEEN: usize = usize::MAX;
         let count = self.nodes.len();
         let (mut index, mut low) = (vec![UNSEEN; count], vec![0; count]);
         let (mut is_open, mut open, mut seen) = (vec![false; count], Vec::new(), 0);
-        let mut circles = Vec::new();
+        let mut cyclic_components = Vec::new();
         for root in 0..count {
             let mut calls = if index[root] == UNSEEN { vec![(root, 0)] } else { Vec::new() };
             while let Some((node, edge)) = calls.pop() {
@@ -388,29 +394,32 @@ impl<'a> Graph<'a> {
                     low[*caller] = low[*caller].min(low[node]);
                 }
                 if low[node] == index[node] {
-                    let from = open.iter().rposition(|open| *open == node).expect("it is open");
+                    let from = open
+                        .iter()
+                        .rposition(|open| *open == node)
+                        .expect("the root is on the stack");
                     let component = open.split_off(from);
                     for node in &component {
                         is_open[*node] = false;
                     }
-                    let goes_round = component.len() > 1
+                    let has_cycle = component.len() > 1
                         || self.nodes[node].edges.iter().any(|edge| edge.to == node);
-                    circles.extend(goes_round.then_some(component));
+                    cyclic_components.extend(has_cycle.then_some(component));
                 }
             }
         }
-        circles
+        cyclic_components
     }
 
-    /// A circle in which everything that stays possible happens.
-    fn unfair_to_nobody(&self) -> Option<Circle> {
-        self.circles().into_iter().find_map(|mut component| {
+    /// Finds a cycle that takes every continuously enabled step.
+    fn fair_cycle(&self) -> Option<Cycle> {
+        self.cyclic_components().into_iter().find_map(|mut component| {
             component.sort_unstable();
             let is_inside = |edge: &Edge| component.binary_search(&edge.to).is_ok();
             let first = component[0];
-            let mut circle = Circle { first, edges: Vec::new() };
+            let mut cycle = Cycle { first, edges: Vec::new() };
             let mut at = first;
-            for label in self.due(&component) {
+            for label in self.always_enabled(&component) {
                 let happens = |node: &usize| {
                     let mut edges = self.nodes[*node].edges.iter();
                     edges
@@ -418,25 +427,25 @@ impl<'a> Graph<'a> {
                         .map(|edge| (*node, *edge))
                 };
                 let (from, edge) = component.iter().find_map(happens)?;
-                if circle.edges.contains(&edge) {
+                if cycle.edges.contains(&edge) {
                     continue;
                 }
-                circle.edges.extend(self.way(at, from, &component));
-                circle.edges.push(edge);
+                cycle.edges.extend(self.path(at, from, &component));
+                cycle.edges.push(edge);
                 at = edge.to;
             }
-            if circle.edges.is_empty() {
+            if cycle.edges.is_empty() {
                 let edge = *self.nodes[at].edges.iter().find(|edge| is_inside(edge))?;
-                circle.edges.push(edge);
+                cycle.edges.push(edge);
                 at = edge.to;
             }
-            circle.edges.extend(self.way(at, first, &component));
-            Some(circle)
+            cycle.edges.extend(self.path(at, first, &component));
+            Some(cycle)
         })
     }
 
-    /// The shortest way from one node to another within a component.
-    fn way(&self, from: usize, to: usize, component: &[usize]) -> Vec<Edge> {
+    /// The shortest path between two nodes of a component.
+    fn path(&self, from: usize, to: usize, component: &[usize]) -> Vec<Edge> {
         let mut before: QuickMap<usize, (usize, Edge)> = QuickMap::default();
         let mut reached = vec![from];
         let mut next = 0;
@@ -451,51 +460,52 @@ impl<'a> Graph<'a> {
                 }
             }
         }
-        let mut way = Vec::new();
+        let mut path = Vec::new();
         let mut at = to;
         while at != from {
             let (node, edge) = before[&at];
-            way.push(edge);
+            path.push(edge);
             at = node;
         }
-        way.reverse();
-        way
+        path.reverse();
+        path
     }
 
-    /// Goes the way to a circle and some times round it, step by step; `None` if that cannot be done.
-    fn go_round(&mut self, starts: &[Start], circle: &Circle) -> Option<Livelock> {
-        let mut way = Vec::new();
-        let mut at = circle.first;
+    /// Replays the path to a cycle and [`ROUNDS`] rounds of it on concrete states. Returns `None`
+    /// if the cycle is spurious.
+    fn replay(&mut self, starts: &[Start], cycle: &Cycle) -> Option<Livelock> {
+        let mut path = Vec::new();
+        let mut at = cycle.first;
         let start = loop {
             match self.nodes[at].before {
-                Before::Start(start) => break start,
-                Before::Step(node) => {
+                Predecessor::Start(start) => break start,
+                Predecessor::Step(node) => {
                     let edge = self.nodes[node].edges.iter().find(|edge| edge.to == at)?;
-                    way.push(*edge);
+                    path.push(*edge);
                     at = node;
                 }
             }
         };
-        way.reverse();
+        path.reverse();
         let mut state = self.nodes[at].state.clone();
-        let mut mail = Mail::default();
-        mail.send(self.lens.space, &state[self.lens.space.head()..], None);
+        let mut in_flight = InFlight::default();
+        in_flight.send(self.cache.space, &state[self.cache.space.head()..], None);
         let mut steps = Vec::new();
-        let once = way.len() + circle.edges.len();
-        let rounds = circle.edges.iter().cycle().take(ROUNDS * circle.edges.len());
-        for (number, edge) in way.iter().chain(rounds).enumerate() {
-            let possible = self.steps(&state);
-            let (action, next) = possible.into_iter().find_map(|(action, label, _, next)| {
-                let is_it = label == edge.label
-                    && self.enter(next.clone(), Before::Step(edge.to)) == edge.to;
-                is_it.then_some((action, next))
+        let once = path.len() + cycle.edges.len();
+        let rounds = cycle.edges.iter().cycle().take(ROUNDS * cycle.edges.len());
+        for (number, edge) in path.iter().chain(rounds).enumerate() {
+            let enabled = self.steps(&state);
+            let (action, next) = enabled.into_iter().find_map(|(action, label, _, next)| {
+                let is_match = label == edge.label
+                    && self.intern(next.clone(), Predecessor::Step(edge.to)) == edge.to;
+                is_match.then_some((action, next))
             })?;
-            let step = moment(&mut self.lens, &mut mail, &state, action, number);
+            let step = moment(&mut self.cache, &mut in_flight, &state, action, number);
             if number < once {
                 steps.push(step);
             }
             state = next;
         }
-        Some(Livelock { origin: starts[start].1, steps, repeats_from: way.len() })
+        Some(Livelock { origin: starts[start].1, steps, repeats_from: path.len() })
     }
 }

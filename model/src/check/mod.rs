@@ -22,7 +22,7 @@
 //! | Modules | Purpose |
 //! | --- | --- |
 //! | `system` | The participants and their steps, on plain values |
-//! | `space`, `lens` | Interned values, and each thread's cache of results |
+//! | `space`, `cache` | Interned values, and each thread's cache of results |
 //! | `step`, `transition` | One role's step, and its effect on the global state |
 //! | `reduction`, `expand` | The transitions that can be skipped, and the remaining successors |
 //! | `search`, `settle`, `livelock` | Safety and liveness searches |
@@ -37,17 +37,17 @@ pub mod system;
 
 mod action;
 mod assumptions;
+mod cache;
 mod counterexample;
 mod deployment;
 mod expand;
 mod facts;
 mod graph;
+mod in_flight;
 mod intern;
 mod judge;
 mod kind;
-mod lens;
 mod livelock;
-mod mail;
 mod moment;
 mod neighbour;
 mod reduction;
@@ -74,11 +74,11 @@ pub use bounds::{
 };
 pub use counterexample::Counterexample;
 pub use graph::{Graph, Outlook, State, Step};
+pub use in_flight::{Happening, Post};
 pub use judge::{Judge, Judged};
 pub use livelock::Settling;
-pub use mail::{Happening, Post};
 pub use moment::Moment;
-pub use reduction::manner::Reductions;
+pub use reduction::premises::Reductions;
 pub use rule_verdict::{Failure, RuleStatus, RuleVerdict, RuleVerdicts, Unchecked};
 pub use rules::{RuleOptions, check_rules, is_claimed};
 pub use search::Progress;
@@ -88,11 +88,11 @@ use crate::design::Design;
 use crate::design::setting::SettingSet;
 use crate::invariant::InvariantId;
 use crate::parallel;
-use lens::Lens;
+use cache::SpaceCache;
 use livelock::Livelock;
-use reduction::manner::Manner;
+use reduction::premises::ReductionSet;
 use rule_set::RuleSet;
-use search::{Deadlocks, End, Found, Limits, search, search_through};
+use search::{Deadlocks, End, Found, Limits, search, search_with_cache};
 use space::Space;
 use system::System;
 
@@ -140,7 +140,7 @@ pub fn check(design: &Design, bounds: &[Bounds], mut options: Options<'_>) -> Ve
     let mut verdict = Verdict::new(&design.name, options.reductions, options.assumptions);
     for bounds in bounds {
         let query = Query {
-            in_question: verdict.not_exercised(),
+            settings_to_test: verdict.not_exercised(),
             ..Query::new(design, bounds, options.reductions)
         };
         let Explored { report, counterexample, .. } = explore(query, &mut options, &mut |_| ());
@@ -157,9 +157,9 @@ pub fn check(design: &Design, bounds: &[Bounds], mut options: Options<'_>) -> Ve
 pub(crate) struct Query {
     system: System,
     /// The reductions, which must be sound for the system.
-    manner: Manner,
+    reduction_set: ReductionSet,
     /// The settings to test for an effect on any step, if there is no violation.
-    in_question: SettingSet,
+    settings_to_test: SettingSet,
     /// The number of states after which the search ends as not exhausted.
     states_max: Option<u64>,
 }
@@ -168,8 +168,8 @@ impl Query {
     fn new(design: &Design, bounds: &Bounds, reductions: Reductions) -> Self {
         Self {
             system: System::new(design, bounds),
-            manner: Manner::of(design, bounds, reductions),
-            in_question: SettingSet::default(),
+            reduction_set: ReductionSet::of(design, bounds, reductions),
+            settings_to_test: SettingSet::default(),
             states_max: None,
         }
     }
@@ -187,12 +187,12 @@ pub(crate) struct Explored {
 pub(crate) fn explore(
     query: Query,
     options: &mut Options<'_>,
-    examine: &mut dyn FnMut(&Lens<'_>),
+    examine: &mut dyn FnMut(&SpaceCache<'_>),
 ) -> Explored {
     let began = Instant::now();
-    let Query { system, mut manner, in_question, states_max } = query;
+    let Query { system, mut reduction_set, settings_to_test, states_max } = query;
     let bounds = system.bounds();
-    let checks_livelocks = options.checks_livelocks && livelock::is_looked_for_within(bounds);
+    let checks_livelocks = options.checks_livelocks && livelock::applies_to(bounds);
     let checks_settling =
         options.checks_settling && system.watched.contains(InvariantId::EveryOperationSettles);
     let limits = Limits {
@@ -203,32 +203,32 @@ pub(crate) fn explore(
         deadlocks: if checks_settling { Deadlocks::Any } else { Deadlocks::Ignored },
         checks_livelocks,
         explores_past_violations: options.explores_past_violations,
-        in_question,
+        settings_to_test,
         stop: options.stop,
     };
     let mut silent = |_: Progress<'_>| ();
     let (space, found) = loop {
         let progress = options.progress.as_deref_mut().unwrap_or(&mut silent);
-        let space = Space::looked_at(system.clone(), manner, options.assumptions);
-        let mut lens = Lens::new(&space);
-        let found = search_through(&mut lens, limits, progress);
+        let space = Space::with_reductions(system.clone(), reduction_set, options.assumptions);
+        let mut cache = SpaceCache::new(&space);
+        let found = search_with_cache(&mut cache, limits, progress);
         if found.end == End::Exhausted && limits.threads == 1 {
-            examine(&lens);
+            examine(&cache);
         }
-        drop(lens);
+        drop(cache);
         if found.end != End::Asymmetric {
             break (space, found);
         }
-        manner.reductions.symmetry = false;
+        reduction_set.reductions.symmetry = false;
     };
     let counterexample = match &found.end {
-        End::Violated(path) | End::Wedged(path) => {
+        End::Violated(path) | End::Deadlocked(path) => {
             // The path can depend on thread scheduling. Partial-order reduction can hide a shorter
             // violation, and deferred checks an earlier deadlock. A second search fixes all three.
             let first = counterexample::follow(&space, path);
-            let is_deadlock = matches!(found.end, End::Wedged(_));
-            let mut manner = manner;
-            manner.reductions.partial_order &= is_deadlock;
+            let is_deadlock = matches!(found.end, End::Deadlocked(_));
+            let mut reduction_set = reduction_set;
+            reduction_set.reductions.partial_order &= is_deadlock;
             let limits = Limits {
                 threads: 1,
                 depth_max: Some(first.steps.len()),
@@ -236,24 +236,26 @@ pub(crate) fn explore(
                 deadlocks: if is_deadlock { Deadlocks::Nearest } else { Deadlocks::Ignored },
                 checks_livelocks: false,
                 explores_past_violations: false,
-                in_question: SettingSet::default(),
+                settings_to_test: SettingSet::default(),
                 ..limits
             };
-            let again = Space::looked_at(system.clone(), manner, options.assumptions);
+            let again = Space::with_reductions(system.clone(), reduction_set, options.assumptions);
             let progress = options.progress.as_deref_mut().unwrap_or(&mut silent);
             Some(match search(&again, limits, progress).end {
-                End::Violated(path) | End::Wedged(path) => counterexample::follow(&again, &path),
+                End::Violated(path) | End::Deadlocked(path) => {
+                    counterexample::follow(&again, &path)
+                }
                 _ => first,
             })
         }
         End::Livelocked(path, livelock) => {
-            let way = counterexample::follow(&space, path);
-            Some(way.and_round(Livelock::clone(livelock)))
+            let prefix = counterexample::follow(&space, path);
+            Some(prefix.with_cycle(Livelock::clone(livelock)))
         }
         _ => None,
     };
     let Found { end, unique_states, generated_states, depth, peak_bytes, .. } = found;
-    #[expect(clippy::cast_precision_loss, reason = "this is shown to people")]
+    #[expect(clippy::cast_precision_loss, reason = "only for display")]
     let peak_memory_mib = peak_bytes as f64 / f64::from(1 << 20);
     let report = BoundReport {
         bounds: bounds.clone(),
@@ -263,11 +265,11 @@ pub(crate) fn explore(
         seconds: began.elapsed().as_secs_f64(),
         peak_memory_mib,
         exhausted: match end {
-            End::Exhausted | End::Wedged(_) | End::Livelocked(..) => !found.is_cut_short,
+            End::Exhausted | End::Deadlocked(_) | End::Livelocked(..) => !found.is_cut_short,
             End::Violated(_) => limits.explores_past_violations,
             End::Stopped | End::Asymmetric => false,
         },
-        symmetric: manner.reductions.symmetry,
+        symmetric: reduction_set.reductions.symmetry,
         settling: found.settling,
         asked: found.asked,
         exercised: found.exercised,
@@ -281,14 +283,18 @@ mod tests {
     use crate::check::action::Action;
     use crate::check::successors::Successors;
 
-    /// The only state that follows another one by an action of this kind.
-    fn after(lens: &mut Lens<'_>, state: &[u32], is_meant: impl Fn(Action) -> bool) -> Vec<u32> {
+    /// The only successor of `state` by a matching action.
+    fn after(
+        cache: &mut SpaceCache<'_>,
+        state: &[u32],
+        predicate: impl Fn(Action) -> bool,
+    ) -> Vec<u32> {
         let mut successors = Successors::default();
-        lens.expand(state, &mut successors);
-        let mut meant = successors.iter().filter(|(action, _)| is_meant(*action));
-        let (_, next) = meant.next().expect("it is possible");
-        assert!(meant.next().is_none(), "it is possible in one way only");
-        next.expect("nothing is broken").to_vec()
+        cache.expand(state, &mut successors);
+        let mut matching = successors.iter().filter(|(action, _)| predicate(*action));
+        let (_, next) = matching.next().expect("the action is enabled");
+        assert!(matching.next().is_none(), "several actions match");
+        next.expect("no invariant is violated").to_vec()
     }
 
     #[test]
@@ -309,11 +315,11 @@ mod tests {
                         deadlocks,
                         checks_livelocks: false,
                         explores_past_violations: false,
-                        in_question: SettingSet::default(),
+                        settings_to_test: SettingSet::default(),
                         stop: None,
                     };
                     match search(&space, limits, &mut |_| ()).end {
-                        End::Wedged(path) => Some(path.len() - 1),
+                        End::Deadlocked(path) => Some(path.len() - 1),
                         _ => None,
                     }
                 };
@@ -327,21 +333,20 @@ mod tests {
         assert!(deadlocks_found > 0);
     }
 
-    /// An agent reads, crashes, and begins again only later. Until then it would ignore the
-    /// answer to the read.
+    /// An agent sends a read and crashes. It would ignore the response until it starts again.
     #[test]
-    fn a_reply_that_nobody_awaits_vanishes_by_assumption_only() {
+    fn unawaited_replies_are_dropped_only_under_the_assumption() {
         let bounds = Bounds { operations: 1, ..Bounds::default() }.with(Budget::AgentCrashes, 1);
         for vanishes in [false, true] {
             let assumptions =
                 Assumptions { unawaited_replies_vanish: vanishes, ..Assumptions::none() };
             let system = System::new(&Design::default(), &bounds);
             let space = Space::new(system, Reductions::none(), assumptions);
-            let mut lens = Lens::new(&space);
-            let mut state = lens.initial().unwrap();
-            state = after(&mut lens, &state, |action| matches!(action, Action::Signal(0, _)));
-            state = after(&mut lens, &state, |action| matches!(action, Action::Crash(0)));
-            state = after(&mut lens, &state, |action| matches!(action, Action::Deliver(_)));
+            let mut cache = SpaceCache::new(&space);
+            let mut state = cache.initial().unwrap();
+            state = after(&mut cache, &state, |action| matches!(action, Action::Signal(0, _)));
+            state = after(&mut cache, &state, |action| matches!(action, Action::Crash(0)));
+            state = after(&mut cache, &state, |action| matches!(action, Action::Deliver(_)));
             let replies = state.len() - space.head();
             assert_eq!(replies, usize::from(!vanishes));
         }

@@ -3,8 +3,8 @@
 use serde::Serialize;
 
 use crate::check::action::Action;
-use crate::check::lens::Lens;
-use crate::check::mail::{Happening, Mail};
+use crate::check::cache::SpaceCache;
+use crate::check::in_flight::{Happening, InFlight};
 use crate::event::Event;
 
 /// One step of a counterexample.
@@ -21,19 +21,19 @@ pub struct Moment {
     pub happening: Happening,
 }
 
-/// The step that an action is in a state, the `index`-th of a run.
+/// Describes `action` in `state` as step `index` of a run.
 pub(crate) fn moment(
-    lens: &mut Lens<'_>,
-    mail: &mut Mail,
+    cache: &mut SpaceCache<'_>,
+    in_flight: &mut InFlight,
     state: &[u32],
     action: Action,
     index: usize,
 ) -> Moment {
-    let space = lens.space;
-    let happening = mail.happening(space, action);
-    let outcome = lens.outcome_of(state, action);
+    let space = cache.space;
+    let happening = in_flight.happening(space, action);
+    let outcome = cache.outcome_of(state, action);
     if let Some(outcome) = outcome {
-        mail.send(space, lens.sends(outcome), Some(index));
+        in_flight.send(space, cache.sends(outcome), Some(index));
     }
     Moment {
         actor: action.actor(space).map_or("clock", |actor| actor.name()).to_owned(),

@@ -1,22 +1,21 @@
 //! Generalization of a counterexample to the other designs that it refutes.
 //!
-//! A counterexample is a schedule: which message is delivered when, which timer fires, who crashes.
-//! Under another design the same schedule may lead through other states, and may still break an
-//! invariant. So it is replayed there, role by role, and what each step asks is noted: whatever
-//! design agrees about that goes through the very same run, and is broken as well.
+//! A counterexample is a schedule of deliveries, timers and crashes, which can be replayed under
+//! another design. If it still violates an invariant, it refutes every design that agrees on the
+//! settings read during the replay.
 //!
-//! Some settings can be left free in such a replay, all at once. What they change then has to stay
-//! within a role: whatever they are, it sends the same messages and makes the same facts true. So a
-//! role may be in one of several states, and the rest of the run does not depend on which.
+//! A replay can also leave settings *free*, to take any of several values. Their effect must stay
+//! inside a role: every value must produce the same messages and events. The replay then tracks a
+//! set of states for each role.
 //!
-//! Claims are no part of the steps. The more a design claims, the more is a violation; so it
-//! stands as long as the claims stand that it needs.
+//! Claims affect only the invariants, so a violation persists while the claims that it needs
+//! remain.
 
 use std::mem::discriminant;
 
 use crate::check::bounds::{Bounds, Budget, Budgets};
 use crate::check::component::{Component, Input, Step};
-use crate::check::mail::Happening;
+use crate::check::in_flight::Happening;
 use crate::check::moment::Moment;
 use crate::check::rule_set::RuleSet;
 use crate::check::system::{Leave, System};
@@ -28,55 +27,58 @@ use crate::event::Event;
 use crate::invariant::Monitor;
 use crate::role::{Actor, Message, Signal};
 
-/// How many states a role may be in when settings are free.
+/// The maximum number of states tracked for one role.
 const STATES_MAX: usize = 24;
 
-/// In how many ways a step may be taken when settings are free.
-const WAYS_MAX: usize = 100;
+/// The maximum number of combinations of free settings for one step.
+const COMBINATIONS_MAX: usize = 100;
 
 /// A schedule that breaks an invariant.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Refutation {
     design: Design,
     bounds: Bounds,
-    /// Who acts, and what it is.
+    /// The actor and action of each step.
     schedule: Vec<(Option<Actor>, Happening)>,
-    /// If nothing settles after it: what all steps asked from which that was seen.
-    wedge: Option<SettingSet>,
+    /// For a deadlock, the settings read while proving it.
+    deadlock_settings: Option<SettingSet>,
     /// The invariants that the search checked.
     pub(crate) watched: RuleSet,
 }
 
 impl Refutation {
-    /// What happens in a counterexample, as a schedule.
-    pub(crate) fn new(system: &System, steps: &[Moment], wedge: Option<SettingSet>) -> Self {
+    pub(crate) fn new(
+        system: &System,
+        steps: &[Moment],
+        deadlock_settings: Option<SettingSet>,
+    ) -> Self {
         let actor = |step: &Moment| {
             let mut actors = system.actors().iter();
             actors.find(|actor| actor.name() == step.actor).cloned()
         };
         let schedule = steps.iter().map(|step| (actor(step), step.happening.clone())).collect();
         let (design, bounds) = (system.design().clone(), system.bounds().clone());
-        Self { design, bounds, schedule, wedge, watched: system.watched }
+        Self { design, bounds, schedule, deadlock_settings, watched: system.watched }
     }
 
-    /// The settings and claims that make this schedule break a design: it breaks every design
-    /// that agrees with that one about them. `None` if it does not break it.
-    pub(crate) fn because(&self, design: &Design) -> Option<SettingSet> {
-        self.because_of_others(design, &[])
+    /// The settings and claims on which this schedule's violation of `design` depends. It refutes
+    /// every design that agrees on them. Returns `None` if the schedule does not refute `design`.
+    pub(crate) fn depends_on(&self, design: &Design) -> Option<SettingSet> {
+        self.depends_on_with_free(design, &[])
     }
 
-    /// The same where some settings may have any of these values, in any combination; they are not
-    /// among those that matter.
-    pub(crate) fn because_of_others(
+    /// Like [`depends_on`](Self::depends_on), but the violation must occur for every combination of
+    /// the `free` values. Those settings are excluded from the result.
+    pub(crate) fn depends_on_with_free(
         &self,
         design: &Design,
         free: &[(SettingId, &[SettingValue])],
     ) -> Option<SettingSet> {
-        if let Some(asked) = self.wedge {
+        if let Some(asked) = self.deadlock_settings {
             // The livelock search stops at safety violations, so it depends on the claims.
             let claims = SettingId::all().filter(|id| id.is_claim());
-            let because = claims.fold(asked, SettingSet::with);
-            return (!design.differing(&self.design).meets(because)).then_some(because);
+            let depends_on = claims.fold(asked, SettingSet::with);
+            return (!design.differing(&self.design).meets(depends_on)).then_some(depends_on);
         }
         let mut replay = Replay::new(design, &self.bounds, free)?;
         for (actor, happening) in &self.schedule {
@@ -90,23 +92,23 @@ impl Refutation {
     }
 }
 
-/// A message under way, by which it is found again under another design.
+/// A message in flight, identified in a way that is stable across designs.
 struct Letter {
     from: Actor,
     to: usize,
     message: Message,
-    /// The how-many-th of its kind from this sender it is, counted from 1.
+    /// Its position among this sender's messages of the same kind, starting at 1.
     nth: u64,
 }
 
-/// A run of one design after a schedule.
+/// The replay of a schedule under one design.
 struct Replay<'a> {
     system: System,
     free: &'a [(SettingId, &'a [SettingValue])],
-    /// For each slot, every state that its role may be in.
+    /// The possible states of each slot.
     components: Vec<Vec<Component>>,
     letters: Vec<Letter>,
-    /// Who has sent what kind of message so far.
+    /// The sender and kind of each message so far.
     sent: Vec<(Actor, &'static str)>,
     backups: Vec<Component>,
     left: Budgets,
@@ -142,21 +144,21 @@ impl<'a> Replay<'a> {
         for slot in 0..slots {
             replay.step(slot, &[Input::Start])?;
         }
-        let authority = replay.system.slot(&Actor::Authority).expect("it takes part");
+        let authority = replay.system.slot(&Actor::Authority).expect("the authority has a slot");
         replay.back_up(authority);
-        // Who takes part must not depend on what is free.
+        // The set of participants must not depend on a free setting.
         let is_decided =
             replay.free.iter().all(|(setting, _)| !replay.system.asked().contains(*setting));
         is_decided.then_some(replay)
     }
 
-    /// Lets something happen; `None` if it cannot.
+    /// Applies one step of the schedule, or returns `None` if it is not enabled.
     fn act(&mut self, actor: Option<&Actor>, happening: &Happening) -> Option<()> {
         let slot = |replay: &Self| replay.system.slot(actor?);
         match happening {
             Happening::Delivery { post, is_doubled } => {
                 let to = self.system.slot(&post.to)?;
-                let place = self.letters.iter().position(|letter| {
+                let index = self.letters.iter().position(|letter| {
                     letter.to == to
                         && letter.from == post.from
                         && letter.nth == post.nth
@@ -164,17 +166,17 @@ impl<'a> Replay<'a> {
                 })?;
                 let message = if *is_doubled {
                     self.left = self.left.spend(Budget::Duplications)?;
-                    self.letters[place].message.clone()
+                    self.letters[index].message.clone()
                 } else {
-                    self.letters.remove(place).message
+                    self.letters.remove(index).message
                 };
                 self.step(to, &[Input::Message { from: post.from.clone(), message }])?;
             }
-            // Lost or never delivered: it is the same run.
+            // A lost message is equivalent to an undelivered one.
             Happening::Loss(_) => {}
             Happening::Signal(signal) => {
                 let slot = slot(self)?;
-                let signal = self.meant(slot, signal)?;
+                let signal = self.matching_signal(slot, signal)?;
                 self.step(slot, &[Input::Signal(signal)])?;
             }
             Happening::Crash => {
@@ -197,9 +199,9 @@ impl<'a> Replay<'a> {
         Some(())
     }
 
-    /// The signal that takes the place of one from the schedule, if it can be had: ids and epochs
-    /// in it may differ from design to design.
-    fn meant(&mut self, slot: usize, signal: &Signal) -> Option<Signal> {
+    /// Finds the enabled signal that corresponds to one in the schedule. Its ids and epochs can
+    /// differ between designs.
+    fn matching_signal(&mut self, slot: usize, signal: &Signal) -> Option<Signal> {
         let stimuli = self.system.stimuli();
         if let Some((.., budget)) = stimuli.iter().find(|(to, is, _)| *to == slot && is == signal) {
             self.left = self.left.spend(*budget)?;
@@ -208,38 +210,38 @@ impl<'a> Replay<'a> {
         let first = self.components[slot].first()?;
         let like = |(armed, _): &(&Signal, _)| discriminant(*armed) == discriminant(signal);
         let mut same = first.armed().filter(|(armed, _)| *armed == signal);
-        let (meant, pace) = same.next().or_else(|| first.armed().find(like))?;
+        let (matching_signal, pace) = same.next().or_else(|| first.armed().find(like))?;
         let is_armed =
-            |component: &Component| component.armed().any(|armed| armed == (meant, pace));
+            |component: &Component| component.armed().any(|armed| armed == (matching_signal, pace));
         if !self.components[slot].iter().all(is_armed) {
             return None;
         }
-        let meant = meant.clone();
+        let matching_signal = matching_signal.clone();
         if let Leave::Spends(budget) = System::leave(pace) {
             self.left = self.left.spend(budget)?;
         }
-        Some(meant)
+        Some(matching_signal)
     }
 
     fn back_up(&mut self, authority: usize) {
         self.backups = self.components[authority].iter().map(Component::backup).collect();
     }
 
-    /// A role takes a step, from each state that it may be in, by each of these inputs, and under
-    /// each value of what is free; `None` if others can tell them apart.
+    /// Steps a role from each of its possible states, with each input and each combination of free
+    /// settings. Returns `None` unless all produce the same messages and events.
     fn step(&mut self, slot: usize, inputs: &[Input]) -> Option<()> {
         let mut after: Vec<Component> = Vec::new();
-        let mut shown = None;
+        let mut expected = None;
         for before in &self.components[slot] {
             for input in inputs {
-                for step in self.ways(slot, before, input)? {
+                for step in self.variants(slot, before, input)? {
                     let Step { component, sends, events, asked, .. } = step;
                     self.asked = self.asked.or(asked);
                     if !after.contains(&component) {
                         after.push(component);
                     }
-                    let outside = (sends, events);
-                    if *shown.get_or_insert_with(|| outside.clone()) != outside {
+                    let output = (sends, events);
+                    if *expected.get_or_insert_with(|| output.clone()) != output {
                         return None;
                     }
                 }
@@ -249,12 +251,12 @@ impl<'a> Replay<'a> {
             return None;
         }
         self.components[slot] = after;
-        let (sends, events) = shown?;
+        let (sends, events) = expected?;
         for (to, message) in sends {
             let Some(to) = self.system.slot(&to) else { continue };
             let (from, kind) = (self.system.speaker(slot, &message), message.kind());
-            let is_alike = |(by, is): &&(Actor, &str)| *by == from && *is == kind;
-            let before = self.sent.iter().filter(is_alike).count();
+            let is_same_kind = |(by, is): &&(Actor, &str)| *by == from && *is == kind;
+            let before = self.sent.iter().filter(is_same_kind).count();
             self.sent.push((from.clone(), kind));
             let nth = before as u64 + 1;
             self.letters.push(Letter { from, to, message, nth });
@@ -266,11 +268,11 @@ impl<'a> Replay<'a> {
         Some(())
     }
 
-    /// A step under each value of what is free and is asked for, in all combinations; `None` if
-    /// there are too many.
-    fn ways(&self, slot: usize, component: &Component, input: &Input) -> Option<Vec<Step>> {
+    /// The distinct results of a step over all combinations of the free settings that it reads.
+    /// Returns `None` if there are too many.
+    fn variants(&self, slot: usize, component: &Component, input: &Input) -> Option<Vec<Step>> {
         let mut designs = vec![self.system.design().clone()];
-        let mut ways: Vec<Step> = Vec::new();
+        let mut variants: Vec<Step> = Vec::new();
         let mut next = 0;
         while let Some(design) = designs.get(next) {
             next += 1;
@@ -284,27 +286,27 @@ impl<'a> Replay<'a> {
                     }
                 }
             }
-            if designs.len() > WAYS_MAX {
+            if designs.len() > COMBINATIONS_MAX {
                 return None;
             }
-            if !ways.contains(&step) {
-                ways.push(step);
+            if !variants.contains(&step) {
+                variants.push(step);
             }
         }
-        Some(ways)
+        Some(variants)
     }
 }
 
-/// Gives a claim up.
-type GiveUp = fn(&mut Guarantee);
+/// Removes one claim.
+type DropClaim = fn(&mut Guarantee);
 
-/// The fewest claims with which these events still break an invariant.
+/// A minimal set of claims under which these events violate an invariant.
 fn claims_needed(guarantee: Guarantee, events: &[Event]) -> SettingSet {
     let breaks = |guarantee| {
         let mut monitor = Monitor::new(guarantee);
         events.iter().any(|event| monitor.observe(event).is_err())
     };
-    let claims: [(&str, GiveUp); 6] = [
+    let claims: [(&str, DropClaim); 6] = [
         ("rejects-invented-epochs", |claims| claims.rejects_invented_epochs = false),
         ("definite-outcomes", |claims| claims.definite_outcomes = false),
         ("stable-identity", |claims| claims.stable_identity = false),
@@ -314,9 +316,9 @@ fn claims_needed(guarantee: Guarantee, events: &[Event]) -> SettingSet {
     ];
     let mut left = guarantee;
     let mut needed = SettingSet::default();
-    for (name, give_up) in claims {
+    for (name, drop_claim) in claims {
         let mut without = left;
-        give_up(&mut without);
+        drop_claim(&mut without);
         if breaks(without) {
             left = without;
         } else {

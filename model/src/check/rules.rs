@@ -92,7 +92,7 @@ pub fn check_rules(
             let mut query = Query::new(design, bounds, options.reductions);
             query.system.watched = tally.watched;
             if is_unbroken {
-                query.in_question = first.not_exercised();
+                query.settings_to_test = first.not_exercised();
             } else {
                 query.states_max = rules.states_max_once_broken;
             }

@@ -1,7 +1,7 @@
-//! Breadth-first search by several threads, one level after another.
+//! Parallel, level-synchronous breadth-first search.
 //!
-//! A level is finished before the next one begins, also when it holds a violation. So the
-//! counts do not depend on how the threads took turns.
+//! Each level is completed even if it has a violation, so state counts do not depend on thread
+//! scheduling.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -10,34 +10,34 @@ use std::sync::{Barrier, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::check::bounds::Bounds;
+use crate::check::cache::SpaceCache;
 use crate::check::intern::QuickSet;
-use crate::check::lens::Lens;
 use crate::check::livelock::{self, Livelock, Settling};
 use crate::check::neighbour::exercised;
 use crate::check::rule_set::RuleSet;
-use crate::check::settle::Calm;
+use crate::check::settle::SettlingStates;
 use crate::check::space::Space;
 use crate::check::successors::Successors;
 use crate::check::visited::Visited;
 use crate::design::setting::SettingSet;
 
-/// How far a search may go.
+/// The limits and options of a search.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits<'a> {
     pub(crate) threads: usize,
     pub(crate) memory_bytes_max: usize,
-    /// No state further away than this is expanded.
+    /// Deeper states are not expanded.
     pub(crate) depth_max: Option<usize>,
     /// The search stops after the level at which it exceeds this many states.
     pub(crate) states_max: Option<u64>,
     pub(crate) deadlocks: Deadlocks,
-    /// Whether livelocks are looked for, where there are few enough states.
+    /// Whether to search for livelocks after an exhaustive search.
     pub(crate) checks_livelocks: bool,
-    /// The search goes on where no invariant is broken.
+    /// Whether to keep exploring non-violating states after a violation.
     pub(crate) explores_past_violations: bool,
-    /// The settings of which it is to be found out whether any step hangs on them.
-    pub(crate) in_question: SettingSet,
-    /// Once this is true, the search ends.
+    /// The settings to test for an effect on any step.
+    pub(crate) settings_to_test: SettingSet,
+    /// The search stops when this flag is set.
     pub(crate) stop: Option<&'a AtomicBool>,
 }
 
@@ -64,7 +64,7 @@ pub struct Progress<'a> {
     pub depth: usize,
     /// The number of states waiting to be explored.
     pub frontier_states: u64,
-    /// How long this bound has taken so far.
+    /// The time spent on this bound so far.
     pub elapsed: Duration,
     /// Current memory use.
     pub memory_bytes: usize,
@@ -79,24 +79,24 @@ impl Progress<'_> {
     }
 }
 
-/// How a search ended. Paths are fingerprints from the first state on.
+/// The reason why a search ended. A path lists fingerprints, starting at the initial state.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum End {
-    /// Every state was looked at.
+    /// Every state was explored.
     Exhausted,
-    /// From the last of these, nothing settles any more.
-    Wedged(Vec<u64>),
-    /// Every state was looked at; from the last of these, the system can go round for ever.
+    /// No settled state is reachable from the end of the path.
+    Deadlocked(Vec<u64>),
+    /// Every state was explored, and a livelock starts at the end of the path.
     Livelocked(Vec<u64>, Box<Livelock>),
-    /// A step from the last of these breaks an invariant.
+    /// A step from the end of the path violates an invariant.
     Violated(Vec<u64>),
-    /// The memory or the depth that was allowed did not suffice, or the search was told to end.
+    /// A limit or an interrupt ended the search.
     Stopped,
     /// The operations are not symmetric.
     Asymmetric,
 }
 
-/// What a search found and what it took.
+/// The result and statistics of a search.
 #[derive(Debug)]
 pub(crate) struct Found {
     pub(crate) end: End,
@@ -106,17 +106,17 @@ pub(crate) struct Found {
     pub(crate) generated_states: u64,
     pub(crate) depth: usize,
     pub(crate) peak_bytes: usize,
-    /// The settings that had a say in any step.
+    /// The settings that any step read.
     pub(crate) asked: SettingSet,
-    /// Those in question under another value of which a step would have been another one.
+    /// The tested settings for which another value would have changed a step.
     pub(crate) exercised: SettingSet,
-    /// Of which runs it is known that they settle.
+    /// The liveness property that was established.
     pub(crate) settling: Settling,
     /// The invariants that checked an event.
     pub(crate) checked: RuleSet,
 }
 
-/// States of one level, in pieces of this many words; a state is its length and its words.
+/// The size of a unit of work. A chunk stores each state as its length followed by its words.
 const CHUNK_WORDS: usize = 4096;
 
 fn states_in(mut chunk: &[u32]) -> impl Iterator<Item = &[u32]> {
@@ -128,23 +128,23 @@ fn states_in(mut chunk: &[u32]) -> impl Iterator<Item = &[u32]> {
     })
 }
 
-/// The other threads begin with the first level that has so many pieces: each has to find out for itself
-/// what the steps of the roles make, and in a small search that is most of the work.
-const ALONE_CHUNKS_MAX: usize = 4;
+/// Further threads start at the first level with more chunks than this. Each must fill its own
+/// cache, which is most of the work in a small search.
+const SINGLE_THREAD_CHUNKS_MAX: usize = 4;
 
 struct Shared<'a> {
     space: &'a Space,
     limits: Limits<'a>,
     visited: Visited<u64>,
-    calm: Option<Calm>,
+    settling_states: Option<SettlingStates>,
     level: Mutex<Vec<Vec<u32>>>,
     next: Mutex<Vec<Vec<u32>>>,
     unique: AtomicU64,
     generated: AtomicU64,
-    /// States of this level that nobody has taken, and of the next level.
+    /// The unexpanded states of this level and the next.
     waiting: AtomicU64,
     frontier_bytes: AtomicUsize,
-    lens_bytes: Vec<AtomicUsize>,
+    cache_bytes: Vec<AtomicUsize>,
     peak_bytes: AtomicUsize,
     asked: Mutex<SettingSet>,
     checked: Mutex<RuleSet>,
@@ -153,44 +153,49 @@ struct Shared<'a> {
     is_done: AtomicBool,
     has_panicked: AtomicBool,
     panic: Mutex<Option<Box<dyn Any + Send>>>,
-    /// A state of this level from which a step breaks an invariant.
+    /// A state with a step that violates an invariant.
     violating: Mutex<Option<u64>>,
-    is_wedged: AtomicBool,
-    wedged: Mutex<Option<u64>>,
+    is_deadlocked: AtomicBool,
+    deadlocked: Mutex<Option<u64>>,
 }
 
-/// Explores everything within the limits.
+/// Explores every state within the limits.
 pub(crate) fn search(
     space: &Space,
     limits: Limits<'_>,
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Found {
-    search_through(&mut Lens::new(space), limits, progress)
+    search_with_cache(&mut SpaceCache::new(space), limits, progress)
 }
 
-/// The same through a lens that can be looked into afterwards; what other threads saw is not in
-/// it.
-#[expect(clippy::too_many_lines, reason = "one loop, with what it needs")]
-pub(crate) fn search_through(
-    lens: &mut Lens<'_>,
+/// Like [`search`], with a cache that the caller can inspect afterwards. It holds only the calling
+/// thread's steps.
+#[expect(clippy::too_many_lines, reason = "the main loop and its setup")]
+pub(crate) fn search_with_cache(
+    cache: &mut SpaceCache<'_>,
     limits: Limits<'_>,
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Found {
-    let space = lens.space;
+    let space = cache.space;
     let began = Instant::now();
     let mut shared = Shared {
         space,
         limits,
         visited: Visited::new(),
-        calm: (limits.deadlocks != Deadlocks::Ignored)
-            .then(|| if limits.checks_livelocks { Calm::keeping_starts() } else { Calm::new() }),
+        settling_states: (limits.deadlocks != Deadlocks::Ignored).then(|| {
+            if limits.checks_livelocks {
+                SettlingStates::recording_starts()
+            } else {
+                SettlingStates::new()
+            }
+        }),
         level: Mutex::default(),
         next: Mutex::default(),
         unique: AtomicU64::new(1),
         generated: AtomicU64::new(1),
         waiting: AtomicU64::new(1),
         frontier_bytes: AtomicUsize::new(0),
-        lens_bytes: (0..limits.threads).map(|_| AtomicUsize::new(0)).collect(),
+        cache_bytes: (0..limits.threads).map(|_| AtomicUsize::new(0)).collect(),
         peak_bytes: AtomicUsize::new(0),
         asked: Mutex::default(),
         checked: Mutex::default(),
@@ -200,67 +205,67 @@ pub(crate) fn search_through(
         has_panicked: AtomicBool::new(false),
         panic: Mutex::default(),
         violating: Mutex::default(),
-        is_wedged: AtomicBool::new(false),
-        wedged: Mutex::default(),
+        is_deadlocked: AtomicBool::new(false),
+        deadlocked: Mutex::default(),
     };
-    let Ok(initial) = lens.initial() else {
+    let Ok(initial) = cache.initial() else {
         return shared.found(End::Violated(Vec::new()), 0);
     };
-    shared.visited.insert(lens.fingerprint(&initial), 0);
-    let mut chunk = vec![u32::try_from(initial.len()).expect("a state is short")];
+    shared.visited.insert(cache.fingerprint(&initial), 0);
+    let mut chunk = vec![u32::try_from(initial.len()).expect("a state has fewer than 2^32 words")];
     chunk.extend(initial);
     shared.frontier_bytes.store(chunk.capacity() * size_of::<u32>(), Ordering::Relaxed);
-    shared.level.lock().expect("no thread panics").push(chunk);
+    shared.level.lock().expect("lock is not poisoned").push(chunk);
 
     let barrier = Barrier::new(limits.threads);
     let mut depth = 0;
     std::thread::scope(|scope| {
         let (shared, barrier) = (&shared, &barrier);
-        let help = |index| {
-            let mut lens = Lens::new(shared.space);
+        let run_worker = |index| {
+            let mut cache = SpaceCache::new(shared.space);
             loop {
                 barrier.wait();
                 if shared.is_done.load(Ordering::Relaxed) {
-                    shared.examine(&lens);
+                    shared.examine(&cache);
                     return;
                 }
-                shared.work_guarded(index, &mut lens, &mut || ());
+                shared.work_guarded(index, &mut cache, &mut || ());
                 barrier.wait();
             }
         };
-        let mut is_alone = true;
+        let mut is_single_threaded = true;
         let mut reported = began;
         loop {
-            if is_alone && shared.chunks() > ALONE_CHUNKS_MAX {
-                is_alone = false;
+            if is_single_threaded && shared.chunks() > SINGLE_THREAD_CHUNKS_MAX {
+                is_single_threaded = false;
                 for index in 1..limits.threads {
-                    scope.spawn(move || help(index));
+                    scope.spawn(move || run_worker(index));
                 }
             }
-            let meet = || {
-                if !is_alone {
+            let synchronize = || {
+                if !is_single_threaded {
                     barrier.wait();
                 }
             };
-            meet();
-            shared.work_guarded(0, lens, &mut || {
+            synchronize();
+            shared.work_guarded(0, cache, &mut || {
                 if reported.elapsed() >= Duration::from_millis(200) {
                     reported = Instant::now();
                     progress(shared.progress(depth, began));
                 }
             });
-            meet();
-            let is_last = shared.has_panicked.load(Ordering::Relaxed) || shared.turn_level();
+            synchronize();
+            let is_last = shared.has_panicked.load(Ordering::Relaxed) || shared.advance_level();
             let is_deep = limits.depth_max.is_some_and(|max| depth >= max)
                 || limits.states_max.is_some_and(|max| shared.unique.load(Ordering::Relaxed) > max);
             if is_last || is_deep {
                 shared.is_cut_short.fetch_or(!is_last, Ordering::Relaxed);
                 shared.is_done.store(true, Ordering::Relaxed);
-                meet();
+                synchronize();
                 if !is_last {
-                    shared.check_frontier(lens);
+                    shared.check_frontier(cache);
                 }
-                shared.examine(lens);
+                shared.examine(cache);
                 return;
             }
             depth += 1;
@@ -273,13 +278,14 @@ pub(crate) fn search_through(
     let end = shared.end();
     let mut found = shared.found(end, depth);
     if found.end == End::Exhausted
-        && let Some((starts, are_all)) = shared.calm.take().and_then(Calm::into_starts)
+        && let Some((starts, are_all)) =
+            shared.settling_states.take().and_then(SettlingStates::into_starts)
     {
-        let looked = livelock::look(space, &starts, are_all);
-        lens.asked_elsewhere = looked.asked;
-        found.asked = found.asked.or(looked.asked);
-        found.settling = looked.settling;
-        if let Some(livelock) = looked.livelock {
+        let result = livelock::search(space, &starts, are_all);
+        cache.asked_by_livelock_search = result.asked;
+        found.asked = found.asked.or(result.asked);
+        found.settling = result.settling;
+        if let Some(livelock) = result.livelock {
             found.end = End::Livelocked(shared.path(livelock.origin), Box::new(livelock));
         }
     }
@@ -287,17 +293,22 @@ pub(crate) fn search_through(
 }
 
 impl Shared<'_> {
-    /// Works, and stops all threads if a step panics: the others must not wait for ever.
-    fn work_guarded(&self, index: usize, lens: &mut Lens<'_>, after_chunk: &mut dyn FnMut()) {
-        let work = AssertUnwindSafe(|| self.work(index, lens, after_chunk));
+    /// Runs `work`, and records a panic so that the other threads do not block at the barrier.
+    fn work_guarded(
+        &self,
+        index: usize,
+        cache: &mut SpaceCache<'_>,
+        after_chunk: &mut dyn FnMut(),
+    ) {
+        let work = AssertUnwindSafe(|| self.work(index, cache, after_chunk));
         if let Err(panic) = catch_unwind(work) {
             self.has_panicked.store(true, Ordering::Relaxed);
             *self.panic.lock().unwrap_or_else(PoisonError::into_inner) = Some(panic);
         }
     }
 
-    /// Takes states of this level until there are none.
-    fn work(&self, index: usize, lens: &mut Lens<'_>, after_chunk: &mut dyn FnMut()) {
+    /// Expands states until this level has none left.
+    fn work(&self, index: usize, cache: &mut SpaceCache<'_>, after_chunk: &mut dyn FnMut()) {
         let mut successors = Successors::default();
         let mut fresh = Vec::with_capacity(CHUNK_WORDS);
         let mut fresh_states = 0;
@@ -305,7 +316,7 @@ impl Shared<'_> {
         let mut next_level = QuickSet::default();
         let defers = self.limits.deadlocks == Deadlocks::Any;
         loop {
-            let Some(chunk) = self.level.lock().expect("no thread panics").pop() else { break };
+            let Some(chunk) = self.level.lock().expect("lock is not poisoned").pop() else { break };
             if self.must_stop() {
                 break;
             }
@@ -314,16 +325,16 @@ impl Shared<'_> {
             for state in states_in(&chunk) {
                 taken += 1;
                 let mut is_deferred = false;
-                lens.expand(state, &mut successors);
-                let parent = lens.fingerprint(state);
+                cache.expand(state, &mut successors);
+                let parent = cache.fingerprint(state);
                 generated += successors.len() as u64;
                 for (_, successor) in successors.iter() {
                     let Some(successor) = successor else {
-                        let mut violating = self.violating.lock().expect("no thread panics");
+                        let mut violating = self.violating.lock().expect("lock is not poisoned");
                         violating.get_or_insert(parent);
                         continue;
                     };
-                    let fingerprint = lens.fingerprint(successor);
+                    let fingerprint = cache.fingerprint(successor);
                     let is_fresh = self.visited.insert(fingerprint, parent);
                     if defers {
                         if is_fresh {
@@ -331,71 +342,76 @@ impl Shared<'_> {
                         }
                         is_deferred = is_deferred
                             || (is_fresh || next_level.contains(&fingerprint))
-                                && lens.is_fault_free(state, successor);
+                                && cache.is_fault_free(state, successor);
                     }
                     if !is_fresh {
                         continue;
                     }
                     fresh_states += 1;
-                    fresh.push(u32::try_from(successor.len()).expect("a state is short"));
+                    fresh.push(
+                        u32::try_from(successor.len()).expect("a state has fewer than 2^32 words"),
+                    );
                     fresh.extend_from_slice(successor);
                     if fresh.len() >= CHUNK_WORDS {
                         let full = std::mem::replace(&mut fresh, Vec::with_capacity(CHUNK_WORDS));
-                        self.hand_on(full, std::mem::take(&mut fresh_states));
+                        self.enqueue(full, std::mem::take(&mut fresh_states));
                     }
                 }
-                if let Some(calm) = &self.calm {
-                    calm.keep_start(lens, state);
+                if let Some(settling_states) = &self.settling_states {
+                    settling_states.record_start(cache, state);
                 }
                 if !is_deferred {
-                    self.check_settling(lens, state);
+                    self.check_settling(cache, state);
                 }
             }
             self.frontier_bytes.fetch_sub(chunk.capacity() * size_of::<u32>(), Ordering::Relaxed);
             self.generated.fetch_add(generated, Ordering::Relaxed);
             self.waiting.fetch_sub(taken, Ordering::Relaxed);
-            self.lens_bytes[index].store(lens.bytes(), Ordering::Relaxed);
+            self.cache_bytes[index].store(cache.bytes(), Ordering::Relaxed);
             self.measure();
             after_chunk();
         }
-        self.hand_on(fresh, fresh_states);
-        let mut asked = self.asked.lock().expect("no thread panics");
-        *asked = asked.or(lens.asked);
-        let mut checked = self.checked.lock().expect("no thread panics");
-        *checked = checked.or(lens.checked);
+        self.enqueue(fresh, fresh_states);
+        let mut asked = self.asked.lock().expect("lock is not poisoned");
+        *asked = asked.or(cache.asked);
+        let mut checked = self.checked.lock().expect("lock is not poisoned");
+        *checked = checked.or(cache.checked);
     }
 
-    fn check_settling(&self, lens: &mut Lens<'_>, state: &[u32]) {
+    fn check_settling(&self, cache: &mut SpaceCache<'_>, state: &[u32]) {
         // One deadlock is enough, and proving one is slow.
-        if let Some(calm) = &self.calm
-            && !self.is_wedged.load(Ordering::Relaxed)
-            && !calm.settles(lens, state)
+        if let Some(settling_states) = &self.settling_states
+            && !self.is_deadlocked.load(Ordering::Relaxed)
+            && !settling_states.settles(cache, state)
         {
-            self.is_wedged.store(true, Ordering::Relaxed);
-            self.wedged.lock().expect("no thread panics").get_or_insert(lens.fingerprint(state));
+            self.is_deadlocked.store(true, Ordering::Relaxed);
+            self.deadlocked
+                .lock()
+                .expect("lock is not poisoned")
+                .get_or_insert(cache.fingerprint(state));
         }
     }
 
     /// Checks the states that a limit leaves unexpanded, because earlier states rely on them.
-    fn check_frontier(&self, lens: &mut Lens<'_>) {
+    fn check_frontier(&self, cache: &mut SpaceCache<'_>) {
         if self.limits.deadlocks == Deadlocks::Any {
-            for chunk in &*self.level.lock().expect("no thread panics") {
-                states_in(chunk).for_each(|state| self.check_settling(lens, state));
+            for chunk in &*self.level.lock().expect("lock is not poisoned") {
+                states_in(chunk).for_each(|state| self.check_settling(cache, state));
             }
         }
     }
 
-    /// Finds out what the steps of one thread hang on, unless the search has ended early.
-    fn examine(&self, lens: &Lens<'_>) {
-        let is_violated = || self.violating.lock().expect("no thread panics").is_some();
-        if !self.limits.in_question.is_empty() && !self.must_stop() && !is_violated() {
-            let found = exercised(lens, self.limits.in_question);
-            let mut exercised = self.exercised.lock().expect("no thread panics");
+    /// Records the settings that one thread's steps exercised, unless the search ended early.
+    fn examine(&self, cache: &SpaceCache<'_>) {
+        let is_violated = || self.violating.lock().expect("lock is not poisoned").is_some();
+        if !self.limits.settings_to_test.is_empty() && !self.must_stop() && !is_violated() {
+            let found = exercised(cache, self.limits.settings_to_test);
+            let mut exercised = self.exercised.lock().expect("lock is not poisoned");
             *exercised = exercised.or(found);
         }
     }
 
-    fn hand_on(&self, mut chunk: Vec<u32>, states: u64) {
+    fn enqueue(&self, mut chunk: Vec<u32>, states: u64) {
         if chunk.is_empty() {
             return;
         }
@@ -403,24 +419,24 @@ impl Shared<'_> {
         self.frontier_bytes.fetch_add(chunk.capacity() * size_of::<u32>(), Ordering::Relaxed);
         self.unique.fetch_add(states, Ordering::Relaxed);
         self.waiting.fetch_add(states, Ordering::Relaxed);
-        self.next.lock().expect("no thread panics").push(chunk);
+        self.next.lock().expect("lock is not poisoned").push(chunk);
     }
 
-    /// How many pieces of this level nobody has taken.
+    /// The number of unclaimed chunks in this level.
     fn chunks(&self) -> usize {
-        self.level.lock().expect("no thread panics").len()
+        self.level.lock().expect("lock is not poisoned").len()
     }
 
-    /// Makes the next level the current one; true if the search is over.
-    fn turn_level(&self) -> bool {
-        let next = std::mem::take(&mut *self.next.lock().expect("no thread panics"));
-        let is_violated = self.violating.lock().expect("no thread panics").is_some();
+    /// Advances to the next level. Returns `true` if the search is over.
+    fn advance_level(&self) -> bool {
+        let next = std::mem::take(&mut *self.next.lock().expect("lock is not poisoned"));
+        let is_violated = self.violating.lock().expect("lock is not poisoned").is_some();
         let is_over = next.is_empty()
             || self.must_stop()
             || self.limits.deadlocks == Deadlocks::Nearest
-                && self.is_wedged.load(Ordering::Relaxed)
+                && self.is_deadlocked.load(Ordering::Relaxed)
             || is_violated && !self.limits.explores_past_violations;
-        *self.level.lock().expect("no thread panics") = next;
+        *self.level.lock().expect("lock is not poisoned") = next;
         is_over
     }
 
@@ -434,12 +450,13 @@ impl Shared<'_> {
     }
 
     fn memory_bytes(&self) -> usize {
-        let lenses: usize = self.lens_bytes.iter().map(|bytes| bytes.load(Ordering::Relaxed)).sum();
+        let caches: usize =
+            self.cache_bytes.iter().map(|bytes| bytes.load(Ordering::Relaxed)).sum();
         self.visited.bytes()
             + self.frontier_bytes.load(Ordering::Relaxed)
             + self.space.bytes()
-            + self.calm.as_ref().map_or(0, Calm::bytes)
-            + lenses
+            + self.settling_states.as_ref().map_or(0, SettlingStates::bytes)
+            + caches
     }
 
     fn measure(&self) {
@@ -463,14 +480,14 @@ impl Shared<'_> {
     }
 
     fn end(&self) -> End {
-        let violating = *self.violating.lock().expect("no thread panics");
-        let wedged = *self.wedged.lock().expect("no thread panics");
+        let violating = *self.violating.lock().expect("lock is not poisoned");
+        let deadlocked = *self.deadlocked.lock().expect("lock is not poisoned");
         if self.space.is_asymmetric() {
             End::Asymmetric
         } else if let Some(fingerprint) = violating {
             End::Violated(self.path(fingerprint))
-        } else if let Some(fingerprint) = wedged {
-            End::Wedged(self.path(fingerprint))
+        } else if let Some(fingerprint) = deadlocked {
+            End::Deadlocked(self.path(fingerprint))
         } else if self.is_cut_short.load(Ordering::Relaxed) {
             End::Stopped
         } else {
@@ -478,10 +495,10 @@ impl Shared<'_> {
         }
     }
 
-    /// The fingerprints from the first state to this one.
+    /// The fingerprints from the initial state to `last`.
     fn path(&self, last: u64) -> Vec<u64> {
         let mut path = vec![last];
-        while let Some(parent) = self.visited.known(path[path.len() - 1]).filter(|p| *p != 0) {
+        while let Some(parent) = self.visited.get(path[path.len() - 1]).filter(|p| *p != 0) {
             path.push(parent);
         }
         path.reverse();
@@ -496,10 +513,10 @@ impl Shared<'_> {
             generated_states: self.generated.load(Ordering::Relaxed),
             depth,
             peak_bytes: self.peak_bytes.load(Ordering::Relaxed),
-            asked: *self.asked.lock().expect("no thread panics"),
-            exercised: *self.exercised.lock().expect("no thread panics"),
+            asked: *self.asked.lock().expect("lock is not poisoned"),
+            exercised: *self.exercised.lock().expect("lock is not poisoned"),
             settling: Settling::SomeRun,
-            checked: *self.checked.lock().expect("no thread panics"),
+            checked: *self.checked.lock().expect("lock is not poisoned"),
         }
     }
 }

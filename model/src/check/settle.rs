@@ -1,27 +1,24 @@
 //! Deadlock detection: a settled state must stay reachable from every reachable state.
 //!
-//! "Once faults stop, every operation settles": from each state that the search visits, a
-//! run is looked for in which no fault happens any more (nothing is spent from any
-//! budget), every message under way can be delivered, every timer can fire and the clock
-//! can go on. It has to reach a state in which every request is answered and every
-//! operation is settled. If there is none, the state is wedged. The run may break a safety
-//! invariant on the way: that is no deadlock, and the search reports it under its own name.
+//! Each visited state is continued without faults: any message can be delivered, any timer can
+//! fire, and the clock can advance. The state is deadlocked unless some continuation answers every
+//! request and settles every operation. A continuation may violate a safety invariant, which the
+//! main search reports separately.
 //!
-//! States from which a settled one is reachable are remembered, so that a later look ends
-//! as soon as it meets one of them; and what is left in the budgets does not matter here,
-//! so that many states of the search are one state here.
+//! States known to settle are cached. The continuation ignores budgets, so many states of the
+//! search share an entry.
 //!
-//! Most states need no run of their own. If a fault-free step leads to a state of the next search
-//! level, the first state settles whenever the second does. Levels only increase, so every such chain
-//! ends at a state that is checked.
+//! Most states need no check of their own. If a fault-free step leads to a state of the next search
+//! level, the first state settles whenever the second does. Levels only increase, so every such
+//! chain ends at a state that is checked.
 
 use std::collections::VecDeque;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use crate::check::cache::SpaceCache;
 use crate::check::intern::{QuickSet, mix};
 use crate::check::kind::Kind;
-use crate::check::lens::Lens;
 use crate::check::successors::Successors;
 use crate::check::visited::Visited;
 
@@ -29,7 +26,7 @@ use crate::check::visited::Visited;
 /// infinite, because an agent can retry forever.
 const STATES_MAX: usize = 20_000;
 
-/// No run is longer than this, lest it follows an agent that asks again and again.
+/// The length limit of a greedy run, which could otherwise follow a retrying agent forever.
 const STEPS_MAX: usize = 150;
 
 /// The number of random walks that must also fail before a state counts as deadlocked.
@@ -37,42 +34,41 @@ const WALKS: u64 = 16;
 
 const WALK_STEPS_MAX: u64 = 500;
 
-/// More states from which the system is left to itself are not kept.
+/// The maximum number of start states recorded for the livelock search.
 const STARTS_MAX: usize = 100_000;
 
-/// A state from which the system is left to itself, and the search's name for where it came from.
+/// A state with faults stopped, and the fingerprint of its origin in the main search.
 pub(crate) type Start = (Vec<u32>, u64);
 
-/// The states from which a settled one is reachable, as far as they are known.
-pub(crate) struct Calm {
+/// The states known to reach a settled state.
+pub(crate) struct SettlingStates {
     settling: Visited<()>,
     starts: Option<Starts>,
 }
 
-/// Every state from which the system was left to itself.
+/// The start states for the livelock search.
 struct Starts {
     seen: Visited<()>,
-    /// The first of them.
-    kept: Mutex<Vec<Start>>,
+    /// The first [`STARTS_MAX`] of them.
+    recorded: Mutex<Vec<Start>>,
     are_all: AtomicBool,
 }
 
-impl Calm {
+impl SettlingStates {
     pub(crate) fn new() -> Self {
         Self { settling: Visited::new(), starts: None }
     }
 
-    /// The same, but it keeps the states from which it was asked to look.
-    pub(crate) fn keeping_starts() -> Self {
-        let (kept, are_all) = (Mutex::default(), AtomicBool::new(true));
-        Self { starts: Some(Starts { seen: Visited::new(), kept, are_all }), ..Self::new() }
+    /// Like [`new`](Self::new), but also records start states for the livelock search.
+    pub(crate) fn recording_starts() -> Self {
+        let (recorded, are_all) = (Mutex::default(), AtomicBool::new(true));
+        Self { starts: Some(Starts { seen: Visited::new(), recorded, are_all }), ..Self::new() }
     }
 
-    /// The states from which it was asked to look, and whether they are all; `None` if they were not
-    /// to be kept.
+    /// Returns the recorded start states, and whether they are complete.
     pub(crate) fn into_starts(self) -> Option<(Vec<Start>, bool)> {
-        let Starts { kept, are_all, .. } = self.starts?;
-        Some((kept.into_inner().expect("no thread panics"), are_all.into_inner()))
+        let Starts { recorded, are_all, .. } = self.starts?;
+        Some((recorded.into_inner().expect("lock is not poisoned"), are_all.into_inner()))
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -80,70 +76,74 @@ impl Calm {
     }
 
     /// Records a state as a start of the livelock search, if there is to be one.
-    pub(crate) fn keep_start(&self, lens: &mut Lens<'_>, state: &[u32]) {
+    pub(crate) fn record_start(&self, cache: &mut SpaceCache<'_>, state: &[u32]) {
         if let Some(starts) = &self.starts
-            && !lens.is_settled(state)
+            && !cache.is_settled(state)
         {
             let mut start = state.to_vec();
-            lens.calm_down(&mut start);
-            starts.keep(lens, &start, state);
+            cache.stop_faults(&mut start);
+            starts.record(cache, &start, state);
         }
     }
 
     /// Whether a settled state is reachable once faults have stopped.
-    pub(crate) fn settles(&self, lens: &mut Lens<'_>, state: &[u32]) -> bool {
-        if lens.is_settled(state) {
+    pub(crate) fn settles(&self, cache: &mut SpaceCache<'_>, state: &[u32]) -> bool {
+        if cache.is_settled(state) {
             return true;
         }
         let mut start = state.to_vec();
-        lens.calm_down(&mut start);
-        if self.settling.contains(lens.fingerprint(&start)) {
+        cache.stop_faults(&mut start);
+        if self.settling.contains(cache.fingerprint(&start)) {
             return true;
         }
-        self.look(lens, start.clone()) || (0..WALKS).any(|seed| self.walk(lens, &start, seed))
+        self.search(cache, start.clone()) || (0..WALKS).any(|seed| self.walk(cache, &start, seed))
     }
 
-    /// Runs on from this state and, where that leads nowhere, from those around it, the
-    /// nearest first: what went wrong may be the very next step.
-    fn look(&self, lens: &mut Lens<'_>, start: Vec<u32>) -> bool {
+    /// Tries a greedy run from each state, breadth first from `start`, because the first greedy
+    /// step may be the wrong one.
+    fn search(&self, cache: &mut SpaceCache<'_>, start: Vec<u32>) -> bool {
         let mut successors = Successors::default();
         let mut tried = QuickSet::default();
-        let mut seen = QuickSet::from_iter([lens.fingerprint(&start)]);
+        let mut seen = QuickSet::from_iter([cache.fingerprint(&start)]);
         let mut open = VecDeque::from([start]);
         while let Some(state) = open.pop_front() {
-            if self.run_on(lens, &state, &mut tried) {
+            if self.greedy_run(cache, &state, &mut tried) {
                 return true;
             }
             if seen.len() + tried.len() > STATES_MAX {
                 return false;
             }
-            lens.expand_calm(&state, &mut successors);
-            let around = successors.iter().filter_map(|(_, successor)| successor);
-            let fresh = around.filter(|successor| seen.insert(lens.fingerprint(successor)));
+            cache.expand_fault_free(&state, &mut successors);
+            let neighbours = successors.iter().filter_map(|(_, successor)| successor);
+            let fresh = neighbours.filter(|successor| seen.insert(cache.fingerprint(successor)));
             open.extend(fresh.map(<[u32]>::to_vec));
         }
         false
     }
 
-    /// One run, without looking right or left: it delivers what is under way, and lets
-    /// timers fire when nothing is. Nearly always that is enough. What was tried before it
-    /// avoids.
-    fn run_on(&self, lens: &mut Lens<'_>, start: &[u32], tried: &mut QuickSet<u64>) -> bool {
+    /// A run that delivers messages first, and fires timers only when none is in flight. It avoids
+    /// the `tried` states, and nearly always settles.
+    fn greedy_run(
+        &self,
+        cache: &mut SpaceCache<'_>,
+        start: &[u32],
+        tried: &mut QuickSet<u64>,
+    ) -> bool {
         let mut successors = Successors::default();
         let mut state = start.to_vec();
         let mut run = Vec::new();
         while run.len() < STEPS_MAX {
-            let print = lens.fingerprint(&state);
-            run.push(print);
-            tried.insert(print);
-            if self.completes(lens, &state, &run) {
+            let fingerprint = cache.fingerprint(&state);
+            run.push(fingerprint);
+            tried.insert(fingerprint);
+            if self.completes(cache, &state, &run) {
                 return true;
             }
-            lens.expand_first_calm(&state, &mut successors);
+            cache.expand_first_fault_free(&state, &mut successors);
             let next = successors
                 .iter()
                 .filter_map(|(_, successor)| successor)
-                .find(|successor| !tried.contains(&lens.fingerprint(successor)));
+                .find(|successor| !tried.contains(&cache.fingerprint(successor)));
             match next {
                 Some(next) => state = next.to_vec(),
                 None => return false,
@@ -152,18 +152,18 @@ impl Calm {
         false
     }
 
-    /// A run that fires random timers. [`run_on`](Self::run_on) prefers the same timer each time, so
-    /// a worker that retries in vain can hide a recovery that needs several others.
-    fn walk(&self, lens: &mut Lens<'_>, start: &[u32], seed: u64) -> bool {
+    /// A run that fires random timers. [`greedy_run`](Self::greedy_run) prefers the same timer each time,
+    /// so a worker that retries in vain can hide a recovery that needs several others.
+    fn walk(&self, cache: &mut SpaceCache<'_>, start: &[u32], seed: u64) -> bool {
         let mut successors = Successors::default();
         let mut state = start.to_vec();
         let mut run = Vec::new();
         for step in 0..WALK_STEPS_MAX {
-            run.push(lens.fingerprint(&state));
-            if self.completes(lens, &state, &run) {
+            run.push(cache.fingerprint(&state));
+            if self.completes(cache, &state, &run) {
                 return true;
             }
-            lens.expand_first_calm(&state, &mut successors);
+            cache.expand_first_fault_free(&state, &mut successors);
             let choices = successors.iter().filter_map(|(_, successor)| successor).zip(0..);
             match choices.min_by_key(|(_, choice)| mix(mix(seed, step), *choice)) {
                 Some((next, _)) => state = next.to_vec(),
@@ -174,36 +174,37 @@ impl Calm {
     }
 
     /// Whether `state`, the last of `run`, is known to settle. If so, records that all of `run` does.
-    fn completes(&self, lens: &mut Lens<'_>, state: &[u32], run: &[u64]) -> bool {
+    fn completes(&self, cache: &mut SpaceCache<'_>, state: &[u32], run: &[u64]) -> bool {
         let settles =
-            lens.is_settled(state) || run.last().is_some_and(|last| self.settling.contains(*last));
+            cache.is_settled(state) || run.last().is_some_and(|last| self.settling.contains(*last));
         if settles {
-            for print in run {
-                self.settling.insert(*print, ());
+            for fingerprint in run {
+                self.settling.insert(*fingerprint, ());
             }
         }
         settles
     }
 }
 
-impl Lens<'_> {
+impl SpaceCache<'_> {
     /// Whether the steps from `state` to `successor` remain possible once faults have stopped: they
     /// spend no budget, switch no component and deliver no message of a takeover.
     pub(crate) fn is_fault_free(&mut self, state: &[u32], successor: &[u32]) -> bool {
-        let (purse, head) = (self.space.slots() + 1, self.space.head());
-        state[purse] == successor[purse]
+        let (remaining, head) = (self.space.slots() + 1, self.space.head());
+        state[remaining] == successor[remaining]
             && state[head..].iter().all(|letter| self.facts(*letter).kind != Kind::Supervision)
     }
 }
 
 impl Starts {
-    fn keep(&self, lens: &mut Lens<'_>, start: &[u32], origin: &[u32]) {
-        if !self.are_all.load(Ordering::Relaxed) || !self.seen.insert(lens.fingerprint(start), ()) {
+    fn record(&self, cache: &mut SpaceCache<'_>, start: &[u32], origin: &[u32]) {
+        if !self.are_all.load(Ordering::Relaxed) || !self.seen.insert(cache.fingerprint(start), ())
+        {
             return;
         }
-        let mut kept = self.kept.lock().expect("no thread panics");
-        if kept.len() < STARTS_MAX {
-            kept.push((start.to_vec(), lens.fingerprint(origin)));
+        let mut recorded = self.recorded.lock().expect("lock is not poisoned");
+        if recorded.len() < STARTS_MAX {
+            recorded.push((start.to_vec(), cache.fingerprint(origin)));
         } else {
             self.are_all.store(false, Ordering::Relaxed);
         }
@@ -220,22 +221,22 @@ mod tests {
     use crate::design::Design;
 
     #[test]
-    fn a_request_that_nobody_remembers_is_a_wedge() {
+    fn a_forgotten_request_is_a_deadlock() {
         let bounds = Bounds { operations: 1, is_conditional: false, ..Bounds::default() };
         let system = System::new(&Design::default(), &bounds);
         let space = Space::new(system, Reductions::none(), Assumptions::none());
-        let mut lens = Lens::new(&space);
-        let initial = lens.initial().unwrap();
+        let mut cache = SpaceCache::new(&space);
+        let initial = cache.initial().unwrap();
         let mut successors = Successors::default();
-        lens.expand(&initial, &mut successors);
+        cache.expand(&initial, &mut successors);
         let (_, asked) = successors.iter().next().expect("the agent begins");
-        let asked = asked.expect("nothing is broken").to_vec();
-        assert!(Calm::new().settles(&mut lens, &asked));
+        let asked = asked.expect("no invariant is violated").to_vec();
+        assert!(SettlingStates::new().settles(&mut cache, &asked));
 
-        // The request is gone, and so is the timer with which the agent would ask again.
+        // Remove the request and the agent's retry timer.
         let mut forgotten = asked[..space.head()].to_vec();
-        forgotten[0] = lens.backup(asked[0]);
-        assert!(!lens.is_settled(&forgotten));
-        assert!(!Calm::new().settles(&mut lens, &forgotten));
+        forgotten[0] = cache.backup(asked[0]);
+        assert!(!cache.is_settled(&forgotten));
+        assert!(!SettlingStates::new().settles(&mut cache, &forgotten));
     }
 }

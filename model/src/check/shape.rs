@@ -1,12 +1,11 @@
 //! State shapes: an abstraction that keeps only the relative values of counters.
 //!
-//! In a run without end the tries, the epochs, the requests and the time grow for ever, so no state
-//! ever comes back. But roles only compare such numbers with each other, and the old ones are all
-//! alike to them. So two states have the same shape if they are the same but for how high their
-//! counters are, and what can follow one can follow the other.
+//! Attempts, epochs, request counts and time grow without bound in an infinite run, so no state
+//! repeats. Roles only compare these counters, so a shape keeps each one's distance from the
+//! newest.
 //!
-//! Values are read in the form in which `{:?}` writes them: there every number stands beside its
-//! type or its field, so this file knows nothing of what the roles keep.
+//! Shapes are parsed from `Debug` output, in which a type or field name precedes each number.
+//! Renaming one of those requires a change to [`MARKS`].
 
 use std::fmt;
 use std::hash::{BuildHasher, BuildHasherDefault};
@@ -16,36 +15,36 @@ use crate::check::component::{LEASE_TERM, shared_clock};
 use crate::check::intern::{QuickHasher, QuickMap, mix};
 use crate::check::space::{LINK_BITS, Space, link};
 
-/// How many steps behind the newest a counter is told from all that are older.
-const TOLD_APART: u64 = 3;
+/// Counters that are at least this far behind the newest are treated as equal.
+const DISTANCE_MAX: u64 = 3;
 
-/// What stands before a number, and what kind of number it is.
+/// The text that precedes each kind of counter.
 const MARKS: &[(&str, Kind)] = &[
     ("AttemptId(", Kind::Attempt),
     ("Epoch(", Kind::Epoch),
     ("unix_ns: ", Kind::Time),
     ("requests: ", Kind::Request),
-    ("request_number: ", Kind::Nothing),
+    ("request_number: ", Kind::Ignored),
     // Every agent has one task here.
-    ("TaskTimeout(0, ", Kind::Nothing),
-    ("call_id: ", Kind::Nothing),
-    ("tries: ", Kind::Nothing),
-    ("draws: ", Kind::Nothing),
+    ("TaskTimeout(0, ", Kind::Ignored),
+    ("call_id: ", Kind::Ignored),
+    ("tries: ", Kind::Ignored),
+    ("draws: ", Kind::Ignored),
 ];
 
-/// What a number counts.
+/// The kind of a counter.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Kind {
     Attempt,
     Epoch,
     Time,
-    /// The next one goes to the next worker in line.
+    /// A request count, which selects the next worker.
     Request,
-    /// It only has to differ from others of its kind.
-    Nothing,
+    /// A value that only needs to be unique, and is ignored.
+    Ignored,
 }
 
-/// A value, as far as it does not change with its counters.
+/// A hash of constant text, or a counter.
 #[derive(Debug)]
 enum Piece {
     Text(u64),
@@ -61,7 +60,7 @@ pub(crate) struct Frame {
     workers: u8,
 }
 
-/// A value in pieces.
+/// A value split into text and counters.
 #[derive(Debug)]
 struct Outline(Vec<Piece>);
 
@@ -78,7 +77,7 @@ impl Outline {
             };
             let end = rest.find([',', ')', '}', ' ']).unwrap_or(rest.len());
             pieces.push(Piece::Text(hash(before.get(start..).unwrap_or_default())));
-            if *kind != Kind::Nothing {
+            if *kind != Kind::Ignored {
                 pieces.push(Piece::Number(*kind, rest[..end].parse().unwrap_or(0)));
             }
             start = before.len() + end;
@@ -96,10 +95,10 @@ impl Outline {
     }
 
     fn shape(&self, frame: Frame) -> u64 {
-        // Nothing yet, the newest, those just behind it, all others.
+        // Zero means unset, and stays distinct from every distance.
         let behind = |newest: u64, number: u64| match number {
             0 => 0,
-            number => 1 + newest.saturating_sub(number).min(TOLD_APART),
+            number => 1 + newest.saturating_sub(number).min(DISTANCE_MAX),
         };
         self.0.iter().fold(0, |hash, piece| {
             let word = match piece {
@@ -110,7 +109,7 @@ impl Outline {
                 Piece::Number(_, time_ns) => {
                     let term_ns = u64::try_from(LEASE_TERM.as_nanos()).unwrap_or(u64::MAX);
                     let now = shared_clock(frame.tick).unix_ns / term_ns;
-                    // Whether it is over, and else for how long not.
+                    // The number of terms remaining, or 0 if the time has passed.
                     (*time_ns / term_ns).saturating_sub(now)
                 }
             };
@@ -119,7 +118,7 @@ impl Outline {
     }
 }
 
-/// The shapes of states of one space, each value read once.
+/// Computes shapes, parsing each interned value once.
 pub(crate) struct Shapes<'a> {
     space: &'a Space,
     components: QuickMap<u32, Arc<Outline>>,
@@ -152,31 +151,31 @@ impl<'a> Shapes<'a> {
         let mut outlines: Vec<_> = components.map(|number| self.component(number)).collect();
         outlines.extend(state[space.head()..].iter().map(|letter| self.letter(*letter)));
         let newest = |kind| outlines.iter().map(|outline| outline.newest(kind)).max().unwrap_or(0);
-        let tick = space.purse_of(state).tick;
+        let tick = space.remaining_of(state).tick;
         let workers = space.system.bounds().workers;
         Frame { attempt: newest(Kind::Attempt), epoch: newest(Kind::Epoch), tick, workers }
     }
 
-    /// 64 bits that stand for the shape of a state.
+    /// A hash of the state's shape.
     pub(crate) fn of(&mut self, state: &[u32]) -> u64 {
         let (space, frame) = (self.space, self.frame(state));
-        // A first try is told from a later one.
-        let mut hash = mix(frame.attempt.min(TOLD_APART), 1);
+        // Early attempts stay distinct from later ones.
+        let mut hash = mix(frame.attempt.min(DISTANCE_MAX), 1);
         for number in &state[..space.slots()] {
             hash = mix(hash.rotate_left(17), self.component(*number).shape(frame));
         }
-        // They stand in the order of their links.
+        // Messages are already sorted by link.
         state[space.head()..]
             .iter()
             .fold(hash, |hash, letter| mix(hash.rotate_left(23), self.of_letter(*letter, frame)))
     }
 
-    /// The same for a message under way.
+    /// A hash of a message's shape and link.
     pub(crate) fn of_letter(&mut self, letter: u32, frame: Frame) -> u64 {
         mix(self.letter(letter).shape(frame), u64::from(link(letter)))
     }
 
-    /// The same for a signal that waits in a role.
+    /// A hash of an armed signal's shape.
     pub(crate) fn of_signal(&mut self, signal: u32, frame: Frame) -> u64 {
         let space = self.space;
         let outline = || Arc::new(Outline::of(&*space.signal(signal)));
@@ -199,10 +198,10 @@ mod tests {
     fn counters_that_have_grown_together_have_the_same_shape() {
         let pair = |attempt, epoch| (Stage::InFlight(AttemptId(attempt)), Epoch(epoch));
         assert_eq!(shape(&pair(7, 3), 8, 3), shape(&pair(9, 12), 10, 12));
-        assert_ne!(shape(&pair(7, 3), 8, 3), shape(&pair(8, 3), 8, 3), "it is the newest now");
+        assert_ne!(shape(&pair(7, 3), 8, 3), shape(&pair(8, 3), 8, 3), "the newest is distinct");
         assert_ne!(shape(&pair(7, 3), 8, 3), shape(&pair(7, 2), 8, 3));
-        assert_ne!(shape(&AttemptId(0), 1, 0), shape(&AttemptId(1), 2, 0), "nothing was tried yet");
-        // What lies far behind is alike.
+        assert_ne!(shape(&AttemptId(0), 1, 0), shape(&AttemptId(1), 2, 0), "zero is distinct");
+        // Counters far behind the newest are equal.
         assert_eq!(shape(&pair(1, 1), 20, 20), shape(&pair(9, 9), 20, 20));
     }
 }

@@ -1,12 +1,11 @@
-//! The transition system on numbers: every value that occurs is computed once.
+//! The transition system over interned values.
 //!
-//! Global states are many, local situations are few: the same worker in the same state
-//! receives the same message in millions of global states. So every role state, message
-//! and event list gets a number ([`Interner`]), every local step is remembered, and the
-//! search only copies numbers. A packed state is a slice of words:
+//! Millions of global states share the same local step. Role states, messages and event lists are
+//! therefore [interned](Interner) and local steps memoized, so the search only copies numbers. A
+//! packed state is a slice of words:
 //!
 //! ```text
-//! one component per slot | invariants | purse | backup | messages under way, sorted
+//! one component per slot | monitor | remaining budget | backup | sorted messages in flight
 //! ```
 
 use std::sync::Arc;
@@ -16,7 +15,7 @@ use crate::check::bounds::{Budget, Budgets};
 use crate::check::component::{Component, Input};
 use crate::check::deployment::{Phase, Tier};
 use crate::check::intern::{Interner, mix};
-use crate::check::reduction::manner::{Manner, Rules};
+use crate::check::reduction::premises::{Premises, ReductionSet};
 use crate::check::reduction::symmetry::Symmetry;
 use crate::check::system::System;
 use crate::check::{Assumptions, Reductions};
@@ -25,20 +24,20 @@ use crate::intent::IntentHash;
 use crate::invariant::Monitor;
 use crate::role::{Actor, Message, Signal};
 
-/// How many steps of each kind are taken with the operations exchanged, too.
-const PROOFS_MAX: usize = 5;
+/// The number of steps of each kind that are checked for symmetry.
+const SYMMETRY_CHECKS_MAX: usize = 5;
 
-/// A message under way.
+/// A message in flight.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Letter {
     pub(crate) from: u8,
     pub(crate) to: u8,
     pub(crate) message: Message,
-    /// It leaves only a while later, if that is told apart.
+    /// Whether the sender delays it. Set only if [`Space::marks_held_back`] is.
     pub(crate) is_held_back: bool,
 }
 
-/// The number of an input: what reaches a role, in one word.
+/// An interned [`Input`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum InputNumber {
     Start,
@@ -47,55 +46,58 @@ pub(crate) enum InputNumber {
     Signal(u32),
 }
 
-/// What is left to spend, and what time it is.
+/// The remaining budgets, the time and the rollout phase.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Purse {
-    pub(crate) left: Budgets,
+pub(crate) struct RemainingBudget {
+    pub(crate) budgets: Budgets,
     pub(crate) tick: u8,
-    /// Faults have stopped and every timer fires in the end: see `settle`.
-    pub(crate) is_calm: bool,
+    /// Whether this is the fault-free continuation, in which timers are free; see `settle`.
+    pub(crate) faults_stopped: bool,
     /// The progress of a rollout.
     pub(crate) phase: Phase,
 }
 
-impl Purse {
-    /// The purse once faults have stopped. A rollout pauses, so every mix of designs must settle.
-    pub(crate) fn calm(self) -> Self {
-        Self { left: Budgets::none(), is_calm: true, phase: Phase::default(), ..self }
+impl RemainingBudget {
+    /// The budget of the fault-free continuation. A rollout pauses, so every mix of designs must
+    /// settle.
+    pub(crate) fn without_faults(self) -> Self {
+        Self { budgets: Budgets::none(), faults_stopped: true, phase: Phase::default(), ..self }
     }
 
-    /// Whether an agent that has asked may ask once more.
-    pub(crate) fn lets_ask_again(&self) -> bool {
-        self.is_calm || self.left[Budget::Retries] > 0 || self.left[Budget::AgentCrashes] > 0
+    /// Whether an agent can still repeat a request.
+    pub(crate) fn allows_retry(&self) -> bool {
+        self.faults_stopped
+            || self.budgets[Budget::Retries] > 0
+            || self.budgets[Budget::AgentCrashes] > 0
     }
 
     /// Whether a component of `tier` can still crash or switch designs.
     pub(crate) fn can_restart(&self, tier: Tier) -> bool {
-        self.left[tier.crash_budget()] > 0 || self.phase.pending.contains(tier)
+        self.budgets[tier.crash_budget()] > 0 || self.phase.pending.contains(tier)
     }
 }
 
-/// No event, no backup, no component: whatever a number can stand for, not this.
+/// The number that stands for no value.
 pub(crate) const NONE: u32 = u32::MAX;
 
-/// A letter's number ends with its link: sender and receiver.
+/// The low bits of a letter's number are its link: the sender's and receiver's slots.
 pub(crate) const LINK_BITS: u32 = 8;
 
-/// In place of its sender, in the link of a message that is held back.
+/// The sender's slot in the link of a delayed message.
 const HELD_BACK: u8 = 0xf;
 
 pub(crate) fn is_held_back(letter: u32) -> bool {
     link(letter) >> 4 == u32::from(HELD_BACK)
 }
 
-/// Which messages under way keep their order.
+/// The messages that are delivered in order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Queue {
     /// None.
     None,
-    /// Those between the same two.
+    /// Those with the same sender and receiver.
     EachLink,
-    /// All, as where every message takes equally long.
+    /// All, as if every message had the same latency.
     All,
 }
 
@@ -111,7 +113,7 @@ pub(crate) fn link(letter: u32) -> u32 {
     letter & ((1 << LINK_BITS) - 1)
 }
 
-/// Everything that has a number. Shared between threads.
+/// The interned values of a search, shared between threads.
 pub(crate) struct Space {
     pub(crate) system: System,
     pub(crate) reductions: Reductions,
@@ -119,7 +121,7 @@ pub(crate) struct Space {
     pub(crate) components: Interner<Component>,
     pub(crate) monitors: Interner<Monitor>,
     pub(crate) symmetry: Symmetry,
-    pub(crate) rules: Rules,
+    pub(crate) premises: Premises,
     pub(crate) supervisor: usize,
     pub(crate) authority: usize,
     pub(crate) ledger: usize,
@@ -128,15 +130,14 @@ pub(crate) struct Space {
     pub(crate) intents: Interner<IntentHash>,
     events: Interner<Vec<Event>>,
     pub(crate) signals: Interner<Signal>,
-    pub(crate) purses: Interner<Purse>,
+    pub(crate) remaining_budgets: Interner<RemainingBudget>,
     pub(crate) stimuli: Vec<(usize, u32, Budget)>,
-    /// A step was found that depends on the names of operations.
+    /// Whether a step was found to depend on the names of operations.
     is_asymmetric: AtomicBool,
-    /// How many steps of each kind have to show that they do not.
-    pub(crate) proofs_max: usize,
+    pub(crate) symmetry_checks_max: usize,
     pub(crate) queue: Queue,
-    /// Messages that are held back are told from those that leave at once.
-    pub(crate) tells_haste: bool,
+    /// Whether delayed messages are distinguished from immediate ones.
+    pub(crate) marks_held_back: bool,
     /// Once faults have stopped, runs continue past safety violations.
     pub(crate) settles_past_violations: bool,
 }
@@ -144,13 +145,17 @@ pub(crate) struct Space {
 impl Space {
     #[cfg(test)]
     pub(crate) fn new(system: System, reductions: Reductions, assumptions: Assumptions) -> Self {
-        let manner = Manner::of(system.design(), system.bounds(), reductions);
-        Self::looked_at(system, manner, assumptions)
+        let reduction_set = ReductionSet::of(system.design(), system.bounds(), reductions);
+        Self::with_reductions(system, reduction_set, assumptions)
     }
 
-    /// The space, looked at in a manner that is sound for its design.
-    pub(crate) fn looked_at(system: System, manner: Manner, assumptions: Assumptions) -> Self {
-        let Manner { reductions, rules } = manner;
+    /// Creates a space. The reductions must be sound for the system.
+    pub(crate) fn with_reductions(
+        system: System,
+        reduction_set: ReductionSet,
+        assumptions: Assumptions,
+    ) -> Self {
+        let ReductionSet { reductions, premises } = reduction_set;
         let signals = Interner::new();
         let stimuli = system
             .stimuli()
@@ -159,9 +164,9 @@ impl Space {
             .map(|(slot, signal, budget)| (*slot, signals.number(signal.clone()), *budget))
             .collect();
         let symmetry = if reductions.symmetry { Symmetry::of(&system) } else { Symmetry::none() };
-        let slot = |actor| system.slot(&actor).expect("every service takes part");
+        let slot = |actor| system.slot(&actor).expect("every service has a slot");
         Self {
-            rules,
+            premises,
             supervisor: slot(Actor::Supervisor),
             authority: slot(Actor::Authority),
             ledger: slot(Actor::Ledger),
@@ -176,11 +181,11 @@ impl Space {
             letters: Interner::new(),
             events: Interner::new(),
             signals,
-            purses: Interner::new(),
+            remaining_budgets: Interner::new(),
             stimuli,
             is_asymmetric: AtomicBool::new(false),
-            proofs_max: PROOFS_MAX,
-            tells_haste: false,
+            symmetry_checks_max: SYMMETRY_CHECKS_MAX,
+            marks_held_back: false,
             settles_past_violations: true,
             queue: if assumptions.ordered_links { Queue::EachLink } else { Queue::None },
         }
@@ -190,7 +195,7 @@ impl Space {
         self.system.actors().len()
     }
 
-    /// How many agents there are; they have the first slots.
+    /// The number of agents, which occupy the first slots.
     pub(crate) fn agents(&self) -> usize {
         usize::from(self.system.bounds().operations)
     }
@@ -199,7 +204,7 @@ impl Space {
         slot < self.agents()
     }
 
-    /// How many words precede the messages.
+    /// The number of words before the messages.
     pub(crate) fn head(&self) -> usize {
         self.slots() + 3
     }
@@ -208,8 +213,8 @@ impl Space {
         self.monitors.value(state[self.slots()])
     }
 
-    pub(crate) fn purse_of(&self, state: &[u32]) -> Purse {
-        *self.purses.value(state[self.slots() + 1])
+    pub(crate) fn remaining_of(&self, state: &[u32]) -> RemainingBudget {
+        *self.remaining_budgets.value(state[self.slots() + 1])
     }
 
     pub(crate) fn letter(&self, number: u32) -> Arc<Letter> {
@@ -217,7 +222,7 @@ impl Space {
     }
 
     pub(crate) fn letter_number(&self, letter: Letter) -> u32 {
-        // What is held back does not hold up what follows it.
+        // A delayed message has its own link, so that it does not block later messages.
         let from = if letter.is_held_back { HELD_BACK } else { letter.from };
         let link = u32::from(from) << 4 | u32::from(letter.to);
         let number = self.letters.number(letter);
@@ -225,8 +230,7 @@ impl Space {
         number << LINK_BITS | link
     }
 
-    /// Sorts messages. Of those with the same rank, the first one arrives before the next: two copies
-    /// of one message; all of a link, where links keep their order; or all that leave at once.
+    /// The sort key of a message. Messages of equal rank are delivered in order.
     pub(crate) fn rank(&self, letter: u32) -> u32 {
         match self.queue {
             Queue::None => letter,
@@ -239,7 +243,6 @@ impl Space {
         self.signals.value(number)
     }
 
-    /// What reaches a role.
     pub(crate) fn input(&self, number: InputNumber) -> Input {
         match number {
             InputNumber::Start => Input::Start,
@@ -269,7 +272,7 @@ impl Space {
         self.is_asymmetric.store(true, Ordering::Relaxed);
     }
 
-    /// Roughly what the values with their numbers take, in bytes.
+    /// The approximate memory use of the interned values.
     pub(crate) fn bytes(&self) -> usize {
         const PER_VALUE: usize = 1_500;
         (self.components.len() + self.monitors.len() + self.letters.len() + self.events.len())
@@ -277,7 +280,7 @@ impl Space {
     }
 }
 
-/// 64 bits that stand for a packed state. Never 0.
+/// The hash of a packed state. Never 0.
 pub(crate) fn fingerprint(state: &[u32]) -> u64 {
     let mut hash = state.len() as u64;
     for pair in state.chunks(2) {

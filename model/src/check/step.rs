@@ -5,9 +5,9 @@ use std::mem::discriminant;
 
 use serde::Serialize;
 
+use crate::check::cache::{LocalStep, Outcome, SpaceCache, narrow_index};
 use crate::check::component::{Component, Input, Step};
 use crate::check::intern::{QuickHasher, QuickMap};
-use crate::check::lens::{Lens, LocalStep, Outcome, place};
 use crate::check::reduction::symmetry::Permutation;
 use crate::check::space::{InputNumber, Letter};
 use crate::design::setting::SettingSet;
@@ -15,8 +15,7 @@ use crate::role::Message;
 use crate::unordered::Unordered;
 
 impl InputNumber {
-    /// Component and input together, as one key. Where there are more than 2^30 components,
-    /// memory has long run out.
+    /// Packs a component and an input into one key. Memory runs out long before 2^30 components.
     fn key(self, component: u32) -> u64 {
         let (kind, number) = match self {
             Self::Start => (0, 0),
@@ -28,13 +27,13 @@ impl InputNumber {
     }
 }
 
-/// What a step makes, in no order where it concerns several operations.
-fn made(step: &Step) -> impl Serialize {
+/// The result of a step, ignoring the order of its messages and events.
+fn result_of(step: &Step) -> impl Serialize {
     (&step.component, Unordered(&step.sends), Unordered(&step.events))
 }
 
-impl<'a> Lens<'a> {
-    /// One step of one role.
+impl<'a> SpaceCache<'a> {
+    /// Returns the result of one role's step, computing it on first use.
     pub(crate) fn step(
         &mut self,
         slot: usize,
@@ -42,18 +41,16 @@ impl<'a> Lens<'a> {
         tick: u8,
         input: InputNumber,
     ) -> Outcome {
-        if let Some(outcome) = self.recall(component, tick, input) {
+        if let Some(outcome) = self.cached_step(component, tick, input) {
             return outcome;
         }
         self.compute(slot, component, tick, input)
     }
 
-    /// The step, if it was taken before.
-    fn recall(&self, component: u32, tick: u8, input: InputNumber) -> Option<Outcome> {
+    fn cached_step(&self, component: u32, tick: u8, input: InputNumber) -> Option<Outcome> {
         self.steps.get(usize::from(tick))?.get(&input.key(component)).copied()
     }
 
-    /// Takes a step for the first time.
     fn compute(&mut self, slot: usize, number: u32, tick: u8, input: InputNumber) -> Outcome {
         let space = self.space;
         let (key, time) = (input.key(number), usize::from(tick));
@@ -67,22 +64,22 @@ impl<'a> Lens<'a> {
                 space.symmetry.learn(intent);
             }
         }
-        if let Some(permutation) = self.next_to_prove(&input, &step) {
-            self.prove(permutation, slot, &component, tick, &input, &step);
+        if let Some(permutation) = self.next_symmetry_check(&input, &step) {
+            self.check_symmetry(permutation, slot, &component, tick, &input, &step);
         }
         let start = self.sends.len();
-        for (place, (to, message)) in step.sends.into_iter().enumerate() {
+        for (index, (to, message)) in step.sends.into_iter().enumerate() {
             let Some(to) = space.system.slot(&to) else { continue };
-            let as_slot = |slot| u8::try_from(slot).expect("a slot is below 16");
-            let is_held_back = space.tells_haste && place >= step.prompt;
+            let as_slot = |slot| u8::try_from(slot).expect("slots fit in four bits");
+            let is_held_back = space.marks_held_back && index >= step.prompt;
             let letter = Letter { from: as_slot(slot), to: as_slot(to), message, is_held_back };
             self.sends.push(space.letter_number(letter));
         }
         let outcome = Outcome {
             component: space.components.number(step.component),
             events: space.events_number(step.events),
-            sends: place(start),
-            sends_count: place(self.sends.len() - start),
+            sends: narrow_index(start),
+            sends_count: narrow_index(self.sends.len() - start),
         };
         if time >= self.steps.len() {
             self.steps.resize_with(time + 1, QuickMap::default);
@@ -92,11 +89,12 @@ impl<'a> Lens<'a> {
         outcome
     }
 
-    /// By which exchange it is to be proved that a step does not depend on the names of operations.
+    /// Returns the permutation under which to check a step for symmetry, unless enough steps of its
+    /// kind have been checked.
     ///
-    /// Steps are of one kind if the same thing has led to them, the same settings were asked for, and
-    /// the same things are said and sent: then the code of the role has gone the same way.
-    fn next_to_prove(&mut self, input: &Input, step: &Step) -> Option<&'a Permutation> {
+    /// A kind approximates a code path: the type of input, the settings read, and the types of the
+    /// messages and events produced.
+    fn next_symmetry_check(&mut self, input: &Input, step: &Step) -> Option<&'a Permutation> {
         let permutations = self.space.symmetry.permutations();
         if permutations.is_empty() {
             return None;
@@ -111,14 +109,15 @@ impl<'a> Lens<'a> {
         step.asked.hash(&mut kind);
         step.sends.iter().for_each(|(_, message)| message.kind().hash(&mut kind));
         step.events.iter().for_each(|event| discriminant(event).hash(&mut kind));
-        let proved = self.proved.entry(kind.finish()).or_insert(0);
-        *proved += 1;
-        (*proved <= self.space.proofs_max).then(|| &permutations[*proved % permutations.len()])
+        let symmetry_checks = self.symmetry_checks.entry(kind.finish()).or_insert(0);
+        *symmetry_checks += 1;
+        (*symmetry_checks <= self.space.symmetry_checks_max)
+            .then(|| &permutations[*symmetry_checks % permutations.len()])
     }
 
-    /// Takes a step with the operations exchanged, too: if that does not make the same with the
-    /// operations exchanged, they are not symmetric after all.
-    fn prove(
+    /// Repeats a step on permuted inputs, and reports an asymmetry unless the result is the
+    /// permuted result.
+    fn check_symmetry(
         &mut self,
         permutation: &Permutation,
         slot: usize,
@@ -128,26 +127,26 @@ impl<'a> Lens<'a> {
         step: &Step,
     ) {
         let (space, symmetry) = (self.space, &self.space.symmetry);
-        let component = symmetry.exchange(permutation, component);
+        let component = symmetry.permute(permutation, component);
         let input = match input {
             Input::Start => Input::Start,
             Input::Restore(backup) => {
-                Input::Restore(symmetry.exchange(permutation, &**backup).into())
+                Input::Restore(symmetry.permute(permutation, &**backup).into())
             }
             Input::Message { from, message } => Input::Message {
-                from: symmetry.exchange(permutation, from),
-                message: symmetry.exchange(permutation, message),
+                from: symmetry.permute(permutation, from),
+                message: symmetry.permute(permutation, message),
             },
-            Input::Signal(signal) => Input::Signal(symmetry.exchange(permutation, signal)),
+            Input::Signal(signal) => Input::Signal(symmetry.permute(permutation, signal)),
         };
         let image = space.system.step(permutation.slot(slot), &component, tick, &input);
-        let print = self.prints.of(space, &made(&image))[0];
-        if print != self.prints.of(space, &made(step))[permutation.number()] {
+        let fingerprint = self.fingerprints.of(space, &result_of(&image))[0];
+        if fingerprint != self.fingerprints.of(space, &result_of(step))[permutation.number()] {
             space.found_asymmetry();
         }
     }
 
-    /// Every local step so far that asked for one of these settings.
+    /// The cached steps that read any of `settings`.
     pub(crate) fn steps_that_asked(&self, settings: SettingSet) -> impl Iterator<Item = LocalStep> {
         let steps = self.asked_by_step.iter();
         steps.filter(move |(asked, _)| asked.meets(settings)).map(|(_, local)| *local)

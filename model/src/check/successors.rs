@@ -2,7 +2,7 @@
 
 use crate::check::action::Action;
 
-/// The states that can follow one state.
+/// The successors of one state.
 #[derive(Default)]
 pub(crate) struct Successors {
     pub(super) words: Vec<u32>,
@@ -23,7 +23,7 @@ impl Successors {
         self.found.is_empty()
     }
 
-    /// Each action with the state it leads to, or with none if it breaks an invariant.
+    /// Each action with its target state, or `None` if it violates an invariant.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Action, Option<&[u32]>)> {
         self.found
             .iter()

@@ -46,7 +46,7 @@ pub struct System {
     bounds: Bounds,
     /// Whether authority and destination are one store.
     is_co_located: bool,
-    /// What the design was asked for to know who takes part.
+    /// The settings that determine the participants.
     asked: SettingSet,
     actors: Vec<Actor>,
     stimuli: Vec<(usize, Signal, Budget)>,
@@ -58,33 +58,33 @@ pub struct System {
     pub(crate) deployment: Option<Arc<Deployment>>,
 }
 
-/// The number that the ledger is given for the n-th operation.
+/// The random number that the ledger receives for the nth operation.
 fn allocated_number(operation: u8) -> u64 {
     u64::from(operation) << 32
 }
 
-/// The id that the ledger allocates for the n-th operation from that number.
+/// The id that the ledger allocates for the nth operation.
 fn allocated_id(operation: u8) -> OperationId {
     OperationId::new(format!("op_{:016x}", allocated_number(operation)))
 }
 
-/// What may fire an armed signal.
+/// The cost of firing an armed signal.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Leave {
-    /// Nothing has to be spent.
+    /// The signal is free.
     Free,
-    /// Nothing has to be spent: a refused worker asks again.
+    /// The signal is free, and repeats a denied request.
     Poll,
-    /// One unit of this budget.
+    /// The signal costs one unit of this budget.
     Spends(Budget),
 }
 
 impl System {
-    /// This design within this bound.
+    /// Creates the system for a design and bound.
     ///
     /// # Panics
     ///
-    /// When there are more than [`SLOTS_MAX`] roles, or none of a kind that is needed.
+    /// Panics if there are more than [`SLOTS_MAX`] roles, no workers or no resources.
     pub fn new(design: &Design, bounds: &Bounds) -> Self {
         assert!(bounds.workers > 0 && bounds.resources > 0, "nothing to explore: {bounds}");
         let agents = (1..=bounds.operations).map(|n| Actor::Agent(agent_id(n)));
@@ -94,9 +94,9 @@ impl System {
         let is_co_located = design.asked_noting(&asked).fence().is_co_located();
         let shares_keys =
             bounds.resources > 1 && design.asked_noting(&asked).request().key() != Key::None;
-        // Co-located, the destination lives with the authority.
-        let is_apart = |actor: &Actor| *actor != Actor::Destination || !is_co_located;
-        let services = services.into_iter().filter(is_apart);
+        // A co-located destination shares the authority's slot.
+        let has_own_slot = |actor: &Actor| *actor != Actor::Destination || !is_co_located;
+        let services = services.into_iter().filter(has_own_slot);
         let actors: Vec<_> = agents.chain(workers).chain(services).collect();
         assert!(actors.len() <= SLOTS_MAX, "{} roles are more than {SLOTS_MAX}", actors.len());
         let mut system = Self {
@@ -110,7 +110,7 @@ impl System {
             watched: RuleSet::all(),
             deployment: None,
         };
-        let slot = |actor| system.slot(&actor).expect("every service takes part");
+        let slot = |actor| system.slot(&actor).expect("every service has a slot");
         let (supervisor, authority) = (slot(Actor::Supervisor), slot(Actor::Authority));
         let suspect = |n| (supervisor, Signal::Suspect(worker_id(n)), Budget::Takeovers);
         let revoke = |n| (authority, Signal::Revoke(resource_id(n)), Budget::Revocations);
@@ -133,13 +133,13 @@ impl System {
             })
         };
         let worker_slots: Vec<_> = worker_slots.collect();
-        // Who else asks what time it is only writes it down.
+        // Other roles only record the time, so their clocks cannot matter.
         let clocks = worker_slots.iter().copied().chain([authority]);
         let set_clock = |slot| {
             [true, false].map(|forward| (slot, Signal::SetClock { forward }, Budget::ClockSteps))
         };
-        let surely_remaining = usize::from(bounds.budgets[Budget::LossesForGood] >= bounds.workers);
-        let vanishing = worker_slots.iter().skip(surely_remaining);
+        let survivors = usize::from(bounds.budgets[Budget::LossesForGood] >= bounds.workers);
+        let vanishing = worker_slots.iter().skip(survivors);
         let misconfigure = (destination, Signal::Misconfigure, Budget::Misconfigurations);
         system.stimuli = (0..bounds.workers)
             .map(suspect)
@@ -157,27 +157,27 @@ impl System {
         system
     }
 
-    /// The design.
+    /// Returns the design.
     pub fn design(&self) -> &Design {
         &self.design
     }
 
-    /// The settings that decide who takes part.
+    /// Returns the settings that determine the participants.
     pub fn asked(&self) -> SettingSet {
         self.asked
     }
 
-    /// The bound.
+    /// Returns the bound.
     pub fn bounds(&self) -> &Bounds {
         &self.bounds
     }
 
-    /// Who takes part, one per slot. The agents come first.
+    /// Returns the participants, one per slot, with the agents first.
     pub fn actors(&self) -> &[Actor] {
         &self.actors
     }
 
-    /// The slot of an actor.
+    /// Returns the slot of an actor.
     pub fn slot(&self, actor: &Actor) -> Option<usize> {
         let actor = match actor {
             Actor::Destination if self.is_co_located => &Actor::Authority,
@@ -186,7 +186,7 @@ impl System {
         self.actors.iter().position(|candidate| candidate == actor)
     }
 
-    /// Who in this slot says a message.
+    /// Returns the sender of a message from this slot, which a co-located store's two roles share.
     pub fn speaker(&self, slot: usize, message: &Message) -> Actor {
         match &self.actors[slot] {
             Actor::Authority if self.is_co_located => CoLocated::speaker(message),
@@ -194,12 +194,12 @@ impl System {
         }
     }
 
-    /// Signals that reach roles from outside: slot, signal, and what it costs.
+    /// Returns each external signal with its target slot and its budget.
     pub fn stimuli(&self) -> &[(usize, Signal, Budget)] {
         &self.stimuli
     }
 
-    /// The invariants before anything has happened.
+    /// Returns the initial invariant monitor.
     pub fn monitor(&self) -> Monitor {
         Monitor::new(self.design.guarantee)
     }
@@ -215,13 +215,13 @@ impl System {
         found.into_iter().find(|violation| self.watched.contains(violation.invariant))
     }
 
-    /// A role that has not started.
+    /// Returns the role for a slot, before it has started.
     pub fn fresh(&self, slot: usize) -> Component {
         let Bounds { workers, attempts_max, .. } = self.bounds;
         let workers = || (0..workers).map(worker_id).collect();
         let machine = match &self.actors[slot] {
             Actor::Agent(id) => {
-                let number = u8::try_from(slot + 1).expect("a slot is below 16");
+                let number = u8::try_from(slot + 1).expect("slots fit in four bits");
                 let agent = Agent::new(self.brief(id.clone(), number, workers()));
                 Machine::Agent(Host::new(agent))
             }
@@ -245,8 +245,8 @@ impl System {
         Destination::new(resources.map(|n| (resource_id(n), ResourceVersion::default())))
     }
 
-    /// The operations differ in their step only, so that they are symmetric; the payload is
-    /// the same, for none of its bytes may appear anywhere by another name.
+    /// Operations differ only in their step, which keeps them symmetric. They share a payload, so
+    /// that permuting names need not change it.
     fn brief(&self, id: AgentId, number: u8, workers: Vec<WorkerId>) -> Brief {
         let key = if self.shares_keys { number.div_ceil(self.bounds.resources) } else { number };
         let task = Task {
@@ -273,12 +273,12 @@ impl System {
         }
     }
 
-    /// Which resource the n-th operation changes, counted from 1 and 0.
+    /// The zero-based resource of a one-based operation.
     pub(crate) fn resource_of(&self, operation: u8) -> u8 {
         (operation - 1) % self.bounds.resources
     }
 
-    /// One step of the role in a slot.
+    /// Takes one step of the role in a slot.
     #[must_use]
     pub fn step(&self, slot: usize, component: &Component, tick: u8, input: &Input) -> Step {
         let under = |design| self.step_under(design, slot, component, tick, input);
@@ -297,7 +297,7 @@ impl System {
         component.switched(new.identity.binds != self.design.identity.binds)
     }
 
-    /// The same step under another design with the same roles.
+    /// Takes a step under another design with the same roles.
     pub(crate) fn step_under(
         &self,
         design: &Design,
@@ -306,8 +306,8 @@ impl System {
         tick: u8,
         input: &Input,
     ) -> Step {
-        // The ledger takes a number that no entry has, beginning with this one. Numbers that
-        // depend on the operation, and not on the order of claims, keep operations apart.
+        // The ledger allocates the first free id from this number. Deriving it from the operation
+        // makes ids independent of the order of claims.
         let number = match input {
             Input::Message { message: Message::Claim { intent, .. }, .. } => {
                 let step = intent.record().step_id.as_str();
@@ -320,9 +320,9 @@ impl System {
         component.step(design, slot, tick, number, input)
     }
 
-    /// What has to be spent to fire a signal that was armed like this.
+    /// Returns the cost of firing a signal that was armed with `pace`.
     ///
-    /// Deadlines of leases are free: before the clock has reached them they change nothing.
+    /// Lease deadlines are free, because they do nothing until the clock reaches them.
     pub fn leave(pace: Pace) -> Leave {
         match pace {
             Pace::AtWill => Leave::Free,
@@ -339,7 +339,7 @@ impl System {
         }
     }
 
-    /// The budget from which crashes of the role in this slot are taken.
+    /// Returns the budget for crashes of the role in a slot.
     pub fn crash_budget(&self, slot: usize) -> Budget {
         Tier::of(&self.actors[slot]).crash_budget()
     }
@@ -359,7 +359,7 @@ pub(crate) fn step_name(number: u8) -> String {
     format!("step-{number:x}")
 }
 
-/// How the ids begin that the ledger gives to an operation.
+/// The prefix of the ids that the ledger allocates for an operation.
 pub(crate) fn operation_name(number: u8) -> String {
     format!("op_{number:08x}")
 }

@@ -2,14 +2,14 @@
 
 use crate::check::action::Action;
 use crate::check::bounds::{Budget, Budgets};
+use crate::check::cache::{Outcome, SpaceCache};
 use crate::check::deployment::{Switch, Tier};
-use crate::check::lens::{Lens, Outcome};
-use crate::check::space::{InputNumber, NONE, Purse, receiver};
+use crate::check::space::{InputNumber, NONE, RemainingBudget, receiver};
 use crate::check::successors::Successors;
 use crate::check::system::Leave;
 use crate::invariant::Violation;
 
-impl Lens<'_> {
+impl SpaceCache<'_> {
     /// The state in which every role has just started.
     pub(crate) fn initial(&mut self) -> Result<Vec<u32>, Box<Violation>> {
         let space = self.space;
@@ -29,21 +29,30 @@ impl Lens<'_> {
         }
         let phase =
             space.system.deployment.as_ref().map(|it| it.schedule.start).unwrap_or_default();
-        let purse = Purse { left: space.system.bounds().budgets, tick: 0, is_calm: false, phase };
-        let backup = match purse.left[Budget::Restores] {
+        let remaining = RemainingBudget {
+            budgets: space.system.bounds().budgets,
+            tick: 0,
+            faults_stopped: false,
+            phase,
+        };
+        let backup = match remaining.budgets[Budget::Restores] {
             0 => NONE,
             _ => self.backup(state[space.authority]),
         };
-        state.extend([space.monitors.number(monitor), space.purses.number(purse), backup]);
+        state.extend([
+            space.monitors.number(monitor),
+            space.remaining_budgets.number(remaining),
+            backup,
+        ]);
         letters.sort_by_key(|letter| self.rank(*letter));
         state.extend(letters);
         Ok(state)
     }
 
-    /// The events of an action that is possible in a state.
+    /// The local step of an enabled action, if it has one.
     pub(crate) fn outcome_of(&mut self, state: &[u32], action: Action) -> Option<Outcome> {
         let space = self.space;
-        let tick = space.purse_of(state).tick;
+        let tick = space.remaining_of(state).tick;
         let (slot, input) = match action {
             Action::Deliver(letter) | Action::Duplicate(letter) => {
                 (receiver(letter), InputNumber::Letter(letter))
@@ -60,65 +69,83 @@ impl Lens<'_> {
         Some(self.step(slot, state[slot], tick, input))
     }
 
-    /// Delivery, loss and duplication of one message.
+    /// Adds the delivery, loss and duplication of one message.
     pub(crate) fn delivery(
         &mut self,
         state: &[u32],
-        purse: Purse,
+        remaining: RemainingBudget,
         index: usize,
         out: &mut Successors,
     ) {
         let letter = state[index];
         let slot = receiver(letter);
-        let outcome = self.step(slot, state[slot], purse.tick, InputNumber::Letter(letter));
-        self.reach(state, Action::Deliver(letter), purse, slot, outcome, Some(index), out);
-        if let Some(left) = purse.left.spend(Budget::Duplications) {
-            let purse = Purse { left, ..purse };
-            self.reach(state, Action::Duplicate(letter), purse, slot, outcome, None, out);
+        let outcome = self.step(slot, state[slot], remaining.tick, InputNumber::Letter(letter));
+        self.push_successor(
+            state,
+            Action::Deliver(letter),
+            remaining,
+            slot,
+            outcome,
+            Some(index),
+            out,
+        );
+        if let Some(budgets) = remaining.budgets.spend(Budget::Duplications) {
+            let remaining = RemainingBudget { budgets, ..remaining };
+            self.push_successor(
+                state,
+                Action::Duplicate(letter),
+                remaining,
+                slot,
+                outcome,
+                None,
+                out,
+            );
         }
-        if let Some(left) = purse.left.spend(Budget::Losses) {
+        if let Some(budgets) = remaining.budgets.spend(Budget::Losses) {
             let start = out.words.len();
             out.words.extend_from_slice(&state[..index]);
             out.words.extend_from_slice(&state[index + 1..]);
-            self.finish(Action::Lose(letter), Purse { left, ..purse }, start, out);
+            self.finish(Action::Lose(letter), RemainingBudget { budgets, ..remaining }, start, out);
         }
     }
 
-    /// Signals that wait in the role of a slot, those of them that are wanted.
+    /// Adds the armed signals of a slot that match `is_wanted`.
     pub(crate) fn signals(
         &mut self,
         state: &[u32],
-        purse: Purse,
+        remaining: RemainingBudget,
         slot: usize,
         is_wanted: &dyn Fn(Leave) -> bool,
         out: &mut Successors,
     ) {
         for index in self.armed(state[slot]) {
             let (signal, leave) = self.signals[index];
-            let left = match leave {
-                Leave::Spends(budget) if !purse.is_calm => purse.left.spend(budget),
-                // No renewal ever helps anything to settle, and there is no end of them.
+            let budgets = match leave {
+                Leave::Spends(budget) if !remaining.faults_stopped => {
+                    remaining.budgets.spend(budget)
+                }
+                // Renewals never help an operation to settle, and would repeat forever.
                 Leave::Spends(Budget::Renewals) => None,
-                _ => Some(purse.left),
+                _ => Some(remaining.budgets),
             };
-            if let Some(left) = left.filter(|_| is_wanted(leave)) {
-                self.signal(state, Purse { left, ..purse }, slot, signal, out);
+            if let Some(budgets) = budgets.filter(|_| is_wanted(leave)) {
+                self.signal(state, RemainingBudget { budgets, ..remaining }, slot, signal, out);
             }
         }
     }
 
-    /// Signals from outside, those of them that are wanted.
+    /// Adds the external signals that match `is_wanted`.
     pub(crate) fn stimuli(
         &mut self,
         state: &[u32],
-        purse: Purse,
+        remaining: RemainingBudget,
         is_wanted: &dyn Fn(Budget) -> bool,
         out: &mut Successors,
     ) {
         for index in 0..self.space.stimuli.len() {
             let (slot, signal, budget) = self.space.stimuli[index];
-            if let Some(left) = purse.left.spend(budget).filter(|_| is_wanted(budget)) {
-                self.signal(state, Purse { left, ..purse }, slot, signal, out);
+            if let Some(budgets) = remaining.budgets.spend(budget).filter(|_| is_wanted(budget)) {
+                self.signal(state, RemainingBudget { budgets, ..remaining }, slot, signal, out);
             }
         }
     }
@@ -126,15 +153,16 @@ impl Lens<'_> {
     fn signal(
         &mut self,
         state: &[u32],
-        purse: Purse,
+        remaining: RemainingBudget,
         slot: usize,
         signal: u32,
         out: &mut Successors,
     ) {
-        let outcome = self.step(slot, state[slot], purse.tick, InputNumber::Signal(signal));
+        let outcome = self.step(slot, state[slot], remaining.tick, InputNumber::Signal(signal));
         if self.changes(state[slot], outcome) {
-            let action = Action::Signal(u8::try_from(slot).expect("a slot is below 16"), signal);
-            self.reach(state, action, purse, slot, outcome, None, out);
+            let action =
+                Action::Signal(u8::try_from(slot).expect("slots fit in four bits"), signal);
+            self.push_successor(state, action, remaining, slot, outcome, None, out);
         }
     }
 
@@ -142,84 +170,114 @@ impl Lens<'_> {
         outcome.component != component || outcome.events != NONE || !self.sends(outcome).is_empty()
     }
 
-    pub(crate) fn crash(&mut self, state: &[u32], purse: Purse, slot: usize, out: &mut Successors) {
-        let Some(left) = purse.left.spend(self.space.system.crash_budget(slot)) else { return };
-        let outcome = self.step(slot, state[slot], purse.tick, InputNumber::Start);
+    pub(crate) fn crash(
+        &mut self,
+        state: &[u32],
+        remaining: RemainingBudget,
+        slot: usize,
+        out: &mut Successors,
+    ) {
+        let Some(budgets) = remaining.budgets.spend(self.space.system.crash_budget(slot)) else {
+            return;
+        };
+        let outcome = self.step(slot, state[slot], remaining.tick, InputNumber::Start);
         if self.changes(state[slot], outcome) {
-            let action = Action::Crash(u8::try_from(slot).expect("a slot is below 16"));
-            self.reach(state, action, Purse { left, ..purse }, slot, outcome, None, out);
+            let action = Action::Crash(u8::try_from(slot).expect("slots fit in four bits"));
+            self.push_successor(
+                state,
+                action,
+                RemainingBudget { budgets, ..remaining },
+                slot,
+                outcome,
+                None,
+                out,
+            );
         }
     }
 
-    /// The switches that a rollout permits next.
-    pub(crate) fn switches(&mut self, state: &[u32], purse: Purse, out: &mut Successors) {
+    /// Adds the switches that a rollout permits next.
+    pub(crate) fn switches(
+        &mut self,
+        state: &[u32],
+        remaining: RemainingBudget,
+        out: &mut Successors,
+    ) {
         let system = &self.space.system;
         let Some(deployment) = &system.deployment else { return };
-        for &Switch { tier, to_new, next } in deployment.schedule.switches(purse.phase) {
+        for &Switch { tier, to_new, next } in deployment.schedule.switches(remaining.phase) {
             for (slot, _) in (0..).zip(system.actors()).filter(|(_, actor)| Tier::of(actor) == tier)
             {
                 let action = Action::Switch { slot, to_new };
                 let slot = usize::from(slot);
                 let (switched, is_new) = self.switched(state[slot]);
                 if is_new == to_new {
-                    let mut outcome = self.step(slot, switched, purse.tick, InputNumber::Start);
-                    let mut purse = Purse { phase: next, ..purse };
+                    let mut outcome = self.step(slot, switched, remaining.tick, InputNumber::Start);
+                    let mut remaining = RemainingBudget { phase: next, ..remaining };
                     // A restarted agent repeats its request. That is a retry, and it is lost if
                     // the bound allows no more.
                     if tier == Tier::Agents && outcome.sends_count > 0 {
-                        match purse.left.spend(Budget::Retries) {
-                            Some(left) => purse.left = left,
+                        match remaining.budgets.spend(Budget::Retries) {
+                            Some(budgets) => remaining.budgets = budgets,
                             None => outcome.sends_count = 0,
                         }
                     }
-                    self.reach(state, action, purse, slot, outcome, None, out);
+                    self.push_successor(state, action, remaining, slot, outcome, None, out);
                 }
             }
         }
     }
 
-    /// The clock goes on by one lease term.
-    pub(crate) fn tick(&mut self, state: &[u32], purse: Purse, out: &mut Successors) {
+    /// Adds a clock tick. The caller has advanced the time in `remaining`.
+    pub(crate) fn tick(&mut self, state: &[u32], remaining: RemainingBudget, out: &mut Successors) {
         let start = out.words.len();
         out.words.extend_from_slice(state);
-        self.finish(Action::Tick, purse, start, out);
+        self.finish(Action::Tick, remaining, start, out);
     }
 
-    /// The authority is backed up, or restored from its backup.
+    /// Adds a restore of the authority, and a new backup.
     pub(crate) fn restore(
         &mut self,
         state: &[u32],
-        purse: Purse,
-        left: Budgets,
+        remaining: RemainingBudget,
+        budgets: Budgets,
         out: &mut Successors,
     ) {
         let space = self.space;
-        let (slot, place) = (space.authority, space.slots() + 2);
-        let outcome = self.step(slot, state[slot], purse.tick, InputNumber::Restore(state[place]));
-        self.reach(state, Action::Restore, Purse { left, ..purse }, slot, outcome, None, out);
+        let (slot, backup_index) = (space.authority, space.slots() + 2);
+        let outcome =
+            self.step(slot, state[slot], remaining.tick, InputNumber::Restore(state[backup_index]));
+        self.push_successor(
+            state,
+            Action::Restore,
+            RemainingBudget { budgets, ..remaining },
+            slot,
+            outcome,
+            None,
+            out,
+        );
         let backup = self.backup(state[slot]);
-        if backup != state[place] {
+        if backup != state[backup_index] {
             let start = out.words.len();
             out.words.extend_from_slice(state);
-            out.words[start + place] = backup;
-            self.finish(Action::BackUp, purse, start, out);
+            out.words[start + backup_index] = backup;
+            self.finish(Action::BackUp, remaining, start, out);
         }
     }
 
-    /// The global state after a step of one role.
-    #[expect(clippy::too_many_arguments, reason = "they are the parts of one transition")]
-    fn reach(
+    /// Adds the global state that results from one role's step.
+    #[expect(clippy::too_many_arguments, reason = "the parts of one transition")]
+    fn push_successor(
         &mut self,
         state: &[u32],
         action: Action,
-        purse: Purse,
+        remaining: RemainingBudget,
         slot: usize,
         outcome: Outcome,
         consumed: Option<usize>,
         out: &mut Successors,
     ) {
         let slots = self.space.slots();
-        let monitor = self.observe(state[slots], outcome.events, purse);
+        let monitor = self.observe(state[slots], outcome.events, remaining);
         let start = out.words.len();
         if monitor == NONE {
             out.found.push((action, start, start));
@@ -241,42 +299,49 @@ impl Lens<'_> {
             let after = out.words[first..].partition_point(|other| self.rank(*other) <= rank);
             out.words.insert(first + after, letter);
         }
-        self.finish(action, purse, start, out);
+        self.finish(action, remaining, start, out);
     }
 
-    /// Puts the purse in, and takes out what can never matter again.
-    fn finish(&mut self, action: Action, purse: Purse, start: usize, out: &mut Successors) {
+    /// Stores the remaining budget in a new successor, and removes its irrelevant parts.
+    fn finish(
+        &mut self,
+        action: Action,
+        remaining: RemainingBudget,
+        start: usize,
+        out: &mut Successors,
+    ) {
         let space = self.space;
         let words = &mut out.words;
-        if self.purse(words[start + space.slots() + 1]) != purse {
-            words[start + space.slots() + 1] = self.purse_number(purse);
+        if self.remaining(words[start + space.slots() + 1]) != remaining {
+            words[start + space.slots() + 1] = self.remaining_number(remaining);
         }
-        if purse.left[Budget::Restores] == 0 {
+        if remaining.budgets[Budget::Restores] == 0 {
             words[start + space.slots() + 2] = NONE;
         }
         if space.assumptions.unawaited_replies_vanish {
-            self.remove_unawaited(words, start, purse);
+            self.remove_unawaited(words, start, remaining);
         }
         if space.reductions.dead_messages {
-            self.remove_dead_messages(words, start, purse);
+            self.remove_dead_messages(words, start, remaining);
         }
         out.found.push((action, start, out.words.len()));
     }
 
     /// Removes the replies that their receivers would ignore at this moment.
-    fn remove_unawaited(&mut self, words: &mut Vec<u32>, start: usize, purse: Purse) {
-        let mut place = start + self.space.head();
-        while place < words.len() {
-            let letter = words[place];
+    fn remove_unawaited(&mut self, words: &mut Vec<u32>, start: usize, remaining: RemainingBudget) {
+        let mut index = start + self.space.head();
+        while index < words.len() {
+            let letter = words[index];
             let (slot, component) = (receiver(letter), words[start + receiver(letter)]);
             let is_unawaited = self.facts(letter).kind.is_reply() && {
-                let outcome = self.step(slot, component, purse.tick, InputNumber::Letter(letter));
+                let outcome =
+                    self.step(slot, component, remaining.tick, InputNumber::Letter(letter));
                 !self.changes(component, outcome)
             };
             if is_unawaited {
-                words.remove(place);
+                words.remove(index);
             } else {
-                place += 1;
+                index += 1;
             }
         }
     }

@@ -112,7 +112,7 @@ impl Verdict {
         self.bounds.push(report);
     }
 
-    /// The invariant that was broken.
+    /// Returns the violated invariant, if any.
     pub fn invariant(&self) -> Option<InvariantId> {
         self.counterexample.as_ref().map(|found| found.violation.invariant)
     }
@@ -157,7 +157,7 @@ impl Verdict {
     }
 }
 
-/// A verdict as data.
+/// The serialized form of a verdict.
 #[derive(Serialize)]
 struct AsData<'a> {
     design: &'a str,

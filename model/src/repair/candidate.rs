@@ -5,25 +5,24 @@ use crate::design::request::{Key, Replies};
 use crate::design::setting::{SettingId, SettingSet};
 use crate::design::{Design, NAMED};
 
-/// What may be changed, and to what.
+/// The settings that a repair may change, and their permitted values.
 #[derive(Clone, Debug)]
 pub(super) struct Domain {
-    /// The design as it stands.
+    /// The original design.
     pub(super) design: Design,
-    /// Each setting that may be changed, with every value that it may have, its own included.
+    /// Each changeable setting with its permitted values, starting with the original one.
     values: Vec<(SettingId, Vec<SettingValue>)>,
 }
 
 impl Domain {
-    /// Every setting of a design but those that are fixed. What it claims stays as it is.
+    /// Permits changes to every safeguard that is not fixed.
     ///
-    /// A setting may become the safe default, or what it is in a named design that is safe. There
-    /// are others that mend one thing by breaking another: where two operations share an id and
-    /// both are blocked, neither does any harm.
+    /// A setting may take its default, or its value in a safe named design. Other values can pass
+    /// by doing no work, for example by giving two operations one id so that both are blocked.
     pub(super) fn new(design: &Design) -> Self {
         let good: Vec<_> = NAMED
             .iter()
-            .map(|(name, _)| Design::named(name).expect("a named design is well formed"))
+            .map(|(name, _)| Design::named(name).expect("named designs are valid"))
             .filter(|named| named.expect.is_empty() && named.guarantee.automatic_takeover)
             .chain([Design::default()])
             .collect();
@@ -40,7 +39,7 @@ impl Domain {
         Self { design: design.clone(), values: values.collect() }
     }
 
-    /// Every setting, with every value that there is.
+    /// Permits every value of every safeguard.
     #[cfg(test)]
     pub(super) fn of_every_value(design: &Design) -> Self {
         let values = SettingId::safeguards().map(|setting| {
@@ -50,13 +49,13 @@ impl Domain {
         Self { design: design.clone(), values: values.collect() }
     }
 
-    /// The same with other claims.
+    /// The same domain with the claims of another design.
     pub(super) fn claiming(&self, claims: &Design) -> Self {
         let design = Design { guarantee: claims.guarantee, ..self.design.clone() };
         Self { design, values: self.values.clone() }
     }
 
-    /// Every value that a setting may have; none if it must not be changed.
+    /// The permitted values of a setting. Empty if it cannot change.
     pub(super) fn values(&self, setting: SettingId) -> &[SettingValue] {
         let found = self.values.iter().find(|(known, _)| *known == setting);
         found.map_or(&[], |(_, values)| values)
@@ -70,15 +69,15 @@ fn is_direct_fix(design: &Design, change: Change) -> bool {
         || (from.replies, to.replies) == (Replies::InOrderReused, Replies::InOrder)
 }
 
-/// A set of changes that may be a repair. The order is that in which candidates are tried.
+/// A set of changes. The derived order is the order in which candidates are tried.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(super) struct Candidate {
     size: usize,
     cost: u32,
-    /// How far its values are down the vocabulary, where the safe ones come first: of two that
-    /// cost the same, the more usual one is tried first.
+    /// The sum of its values' positions in their declarations. Safe values come first, so this
+    /// breaks ties in favour of conventional values.
     depth: usize,
-    /// In the order of a design file, each setting once.
+    /// In file order, with at most one per setting.
     changes: Vec<Change>,
 }
 
@@ -87,7 +86,7 @@ impl Candidate {
         &self.changes
     }
 
-    /// How many settings it changes.
+    /// The number of changes.
     pub(super) fn size(&self) -> usize {
         self.size
     }
@@ -101,15 +100,14 @@ impl Candidate {
         self.changes.iter().map(|change| change.setting).collect()
     }
 
-    /// The same with one more change.
     pub(super) fn with(&self, change: Change, domain: &Domain) -> Self {
         let mut changes = self.changes.clone();
         changes.push(change);
         changes.sort();
         let cost = self.cost + u32::from(domain.design.cost(change.setting).get());
         let mut values = change.setting.setting().values.iter();
-        let place = values.position(|value| SettingValue::Word(value.name) == change.to);
-        let depth = self.depth + place.unwrap_or(0);
+        let position = values.position(|value| SettingValue::Word(value.name) == change.to);
+        let depth = self.depth + position.unwrap_or(0);
         Self { size: changes.len(), cost, depth, changes }
     }
 
@@ -118,7 +116,7 @@ impl Candidate {
         domain.design.with_all(self.changes.iter().copied())
     }
 
-    /// Whether it makes all changes of another one.
+    /// Whether it includes every change of `other`.
     pub(super) fn contains(&self, other: &Self) -> bool {
         other.changes.iter().all(|change| self.changes.contains(change))
     }

@@ -70,7 +70,7 @@ pub struct Refused {
     pub objection: Objection,
 }
 
-/// Why a design cannot be repaired.
+/// The reason why a design cannot be repaired.
 #[derive(Clone, Debug, Serialize)]
 pub struct Impossible {
     /// Whether every allowed combination of changes was ruled out. Otherwise a larger repair may

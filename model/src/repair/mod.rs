@@ -31,8 +31,8 @@ mod candidate;
 mod concession;
 mod conflict;
 mod found;
-mod hunt;
 mod options;
+mod search;
 
 use std::time::Instant;
 
@@ -42,28 +42,28 @@ pub use options::{Options, Progress};
 use crate::check::Judgement;
 use crate::design::Design;
 use candidate::Domain;
-use hunt::Hunter;
+use search::RepairSearch;
 
 /// Finds the smallest changes that make `design` meet its guarantees.
 pub fn repair(design: &Design, options: &Options<'_>) -> Repairs {
     let began = Instant::now();
-    let mut hunter = Hunter::new(options);
+    let mut search = RepairSearch::new(options);
     let domain = Domain::new(design);
-    let found = hunter.hunt("repairs", &domain, options.repairs_max);
-    let as_it_stands = found.repairs.iter().find(|repair| repair.changes.is_empty());
-    let is_safe = as_it_stands.is_some();
-    let within = as_it_stands.map_or_else(Vec::new, |repair| repair.within.clone());
+    let found = search.run("repairs", &domain, options.repairs_max);
+    let unchanged = found.repairs.iter().find(|repair| repair.changes.is_empty());
+    let is_safe = unchanged.is_some();
+    let within = unchanged.map_or_else(Vec::new, |repair| repair.within.clone());
     let violation = found.conflict.as_ref().map(|conflict| conflict.violation.clone());
     let (are_all, undecided, refused) = (found.are_all, found.undecided, found.refused);
     let repairs = if is_safe { Vec::new() } else { found.repairs };
     let impossible = match &violation {
-        Some(violation) if repairs.is_empty() && !hunter.judge.is_stopped() => {
-            Some(concession::impossible(&mut hunter, &domain, violation, found.is_exhausted))
+        Some(violation) if repairs.is_empty() && !search.judge.is_stopped() => {
+            Some(concession::impossible(&mut search, &domain, violation, found.is_exhausted))
         }
         _ => None,
     };
     // An interrupted search does not prove that a claim cannot be met.
-    let impossible = impossible.filter(|_| !hunter.judge.is_stopped());
+    let impossible = impossible.filter(|_| !search.judge.is_stopped());
     Repairs {
         design: design.name.clone(),
         verdict: match (is_safe, &violation) {
@@ -79,10 +79,10 @@ pub fn repair(design: &Design, options: &Options<'_>) -> Repairs {
         undecided,
         refused,
         impossible,
-        is_complete: !hunter.judge.is_stopped(),
-        candidates: hunter.judged,
-        searches: hunter.judge.searches(),
-        searches_spared: hunter.judge.spared(),
+        is_complete: !search.judge.is_stopped(),
+        candidates: search.judged,
+        searches: search.judge.searches(),
+        searches_spared: search.judge.spared(),
         seconds: began.elapsed().as_secs_f64(),
     }
 }

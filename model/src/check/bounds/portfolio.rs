@@ -29,7 +29,7 @@ pub fn portfolio(design: &Design) -> Vec<Bounds> {
     let two = Bounds::default();
     let one = Bounds { operations: 1, ..Bounds::default() };
     let mut portfolio = vec![
-        // Two workers that are busy with the same operation, and what it takes little to see.
+        // Cheap bounds first, starting with two workers on the same operation.
         Bounds { is_conditional: false, attempts_max: 1, ..one.clone() }
             .with(Retries, 1)
             .with(Takeovers, 1),
@@ -37,13 +37,13 @@ pub fn portfolio(design: &Design) -> Vec<Bounds> {
         one.clone().with(LossesForGood, 1),
         one.clone().with(Retries, 1).with(ReusedIds, 1),
         one.clone().with(Retries, 1).with(ClockSteps, 1),
-        // A renewal that comes when the lease has passed on.
+        // A renewal that arrives after a takeover.
         one.clone().with(Takeovers, 1).with(Renewals, 1),
-        // A release that is lost when somebody else needs the resource.
+        // A release that is lost while another worker needs the resource.
         Bounds { is_conditional: false, attempts_max: 1, ..two.clone() }
             .with(Losses, 1)
             .with(Idles, 1),
-        // The usual case: what is broken here is broken in few steps.
+        // The common case, which has short counterexamples.
         two.clone().with(Takeovers, 1),
         Bounds { is_conditional: false, ..two.clone() }.with(Takeovers, 1),
     ];
@@ -69,7 +69,7 @@ pub fn portfolio(design: &Design) -> Vec<Bounds> {
     // A repeated request for a lease. There are few enough states to search every fair run.
     portfolio
         .push(Bounds { is_conditional: false, attempts_max: 1, ..one.clone() }.with(Resends, 1));
-    // Who is fenced only once a successor is, or never, may still claim that a lease ends.
+    // A design with late or no fencing can still claim expiry and revocation.
     let ends = one.clone().with(Expiries, 1).with(Revocations, 1);
     portfolio.push(ends.with(Misconfigurations, 1));
     portfolio.extend([
@@ -77,7 +77,7 @@ pub fn portfolio(design: &Design) -> Vec<Bounds> {
             .with(Retries, 1)
             .with(Takeovers, 1)
             .with(WorkerCrashes, 1),
-        // One worker before and after its crash, each time with something to write.
+        // One worker writes both before and after its crash.
         Bounds { is_conditional: false, ..two.clone() }.with(WorkerCrashes, 1),
         Bounds { workers: 3, ..one.clone() }.with(Takeovers, 2),
         Bounds { resources: 2, ..two }.with(Takeovers, 1),
@@ -129,8 +129,7 @@ pub fn deep_portfolio() -> Vec<Bounds> {
     bounds
 }
 
-/// Whether the authority can be restored from a backup of its own: a co-located store is not
-/// restored in parts.
+/// Whether the authority has its own backup. A co-located store is never partly restored.
 fn can_be_restored(design: &Design) -> bool {
     !design.fence.asked().is_co_located()
 }

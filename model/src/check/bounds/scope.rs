@@ -16,7 +16,7 @@ pub enum Scope {
 }
 
 impl Scope {
-    /// The bounds for one design, in the order in which they are explored.
+    /// Returns the bounds for one design, in search order.
     pub fn bounds(&self, design: &Design) -> Vec<Bounds> {
         match self {
             Self::Portfolio => portfolio(design),

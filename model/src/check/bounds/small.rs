@@ -22,7 +22,7 @@ pub fn small_portfolio(design: &Design) -> Vec<Bounds> {
     let unconditional = |bounds| Bounds { is_conditional: false, ..bounds };
     let two_resources = |bounds| Bounds { resources: 2, ..bounds };
     let mut bounds = vec![
-        // Who may write: ownership that changes, ends, and is forgotten.
+        // Ownership: leases that move, end or are forgotten.
         one(&[(Takeovers, 1)]),
         one(&[(Expiries, 1)]),
         one(&[(Revocations, 1)]),
@@ -32,9 +32,9 @@ pub fn small_portfolio(design: &Design) -> Vec<Bounds> {
         one(&[(Takeovers, 1), (Restores, 1)]),
         one(&[(Takeovers, 1), (Misconfigurations, 1)]),
         one(&[(Expiries, 1), (Revocations, 1), (Misconfigurations, 1)]),
-        // Which operation is which.
+        // Operation identity.
         two(&[]),
-        // What a try is: answers that are late or lost, tries that are repeated.
+        // Attempts: late or lost responses, and retries.
         one(&[(Retries, 1)]),
         one(&[(Retries, 1), (WorkerCrashes, 1)]),
         one(&[(Retries, 1), (AuthorityCrashes, 1)]),
@@ -48,28 +48,28 @@ pub fn small_portfolio(design: &Design) -> Vec<Bounds> {
         unconditional(one(&[(Retries, 1), (Duplications, 1)])),
         one(&[(Retries, 1), (ClockSteps, 1)]),
         one(&[(Retries, 1), (ReusedIds, 1)]),
-        // Who never comes back.
+        // Permanent failures.
         one(&[(StuckJobs, 1)]),
         one(&[(LossesForGood, 1)]),
         unconditional(two(&[(Losses, 1), (Idles, 1)])),
-        // Whose consent covers what.
+        // Approvals.
         Bounds { consents: Consents::Borrowed, ..one(&[]) },
         Bounds { consents: Consents::Shared, ..two(&[]) },
-        // Two workers that are busy with the same operation.
+        // Two workers on the same operation.
         unconditional(small(1, 1, &[(Takeovers, 1), (Retries, 1)])),
-        // Two that meet, and are tried again.
+        // Two concurrent operations, with a retry.
         two(&[(Retries, 1)]),
         two_resources(two(&[(Retries, 1)])),
         unconditional(two(&[(Retries, 1)])),
-        // One worker before and after a crash, each time with something to write.
+        // One worker writes both before and after its crash.
         unconditional(two(&[(WorkerCrashes, 1)])),
-        // All of it.
+        // Takeovers combined with the above.
         two(&[(Takeovers, 1)]),
         two_resources(two(&[(Takeovers, 1)])),
         one(&[(Takeovers, 1), (Retries, 1)]),
     ];
     if design.guarantee.fenced_from == FencedFrom::FirstWrite {
-        // The successor has to write something else before the old holder does.
+        // The successor must write another operation before the old holder does.
         bounds.push(two(&[(Takeovers, 1), (Retries, 1)]));
     }
     if design.guarantee.rejects_invented_epochs {

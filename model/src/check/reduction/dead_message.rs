@@ -1,141 +1,151 @@
-//! Removal of messages that can never matter again.
+//! Removal of dead messages, whose delivery can no longer have an effect.
 //!
-//! **Why it is sound.** A message is removed only if its delivery, now or at any later
-//! time, would change no role and no invariant's memory, and what it would send is itself
-//! such a message or equals one that is still under way. Then every run with the message
-//! is matched by the run in which it stays undelivered for ever. Each rule rests on
-//! something that only grows:
+//! # Soundness
 //!
-//! * *The fate of one try* (applied, rejected). A worker heeds it only while that try is in
-//!   flight. It sends a try when the ledger says so, and the ledger, which has one entry for
-//!   each intent and whose count of tries never goes back, says so once; so the fate is dead
-//!   if that try is not in flight now, and no word of the ledger is under way to the worker.
-//! * *The fate of all tries up to one* (reconciled). A worker heeds it only while it waits
-//!   for just that. Which try that is, it learns from the ledger; so the fate is dead if it
-//!   does not wait for it now, the ledger has gone on to a later try or closed the
-//!   operation, and no older word of the ledger is under way to that worker.
-//! * *Anything else about an intent* to a worker that has no job for it, and to which no
-//!   request for it is or can come under way.
-//! * *A lease* with an earlier epoch than one that its worker has held since it started,
-//!   if that worker cannot crash any more.
-//! * *Refusals and leases* to a worker that has no job at all, likewise: it would hold a
-//!   lease and do nothing with it.
-//! * *A question for a resource's state*, if the answer is dead.
-//! * *Mutations and questions* about a try that the destination has closed: it changes
-//!   nothing any more, and the answer is a dead fate.
-//! * *Leases* (release, renew, take over) that name an epoch which is no longer current:
-//!   epochs are issued once. The same holds for the destination's word about its fence.
-//! * *Words to the fence* that it has heard already: they change nothing, and the answer
-//!   was given when the fence changed. It matters only if it is still under way, for none
-//!   is lost and the authority does not forget.
+//! A message is dead if delivering it, now or later, would change no role that can still act and no
+//! invariant's state, and would send only messages that are dead or already in flight. Every run
+//! that delivers it is then matched by one that leaves it undelivered. Each rule relies on a
+//! condition that stays true once it holds:
 //!
-//! Where a design or a bound breaks what a rule rests on, the rule is not used: see
-//! [`Rules`](super::manner::Rules).
+//! * **The outcome of one attempt** (`Applied`, `Rejected`). A worker accepts it only while that
+//!   attempt is in flight, and the ledger permits each attempt once. It is dead if the attempt is
+//!   not in flight and no ledger response is on its way to the worker.
+//! * **The outcome of all attempts up to one** (`Reconciled`). A worker accepts it only while it
+//!   reconciles that attempt, whose number comes from the ledger. It is dead if the worker does not
+//!   await it, the ledger has moved to a later attempt or closed the operation, and no ledger
+//!   response is on its way to the worker.
+//! * **Any other response about an intent**, if the worker has no job for it and can never get one.
+//!   The same applies to that worker's `Read`, whose response would be dead.
+//! * **A lease** older than one that the worker has held since it started, if it cannot crash.
+//! * **A lease or denial** to a worker that has no job and can never get one.
+//! * **`Apply` or `Reconcile`** for a committed operation or closed attempt, if the response is
+//!   dead.
+//! * **`Release`, `Renew`, `TakeOver` or `Admitted`** for a superseded epoch. Epochs are issued
+//!   once.
+//! * **`Admit`**, if the fence already covers it. The fence acknowledged when it changed, and that
+//!   acknowledgement can be neither lost nor forgotten.
 //!
-//! What is removed can no longer help to settle an operation. Settling is therefore judged
-//! a little too strictly, never too mildly.
+//! [`Premises`](super::premises::Premises) disables each rule where a design or bound breaks it.
+//!
+//! A removed message cannot help an operation to settle, so removal can only make the deadlock
+//! check stricter.
 
+use crate::check::cache::SpaceCache;
 use crate::check::deployment::Tier;
 use crate::check::kind::Kind;
-use crate::check::lens::Lens;
-use crate::check::space::{InputNumber, Purse, receiver, sender};
+use crate::check::space::{InputNumber, RemainingBudget, receiver, sender};
 use crate::role::relevance::Fate;
 
-impl Lens<'_> {
-    /// Removes every dead message of a state that ends `words`.
+impl SpaceCache<'_> {
+    /// Removes the dead messages of the state in `words[start..]`.
     pub(crate) fn remove_dead_messages(
         &mut self,
         words: &mut Vec<u32>,
         start: usize,
-        purse: Purse,
+        remaining: RemainingBudget,
     ) {
         let first = start + self.space.head();
-        let mut place = first;
-        // Without one message another may be dead too, so every removal starts anew.
-        while place < words.len() {
-            if self.is_dead(&words[start..], words[place], purse) {
-                words.remove(place);
-                place = first;
+        let mut index = first;
+        // Removing one message can make another dead, so the scan restarts after each removal.
+        while index < words.len() {
+            if self.is_dead(&words[start..], words[index], remaining) {
+                words.remove(index);
+                index = first;
             } else {
-                place += 1;
+                index += 1;
             }
         }
     }
 
-    fn is_dead(&mut self, state: &[u32], letter: u32, purse: Purse) -> bool {
-        let (rules, slot) = (self.space.rules, receiver(letter));
+    fn is_dead(&mut self, state: &[u32], letter: u32, remaining: RemainingBudget) -> bool {
+        let (premises, slot) = (self.space.premises, receiver(letter));
         let facts = self.facts(letter);
         match facts.kind {
-            Kind::View => self.is_stranger(state, slot, facts.key, purse),
+            Kind::View => self.never_has_job(state, slot, facts.key, remaining),
             Kind::State => {
-                !self.space.is_agent(slot) && self.is_stranger(state, slot, facts.key, purse)
+                !self.space.is_agent(slot) && self.never_has_job(state, slot, facts.key, remaining)
             }
-            Kind::Denied => self.is_retired(state, slot, purse),
+            Kind::Denied => self.is_retired(state, slot, remaining),
             Kind::Ready => {
-                let is_disregarded =
-                    !purse.can_restart(Tier::Workers) && self.is_done_with(state[slot], letter);
-                is_disregarded || rules.leases_stay && self.is_retired(state, slot, purse)
+                let is_superseded =
+                    !remaining.can_restart(Tier::Workers) && self.is_done_with(state[slot], letter);
+                is_superseded
+                    || premises.leases_are_stable && self.is_retired(state, slot, remaining)
             }
             Kind::Read => {
-                let asker = sender(letter);
-                !self.space.is_agent(asker) && self.is_stranger(state, asker, facts.key, purse)
+                let reader = sender(letter);
+                !self.space.is_agent(reader)
+                    && self.never_has_job(state, reader, facts.key, remaining)
             }
-            Kind::Fate(fate) => self.is_dead_fate(state, slot, facts.key, fate, purse),
+            Kind::Fate(fate) => self.is_dead_fate(state, slot, facts.key, fate, remaining),
             Kind::ToDestination => {
-                self.is_answered_already(state, letter, purse)
+                self.has_final_response(state, letter, remaining)
                     && facts.answer.is_some_and(|fate| {
-                        self.is_dead_fate(state, sender(letter), facts.key, fate, purse)
+                        self.is_dead_fate(state, sender(letter), facts.key, fate, remaining)
                     })
             }
             Kind::Lease | Kind::Fence | Kind::Supervision => {
-                rules.epochs_are_new && self.is_done_with(state[slot], letter)
+                premises.epochs_are_unique && self.is_done_with(state[slot], letter)
             }
-            Kind::Admit => rules.fence_is_heard && self.is_done_with(state[slot], letter),
+            Kind::Admit => premises.fence_acks_arrive && self.is_done_with(state[slot], letter),
             _ => false,
         }
     }
 
-    /// Whether what the destination says to a message is settled: to hear it changes nothing.
-    pub(crate) fn is_answered_already(&mut self, state: &[u32], letter: u32, purse: Purse) -> bool {
+    /// Whether the destination's response to a message is already determined, and delivery would
+    /// change neither the destination nor the monitor.
+    pub(crate) fn has_final_response(
+        &mut self,
+        state: &[u32],
+        letter: u32,
+        remaining: RemainingBudget,
+    ) -> bool {
         let slot = receiver(letter);
-        if !self.space.rules.outcomes_are_final || !self.is_done_with(state[slot], letter) {
+        if !self.space.premises.outcomes_are_final || !self.is_done_with(state[slot], letter) {
             return false;
         }
-        let outcome = self.step(slot, state[slot], purse.tick, InputNumber::Letter(letter));
+        let outcome = self.step(slot, state[slot], remaining.tick, InputNumber::Letter(letter));
         let monitor = state[self.space.slots()];
-        outcome.component == state[slot] && self.observe(monitor, outcome.events, purse) == monitor
+        outcome.component == state[slot]
+            && self.observe(monitor, outcome.events, remaining) == monitor
     }
 
-    /// Whether a worker has no job and will never have one.
-    fn is_retired(&mut self, state: &[u32], worker: usize, purse: Purse) -> bool {
-        self.is_idle(state[worker]) && !self.job_can_come(state, purse, worker)
+    /// Whether a worker has no job and can never get one.
+    fn is_retired(&mut self, state: &[u32], worker: usize, remaining: RemainingBudget) -> bool {
+        self.is_idle(state[worker]) && !self.job_can_arrive(state, remaining, worker)
     }
 
-    /// Whether a worker has no job for an intent and will never have one.
-    fn is_stranger(&mut self, state: &[u32], worker: usize, key: u32, purse: Purse) -> bool {
-        if self.has_job(state[worker], key) || self.can_be_asked_again(state, purse, key) {
+    /// Whether a worker has no job for an intent and can never get one.
+    fn never_has_job(
+        &mut self,
+        state: &[u32],
+        worker: usize,
+        key: u32,
+        remaining: RemainingBudget,
+    ) -> bool {
+        if self.has_job(state[worker], key) || self.can_be_retried(state, remaining, key) {
             return false;
         }
-        let is_request = |lens: &mut Self, letter: u32| {
-            let facts = lens.facts(letter);
+        let is_request = |cache: &mut Self, letter: u32| {
+            let facts = cache.facts(letter);
             receiver(letter) == worker && facts.kind == Kind::Perform && facts.key == key
         };
         !state[self.space.head()..].iter().any(|letter| is_request(self, *letter))
     }
 
-    /// Whether a fate can mean nothing to a worker any more.
+    /// Whether a worker would ignore this outcome, now and later.
     fn is_dead_fate(
         &mut self,
         state: &[u32],
         worker: usize,
         key: u32,
         fate: Fate,
-        purse: Purse,
+        remaining: RemainingBudget,
     ) -> bool {
-        if self.is_stranger(state, worker, key, purse) {
+        if self.never_has_job(state, worker, key, remaining) {
             return true;
         }
-        if !self.space.rules.ledger_is_sole {
+        if !self.space.premises.one_entry_per_intent {
             return false;
         }
         let is_awaited = self.awaited_fate(state[worker], key) == Some(fate);
@@ -145,8 +155,8 @@ impl Lens<'_> {
                 .first_open_attempt(state[self.space.ledger], key)
                 .is_some_and(|first| attempt >= first),
         };
-        let is_view = |lens: &mut Self, letter: u32| {
-            let facts = lens.facts(letter);
+        let is_view = |cache: &mut Self, letter: u32| {
+            let facts = cache.facts(letter);
             receiver(letter) == worker && facts.kind == Kind::View && facts.key == key
         };
         !is_awaited
@@ -154,22 +164,36 @@ impl Lens<'_> {
             && !state[self.space.head()..].iter().any(|letter| is_view(self, *letter))
     }
 
-    /// Whether an agent may still ask somebody, or somebody else, for anything.
-    pub(crate) fn any_can_ask(&mut self, state: &[u32], purse: Purse) -> bool {
-        (0..self.space.agents()).any(|slot| purse.lets_ask_again() || !self.has_asked(state[slot]))
+    /// Whether any agent can still send a request.
+    pub(crate) fn any_agent_can_request(
+        &mut self,
+        state: &[u32],
+        remaining: RemainingBudget,
+    ) -> bool {
+        (0..self.space.agents())
+            .any(|slot| remaining.allows_retry() || !self.has_asked(state[slot]))
     }
 
-    /// Whether a worker can get another job.
-    pub(crate) fn job_can_come(&mut self, state: &[u32], purse: Purse, worker: usize) -> bool {
-        self.any_can_ask(state, purse)
+    pub(crate) fn job_can_arrive(
+        &mut self,
+        state: &[u32],
+        remaining: RemainingBudget,
+        worker: usize,
+    ) -> bool {
+        self.any_agent_can_request(state, remaining)
             || state[self.space.head()..].iter().any(|letter| {
                 receiver(*letter) == worker && self.facts(*letter).kind == Kind::Perform
             })
     }
 
-    /// Whether an agent may still ask somebody, or somebody else, for this intent.
-    pub(crate) fn can_be_asked_again(&mut self, state: &[u32], purse: Purse, key: u32) -> bool {
-        purse.lets_ask_again()
+    /// Whether an agent can still repeat its request for this intent.
+    pub(crate) fn can_be_retried(
+        &mut self,
+        state: &[u32],
+        remaining: RemainingBudget,
+        key: u32,
+    ) -> bool {
+        remaining.allows_retry()
             && !(0..self.space.agents()).any(|slot| self.has_answer(state[slot], key))
     }
 }
@@ -182,7 +206,7 @@ mod tests {
     use super::*;
     use crate::check::bounds::{Bounds, Budget};
     use crate::check::intern::QuickHasher;
-    use crate::check::reduction::manner::Rules;
+    use crate::check::reduction::premises::Premises;
     use crate::check::space::Space;
     use crate::check::successors::Successors;
     use crate::check::system::System;
@@ -190,31 +214,31 @@ mod tests {
     use crate::design::Design;
     use crate::design::setting::SettingId;
 
-    /// Every reachable combination of roles, invariants and budgets, whatever is under way,
-    /// and whatever a worker holds that has nothing to do and never will.
+    /// Every reachable combination of roles, monitor and budgets, ignoring messages in flight and
+    /// retired workers.
     fn cores(design: &Design, bounds: &Bounds, dead_messages: bool) -> HashSet<u64> {
         let reductions = Reductions { dead_messages, ..Reductions::none() };
         let space = Space::new(System::new(design, bounds), reductions, Assumptions::none());
-        let rules = Rules::of(design, bounds);
-        let mut lens = Lens::new(&space);
-        let initial = lens.initial().unwrap();
+        let premises = Premises::of(design, bounds);
+        let mut cache = SpaceCache::new(&space);
+        let initial = cache.initial().unwrap();
         let mut seen = HashSet::from([initial.clone()]);
         let mut open = VecDeque::from([initial]);
         let mut successors = Successors::default();
         let mut cores = HashSet::new();
         while let Some(state) = open.pop_front() {
-            let purse = space.purse_of(&state);
+            let remaining = space.remaining_of(&state);
             let components: Vec<_> = (0..space.slots())
                 .map(|slot| {
-                    let is_retired = rules.leases_stay
+                    let is_retired = premises.leases_are_stable
                         && (space.agents()..space.supervisor).contains(&slot)
-                        && lens.is_retired(&state, slot, purse);
+                        && cache.is_retired(&state, slot, remaining);
                     (!is_retired).then(|| space.components.value(state[slot]))
                 })
                 .collect();
-            let core = (components, space.monitor_of(&state), purse);
+            let core = (components, space.monitor_of(&state), remaining);
             cores.insert(BuildHasherDefault::<QuickHasher>::default().hash_one(core));
-            lens.expand(&state, &mut successors);
+            cache.expand(&state, &mut successors);
             for (_, successor) in successors.iter() {
                 if let Some(successor) = successor
                     && seen.insert(successor.to_vec())
@@ -226,7 +250,7 @@ mod tests {
         cores
     }
 
-    /// Every named design, and every change of one setting.
+    /// Every named design, and every single-setting change to the default.
     fn designs() -> Vec<Design> {
         let named = crate::design::NAMED.iter().map(|(name, _)| Design::named(name).unwrap());
         let safe = Design::default();
@@ -237,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn without_dead_messages_the_same_can_happen() {
+    fn removal_preserves_reachable_role_states() {
         let one = Bounds { operations: 1, ..Bounds::default() };
         let all_bounds = [
             one.clone().with(Budget::Takeovers, 1),
@@ -246,15 +270,16 @@ mod tests {
             one.with(Budget::Revocations, 1),
             Bounds { attempts_max: 1, ..Bounds::default() },
         ];
-        // Each eighth design within one of them, with `HOLDOVER_TABLES=1` each; the safe one within all.
+        // Each bound gets the safe design and a sample of the others. `HOLDOVER_TABLES=1` includes
+        // every design.
         let every = if std::env::var_os("HOLDOVER_TABLES").is_some() { 1 } else { 8 };
         for (turn, bounds) in all_bounds.iter().enumerate() {
             let safe = Design::named("push-before-ready").unwrap();
-            let in_turn = designs().into_iter().skip(turn).step_by(all_bounds.len() * every);
-            for design in in_turn.chain([safe]) {
+            let sample = designs().into_iter().skip(turn).step_by(all_bounds.len() * every);
+            for design in sample.chain([safe]) {
                 let all = cores(&design, bounds, false);
-                let some = cores(&design, bounds, true);
-                let differ = all.symmetric_difference(&some).count();
+                let reduced = cores(&design, bounds, true);
+                let differ = all.symmetric_difference(&reduced).count();
                 assert_eq!(differ, 0, "{} within {bounds}, of {}", design.name, all.len());
             }
         }

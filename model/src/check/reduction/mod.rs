@@ -1,10 +1,11 @@
-//! State-space reductions that preserve every violation.
+//! State-space reductions.
 //!
-//! Each can be switched off, and each says in its file why it is sound; `manner` says for which designs.
+//! Each can be disabled, and each module states its soundness argument. `premises` enables a
+//! reduction only for the designs and bounds that the argument covers.
 
 pub(crate) mod dead_message;
-pub(crate) mod manner;
+pub(crate) mod fingerprint;
 pub(crate) mod partial_order;
 pub(crate) mod pattern;
-pub(crate) mod print;
+pub(crate) mod premises;
 pub(crate) mod symmetry;

@@ -1,104 +1,137 @@
-//! Partial-order reduction: only one ordering of commuting steps is explored.
+//! Partial-order reduction: explores an ample set of the enabled steps instead of all of them.
 //!
-//! **Why it is sound.** Some steps can be taken at once without excluding anything. If one
-//! is possible, the search takes it (or each of a few) and nothing else; every run in which
-//! it is taken later or never is matched by a run in which it is taken now, for
+//! `expand_ample` returns the first ample set that a rule below yields. If there is none, the state
+//! is fully expanded. A step in an ample set is called *eager*. A singleton set is merged with the
+//! step before it, so the intermediate state is not stored.
 //!
-//! * it commutes with every other step that is possible now or later, until it is taken,
-//!   also in what the invariants remember; and
-//! * if it is never taken, then taking it only leaves more messages under way, and a
-//!   message that is not delivered is as good as one that was never sent.
+//! # Soundness
 //!
-//! None of them can be repeated without end, so no other step is put off for ever. These
-//! are the steps, with what makes them commute:
+//! The claim is that if a run from a state violates a safety invariant, so does a run that starts
+//! with one of the state's eager steps. It rests on these conditions:
 //!
-//! * *The resource's state reaches an agent*: it waits for nothing else, and the version
-//!   is in the message.
-//! * *An agent begins*, if the clock cannot go on any more: only the clock could make a
-//!   later beginning differ.
-//! * *An answer reaches an agent* that cannot ask again, if no other answer can come, or
-//!   all answers follow from the one entry of the ledger.
-//! * *The supervisor hears what a suspect holds*, and *the authority hears whose lease to
-//!   pass on*: the supervisor has no state, and the authority compares the epoch. So a
-//!   takeover that succeeds would have come out the same if the question before it had
-//!   been asked only now, and one that does not succeed changes nothing.
-//! * *A worker is suspected*, each of them: the only thing that follows is a question under
-//!   way, and the budget serves nothing else.
-//! * *An agent asks the next worker*, each that may: once all have asked, no other use of
-//!   the budget can come up. It adds a request under way; an answer to an earlier one
-//!   counts as before.
-//! * *A request reaches the ledger*, if nobody else has anything to say to it about that
-//!   intent, now or later: the ledger treats intents separately. Or if the ledger will say
-//!   the same for ever, because the operation is closed.
-//! * *A question reaches the destination* to which the answer is settled: the operation has
-//!   had its effect, or the try is closed. *A worker's question for a resource's state*, if
-//!   the answer is, now and for ever, that the state to be replaced is gone.
-//! * *The ledger's word reaches a worker*, or *the state that it asked for*, if it is the
-//!   only one that can be under way for its job. A job has its own lease, so the step
-//!   depends on nothing else and touches nothing else, with the exceptions that
-//!   [`Reach`] names: where it looks for a lease, or ends, the worker's lease must not be
-//!   able to change before, and no job to come.
-//! * *A fate reaches a worker* that waits for it, if the destination can say nothing else
-//!   about that intent to it. The try could also time out, before the fate comes. But a
-//!   timeout commutes with what the destination does, and was possible before that; so it is
-//!   looked at where the destination has not acted yet. (Therefore a *mutation* is never
-//!   delivered at once, even if the answer to it is settled.)
-//! * *A lease reaches a worker* with its only job, if no other lease or job can come to it.
-//! * *The destination's word about its fence reaches the authority*, if time cannot pass:
-//!   all that was possible before is possible after, and only more is claimed.
-//! * *A refused worker asks again* for a lease: it adds a request under way.
-//! * *A request reaches an idle worker* without a lease, if no other can come to it.
+//! * **Persistence.** An eager step is independent of every step that can precede it, including
+//!   steps that are not yet enabled: neither disables the other, and both orders reach the same
+//!   state. A run that takes it later can therefore take it first. Steps of different roles
+//!   interact only through messages, budgets, the clock and the invariant monitor, so each rule
+//!   must exclude other inputs to the same role, or show that they commute.
+//! * **Omission.** A run that never takes the eager step can still be followed after it. The step
+//!   only adds messages that the run does not use, and the network may delay those forever.
+//! * **Visibility.** Eager steps can emit events, so they are not invisible. Instead the monitor is
+//!   part of the state and checks each eager step. Independence must hold for the monitor too:
+//!   emitting the step's events earlier must not prevent a violation.
+//! * **Cycle proviso.** There is no run-time check, because eager steps cannot form a cycle. Each
+//!   spends a budget or consumes a message or timer, and a job repeats a stage only after a
+//!   mutation or a lease request, neither of which is eager. A cycle of singletons would hang
+//!   `expand` rather than hide a state.
 //!
-//! For the same reason a request for a lease that would be refused is not delivered: the
-//! worker would only hear that and ask again, and so be where it was.
+//! These conditions are argued per rule, not derived from the roles' code. The tests compare the
+//! reachable states with those of a search without this reduction.
 //!
-//! Losses, duplications and crashes of the roles concerned are steps that would not
-//! commute; while a budget for them is left, the rule is not used. A suspicion or request that
-//! is taken early must not make a state look settled that would be wedged without it, so
-//! settling is judged as if the supervisor's messages were lost.
+//! # Rules
 //!
-//! In a rollout, a pending switch counts as a crash that can still happen. Questions to the
-//! destination are not delivered at once before the last switch, which could change the answer.
+//! All rules require the loss, duplication and resend budgets to be spent. [`Guards`] has the
+//! further budgets that each requires, and [`premises`](super::premises) lists the design settings
+//! that break a rule. These deliveries are singleton ample sets:
 //!
-//! Where a try is sent again by a second path, a new lease has a worker send what is in flight
-//! again, so that a fate does not commute with a lease: there the reduction is not used.
+//! * **Resource state, to an agent.** The agent awaits nothing else, and the version is already
+//!   fixed in the message.
+//! * **Response, to an agent** that cannot retry, if no other response can arrive or all responses
+//!   derive from the same closed ledger entry.
+//! * **`Holding`, to the supervisor, and `TakeOver`, to the authority.** The supervisor is
+//!   stateless and the authority compares epochs. A failed takeover changes nothing, and a
+//!   successful one is matched by delaying `Inspect` until the moment of the takeover. The match is
+//!   exact only if the suspect holds a single lease, because all of its leases are reassigned
+//!   together.
+//! * **Request, to the ledger**, if no other worker can send one for the same intent, or the
+//!   operation is closed. Entries are independent, and a closed entry never changes.
+//! * **`Reconcile`, to the destination**, if the operation has committed or the attempt is closed.
+//!   The response is then the same at any later time.
+//! * **A worker's `Read`, to the destination**, if the expected version is already gone. Versions
+//!   only increase, so a later read would conclude the same.
+//! * **Ledger response or resource state, to a worker**, if it is the only one that the job can
+//!   receive. Each job has its own copy of the lease, so the step touches only that job, except as
+//!   classified by [`Reach`]; `is_independent` checks those cases.
+//! * **Attempt outcome, to a worker** that awaits it, under the same conditions. This disables the
+//!   attempt's timeout. However, the timeout is independent of the destination's steps and was
+//!   enabled before them, so it is explored there. For that reason a mutation is never eager, even
+//!   if its response is already determined.
+//! * **Lease, to a worker** with one job, if no other lease or job can reach it.
+//! * **Fence acknowledgement, to the authority**, if time cannot advance. This is a simulation
+//!   rather than a commutation: every run remains possible afterwards, and the events only
+//!   strengthen what the monitor requires.
+//! * **Request, to an idle worker** without a lease, if no other request can reach it.
 //!
-//! A step that is taken at once belongs to the step before it: the state in between is not
-//! kept. So a step of this search may be several, and a run may get longer by steps that
-//! are taken early. Therefore a counterexample is searched again without this reduction.
+//! These signals are ample sets, tried in this order:
+//!
+//! * **A worker's poll timers.** Polling only adds a lease request.
+//! * **An agent's start**, if the clock cannot advance. The start time is its only input.
+//! * **All suspicions.** A suspicion only adds an `Inspect`, and no other step uses its budget.
+//! * **All retries**, once every agent has sent its request, so that no later step can compete for
+//!   the budget. A retry only adds a request, and responses to earlier ones still count.
+//!
+//! In addition, `is_refused` leaves a lease request in flight while the authority would deny it.
+//! The denial and the poll would only recreate the current state.
+//!
+//! # Crashes
+//!
+//! A crash is dependent on the steps of its role, so most rules require that role's crash budget to
+//! be spent. In a rollout, a pending switch counts as a crash. The exceptions are:
+//!
+//! * `TakeOver` is eager even if the authority can crash, because `Inspect` can be delayed until
+//!   after the crash.
+//! * Responses and leases are eager even if the worker can crash, but only if no new job could
+//!   consume them after the restart. The crash then reduces to the omission case.
+//! * `Reconcile` and `Read` are eager even if the destination can crash, because the response
+//!   depends only on durable state. They are not eager before the last switch of a rollout, which
+//!   could change the response.
+//!
+//! # Limits
+//!
+//! The omission condition covers safety only: an extra message in flight can help a state to
+//! settle. The deadlock check therefore discards the supervisor's messages, but it keeps others.
+//!
+//! Two cases are not covered, although the reduction stays enabled in them. On ordered links, an
+//! undelivered message blocks later ones, and an eager delivery can overtake earlier ones. And if a
+//! worker can crash while a second request for the same intent is on its way to it, the new job's
+//! ledger requests can overtake the old job's, which the ledger rule does not consider.
+//!
+//! Eager steps can lengthen a run, so a safety counterexample is searched for again without this
+//! reduction.
 
 use crate::check::bounds::{Budget, Budgets};
+use crate::check::cache::SpaceCache;
 use crate::check::deployment::Tier;
 use crate::check::kind::{Facts, Kind};
-use crate::check::lens::Lens;
-use crate::check::space::{InputNumber, Purse, receiver, sender};
+use crate::check::space::{InputNumber, RemainingBudget, receiver, sender};
 use crate::check::successors::Successors;
 use crate::check::system::Leave;
 use crate::role::relevance::{Fate, Reach};
 
-/// What the budgets that are left allow to be taken at once.
+/// The conditions on the remaining budgets that the rules require.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a condition of its own")]
-pub(crate) struct Commuting {
-    /// Nothing is lost, doubled or sent twice.
+#[expect(clippy::struct_excessive_bools, reason = "the conditions are independent")]
+pub(crate) struct Guards {
+    /// No message can be lost, duplicated or resent.
     is_reliable: bool,
-    agents_stay: bool,
-    ledger_stays: bool,
-    supervisor_stays: bool,
-    leases_stay: bool,
-    authority_waits: bool,
+    no_agent_crashes: bool,
+    no_ledger_crashes: bool,
+    no_supervisor_crashes: bool,
+    /// No timer can renew or release a lease.
+    leases_are_stable: bool,
+    /// No clock can change, and the authority can neither crash nor be restored.
+    authority_is_stable: bool,
 }
 
-impl Commuting {
-    pub(crate) fn after(left: &Budgets) -> Self {
-        let is_none = |budgets: &[Budget]| budgets.iter().all(|budget| left[*budget] == 0);
+impl Guards {
+    pub(crate) fn after(budgets: &Budgets) -> Self {
+        let are_spent = |kinds: &[Budget]| kinds.iter().all(|budget| budgets[*budget] == 0);
         Self {
-            is_reliable: is_none(&[Budget::Losses, Budget::Duplications, Budget::Resends]),
-            agents_stay: is_none(&[Budget::AgentCrashes]),
-            ledger_stays: is_none(&[Budget::LedgerCrashes]),
-            supervisor_stays: is_none(&[Budget::SupervisorCrashes]),
-            leases_stay: is_none(&[Budget::Renewals, Budget::Idles]),
-            authority_waits: is_none(&[
+            is_reliable: are_spent(&[Budget::Losses, Budget::Duplications, Budget::Resends]),
+            no_agent_crashes: are_spent(&[Budget::AgentCrashes]),
+            no_ledger_crashes: are_spent(&[Budget::LedgerCrashes]),
+            no_supervisor_crashes: are_spent(&[Budget::SupervisorCrashes]),
+            leases_are_stable: are_spent(&[Budget::Renewals, Budget::Idles]),
+            authority_is_stable: are_spent(&[
                 Budget::Expiries,
                 Budget::ClockSteps,
                 Budget::Restores,
@@ -108,113 +141,126 @@ impl Commuting {
     }
 }
 
-impl Lens<'_> {
-    /// Adds the steps that can be taken at once in place of all others; none if there are
-    /// no such steps.
-    pub(crate) fn expand_at_once(&mut self, state: &[u32], purse: Purse, out: &mut Successors) {
-        let pending = purse.phase.pending;
-        let commuting = Commuting::after(&pending.as_crashes(purse.left));
-        if !commuting.is_reliable {
+impl SpaceCache<'_> {
+    /// Adds the steps of an ample set, or nothing if the state must be fully expanded.
+    pub(crate) fn expand_ample(
+        &mut self,
+        state: &[u32],
+        remaining: RemainingBudget,
+        out: &mut Successors,
+    ) {
+        let pending = remaining.phase.pending;
+        let guards = Guards::after(&pending.as_crashes(remaining.budgets));
+        if !guards.is_reliable {
             return;
         }
         let head = self.space.head();
         for index in head..state.len() {
             let letter = state[index];
-            let is_at_once = match self.facts(letter).kind {
+            let is_eager = match self.facts(letter).kind {
                 Kind::State | Kind::Answered if self.space.is_agent(receiver(letter)) => {
-                    commuting.agents_stay
+                    guards.no_agent_crashes
                         && (self.facts(letter).kind == Kind::State
-                            || self.is_only_answer(state, purse, index))
+                            || self.is_only_response(state, remaining, index))
                 }
-                Kind::Supervision => commuting.supervisor_stays && self.facts(letter).is_last,
+                Kind::Supervision => guards.no_supervisor_crashes && self.facts(letter).is_last,
                 Kind::ToLedger => {
-                    commuting.ledger_stays
-                        && commuting.agents_stay
-                        && self.space.rules.ledger_is_sole
-                        && (self.is_sole_writer(state, purse, index)
+                    guards.no_ledger_crashes
+                        && guards.no_agent_crashes
+                        && self.space.premises.one_entry_per_intent
+                        && (self.is_sole_writer(state, remaining, index)
                             || self.is_for_closed(state, index))
                 }
                 Kind::View => {
-                    commuting.leases_stay
-                        && self.is_only_word(state, index)
-                        && self.is_independent(state, purse, index)
+                    guards.leases_are_stable
+                        && self.is_only_view(state, index)
+                        && self.is_independent(state, remaining, index)
                 }
                 Kind::State => {
-                    commuting.leases_stay
+                    guards.leases_are_stable
                         && self.is_only_state(state, index)
-                        && self.is_independent(state, purse, index)
+                        && self.is_independent(state, remaining, index)
                 }
                 Kind::Fate(fate) => {
-                    commuting.leases_stay
-                        && self.space.rules.jobs_are_apart
+                    guards.leases_are_stable
+                        && self.space.premises.jobs_are_independent
                         && self.is_only_fate(state, index, fate)
-                        && self.is_independent(state, purse, index)
+                        && self.is_independent(state, remaining, index)
                 }
-                Kind::Ready => commuting.leases_stay && self.is_only_lease(state, purse, index),
+                Kind::Ready => {
+                    guards.leases_are_stable && self.is_only_lease(state, remaining, index)
+                }
                 Kind::ToDestination => {
-                    let is_question = matches!(self.facts(letter).answer, Some(Fate::UpTo(_)));
-                    is_question
+                    let is_reconcile = matches!(self.facts(letter).answer, Some(Fate::UpTo(_)));
+                    is_reconcile
                         && pending.is_empty()
-                        && self.is_answered_already(state, letter, purse)
+                        && self.has_final_response(state, letter, remaining)
                 }
                 Kind::Read => {
-                    commuting.leases_stay
+                    guards.leases_are_stable
                         && pending.is_empty()
-                        && self.finds_gone(state, purse, index)
+                        && self.finds_gone(state, remaining, index)
                 }
-                Kind::Fence => commuting.authority_waits,
-                Kind::Perform => commuting.agents_stay && self.is_only_request(state, purse, index),
+                Kind::Fence => guards.authority_is_stable,
+                Kind::Perform => {
+                    guards.no_agent_crashes && self.is_only_request(state, remaining, index)
+                }
                 _ => false,
             };
-            if is_at_once {
-                self.delivery(state, purse, index, out);
+            if is_eager {
+                self.delivery(state, remaining, index, out);
                 return;
             }
         }
         for slot in self.space.agents()..self.space.supervisor {
             if out.is_empty() {
-                self.signals(state, purse, slot, &|leave| leave == Leave::Poll, out);
+                self.signals(state, remaining, slot, &|leave| leave == Leave::Poll, out);
             }
         }
-        if commuting.agents_stay && purse.left[Budget::Expiries] == 0 {
+        if guards.no_agent_crashes && remaining.budgets[Budget::Expiries] == 0 {
             for slot in 0..self.space.agents() {
                 if out.is_empty() {
-                    self.signals(state, purse, slot, &|leave| leave == Leave::Free, out);
+                    self.signals(state, remaining, slot, &|leave| leave == Leave::Free, out);
                 }
             }
         }
-        if out.is_empty() && commuting.supervisor_stays {
-            self.stimuli(state, purse, &|budget| budget == Budget::Takeovers, out);
+        if out.is_empty() && guards.no_supervisor_crashes {
+            self.stimuli(state, remaining, &|budget| budget == Budget::Takeovers, out);
         }
         if out.is_empty()
-            && commuting.agents_stay
+            && guards.no_agent_crashes
             && (0..self.space.agents()).all(|slot| self.has_asked(state[slot]))
         {
             let is_retry = |leave| leave == Leave::Spends(Budget::Retries);
             for slot in 0..self.space.agents() {
-                self.signals(state, purse, slot, &is_retry, out);
+                self.signals(state, remaining, slot, &is_retry, out);
             }
         }
     }
 
-    /// Whether an agent will never hear anything else about its intent.
-    fn is_only_answer(&mut self, state: &[u32], purse: Purse, index: usize) -> bool {
-        if purse.left[Budget::Retries] > 0 {
+    /// Whether the agent can receive no different response for this intent.
+    fn is_only_response(
+        &mut self,
+        state: &[u32],
+        remaining: RemainingBudget,
+        index: usize,
+    ) -> bool {
+        if remaining.budgets[Budget::Retries] > 0 {
             return false;
         }
         let key = self.facts(state[index]).key;
         let mut workers = self.space.agents()..self.space.supervisor;
-        // Workers answer when the ledger has closed the operation: they agree.
-        self.space.rules.ledger_is_sole
+        // Workers respond only after the ledger closes the operation, so their responses agree.
+        self.space.premises.one_entry_per_intent
             || workers.all(|slot| !self.has_job(state[slot], key))
                 && !self.any_other(state, index, |facts, _| {
                     facts.key == key && matches!(facts.kind, Kind::Answered | Kind::Perform)
                 })
     }
 
-    /// Whether no other worker has or can get anything to say to the ledger about the
-    /// intent of this message, and nothing else about it is under way to the ledger.
-    fn is_sole_writer(&mut self, state: &[u32], purse: Purse, index: usize) -> bool {
+    /// Whether this is the only ledger request in flight for its intent, and no other worker can
+    /// send one.
+    fn is_sole_writer(&mut self, state: &[u32], remaining: RemainingBudget, index: usize) -> bool {
         let letter = state[index];
         let key = self.facts(letter).key;
         let writer = sender(letter);
@@ -231,33 +277,31 @@ impl Lens<'_> {
         }
         let workers = self.space.agents()..self.space.supervisor;
         workers.filter(|slot| *slot != writer).all(|slot| !self.has_job(state[slot], key))
-            && !self.can_be_asked_again(state, purse, key)
+            && !self.can_be_retried(state, remaining, key)
     }
 
-    /// Whether a message to the ledger is about an operation of which it will say the same
-    /// for ever.
+    /// Whether a ledger request concerns an entry that can no longer change.
     fn is_for_closed(&mut self, state: &[u32], index: usize) -> bool {
         let key = self.facts(state[index]).key;
         self.has_closed(state[self.space.ledger], key)
     }
 
-    /// Whether a worker that asks for the resource's state will learn, now and for ever, that
-    /// the one that it was to replace is gone.
-    fn finds_gone(&mut self, state: &[u32], purse: Purse, index: usize) -> bool {
+    /// Whether a worker's read would show that the version its job expects is gone.
+    fn finds_gone(&mut self, state: &[u32], remaining: RemainingBudget, index: usize) -> bool {
         let (letter, worker) = (state[index], sender(state[index]));
         let key = self.facts(letter).key;
         if self.space.is_agent(worker) {
             return false;
         }
-        let (place, tick) = (self.space.destination, purse.tick);
-        let answer = self.step(place, state[place], tick, InputNumber::Letter(letter));
+        let (other, tick) = (self.space.destination, remaining.tick);
+        let answer = self.step(other, state[other], tick, InputNumber::Letter(letter));
         let [answer] = *self.sends(answer) else { return false };
-        let informed = self.step(worker, state[worker], tick, InputNumber::Letter(answer));
-        self.finds_state_gone(informed.component, key)
+        let after_read = self.step(worker, state[worker], tick, InputNumber::Letter(answer));
+        self.finds_state_gone(after_read.component, key)
     }
 
-    /// Whether the ledger's word is the only one that a worker can hear about an intent.
-    fn is_only_word(&mut self, state: &[u32], index: usize) -> bool {
+    /// Whether this is the only ledger response that the worker can receive for its intent.
+    fn is_only_view(&mut self, state: &[u32], index: usize) -> bool {
         let letter = state[index];
         let (key, worker) = (self.facts(letter).key, receiver(letter));
         !self.any_other(state, index, |facts, other| {
@@ -270,7 +314,7 @@ impl Lens<'_> {
         })
     }
 
-    /// Whether the state is the only one that a worker can hear about an intent.
+    /// Whether this is the only resource state that the worker can receive for its intent.
     fn is_only_state(&mut self, state: &[u32], index: usize) -> bool {
         let (key, worker) = (self.facts(state[index]).key, receiver(state[index]));
         !self.any_other(state, index, |facts, other| {
@@ -283,8 +327,8 @@ impl Lens<'_> {
         })
     }
 
-    /// Whether the fate is that of the try that is under way, and the destination will say
-    /// nothing else about the intent that the worker could hear before.
+    /// Whether the worker awaits this outcome, and no other outcome for the intent can arrive
+    /// first.
     fn is_only_fate(&mut self, state: &[u32], index: usize, fate: Fate) -> bool {
         let (key, worker) = (self.facts(state[index]).key, receiver(state[index]));
         self.awaited_fate(state[worker], key) == Some(fate)
@@ -299,66 +343,66 @@ impl Lens<'_> {
             })
     }
 
-    /// Whether the step of a job after a message does not depend on anything else that can
-    /// reach its worker before, and nothing else on it.
-    fn is_independent(&mut self, state: &[u32], purse: Purse, index: usize) -> bool {
+    /// Whether the job step that this message triggers is independent of the worker's other inputs.
+    fn is_independent(&mut self, state: &[u32], remaining: RemainingBudget, index: usize) -> bool {
         let (letter, worker) = (state[index], receiver(state[index]));
         let key = self.facts(letter).key;
-        let outcome = self.step(worker, state[worker], purse.tick, InputNumber::Letter(letter));
+        let outcome = self.step(worker, state[worker], remaining.tick, InputNumber::Letter(letter));
         let Some(reach) = self.reach_of(state[worker], letter, outcome.component) else {
             return false;
         };
-        let is_apart = self.space.rules.jobs_are_apart && !self.can_be_joined(state, purse, index);
+        let is_isolated = self.space.premises.jobs_are_independent
+            && !self.can_be_joined(state, remaining, index);
         match reach {
-            Reach::Job => is_apart || self.is_sole_job(state, purse, worker),
+            Reach::Job => is_isolated || self.is_sole_job(state, remaining, worker),
             Reach::LosesLease => {
-                is_apart
-                    && !self.job_can_come(state, purse, worker)
+                is_isolated
+                    && !self.job_can_arrive(state, remaining, worker)
                     && self.others_have_leases(state[worker], key)
             }
             Reach::SeeksLease => {
-                self.is_sole_job(state, purse, worker)
-                    && !self.lease_can_change(state, purse, worker, index)
+                self.is_sole_job(state, remaining, worker)
+                    && !self.lease_can_change(state, remaining, worker, index)
             }
             Reach::Ends => {
-                (is_apart || self.jobs(state[worker]) == 1)
-                    && !self.job_can_come(state, purse, worker)
-                    && !self.lease_can_change(state, purse, worker, index)
+                (is_isolated || self.jobs(state[worker]) == 1)
+                    && !self.job_can_arrive(state, remaining, worker)
+                    && !self.lease_can_change(state, remaining, worker, index)
             }
         }
     }
 
-    /// Whether another request for the intent of this message can reach its receiver.
-    fn can_be_joined(&mut self, state: &[u32], purse: Purse, index: usize) -> bool {
+    /// Whether another request for this message's intent can reach the same worker.
+    fn can_be_joined(&mut self, state: &[u32], remaining: RemainingBudget, index: usize) -> bool {
         let (key, worker) = (self.facts(state[index]).key, receiver(state[index]));
-        self.can_be_asked_again(state, purse, key)
+        self.can_be_retried(state, remaining, key)
             || self.any_other(state, index, |facts, other| {
                 facts.kind == Kind::Perform && facts.key == key && receiver(other) == worker
             })
     }
 
-    /// Whether a worker with its only job waits for a lease, and no other can come to it.
-    fn is_only_lease(&mut self, state: &[u32], purse: Purse, index: usize) -> bool {
+    /// Whether the worker's only job awaits a lease, and no other lease or job can arrive.
+    fn is_only_lease(&mut self, state: &[u32], remaining: RemainingBudget, index: usize) -> bool {
         let worker = receiver(state[index]);
         self.awaits_lease(state[worker])
-            && self.is_sole_job(state, purse, worker)
-            && !self.lease_can_change(state, purse, worker, index)
+            && self.is_sole_job(state, remaining, worker)
+            && !self.lease_can_change(state, remaining, worker, index)
     }
 
-    /// Whether a worker has one job and will never have another.
-    fn is_sole_job(&mut self, state: &[u32], purse: Purse, worker: usize) -> bool {
-        self.jobs(state[worker]) == 1 && !self.job_can_come(state, purse, worker)
+    /// Whether a worker has one job and can never get another.
+    fn is_sole_job(&mut self, state: &[u32], remaining: RemainingBudget, worker: usize) -> bool {
+        self.jobs(state[worker]) == 1 && !self.job_can_arrive(state, remaining, worker)
     }
 
-    /// Whether anything but the message at `index` can give a worker a lease, or take it.
+    /// Whether anything except the message at `index` can grant or remove the worker's lease.
     fn lease_can_change(
         &mut self,
         state: &[u32],
-        purse: Purse,
+        remaining: RemainingBudget,
         worker: usize,
         index: usize,
     ) -> bool {
-        purse.left[Budget::Takeovers] > 0
+        remaining.budgets[Budget::Takeovers] > 0
             || self.is_installing_for(state[self.space.authority], worker)
             || self.any_other(state, index, |facts, other| match facts.kind {
                 Kind::Ready => receiver(other) == worker,
@@ -368,39 +412,43 @@ impl Lens<'_> {
             })
     }
 
-    /// Whether any message under way, but for the one at `index`, is like this.
+    /// Whether any message in flight, except the one at `index`, matches `predicate`.
     fn any_other(
         &mut self,
         state: &[u32],
         index: usize,
-        is_like_this: impl Fn(Facts, u32) -> bool,
+        predicate: impl Fn(Facts, u32) -> bool,
     ) -> bool {
         (self.space.head()..state.len())
-            .any(|place| place != index && is_like_this(self.facts(state[place]), state[place]))
+            .any(|other| other != index && predicate(self.facts(state[other]), state[other]))
     }
 
-    /// Whether a request reaches a worker that does nothing and holds nothing, and is the
-    /// last that can reach it.
-    fn is_only_request(&mut self, state: &[u32], purse: Purse, index: usize) -> bool {
+    /// Whether this is the last request that can reach a worker that has no jobs or leases.
+    fn is_only_request(&mut self, state: &[u32], remaining: RemainingBudget, index: usize) -> bool {
         let worker = receiver(state[index]);
-        !purse.can_restart(Tier::Workers)
+        !remaining.can_restart(Tier::Workers)
             && self.is_unoccupied(state[worker])
-            && !self.any_can_ask(state, purse)
+            && !self.any_agent_can_request(state, remaining)
             && !self.any_other(state, index, |facts, other| {
                 facts.kind == Kind::Perform && receiver(other) == worker
             })
     }
 
-    /// Whether delivering this message would only have a worker ask for a lease again.
-    pub(crate) fn is_refused(&mut self, state: &[u32], purse: Purse, letter: u32) -> bool {
-        let is_looked_for = self.space.reductions.partial_order
-            && !purse.is_calm
+    /// Whether this is a lease request that the authority would not grant now.
+    pub(crate) fn is_refused(
+        &mut self,
+        state: &[u32],
+        remaining: RemainingBudget,
+        letter: u32,
+    ) -> bool {
+        let applies = self.space.reductions.partial_order
+            && !remaining.faults_stopped
             && self.facts(letter).kind == Kind::Acquire
-            && Commuting::after(&purse.left).is_reliable;
-        is_looked_for && {
+            && Guards::after(&remaining.budgets).is_reliable;
+        applies && {
             let slot = receiver(letter);
-            let outcome = self.step(slot, state[slot], purse.tick, InputNumber::Letter(letter));
-            // Whoever grants a lease writes it down.
+            let outcome = self.step(slot, state[slot], remaining.tick, InputNumber::Letter(letter));
+            // A grant always changes the authority's state.
             outcome.component == state[slot]
         }
     }
@@ -414,7 +462,7 @@ mod tests {
     use super::*;
     use crate::check::bounds::Bounds;
     use crate::check::intern::QuickHasher;
-    use crate::check::reduction::manner::Manner;
+    use crate::check::reduction::premises::ReductionSet;
     use crate::check::rule_set::RuleSet;
     use crate::check::space::{Space, fingerprint};
     use crate::check::system::System;
@@ -426,16 +474,16 @@ mod tests {
         BuildHasherDefault::<QuickHasher>::default().hash_one(value)
     }
 
-    /// What a search has come across.
+    /// The states that a search reached.
     #[derive(Default)]
     struct Seen {
         states: usize,
-        /// All roles, the invariants' memory and the budgets, whatever is under way.
+        /// The roles, monitor and budgets of each state, ignoring messages in flight.
         cores: HashSet<u64>,
-        /// The same, once every step that can be taken at once has been. A retry and a
-        /// suspicion are such steps, but may have come too late; so only where none is left.
-        settled_cores: HashSet<u64>,
-        /// What the destination keeps.
+        /// The same, after all eager steps. Limited to states with no retries or takeovers left,
+        /// because the reduced search always spends those budgets.
+        cores_after_eager_steps: HashSet<u64>,
+        /// The destination's states.
         stores: HashSet<u64>,
     }
 
@@ -444,17 +492,19 @@ mod tests {
         // Early steps can reach a violation sooner, so runs must continue past violations to be comparable.
         let system = System::new(design, bounds).watching(RuleSet::default());
         let space = Space::new(system, reductions, Assumptions::none());
-        assert!(space.reductions.dead_messages, "{} is not argued for", design.name);
-        let mut lens = Lens::new(&space);
+        assert!(space.reductions.dead_messages, "{} disables dead-message removal", design.name);
+        let mut cache = SpaceCache::new(&space);
         let core = |state: &[u32]| {
             let components: Vec<_> =
                 (0..space.slots()).map(|slot| space.components.value(state[slot])).collect();
-            hash((components, space.monitor_of(state), space.purse_of(state)))
+            hash((components, space.monitor_of(state), space.remaining_of(state)))
         };
-        let is_spent = |purse: Purse| {
-            [Budget::Retries, Budget::Takeovers].iter().all(|budget| purse.left[*budget] == 0)
+        let is_spent = |remaining: RemainingBudget| {
+            [Budget::Retries, Budget::Takeovers]
+                .iter()
+                .all(|budget| remaining.budgets[*budget] == 0)
         };
-        let initial = lens.initial().unwrap();
+        let initial = cache.initial().unwrap();
         let mut visited = HashSet::from([fingerprint(&initial)]);
         let mut open = VecDeque::from([initial]);
         let (mut successors, mut ahead) = (Successors::default(), Successors::default());
@@ -463,19 +513,19 @@ mod tests {
             seen.states += 1;
             seen.cores.insert(core(&state));
             seen.stores.insert(hash(space.components.value(state[space.destination])));
-            let mut settled = Some(state.clone());
-            while let Some(state) = settled.take() {
+            let mut current = Some(state.clone());
+            while let Some(state) = current.take() {
                 ahead.clear();
-                lens.expand_at_once(&state, space.purse_of(&state), &mut ahead);
+                cache.expand_ample(&state, space.remaining_of(&state), &mut ahead);
                 match ahead.iter().next() {
-                    None if is_spent(space.purse_of(&state)) => {
-                        seen.settled_cores.insert(core(&state));
+                    None if is_spent(space.remaining_of(&state)) => {
+                        seen.cores_after_eager_steps.insert(core(&state));
                     }
                     None => {}
-                    Some((_, next)) => settled = next.map(<[u32]>::to_vec),
+                    Some((_, next)) => current = next.map(<[u32]>::to_vec),
                 }
             }
-            lens.expand(&state, &mut successors);
+            cache.expand(&state, &mut successors);
             for (_, successor) in successors.iter() {
                 if let Some(successor) = successor
                     && visited.insert(fingerprint(successor))
@@ -488,7 +538,7 @@ mod tests {
     }
 
     /// A sample of safe and broken designs for which the reduction is used.
-    const ARGUED: [&str; 7] = [
+    const REDUCED_DESIGNS: [&str; 7] = [
         "push-before-ready",
         "co-located-gate",
         "highest-seen",
@@ -499,7 +549,7 @@ mod tests {
     ];
 
     #[test]
-    fn whatever_can_happen_happens_in_one_of_the_orders_that_are_left() {
+    fn reduction_reaches_every_state_without_eager_steps() {
         let one = Bounds { operations: 1, ..Bounds::default() };
         let two = Bounds { attempts_max: 1, ..Bounds::default() };
         for bounds in [
@@ -509,25 +559,25 @@ mod tests {
             one.with(Budget::AuthorityCrashes, 1),
             two,
         ] {
-            for name in ARGUED {
+            for name in REDUCED_DESIGNS {
                 let design = Design::named(name).unwrap();
-                let (all, some) =
+                let (all, reduced) =
                     (explore(&design, &bounds, false), explore(&design, &bounds, true));
-                assert!(some.states < all.states, "{name} within {bounds}: nothing is left out");
+                assert!(reduced.states < all.states, "{name} within {bounds}: no state was pruned");
                 assert!(
-                    all.settled_cores.is_subset(&some.cores),
+                    all.cores_after_eager_steps.is_subset(&reduced.cores),
                     "{name} within {bounds}: {} of {} are never reached",
-                    all.settled_cores.difference(&some.cores).count(),
-                    all.settled_cores.len(),
+                    all.cores_after_eager_steps.difference(&reduced.cores).count(),
+                    all.cores_after_eager_steps.len(),
                 );
             }
         }
     }
 
-    /// Samples the changes of one setting that keep the reduction. `HOLDOVER_TABLES=1` tests every
-    /// one within every bound.
+    /// Samples the single-setting changes that keep the reduction enabled. `HOLDOVER_TABLES=1`
+    /// tests all of them within every bound.
     #[test]
-    fn no_single_change_hides_a_state_of_the_resource() {
+    fn reduction_preserves_destination_states_for_single_changes() {
         let one = Bounds { operations: 1, is_conditional: false, ..Bounds::default() };
         let all_bounds = [
             one.clone().with(Budget::Takeovers, 1),
@@ -536,28 +586,27 @@ mod tests {
             Bounds { attempts_max: 1, ..Bounds::default() },
             Bounds { attempts_max: 1, is_conditional: false, resources: 2, ..Bounds::default() },
         ];
-        let is_whole = std::env::var_os("HOLDOVER_TABLES").is_some();
+        let is_exhaustive = std::env::var_os("HOLDOVER_TABLES").is_some();
         let safe = Design::default();
         let changes = SettingId::safeguards().flat_map(|setting| safe.alternatives(setting));
         for (row, change) in changes.enumerate() {
             let design = safe.with(change);
             for (turn, bounds) in all_bounds.iter().enumerate() {
                 let is_reduced =
-                    Manner::of(&design, bounds, Reductions::all()).reductions.partial_order;
-                if is_reduced && (is_whole || row % (4 * all_bounds.len()) == turn) {
-                    let [all, some] =
+                    ReductionSet::of(&design, bounds, Reductions::all()).reductions.partial_order;
+                if is_reduced && (is_exhaustive || row % (4 * all_bounds.len()) == turn) {
+                    let [all, reduced] =
                         [false, true].map(|reduces| explore(&design, bounds, reduces));
-                    assert!(all.stores.is_subset(&some.stores), "{change} within {bounds}");
+                    assert!(all.stores.is_subset(&reduced.stores), "{change} within {bounds}");
                 }
             }
         }
     }
 
-    /// A crash makes a step that was put off one that is never taken. Roles may then have
-    /// got further than without the reduction, but what has become of the resource is the
-    /// same. Each design is looked at within one of the bounds, with `HOLDOVER_TABLES=1` within all.
+    /// With crashes, roles can get further than in the unreduced search, so only the destination's
+    /// states are compared. Each design uses one bound, or all with `HOLDOVER_TABLES=1`.
     #[test]
-    fn the_same_can_become_of_the_resource() {
+    fn reduction_preserves_destination_states_with_crashes() {
         let one = Bounds { operations: 1, ..Bounds::default() };
         let two = Bounds { attempts_max: 1, ..Bounds::default() };
         let all_bounds = [
@@ -567,15 +616,15 @@ mod tests {
             two.clone().with(Budget::WorkerCrashes, 1),
             two.with(Budget::Takeovers, 1),
         ];
-        let is_whole = std::env::var_os("HOLDOVER_TABLES").is_some();
+        let is_exhaustive = std::env::var_os("HOLDOVER_TABLES").is_some();
         for (turn, bounds) in all_bounds.into_iter().enumerate() {
-            let has_turn = |place: usize| is_whole || (place + turn).is_multiple_of(5);
-            let in_turn = ARGUED.iter().enumerate().filter(|(place, _)| has_turn(*place));
-            for (_, name) in in_turn {
+            let is_sampled = |index: usize| is_exhaustive || (index + turn).is_multiple_of(5);
+            let sample = REDUCED_DESIGNS.iter().enumerate().filter(|(index, _)| is_sampled(*index));
+            for (_, name) in sample {
                 let design = Design::named(name).unwrap();
-                let (all, some) =
+                let (all, reduced) =
                     (explore(&design, &bounds, false), explore(&design, &bounds, true));
-                let missing = all.stores.difference(&some.stores).count();
+                let missing = all.stores.difference(&reduced.stores).count();
                 assert_eq!(missing, 0, "{name} within {bounds}, of {}", all.stores.len());
             }
         }

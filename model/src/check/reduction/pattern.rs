@@ -1,13 +1,11 @@
-//! A value as a pattern: where it names operations, and a number for all that stands between.
+//! Fingerprints of a value under every permutation of operations.
 //!
-//! From that its *prints* are made, 64 bits for each exchange of operations: those of the value in which
-//! they are exchanged, which need not be built for it. Two values have the same prints, in another order,
-//! if one is the other with its operations exchanged.
+//! A value is serialized once into a pattern of operation names and hashes of the data between
+//! them. The pattern yields a fingerprint for each permutation without building the permuted value.
+//! Because it uses `Serialize`, a field added to a role is covered automatically.
 //!
-//! Values are read in the form in which they are serialised, so this file knows nothing of what the roles
-//! keep, and a field added to a role is read along with the others. What is sorted by names stands in
-//! another order once they are exchanged. So the entries of a map are added up, and so are those of a set
-//! that [says that it is one](crate::unordered).
+//! A permutation reorders collections that are sorted by name. The entries of maps and of
+//! [unordered sets](crate::unordered) are therefore combined by addition.
 
 use std::fmt;
 use std::hash::Hasher;
@@ -20,40 +18,39 @@ use crate::check::reduction::symmetry::Symmetry;
 use crate::check::space::NONE;
 use crate::unordered;
 
-/// How many bytes a hash has.
 const DIGEST_BYTES: usize = 32;
 
 #[derive(Clone, Copy, Debug)]
 enum Piece {
-    /// It is the same whatever is exchanged.
+    /// A hash of data that no permutation changes.
     Plain(u64),
-    /// It names an operation: by its place among such texts and hashes.
+    /// A string or digest that names an operation, as an offset into [`Names`].
     Name(u32),
-    /// So many entries follow, in no order.
+    /// This many unordered entries follow.
     Entries(u32),
     /// The end of an entry.
     End,
 }
 
-/// The texts and hashes that were met so far.
+/// A cache of the fingerprints of strings and digests.
 #[derive(Default)]
 pub(crate) struct Names {
-    /// Where the prints of each begin, or nothing if it is the same whatever is exchanged.
+    /// The offset of each one's fingerprints, or [`NONE`] if no permutation changes it.
     known: QuickMap<u64, u32>,
-    prints: Vec<u64>,
+    fingerprints: Vec<u64>,
 }
 
 impl Names {
     fn piece(&mut self, symmetry: &Symmetry, text: &[u8]) -> Piece {
         let own = hash(text);
         let start = *self.known.entry(own).or_insert_with(|| {
-            let exchanged = symmetry.exchange_text(text);
-            if exchanged.iter().all(|other| other == text) {
+            let permuted = symmetry.permute_text(text);
+            if permuted.iter().all(|other| other == text) {
                 return NONE;
             }
-            let start = u32::try_from(self.prints.len()).expect("there are few names");
-            self.prints.push(own);
-            self.prints.extend(exchanged.iter().map(|other| hash(other)));
+            let start = u32::try_from(self.fingerprints.len()).expect("fewer than 2^32 names");
+            self.fingerprints.push(own);
+            self.fingerprints.extend(permuted.iter().map(|other| hash(other)));
             start
         });
         if start == NONE { Piece::Plain(own) } else { Piece::Name(start) }
@@ -66,18 +63,18 @@ fn hash(text: &[u8]) -> u64 {
     mix(hasher.finish(), text.len() as u64)
 }
 
-fn then(hash: u64, next: u64) -> u64 {
+fn chain_hash(hash: u64, next: u64) -> u64 {
     mix(hash.rotate_left(5) ^ next, 0x9e6c_63d0_676a_9a99)
 }
 
-/// A value, in pieces.
+/// A serialized value.
 pub(crate) struct Pattern<'a> {
     symmetry: &'a Symmetry,
     names: &'a mut Names,
     pieces: Vec<Piece>,
-    /// The bytes of a hash, as far as they were read.
+    /// The digest being serialized, and the number of bytes so far.
     digest: Option<([u8; DIGEST_BYTES], usize)>,
-    /// The next list is none.
+    /// Whether the next sequence is an unordered set.
     is_unordered: bool,
 }
 
@@ -85,35 +82,35 @@ impl<'a> Pattern<'a> {
     pub(crate) fn of(symmetry: &'a Symmetry, names: &'a mut Names, value: &impl Serialize) -> Self {
         let (pieces, digest, is_unordered) = (Vec::with_capacity(256), None, false);
         let mut pattern = Self { symmetry, names, pieces, digest, is_unordered };
-        value.serialize(&mut pattern).expect("every part of a state has a wire form");
+        value.serialize(&mut pattern).expect("states are serializable");
         pattern
     }
 
-    /// The value's prints: its own, and one for each exchange. None is 0.
-    pub(crate) fn prints(&self) -> impl Iterator<Item = u64> {
+    /// The value's fingerprint under the identity and then under each permutation. Never 0.
+    pub(crate) fn fingerprints(&self) -> impl Iterator<Item = u64> {
         (0..=self.symmetry.permutations().len())
-            .map(|exchange| self.entry(&mut self.pieces.iter(), exchange).max(1))
+            .map(|permutation| self.entry(&mut self.pieces.iter(), permutation).max(1))
     }
 
-    fn entry(&self, pieces: &mut Iter<'_, Piece>, exchange: usize) -> u64 {
+    fn entry(&self, pieces: &mut Iter<'_, Piece>, permutation: usize) -> u64 {
         let mut hash = 0;
         while let Some(piece) = pieces.next() {
             let next = match *piece {
                 Piece::Plain(word) => word,
-                Piece::Name(start) => self.names.prints[start as usize + exchange],
+                Piece::Name(start) => self.names.fingerprints[start as usize + permutation],
                 Piece::Entries(count) => (0..count)
-                    .map(|_| self.entry(pieces, exchange))
+                    .map(|_| self.entry(pieces, permutation))
                     .fold(u64::from(count), u64::wrapping_add),
                 Piece::End => break,
             };
-            hash = then(hash, next);
+            hash = chain_hash(hash, next);
         }
         hash
     }
 
     fn plain(&mut self, word: u64) {
         match self.pieces.last_mut() {
-            Some(Piece::Plain(before)) => *before = then(*before, word),
+            Some(Piece::Plain(before)) => *before = chain_hash(*before, word),
             _ => self.pieces.push(Piece::Plain(word)),
         }
     }
@@ -126,34 +123,34 @@ impl<'a> Pattern<'a> {
     }
 }
 
-/// The parts of a value that has several.
+/// The serializer for a compound value.
 pub(crate) struct Parts<'b, 'a> {
-    whole: &'b mut Pattern<'a>,
-    /// Where it says how many entries there are, if they are in no order.
+    pattern: &'b mut Pattern<'a>,
+    /// The index of its [`Piece::Entries`], if it is unordered.
     entries: Option<usize>,
 }
 
 impl<'b, 'a> Parts<'b, 'a> {
-    fn in_order(whole: &'b mut Pattern<'a>) -> Self {
-        Self { whole, entries: None }
+    fn ordered(pattern: &'b mut Pattern<'a>) -> Self {
+        Self { pattern, entries: None }
     }
 
-    fn in_no_order(whole: &'b mut Pattern<'a>) -> Self {
-        whole.pieces.push(Piece::Entries(0));
-        let entries = Some(whole.pieces.len() - 1);
-        Self { whole, entries }
+    fn unordered_entries(pattern: &'b mut Pattern<'a>) -> Self {
+        pattern.pieces.push(Piece::Entries(0));
+        let entries = Some(pattern.pieces.len() - 1);
+        Self { pattern, entries }
     }
 
     fn part<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), fmt::Error> {
-        value.serialize(&mut *self.whole)
+        value.serialize(&mut *self.pattern)
     }
 
     fn end_entry(&mut self) {
-        if let Some(place) = self.entries
-            && let Piece::Entries(count) = &mut self.whole.pieces[place]
+        if let Some(index) = self.entries
+            && let Piece::Entries(count) = &mut self.pattern.pieces[index]
         {
             *count += 1;
-            self.whole.pieces.push(Piece::End);
+            self.pattern.pieces.push(Piece::End);
         }
     }
 }
@@ -175,7 +172,7 @@ macro_rules! parts {
             if let Some(index) = variant {
                 self.plain(index.into());
             }
-            Ok(Parts::in_order(self))
+            Ok(Parts::ordered(self))
         }
     )*};
 }
@@ -291,21 +288,21 @@ impl<'b, 'a> Serializer for &'b mut Pattern<'a> {
 
     fn serialize_seq(self, length: Option<usize>) -> Result<Parts<'b, 'a>, fmt::Error> {
         if std::mem::take(&mut self.is_unordered) {
-            return Ok(Parts::in_no_order(self));
+            return Ok(Parts::unordered_entries(self));
         }
         self.plain(length.ok_or(fmt::Error)? as u64);
-        Ok(Parts::in_order(self))
+        Ok(Parts::ordered(self))
     }
 
     fn serialize_tuple(self, length: usize) -> Result<Parts<'b, 'a>, fmt::Error> {
         if length == DIGEST_BYTES {
             self.digest = Some(([0; DIGEST_BYTES], 0));
         }
-        Ok(Parts::in_order(self))
+        Ok(Parts::ordered(self))
     }
 
     fn serialize_map(self, _length: Option<usize>) -> Result<Parts<'b, 'a>, fmt::Error> {
-        Ok(Parts::in_no_order(self))
+        Ok(Parts::unordered_entries(self))
     }
 }
 
@@ -333,8 +330,8 @@ impl ser::SerializeTuple for Parts<'_, '_> {
     }
 
     fn end(self) -> Result<(), fmt::Error> {
-        if let Some((bytes, length)) = self.whole.digest.take() {
-            self.whole.text(&bytes[..length]);
+        if let Some((bytes, length)) = self.pattern.digest.take() {
+            self.pattern.text(&bytes[..length]);
         }
         Ok(())
     }
@@ -407,16 +404,19 @@ mod tests {
     #[derive(serde::Serialize)]
     struct Wrapped<T>(T);
 
-    fn prints(value: &impl Serialize) -> Vec<u64> {
+    fn fingerprints(value: &impl Serialize) -> Vec<u64> {
         let symmetry = Symmetry::of(&System::new(&Design::default(), &Bounds::default()));
-        Pattern::of(&symmetry, &mut Names::default(), value).prints().collect()
+        Pattern::of(&symmetry, &mut Names::default(), value).fingerprints().collect()
     }
 
     #[test]
-    fn every_part_of_a_value_counts() {
-        assert_ne!(prints(&Bytes(b"one")), prints(&Bytes(b"two")));
-        assert_ne!(prints(&Wrapped(1)), prints(&Wrapped(2)));
-        assert_ne!(prints(&(None::<u8>, Some(1))), prints(&(Some(1), None::<u8>)));
-        assert_ne!(prints(&BTreeMap::from([(1, 1)])), prints(&BTreeMap::from([(2, 1)])));
+    fn every_field_affects_the_fingerprint() {
+        assert_ne!(fingerprints(&Bytes(b"one")), fingerprints(&Bytes(b"two")));
+        assert_ne!(fingerprints(&Wrapped(1)), fingerprints(&Wrapped(2)));
+        assert_ne!(fingerprints(&(None::<u8>, Some(1))), fingerprints(&(Some(1), None::<u8>)));
+        assert_ne!(
+            fingerprints(&BTreeMap::from([(1, 1)])),
+            fingerprints(&BTreeMap::from([(2, 1)]))
+        );
     }
 }

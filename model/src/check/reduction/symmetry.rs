@@ -1,25 +1,23 @@
-//! Symmetry between operations: of states that differ only in which operation is which,
-//! one is explored.
+//! Symmetry reduction: explores one of the states that differ by a permutation of operations.
 //!
-//! **Why it is sound.** The operations are wanted by agents that differ in their names
-//! only, ask the same workers, and change resources that are alike. Exchanging two
-//! operations everywhere in a state (names of agents, steps, resources, and the hashes of
-//! the intents made from them) therefore maps runs to runs and violations to violations,
-//! provided that no step depends on those names. That proviso is not assumed: of every kind
-//! of step that the search comes to, the first few are taken with the operations exchanged,
-//! too, and must make the same, exchanged. Steps are of one kind if the code of the role has
-//! gone the same way in them, as far as that shows: see `step`. A design for which that does
-//! not hold (say, one whose operation ids are computed from intent hashes) is searched
-//! without this reduction. A test has all steps exchanged, and comes to the same designs.
+//! # Soundness
 //!
-//! **Why not workers.** Every agent asks the workers in the same order, so the first step
-//! already tells them apart, and no state has a counterpart that is reached with the
-//! workers exchanged.
+//! Agents differ only in name, try the same workers in the same order, and change identical
+//! resources. Permuting the operations throughout a state (agent, step and resource names, and the
+//! intent hashes derived from them) therefore maps runs to runs and violations to violations,
+//! provided that no step or invariant depends on those names.
 //!
-//! **How.** The search only needs to know that two states are counterparts, which their
-//! [prints](super::print) tell. For the proof a value is exchanged in its serialised form,
-//! where a name is a run of bytes and its counterpart has the same length. So this file knows
-//! nothing of what the roles keep, and a field added to a role is exchanged along with the others.
+//! The search tests this premise on a sample of role steps. It repeats the first few steps of each
+//! kind under a permutation, and requires the permuted result (see `step`). If that fails, for
+//! example because operation ids derive from intent hashes, the search restarts without symmetry. A
+//! test confirms on named designs that the sample agrees with checking every step.
+//!
+//! Workers are not symmetric, because every agent tries them in the same order.
+//!
+//! # Implementation
+//!
+//! The search compares only [fingerprints](super::fingerprint). The sampled steps permute a value
+//! by replacing names in its serialized bytes, so a field added to a role is covered automatically.
 
 use std::sync::RwLock;
 
@@ -30,33 +28,32 @@ use crate::check::system::{System, agent_name, operation_name, resource_name, st
 use crate::intent::SealedIntent;
 use crate::role::Actor;
 
-/// Every exchange of operations that leaves the system as it is, but for the identity.
+/// The permutations of operations that preserve the system, except the identity.
 pub(crate) struct Symmetry {
     permutations: Vec<Permutation>,
-    /// Every intent that an agent has written down so far, with its counterparts.
+    /// Every intent created so far, with its images under the permutations.
     intents: RwLock<Vec<SealedIntent>>,
 }
 
-/// One exchange of operations.
+/// A permutation of operations.
 pub(crate) struct Permutation {
-    /// Which of the prints are those after it, counted from 0 for none.
+    /// Its index among a value's fingerprints. Index 0 is the identity.
     number: usize,
     slots: Vec<usize>,
-    names: Vec<Exchange>,
-    /// The hashes of the intents that were known, with those of their counterparts.
-    hashes: RwLock<Vec<Exchange>>,
+    names: Vec<Replacement>,
+    /// The hash of each known intent, and that of its image.
+    hashes: RwLock<Vec<Replacement>>,
 }
 
-/// What replaces what.
-type Exchange = (Vec<u8>, Vec<u8>);
+/// A byte string and its replacement.
+type Replacement = (Vec<u8>, Vec<u8>);
 
 impl Symmetry {
-    /// No symmetry: every state is its own representative.
+    /// The trivial group, in which every state is its own representative.
     pub(crate) fn none() -> Self {
         Self { permutations: Vec::new(), intents: RwLock::default() }
     }
 
-    /// The symmetry of this system.
     pub(crate) fn of(system: &System) -> Self {
         let operations: Vec<u8> = (1..=system.bounds().operations).collect();
         let mut permutations: Vec<_> = orders(&operations)
@@ -76,66 +73,72 @@ impl Symmetry {
         &self.permutations
     }
 
-    /// The slot that a role has after an exchange; the first exchange is none.
-    pub(crate) fn slot_after(&self, exchange: usize, slot: usize) -> usize {
-        exchange.checked_sub(1).map_or(slot, |index| self.permutations[index].slot(slot))
+    /// The image of a slot under the permutation with this number. Number 0 is the identity.
+    pub(crate) fn slot_after(&self, number: usize, slot: usize) -> usize {
+        number.checked_sub(1).map_or(slot, |index| self.permutations[index].slot(slot))
     }
 
-    /// An agent has written down an intent: from here on its hash can occur anywhere, and so can those
-    /// of its counterparts.
+    /// Registers a new intent and its images, so that their hashes can be permuted.
     pub(crate) fn learn(&self, intent: &SealedIntent) {
-        if self.is_trivial() || self.intents.read().expect("no thread panics").contains(intent) {
+        if self.is_trivial() || self.intents.read().expect("lock is not poisoned").contains(intent)
+        {
             return;
         }
-        let counterparts = self.permutations.iter().map(|p| exchange_all(intent, &[&p.names]));
-        let mut intents = self.intents.write().expect("no thread panics");
-        for intent in [intent.clone()].into_iter().chain(counterparts) {
+        let images = self.permutations.iter().map(|p| permute_value(intent, &[&p.names]));
+        let mut intents = self.intents.write().expect("lock is not poisoned");
+        for intent in [intent.clone()].into_iter().chain(images) {
             if !intents.contains(&intent) {
                 intents.push(intent);
             }
         }
     }
 
-    /// A text or a hash in each exchange of operations.
-    pub(crate) fn exchange_text(&self, text: &[u8]) -> Vec<Vec<u8>> {
-        let exchange = |permutation: &Permutation| {
+    /// The image of a string or digest under each permutation.
+    pub(crate) fn permute_text(&self, text: &[u8]) -> Vec<Vec<u8>> {
+        let permute = |permutation: &Permutation| {
             let mut bytes = text.to_vec();
             self.with_hashes(permutation, |hashes| {
                 replace_all(&mut bytes, &[&permutation.names, hashes]);
             });
             bytes
         };
-        self.permutations.iter().map(exchange).collect()
+        self.permutations.iter().map(permute).collect()
     }
 
-    /// A value with its operations exchanged.
-    pub(crate) fn exchange<T: Serialize + DeserializeOwned>(
+    /// The image of a value under `permutation`.
+    pub(crate) fn permute<T: Serialize + DeserializeOwned>(
         &self,
         permutation: &Permutation,
         value: &T,
     ) -> T {
-        self.with_hashes(permutation, |hashes| exchange_all(value, &[&permutation.names, hashes]))
+        self.with_hashes(permutation, |hashes| permute_value(value, &[&permutation.names, hashes]))
     }
 
-    /// Hands on the hashes of all intents that are known by now, with those of their counterparts.
-    fn with_hashes<R>(&self, permutation: &Permutation, then: impl FnOnce(&[Exchange]) -> R) -> R {
-        let intents = self.intents.read().expect("no thread panics");
-        let is_behind = permutation.hashes.read().expect("no thread panics").len() != intents.len();
+    /// Calls `then` with the replacements for all known intent hashes.
+    fn with_hashes<R>(
+        &self,
+        permutation: &Permutation,
+        then: impl FnOnce(&[Replacement]) -> R,
+    ) -> R {
+        let intents = self.intents.read().expect("lock is not poisoned");
+        let is_behind =
+            permutation.hashes.read().expect("lock is not poisoned").len() != intents.len();
         if is_behind {
-            let mut hashes = permutation.hashes.write().expect("no thread panics");
+            let mut hashes = permutation.hashes.write().expect("lock is not poisoned");
             for intent in &intents[hashes.len()..] {
-                let counterpart: SealedIntent = exchange_all(intent, &[&permutation.names]);
+                let image: SealedIntent = permute_value(intent, &[&permutation.names]);
                 let bytes = |intent: &SealedIntent| intent.hash().as_bytes().to_vec();
-                hashes.push((bytes(intent), bytes(&counterpart)));
+                hashes.push((bytes(intent), bytes(&image)));
             }
         }
         drop(intents);
-        then(&permutation.hashes.read().expect("no thread panics"))
+        then(&permutation.hashes.read().expect("lock is not poisoned"))
     }
 }
 
 impl Permutation {
-    /// `operations[i]` becomes `images[i]`. `None` if the resources cannot follow.
+    /// Maps `operations[i]` to `images[i]`. Returns `None` if that induces no permutation of the
+    /// resources.
     fn new(system: &System, operations: &[u8], images: &[u8]) -> Option<Self> {
         let mut resources: Vec<(u8, u8)> = Vec::new();
         let mut names = Vec::new();
@@ -168,36 +171,35 @@ impl Permutation {
         Some(Self { number: 0, slots, names, hashes: RwLock::default() })
     }
 
-    /// Which of a value's prints is that after the exchange: its own is the first.
     pub(crate) fn number(&self) -> usize {
         self.number
     }
 
-    /// The slot that a role has after the exchange.
+    /// The image of a slot.
     pub(crate) fn slot(&self, slot: usize) -> usize {
         self.slots[slot]
     }
 }
 
-fn exchange_all<T: Serialize + DeserializeOwned>(value: &T, exchanges: &[&[Exchange]]) -> T {
-    let mut bytes = postcard::to_stdvec(value).expect("every part of a state has a wire form");
-    replace_all(&mut bytes, exchanges);
+fn permute_value<T: Serialize + DeserializeOwned>(value: &T, replacements: &[&[Replacement]]) -> T {
+    let mut bytes = postcard::to_stdvec(value).expect("states are serializable");
+    replace_all(&mut bytes, replacements);
     postcard::from_bytes(&bytes).expect("names of one kind have the same length")
 }
 
-fn replace_all(bytes: &mut [u8], exchanges: &[&[Exchange]]) {
-    let mut place = 0;
-    while let Some(rest) = bytes.get(place..) {
-        let found = exchanges
+fn replace_all(bytes: &mut [u8], replacements: &[&[Replacement]]) {
+    let mut index = 0;
+    while let Some(rest) = bytes.get(index..) {
+        let found = replacements
             .iter()
-            .flat_map(|exchanges| exchanges.iter())
+            .flat_map(|replacements| replacements.iter())
             .find(|(from, _)| rest.starts_with(from));
         match found {
             Some((from, to)) => {
-                bytes[place..place + from.len()].copy_from_slice(to);
-                place += from.len();
+                bytes[index..index + from.len()].copy_from_slice(to);
+                index += from.len();
             }
-            None => place += 1,
+            None => index += 1,
         }
     }
 }
@@ -224,7 +226,7 @@ mod tests {
 
     use super::*;
     use crate::check::bounds::{Bounds, Budget};
-    use crate::check::lens::Lens;
+    use crate::check::cache::SpaceCache;
     use crate::check::space::Space;
     use crate::check::successors::Successors;
     use crate::check::{Assumptions, Reductions};
@@ -236,61 +238,61 @@ mod tests {
     }
 
     #[test]
-    fn operations_are_exchanged_only_along_with_their_resources() {
+    fn permutations_preserve_resource_sharing() {
         assert_eq!(permutations(1, 1), 0);
         assert_eq!(permutations(2, 1), 1);
         assert_eq!(permutations(3, 1), 5);
         assert_eq!(permutations(2, 2), 1);
-        // The first and the third share a resource, the second has its own.
+        // The first and third operations share a resource.
         assert_eq!(permutations(3, 2), 1);
     }
 
     #[test]
-    fn an_exchange_done_twice_changes_nothing() {
+    fn a_swap_is_its_own_inverse() {
         let bounds = Bounds { operations: 2, resources: 2, ..Bounds::default() };
         let system = System::new(&Design::default(), &bounds);
         let symmetry = Symmetry::of(&system);
         let permutation = &symmetry.permutations()[0];
         let first = system.fresh(0);
-        let exchanged = symmetry.exchange(permutation, &first);
-        assert_eq!(exchanged, system.fresh(1));
-        assert_eq!(symmetry.exchange(permutation, &exchanged), first);
+        let permuted = symmetry.permute(permutation, &first);
+        assert_eq!(permuted, system.fresh(1));
+        assert_eq!(symmetry.permute(permutation, &permuted), first);
     }
 
-    /// Whether a search that exchanges so many steps of each kind finds the operations symmetric.
-    fn are_symmetric(design: &Design, bounds: &Bounds, proofs_max: usize) -> bool {
+    /// Whether a search that checks this many steps of each kind finds the operations symmetric.
+    fn are_symmetric(design: &Design, bounds: &Bounds, symmetry_checks_max: usize) -> bool {
         let reductions = Reductions { symmetry: true, ..Reductions::none() };
         let mut space = Space::new(System::new(design, bounds), reductions, Assumptions::none());
-        space.proofs_max = proofs_max;
-        let mut lens = Lens::new(&space);
-        let initial = lens.initial().unwrap();
-        let mut seen = HashSet::from([lens.fingerprint(&initial)]);
+        space.symmetry_checks_max = symmetry_checks_max;
+        let mut cache = SpaceCache::new(&space);
+        let initial = cache.initial().unwrap();
+        let mut seen = HashSet::from([cache.fingerprint(&initial)]);
         let mut open = vec![initial];
         let mut successors = Successors::default();
         while let Some(state) = open.pop().filter(|_| !space.is_asymmetric()) {
-            lens.expand(&state, &mut successors);
+            cache.expand(&state, &mut successors);
             let fresh = successors.iter().filter_map(|(_, successor)| successor);
             open.extend(
-                fresh.filter(|next| seen.insert(lens.fingerprint(next))).map(<[u32]>::to_vec),
+                fresh.filter(|next| seen.insert(cache.fingerprint(next))).map(<[u32]>::to_vec),
             );
         }
         !space.is_asymmetric()
     }
 
-    /// One of them depends on names in one kind of step only: when a fence drops two writes at once.
-    /// With `HOLDOVER_TABLES=1` all designs are looked at.
+    /// One design depends on names in only one kind of step: a fence that aborts two writes at
+    /// once. `HOLDOVER_TABLES=1` tests every named design.
     #[test]
-    fn a_few_steps_of_each_kind_show_what_all_of_them_do() {
+    fn sampled_steps_detect_the_same_asymmetries_as_all_steps() {
         let bounds = Bounds { attempts_max: 1, is_conditional: false, ..Bounds::default() };
-        let is_whole = std::env::var_os("HOLDOVER_TABLES").is_some();
+        let is_exhaustive = std::env::var_os("HOLDOVER_TABLES").is_some();
         for (name, _) in crate::design::NAMED {
             let expected = !["check-after-write", "json-rpc-id"].contains(name);
-            if is_whole || !expected || *name == "push-before-ready" {
+            if is_exhaustive || !expected || *name == "push-before-ready" {
                 let design = Design::named(name).unwrap();
                 let bounds = bounds.clone().with(Budget::Expiries, 1);
-                for proofs_max in [5, usize::MAX] {
-                    let found = are_symmetric(&design, &bounds, proofs_max);
-                    assert_eq!(found, expected, "{name}, of {proofs_max} steps");
+                for symmetry_checks_max in [5, usize::MAX] {
+                    let found = are_symmetric(&design, &bounds, symmetry_checks_max);
+                    assert_eq!(found, expected, "{name}, of {symmetry_checks_max} steps");
                 }
             }
         }

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::check::bounds::{Bounds, Budget};
 use crate::check::deployment::{Deployment, Impact, Schedule, Tier};
-use crate::check::reduction::manner::Manner;
+use crate::check::reduction::premises::ReductionSet;
 use crate::check::rollout::order::{Orders, Upgrade};
 use crate::check::rollout::result::{Forbidden, Rollback};
 use crate::check::rollout::schedule;
@@ -225,7 +225,7 @@ impl<'a> Explorer<'a> {
         let mut query = Query::new(from, bounds, reductions);
         let switching = schedule.start.pending;
         if !switching.is_empty() {
-            query.manner = Manner::of_mix([from, to], switching, bounds, reductions);
+            query.reduction_set = ReductionSet::of_mix([from, to], switching, bounds, reductions);
             query.system.shares_keys |= System::new(to, bounds).shares_keys;
             checks_livelocks &= !self.limits_livelocks || bounds.budgets[Budget::Takeovers] == 0;
         }

@@ -4,19 +4,19 @@ use std::ops::Range;
 
 use crate::check::intern::QuickMap;
 use crate::check::kind::Facts;
-use crate::check::reduction::print::Prints;
+use crate::check::reduction::fingerprint::Fingerprints;
 use crate::check::rule_set::RuleSet;
-use crate::check::space::{InputNumber, NONE, Purse, Space};
+use crate::check::space::{InputNumber, NONE, RemainingBudget, Space};
 use crate::check::successors::Successors;
 use crate::check::system::{Leave, System};
 use crate::design::setting::SettingSet;
 
-/// What a local step makes.
+/// The interned result of a local step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Outcome {
     pub(crate) component: u32,
     pub(crate) events: u32,
-    /// Where its messages begin.
+    /// The offset of its messages in `SpaceCache::sends`.
     pub(super) sends: u32,
     pub(super) sends_count: u32,
 }
@@ -29,73 +29,72 @@ struct Observed {
     is_violation: bool,
 }
 
-/// A local step: who takes it, in which state, at what time, and what makes him.
+/// The slot, component, tick and input of a local step.
 pub(crate) type LocalStep = (usize, u32, u8, InputNumber);
 
-/// What one thread remembers of the [`Space`].
-pub(crate) struct Lens<'a> {
+/// One thread's cached results for a [`Space`].
+pub(crate) struct SpaceCache<'a> {
     pub(crate) space: &'a Space,
-    /// The settings that had a say in any step so far.
+    /// The settings read by any step so far.
     pub(crate) asked: SettingSet,
-    /// Those that had a say in steps that are not remembered here: see `livelock`.
-    pub(crate) asked_elsewhere: SettingSet,
-    /// By the tick of the clock.
+    /// The settings read by the livelock search, whose steps are not cached here.
+    pub(crate) asked_by_livelock_search: SettingSet,
+    /// The cached steps, indexed by tick.
     pub(super) steps: Vec<QuickMap<u64, Outcome>>,
-    /// For each of them, the settings that had a say in it.
+    /// The settings that each cached step read.
     pub(super) asked_by_step: Vec<(SettingSet, LocalStep)>,
     pub(crate) sends: Vec<u32>,
     observed: QuickMap<u64, Observed>,
     /// The invariants that have checked an event within the bounds.
     pub(crate) checked: RuleSet,
-    /// The signals that wait in each component.
+    /// Each component's range of `signals`.
     armed: Vec<Option<(u32, u32)>>,
     pub(super) signals: Vec<(u32, Leave)>,
     backups: QuickMap<u32, u32>,
     switched: QuickMap<u32, (u32, bool)>,
-    purses: Vec<Option<Purse>>,
-    purse_numbers: QuickMap<Purse, u32>,
+    remaining_budgets: Vec<Option<RemainingBudget>>,
+    remaining_numbers: QuickMap<RemainingBudget, u32>,
     pub(crate) settled: Vec<u32>,
     pub(crate) facts: Vec<Option<Facts>>,
-    /// Answers about a component and an intent, or a component and a message.
+    /// The results of the queries in `facts`.
     pub(crate) answers: QuickMap<u64, u32>,
-    pub(super) prints: Prints,
-    /// How many steps of each kind were shown not to depend on names.
-    pub(super) proved: QuickMap<u64, usize>,
+    pub(super) fingerprints: Fingerprints,
+    /// The number of steps of each kind considered for the symmetry check.
+    pub(super) symmetry_checks: QuickMap<u64, usize>,
     pub(crate) steps_ahead: Successors,
     pub(crate) ahead: Successors,
 }
 
-/// What is remembered under an index, or else computed and remembered.
-pub(crate) fn remembered(memory: &mut Vec<u32>, index: u32, compute: impl FnOnce() -> u32) -> u32 {
+/// Returns the value cached at `index`, computing it if necessary.
+pub(crate) fn memoize(table: &mut Vec<u32>, index: u32, compute: impl FnOnce() -> u32) -> u32 {
     let index = index as usize;
-    if index >= memory.len() {
-        memory.resize((index + 1).next_power_of_two(), NONE);
+    if index >= table.len() {
+        table.resize((index + 1).next_power_of_two(), NONE);
     }
-    if memory[index] == NONE {
-        memory[index] = compute();
+    if table[index] == NONE {
+        table[index] = compute();
     }
-    memory[index]
+    table[index]
 }
 
-/// A place in a list, in half as many bytes.
-pub(super) fn place(index: usize) -> u32 {
-    u32::try_from(index).expect("fewer than 2^32 of each")
+pub(super) fn narrow_index(index: usize) -> u32 {
+    u32::try_from(index).expect("fewer than 2^32 entries")
 }
 
 impl Outcome {
-    /// Where in `sends` its messages are.
+    /// The range of its messages in `SpaceCache::sends`.
     pub(super) fn sends_range(self) -> Range<usize> {
         let start = self.sends as usize;
         start..start + self.sends_count as usize
     }
 }
 
-impl<'a> Lens<'a> {
+impl<'a> SpaceCache<'a> {
     pub(crate) fn new(space: &'a Space) -> Self {
         Self {
             space,
             asked: space.system.asked(),
-            asked_elsewhere: SettingSet::default(),
+            asked_by_livelock_search: SettingSet::default(),
             steps: Vec::new(),
             asked_by_step: Vec::new(),
             sends: Vec::new(),
@@ -105,24 +104,24 @@ impl<'a> Lens<'a> {
             signals: Vec::new(),
             backups: QuickMap::default(),
             switched: QuickMap::default(),
-            purses: Vec::new(),
-            purse_numbers: QuickMap::default(),
+            remaining_budgets: Vec::new(),
+            remaining_numbers: QuickMap::default(),
             settled: Vec::new(),
             facts: Vec::new(),
             answers: QuickMap::default(),
-            prints: Prints::default(),
-            proved: QuickMap::default(),
+            fingerprints: Fingerprints::default(),
+            symmetry_checks: QuickMap::default(),
             steps_ahead: Successors::default(),
             ahead: Successors::default(),
         }
     }
 
-    /// 64 bits that stand for a state and for all its counterparts: see [`Prints`].
+    /// The fingerprint of a state's orbit; see [`Fingerprints`].
     pub(crate) fn fingerprint(&mut self, state: &[u32]) -> u64 {
-        self.prints.fingerprint(self.space, state)
+        self.fingerprints.fingerprint(self.space, state)
     }
 
-    /// Roughly what this thread remembers, in bytes.
+    /// The approximate memory use.
     pub(crate) fn bytes(&self) -> usize {
         self.steps.iter().map(QuickMap::capacity).sum::<usize>() * 25
             + self.asked_by_step.capacity() * size_of::<(SettingSet, LocalStep)>()
@@ -130,27 +129,30 @@ impl<'a> Lens<'a> {
             + self.armed.len() * 12
     }
 
-    /// The messages that a step sends.
     pub(crate) fn sends(&self, outcome: Outcome) -> &[u32] {
         &self.sends[outcome.sends_range()]
     }
 
-    /// Sorts messages: see [`Space::rank`].
+    /// See [`Space::rank`].
     pub(crate) fn rank(&self, letter: u32) -> u32 {
         self.space.rank(letter)
     }
 
-    pub(crate) fn purse(&mut self, number: u32) -> Purse {
+    pub(crate) fn remaining(&mut self, number: u32) -> RemainingBudget {
         let index = number as usize;
-        if index >= self.purses.len() {
-            self.purses.resize(index + 1, None);
+        if index >= self.remaining_budgets.len() {
+            self.remaining_budgets.resize(index + 1, None);
         }
-        *self.purses[index].get_or_insert_with(|| *self.space.purses.value(number))
+        *self.remaining_budgets[index]
+            .get_or_insert_with(|| *self.space.remaining_budgets.value(number))
     }
 
-    pub(crate) fn purse_number(&mut self, purse: Purse) -> u32 {
+    pub(crate) fn remaining_number(&mut self, remaining: RemainingBudget) -> u32 {
         let space = self.space;
-        *self.purse_numbers.entry(purse).or_insert_with(|| space.purses.number(purse))
+        *self
+            .remaining_numbers
+            .entry(remaining)
+            .or_insert_with(|| space.remaining_budgets.number(remaining))
     }
 
     pub(crate) fn backup(&mut self, component: u32) -> u32 {
@@ -170,7 +172,7 @@ impl<'a> Lens<'a> {
         })
     }
 
-    /// Where in `signals` those are that wait in a component.
+    /// The range of `signals` that a component has armed.
     pub(crate) fn armed(&mut self, component: u32) -> Range<usize> {
         let Self { space, armed, signals, .. } = self;
         let index = component as usize;
@@ -179,17 +181,17 @@ impl<'a> Lens<'a> {
         }
         let (start, end) =
             *armed[index].get_or_insert_with(|| {
-                let start = place(signals.len());
+                let start = narrow_index(signals.len());
                 signals.extend(space.components.value(component).armed().map(|(signal, pace)| {
                     (space.signals.number(signal.clone()), System::leave(pace))
                 }));
-                (start, place(signals.len()))
+                (start, narrow_index(signals.len()))
             });
         start as usize..end as usize
     }
 
-    /// The invariants after these events; [`NONE`] if a violation ends the run.
-    pub(crate) fn observe(&mut self, monitor: u32, events: u32, purse: Purse) -> u32 {
+    /// The monitor after these events, or [`NONE`] if a violation ends the run.
+    pub(crate) fn observe(&mut self, monitor: u32, events: u32, remaining: RemainingBudget) -> u32 {
         if events == NONE {
             return monitor;
         }
@@ -203,10 +205,10 @@ impl<'a> Lens<'a> {
                 events.iter().map(RuleSet::checking).fold(RuleSet::default(), RuleSet::or);
             Observed { monitor: space.monitors.number(monitor), checked, is_violation }
         });
-        if !purse.is_calm {
+        if !remaining.faults_stopped {
             self.checked = self.checked.or(observed.checked);
         }
-        let is_tolerated = purse.is_calm && space.settles_past_violations;
+        let is_tolerated = remaining.faults_stopped && space.settles_past_violations;
         if observed.is_violation && !is_tolerated { NONE } else { observed.monitor }
     }
 }

@@ -1,7 +1,6 @@
-//! The steps of a counterexample as data: which message each is about, and when that was sent.
+//! Message tracking for counterexamples.
 //!
-//! A search only knows which messages are under way. That one of them was late, and how late,
-//! shows only once a run is followed from its beginning.
+//! The search knows only which messages are in flight. Replaying a run recovers when each was sent.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +11,7 @@ use crate::role::{Actor, Signal};
 /// A message, and when it was sent.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Post {
-    /// Which kind of message.
+    /// The message's kind.
     pub kind: &'static str,
     /// The sender.
     pub from: Actor,
@@ -36,9 +35,9 @@ pub enum Happening {
     },
     /// A message is lost.
     Loss(Post),
-    /// A timer fires, or something happens from outside.
+    /// A timer fires, or an external stimulus occurs.
     Signal(Signal),
-    /// The actor crashes and starts again.
+    /// The actor crashes and restarts.
     Crash,
     /// All clocks advance by one lease term.
     Term,
@@ -48,15 +47,14 @@ pub enum Happening {
     Restore,
 }
 
-/// The messages under way, in the order in which they were sent.
+/// The messages in flight, in the order in which they were sent.
 #[derive(Clone, Default)]
-pub(crate) struct Mail {
-    under_way: Vec<(u32, Post)>,
+pub(crate) struct InFlight {
+    posts: Vec<(u32, Post)>,
     sent: BTreeMap<(Actor, &'static str), u64>,
 }
 
-impl Mail {
-    /// Messages are sent.
+impl InFlight {
     pub(crate) fn send(&mut self, space: &Space, letters: &[u32], sent_at: Option<usize>) {
         for number in letters {
             let letter = space.letter(*number);
@@ -65,11 +63,11 @@ impl Mail {
             let to = space.system.actors()[receiver(*number)].clone();
             let nth = self.sent.entry((from.clone(), kind)).or_default();
             *nth += 1;
-            self.under_way.push((*number, Post { kind, from, to, sent_at, nth: *nth }));
+            self.posts.push((*number, Post { kind, from, to, sent_at, nth: *nth }));
         }
     }
 
-    /// What an action is; the message that it is about is under way no more.
+    /// Converts an action, and removes the message that it consumes.
     pub(crate) fn happening(&mut self, space: &Space, action: Action) -> Happening {
         match action {
             Action::Deliver(letter) => {
@@ -77,7 +75,7 @@ impl Mail {
             }
             Action::Duplicate(letter) => {
                 let post = self.take(letter);
-                self.under_way.push((letter, post.clone()));
+                self.posts.push((letter, post.clone()));
                 Happening::Delivery { post, is_doubled: true }
             }
             Action::Lose(letter) => Happening::Loss(self.take(letter)),
@@ -89,13 +87,12 @@ impl Mail {
         }
     }
 
-    /// What was sent and not delivered.
-    pub(crate) fn under_way(self) -> Vec<Post> {
-        self.under_way.into_iter().map(|(_, post)| post).collect()
+    pub(crate) fn into_posts(self) -> Vec<Post> {
+        self.posts.into_iter().map(|(_, post)| post).collect()
     }
 
     fn take(&mut self, letter: u32) -> Post {
-        let place = self.under_way.iter().position(|(number, _)| *number == letter);
-        self.under_way.remove(place.expect("only what was sent is delivered")).1
+        let index = self.posts.iter().position(|(number, _)| *number == letter);
+        self.posts.remove(index.expect("the message is in flight")).1
     }
 }

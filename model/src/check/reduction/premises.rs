@@ -1,4 +1,4 @@
-//! The selection of reductions that are sound for a design and bound.
+//! The premises of the reductions, and the designs and bounds that meet them.
 
 use serde::Serialize;
 
@@ -44,22 +44,22 @@ impl Default for Reductions {
     }
 }
 
-/// How a space is looked at: with which reductions, and by which of their rules.
+/// The reductions that a search applies, and the premises that their rules may assume.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Manner {
+pub(crate) struct ReductionSet {
     pub(crate) reductions: Reductions,
-    pub(crate) rules: Rules,
+    pub(crate) premises: Premises,
 }
 
-impl Manner {
-    /// As few states as a design within a bound allows, of the reductions that are wanted.
+impl ReductionSet {
+    /// The `wanted` reductions that are sound for a design and bound.
     pub(crate) fn of(design: &Design, bounds: &Bounds, wanted: Reductions) -> Self {
         let reductions = Reductions {
-            dead_messages: wanted.dead_messages && dead_messages_are_argued_for(design, bounds),
-            partial_order: wanted.partial_order && partial_order_is_argued_for(design, bounds),
+            dead_messages: wanted.dead_messages && allows_dead_message_removal(design, bounds),
+            partial_order: wanted.partial_order && allows_partial_order(design, bounds),
             ..wanted
         };
-        Self { reductions, rules: Rules::of(design, bounds) }
+        Self { reductions, premises: Premises::of(design, bounds) }
     }
 
     /// The reductions that are sound while `switching` tiers restart with either design.
@@ -70,18 +70,21 @@ impl Manner {
         wanted: Reductions,
     ) -> Self {
         let bounds = Bounds { budgets: switching.as_crashes(bounds.budgets), ..bounds.clone() };
-        let mut manner = Self::of(old, &bounds, wanted).and(Self::of(new, &bounds, wanted));
+        let mut reduction_set = Self::of(old, &bounds, wanted).and(Self::of(new, &bounds, wanted));
         if old.request().key != new.request().key || old.identity.binds != new.identity.binds {
-            // Each design can give the same intent an entry of its own.
-            (manner.rules.ledger_is_sole, manner.rules.jobs_are_apart) = (false, false);
+            // The two designs can create separate entries for one intent.
+            (
+                reduction_set.premises.one_entry_per_intent,
+                reduction_set.premises.jobs_are_independent,
+            ) = (false, false);
         }
         // A write can advance the fence if only one side expects it to be pushed.
-        manner.rules.fence_is_heard &=
+        reduction_set.premises.fence_acks_arrive &=
             old.fence.asked().is_pushed() == new.fence.asked().is_pushed();
-        manner
+        reduction_set
     }
 
-    /// What both allow.
+    /// The intersection of two sets.
     #[must_use]
     pub(crate) fn and(self, other: Self) -> Self {
         let (a, b) = (self.reductions, other.reductions);
@@ -90,71 +93,71 @@ impl Manner {
             symmetry: a.symmetry && b.symmetry,
             partial_order: a.partial_order && b.partial_order,
         };
-        Self { reductions, rules: self.rules.and(other.rules) }
+        Self { reductions, premises: self.premises.and(other.premises) }
     }
 }
 
-/// Which rules a design and a bound allow.
+/// Properties of a design and bound on which individual reduction rules rely.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a condition of its own")]
-pub(crate) struct Rules {
-    /// One entry in the ledger for each intent, and its count of tries never goes back.
-    pub(crate) ledger_is_sole: bool,
-    /// The jobs of a worker have nothing to do with each other but for the lease that it
-    /// holds: they make up no ids, and none waits for a word, or sends anything again after one,
-    /// that another one asked for.
-    pub(crate) jobs_are_apart: bool,
-    /// An epoch that has gone never comes back.
-    pub(crate) epochs_are_new: bool,
-    /// The fence's answer reaches the authority, which does not forget it.
-    pub(crate) fence_is_heard: bool,
-    /// A worker neither renews a lease nor gives it back before its jobs are done.
-    pub(crate) leases_stay: bool,
+#[expect(clippy::struct_excessive_bools, reason = "the conditions are independent")]
+pub(crate) struct Premises {
+    /// The ledger has one entry per intent, and its attempt number never decreases.
+    pub(crate) one_entry_per_intent: bool,
+    /// A worker's jobs share only its lease. They share no id counter or cache, and no job waits
+    /// for, or resends after, a response to another.
+    pub(crate) jobs_are_independent: bool,
+    /// A superseded epoch never becomes current again.
+    pub(crate) epochs_are_unique: bool,
+    /// Fence acknowledgements are not lost, and the authority does not forget them.
+    pub(crate) fence_acks_arrive: bool,
+    /// A worker neither renews a lease nor releases it before its jobs finish.
+    pub(crate) leases_are_stable: bool,
     /// A committed operation or closed attempt never changes the destination again.
     pub(crate) outcomes_are_final: bool,
 }
 
-impl Rules {
-    /// The rules for a design within a bound.
+impl Premises {
     pub(crate) fn of(design: &Design, bounds: &Bounds) -> Self {
         let budgets = &bounds.budgets;
-        let is_argued = dead_messages_are_argued_for(design, bounds);
-        let epochs_are_new =
-            is_argued && budgets[Budget::Restores] == 0 && compares_epochs(design, bounds);
-        let ledger_is_sole =
-            is_argued && follows_ledger(design, bounds) && has_one_id_per_intent(design, bounds);
+        let removes_dead_messages = allows_dead_message_removal(design, bounds);
+        let epochs_are_unique = removes_dead_messages
+            && budgets[Budget::Restores] == 0
+            && compares_epochs(design, bounds);
+        let one_entry_per_intent = removes_dead_messages
+            && follows_ledger(design, bounds)
+            && has_one_id_per_intent(design, bounds);
         let uses_own_token = design.handover().token == Token::FromGrant;
         Self {
-            leases_stay: budgets[Budget::Renewals] == 0
+            leases_are_stable: budgets[Budget::Renewals] == 0
                 && budgets[Budget::Idles] == 0
                 && design.lease.on_late_grant == OnLateGrant::Keep,
-            outcomes_are_final: is_argued
+            outcomes_are_final: removes_dead_messages
                 && closes_attempts(design)
                 && design.destination.dedupe == Dedupe::OperationId,
-            ledger_is_sole,
-            jobs_are_apart: ledger_is_sole
+            one_entry_per_intent,
+            jobs_are_independent: one_entry_per_intent
                 && design.fence.enforced_at != EnforcedAt::Adapter
                 && design.recovery.resend == Resend::OnePlace
                 && uses_own_token
                 && (design.handover().cache == Cache::PerLease
                     || bounds.clone().for_workload(design).is_conditional),
-            epochs_are_new,
-            fence_is_heard: epochs_are_new
+            epochs_are_unique,
+            fence_acks_arrive: epochs_are_unique
                 && uses_own_token
                 && budgets[Budget::Losses] == 0
                 && budgets[Budget::AuthorityCrashes] == 0,
         }
     }
 
-    /// The rules that are in both.
+    /// The premises that hold in both.
     #[must_use]
     pub(crate) fn and(self, other: Self) -> Self {
         Self {
-            ledger_is_sole: self.ledger_is_sole && other.ledger_is_sole,
-            jobs_are_apart: self.jobs_are_apart && other.jobs_are_apart,
-            epochs_are_new: self.epochs_are_new && other.epochs_are_new,
-            fence_is_heard: self.fence_is_heard && other.fence_is_heard,
-            leases_stay: self.leases_stay && other.leases_stay,
+            one_entry_per_intent: self.one_entry_per_intent && other.one_entry_per_intent,
+            jobs_are_independent: self.jobs_are_independent && other.jobs_are_independent,
+            epochs_are_unique: self.epochs_are_unique && other.epochs_are_unique,
+            fence_acks_arrive: self.fence_acks_arrive && other.fence_acks_arrive,
+            leases_are_stable: self.leases_are_stable && other.leases_are_stable,
             outcomes_are_final: self.outcomes_are_final && other.outcomes_are_final,
         }
     }
@@ -208,12 +211,12 @@ fn closes_attempts(design: &Design) -> bool {
         && design.destination.rejected_write == RejectedWrite::LeavesNoTrace
 }
 
-/// Whether any [dead messages](super::dead_message) can be removed; [`Rules`] decides which.
+/// Whether any [dead messages](super::dead_message) can be removed; [`Premises`] decides which.
 ///
-/// Every rule assumes that no third party changes the stores, that a reply without a job is
-/// ignored, and that an ignored message changes nothing. The last is false with late records,
-/// which any step makes durable.
-fn dead_messages_are_argued_for(design: &Design, bounds: &Bounds) -> bool {
+/// Every rule assumes that only the protocol changes the stores, that a reply without a job is
+/// ignored, and that an ignored message changes nothing. Reused connections break the second
+/// assumption. Late records break the third, because any step makes them durable.
+fn allows_dead_message_removal(design: &Design, bounds: &Bounds) -> bool {
     let is_undisturbed = [
         Budget::Recreations,
         Budget::Misconfigurations,
@@ -223,7 +226,7 @@ fn dead_messages_are_argued_for(design: &Design, bounds: &Bounds) -> bool {
     ]
     .iter()
     .all(|budget| bounds.budgets[*budget] == 0);
-    // A consent that several operations share ties them together in the ledger.
+    // A shared approval makes the ledger entries of different operations dependent.
     is_undisturbed
         && bounds.consents != Consents::Shared
         && design.authority.durability != Durability::AfterReply
@@ -231,15 +234,33 @@ fn dead_messages_are_argued_for(design: &Design, bounds: &Bounds) -> bool {
         && design.request().replies != Replies::InOrderReused
 }
 
-/// Whether the arguments for [partial order](super::partial_order) were made for a design.
-fn partial_order_is_argued_for(design: &Design, bounds: &Bounds) -> bool {
-    // Who never comes back has to be able to stop before any step.
-    let all_come_back = [Budget::StuckJobs, Budget::LossesForGood]
+/// Whether a design and bound meet the premises of the [partial-order](super::partial_order) rules.
+/// Each condition excludes a dependency that the rules do not check:
+///
+/// * Stuck jobs and permanent losses stop a worker before any step. An eager step would skip the
+///   state that deadlocks.
+/// * Without the dead-message premises, third parties change the stores and ignored messages have
+///   effects, so no response is final.
+/// * Unless the authority compares epochs, a delayed takeover or release differs from a prompt one.
+/// * Unless workers follow the ledger, a job can act on responses other than the one it awaits.
+/// * Unless rejections only close attempts, a `Reconcile` has no final response.
+/// * `authority.time`: a lease request that carries the worker's time depends on when it is sent.
+/// * `fence.advance`: a destination that consults the authority adds messages that no rule covers.
+/// * `lease.expiry-judged-by`: a worker's own timer can remove its lease between a job's steps, or
+///   a denial changes the next lease request.
+/// * `lease.on-late-grant`: a grant has a different effect before a job arrives than after.
+/// * `lease.on-release`: a finished job keeps renewing its lease.
+/// * `lease.proof-after-reconnect`: a lease survives a crash, so its delivery and the crash do not
+///   commute.
+/// * `recovery.resend`: a new lease resends the attempt in flight, so it does not commute with that
+///   attempt's outcome.
+fn allows_partial_order(design: &Design, bounds: &Bounds) -> bool {
+    let no_permanent_faults = [Budget::StuckJobs, Budget::LossesForGood]
         .iter()
         .all(|budget| bounds.budgets[*budget] == 0);
     let lease = &design.lease;
-    all_come_back
-        && dead_messages_are_argued_for(design, bounds)
+    no_permanent_faults
+        && allows_dead_message_removal(design, bounds)
         && compares_epochs(design, bounds)
         && follows_ledger(design, bounds)
         && closes_attempts(design)
@@ -257,21 +278,21 @@ fn partial_order_is_argued_for(design: &Design, bounds: &Bounds) -> bool {
 mod tests {
     use super::*;
 
-    fn rules(with: [bool; 6]) -> Rules {
+    fn premises(with: [bool; 6]) -> Premises {
         let [
-            ledger_is_sole,
-            jobs_are_apart,
-            epochs_are_new,
-            fence_is_heard,
-            leases_stay,
+            one_entry_per_intent,
+            jobs_are_independent,
+            epochs_are_unique,
+            fence_acks_arrive,
+            leases_are_stable,
             outcomes_are_final,
         ] = with;
-        Rules {
-            ledger_is_sole,
-            jobs_are_apart,
-            epochs_are_new,
-            fence_is_heard,
-            leases_stay,
+        Premises {
+            one_entry_per_intent,
+            jobs_are_independent,
+            epochs_are_unique,
+            fence_acks_arrive,
+            leases_are_stable,
             outcomes_are_final,
         }
     }
@@ -282,29 +303,29 @@ mod tests {
     }
 
     #[test]
-    fn two_allow_what_each_of_them_allows() {
-        let all = Manner { reductions: reductions([true; 3]), rules: rules([true; 6]) };
-        for place in 0..6 {
-            let without = rules(std::array::from_fn(|other| other != place));
-            assert_eq!(all.rules.and(without), without);
-            assert_eq!(without.and(all.rules), without);
+    fn and_is_the_intersection() {
+        let all = ReductionSet { reductions: reductions([true; 3]), premises: premises([true; 6]) };
+        for index in 0..6 {
+            let without = premises(std::array::from_fn(|other| other != index));
+            assert_eq!(all.premises.and(without), without);
+            assert_eq!(without.and(all.premises), without);
         }
-        for place in 0..3 {
-            let without = reductions(std::array::from_fn(|other| other != place));
-            let without = Manner { reductions: without, ..all };
+        for index in 0..3 {
+            let without = reductions(std::array::from_fn(|other| other != index));
+            let without = ReductionSet { reductions: without, ..all };
             assert_eq!((all.and(without), without.and(all)), (without, without));
         }
     }
 
-    /// Whether dead messages are looked for when one setting of the safe design is another.
-    fn is_argued(change: &str) -> bool {
+    /// Whether dead messages are removed after one change to the default design.
+    fn removes_dead_messages(change: &str) -> bool {
         let design = Design::from_toml("changed", change).unwrap();
-        dead_messages_are_argued_for(&design, &Bounds::default())
+        allows_dead_message_removal(&design, &Bounds::default())
     }
 
     #[test]
-    fn the_arguments_are_made_for_some_settings() {
-        for argued in [
+    fn dead_message_removal_depends_on_settings() {
+        for change in [
             "",
             "fence.enforced-at = \"adapter\"",
             "fence.check = \"any-higher\"",
@@ -315,14 +336,14 @@ mod tests {
             "recovery.resend = \"second-path\"",
             "identity.allocated-by = \"run-and-millisecond\"",
         ] {
-            assert!(is_argued(argued), "{argued}");
+            assert!(removes_dead_messages(change), "{change}");
         }
-        assert!(!is_argued("destination.receipt = \"after-effect\""));
-        assert!(!is_argued("request.replies = \"in-order-reused\""));
+        assert!(!removes_dead_messages("destination.receipt = \"after-effect\""));
+        assert!(!removes_dead_messages("request.replies = \"in-order-reused\""));
     }
 
     #[test]
-    fn the_arguments_are_made_where_nobody_else_takes_part_and_all_come_back() {
+    fn third_parties_and_permanent_faults_disable_reductions() {
         let one = |budget| Bounds::default().with(budget, 1);
         let shared = Bounds { consents: Consents::Shared, ..Bounds::default() };
         for (bounds, dead_messages, partial_order) in [
@@ -332,27 +353,27 @@ mod tests {
             (one(Budget::Recreations), false, false),
             (shared, false, false),
         ] {
-            let found = Manner::of(&Design::default(), &bounds, Reductions::all()).reductions;
+            let found = ReductionSet::of(&Design::default(), &bounds, Reductions::all()).reductions;
             assert_eq!(found, reductions([dead_messages, true, partial_order]), "{bounds}");
         }
     }
 
     #[test]
-    fn each_rule_rests_on_what_may_happen() {
+    fn each_premise_depends_on_budgets_and_settings() {
         let safe = Design::default();
-        let of = |budget| Rules::of(&safe, &Bounds::default().with(budget, 1));
-        let all = Rules::of(&safe, &Bounds::default());
-        assert_eq!(all, rules([true; 6]));
+        let of = |budget| Premises::of(&safe, &Bounds::default().with(budget, 1));
+        let all = Premises::of(&safe, &Bounds::default());
+        assert_eq!(all, premises([true; 6]));
         for budget in [Budget::Renewals, Budget::Idles] {
-            assert_eq!(of(budget), Rules { leases_stay: false, ..all }, "{budget}");
+            assert_eq!(of(budget), Premises { leases_are_stable: false, ..all }, "{budget}");
         }
         for budget in [Budget::Losses, Budget::AuthorityCrashes] {
-            assert_eq!(of(budget), Rules { fence_is_heard: false, ..all }, "{budget}");
+            assert_eq!(of(budget), Premises { fence_acks_arrive: false, ..all }, "{budget}");
         }
         let adapter = Design::from_toml("ours", "fence.enforced-at = \"adapter\"").unwrap();
         let twice = Design::from_toml("ours", "recovery.resend = \"second-path\"").unwrap();
         for design in [adapter, twice] {
-            assert!(!Rules::of(&design, &Bounds::default()).jobs_are_apart, "{design:?}");
+            assert!(!Premises::of(&design, &Bounds::default()).jobs_are_independent, "{design:?}");
         }
     }
 }

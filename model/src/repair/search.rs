@@ -1,4 +1,4 @@
-//! The search for repairs: the cheapest candidates first, as far as conflicts leave them open.
+//! Best-first search for repairs, pruned by conflicts.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -11,33 +11,32 @@ use crate::repair::candidate::{Candidate, Domain};
 use crate::repair::conflict::Conflict;
 use crate::repair::{Options, Progress, Refused, Repair};
 
-/// What hunts have in common: what they have learnt.
-pub(super) struct Hunter<'a> {
+/// The results that successive searches share.
+pub(super) struct RepairSearch<'a> {
     pub(super) judge: Judge<'a>,
     options: &'a Options<'a>,
     conflicts: Vec<Conflict>,
-    /// How often something broke within a bound: where it often did, is looked first.
+    /// The number of violations found in each bound. Bounds with more are checked first.
     hits: Vec<(Bounds, u64)>,
     pub(super) judged: u64,
 }
 
-/// What a hunt found.
-pub(super) struct Hunted {
-    /// The cheapest first.
+pub(super) struct SearchResult {
+    /// The repairs, cheapest first.
     pub(super) repairs: Vec<Repair>,
-    /// What breaks in the design as it stands, if something does.
+    /// The original design's conflict, if any.
     pub(super) conflict: Option<Conflict>,
-    /// Whether there is nothing more to be found among what may be changed.
+    /// Whether the domain contains no other minimal repair.
     pub(super) is_exhausted: bool,
-    /// Whether there is nothing more to be found that takes as few changes.
+    /// Whether no other repair has as few changes.
     pub(super) are_all: bool,
-    /// How many candidates were not decided.
+    /// The number of candidates whose check was incomplete.
     pub(super) undecided: usize,
-    /// Those that only the world has broken.
+    /// The candidates that failed only in simulation.
     pub(super) refused: Vec<Refused>,
 }
 
-impl<'a> Hunter<'a> {
+impl<'a> RepairSearch<'a> {
     pub(super) fn new(options: &'a Options<'a>) -> Self {
         Self {
             judge: Judge::new(options.memory_mib_max, options.stop).with_threads(options.threads),
@@ -48,14 +47,14 @@ impl<'a> Hunter<'a> {
         }
     }
 
-    /// Looks for so many repairs, all with as few changes as the first.
-    pub(super) fn hunt(
+    /// Finds up to `repairs_max` repairs of the minimum size.
+    pub(super) fn run(
         &mut self,
         stage: &'static str,
         domain: &Domain,
         repairs_max: usize,
-    ) -> Hunted {
-        let mut hunted = Hunted {
+    ) -> SearchResult {
+        let mut result = SearchResult {
             repairs: Vec::new(),
             conflict: None,
             is_exhausted: true,
@@ -78,7 +77,7 @@ impl<'a> Hunter<'a> {
             self.judged += 1;
             let design = candidate.design(domain);
             if let Some(conflict) = self.refuting(&design, domain, &candidate).cloned() {
-                self.branch(&candidate, &conflict, domain, &mut open, &mut hunted);
+                self.branch(&candidate, &conflict, domain, &mut open, &mut result);
                 continue;
             }
             (self.options.progress)(Progress {
@@ -94,35 +93,35 @@ impl<'a> Hunter<'a> {
                     let trial = self.options.trial;
                     if let Some(objection) = trial.and_then(|trial| (trial.objection)(&design)) {
                         let conflict = Conflict::suggested(&design, &objection);
-                        self.branch(&candidate, &conflict, domain, &mut open, &mut hunted);
-                        hunted.refused.push(Refused { changes, objection });
+                        self.branch(&candidate, &conflict, domain, &mut open, &mut result);
+                        result.refused.push(Refused { changes, objection });
                         continue;
                     }
                     let runs = trial.map_or(0, |trial| trial.runs);
-                    hunted.repairs.push(Repair { changes, cost, within, runs, design });
+                    result.repairs.push(Repair { changes, cost, within, runs, design });
                     found.push(candidate);
                 }
                 Verdict::Breaks(within, conflict) => {
                     self.hit(within);
-                    self.branch(&candidate, &conflict, domain, &mut open, &mut hunted);
+                    self.branch(&candidate, &conflict, domain, &mut open, &mut result);
                     self.conflicts.push(*conflict);
                 }
-                Verdict::Unknown => hunted.undecided += 1,
+                Verdict::Unknown => result.undecided += 1,
             }
         }
-        // A run says what breaks, and not everything that would help.
+        // Conflicts from simulation are heuristic, so they can hide repairs.
         let is_decided =
-            hunted.undecided == 0 && hunted.refused.is_empty() && !self.judge.is_stopped();
+            result.undecided == 0 && result.refused.is_empty() && !self.judge.is_stopped();
         let could_be_another = |left: &Candidate| {
             found.first().is_none_or(|first| left.size() == first.size())
                 && !found.iter().any(|found| left.contains(found))
         };
-        hunted.are_all = is_decided && !open.iter().any(could_be_another);
-        hunted.is_exhausted &= is_decided && open.is_empty();
-        hunted
+        result.are_all = is_decided && !open.iter().any(could_be_another);
+        result.is_exhausted &= is_decided && open.is_empty();
+        result
     }
 
-    /// The conflict that refutes a design, of several the one that leaves the fewest ways out.
+    /// The conflict that refutes `design` and has the fewest resolving changes.
     fn refuting(
         &self,
         design: &Design,
@@ -130,26 +129,26 @@ impl<'a> Hunter<'a> {
         candidate: &Candidate,
     ) -> Option<&Conflict> {
         let refuting = self.conflicts.iter().filter(|conflict| conflict.refutes(design));
-        refuting.min_by_key(|conflict| ways_out(candidate, conflict, domain).count())
+        refuting.min_by_key(|conflict| resolving_changes(candidate, conflict, domain).count())
     }
 
-    /// Opens every candidate that has one change more, of a setting that is to blame.
+    /// Queues each extension of `candidate` by one change that resolves the conflict.
     fn branch(
         &mut self,
         candidate: &Candidate,
         conflict: &Conflict,
         domain: &Domain,
         open: &mut BTreeSet<Candidate>,
-        hunted: &mut Hunted,
+        result: &mut SearchResult,
     ) {
         if candidate.size() == 0 {
-            hunted.conflict = Some(conflict.clone());
+            result.conflict = Some(conflict.clone());
         }
-        let ways_out: Vec<_> = ways_out(candidate, conflict, domain).collect();
+        let resolving_changes: Vec<_> = resolving_changes(candidate, conflict, domain).collect();
         if candidate.size() < self.options.changes_max {
-            open.extend(ways_out.into_iter().map(|change| candidate.with(change, domain)));
-        } else if !ways_out.is_empty() {
-            hunted.is_exhausted = false;
+            open.extend(resolving_changes.into_iter().map(|change| candidate.with(change, domain)));
+        } else if !resolving_changes.is_empty() {
+            result.is_exhausted = false;
         }
     }
 
@@ -166,7 +165,7 @@ impl<'a> Hunter<'a> {
             self.hits.iter().find(|(known, _)| known == bounds).map_or(0, |(_, hits)| *hits)
         };
         bounds.sort_by_key(|bounds| std::cmp::Reverse(hits(bounds)));
-        // What breaks anywhere else is not worth the deep ones.
+        // The deep bounds are slow, so they run only if all others pass.
         let deep = deep_portfolio();
         let (deep, other): (Vec<_>, Vec<_>) =
             bounds.into_iter().partition(|bounds| deep.contains(bounds));
@@ -181,16 +180,16 @@ impl<'a> Hunter<'a> {
     }
 
     fn verdict_within(&self, design: &Design, domain: &Domain, bounds: Vec<Bounds>) -> Verdict {
-        // Once something has broken, what comes later does not matter.
+        // Bounds after the first violation are skipped.
         let broken = AtomicUsize::new(usize::MAX);
-        let places: Vec<_> = bounds.iter().enumerate().collect();
-        let judged = parallel::map(self.options.threads, &places, |(place, bounds)| {
-            if broken.load(Ordering::Relaxed) < *place {
+        let indexed: Vec<_> = bounds.iter().enumerate().collect();
+        let judged = parallel::map(self.options.threads, &indexed, |(index, bounds)| {
+            if broken.load(Ordering::Relaxed) < *index {
                 return None;
             }
             let judged = self.judge.within(design, bounds);
             if matches!(judged, Judged::Breaks(_)) {
-                broken.fetch_min(*place, Ordering::Relaxed);
+                broken.fetch_min(*index, Ordering::Relaxed);
             }
             Some(judged)
         });
@@ -212,18 +211,18 @@ impl<'a> Hunter<'a> {
     }
 }
 
-/// What is known of a candidate.
+/// The result of checking a candidate.
 enum Verdict {
-    /// Nothing breaks within these bounds.
+    /// It is safe within these bounds.
     Holds(Vec<Bounds>),
-    /// Something breaks within this bound.
+    /// It has a violation within this bound.
     Breaks(Bounds, Box<Conflict>),
-    /// A search came to no end.
+    /// A search was incomplete.
     Unknown,
 }
 
-/// The changes that take away what a conflict rests on.
-fn ways_out(
+/// The single changes to settings on which a conflict depends.
+fn resolving_changes(
     candidate: &Candidate,
     conflict: &Conflict,
     domain: &Domain,
