@@ -1,13 +1,13 @@
 //! Structural sharing between states.
 //!
-//! The checker keeps every state that a role was ever in, and most of them differ in one part only.
+//! The checker stores every state of a role, and most differ from another in only one part.
 
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-/// To clone it copies a pointer; to change it makes it its holder's own.
+/// A copy-on-write value.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(crate) struct Shared<T>(Arc<T>);

@@ -14,57 +14,57 @@ use crate::lease::Timestamp;
 use crate::resource::ResourceVersion;
 use crate::role::{Actor, Answer, Consent, Context, Delay, Message, Output, Role, Signal};
 
-/// One effect that an agent is to bring about.
+/// An effect that an agent requests.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Task {
-    /// Which step of the run it is.
+    /// The task's step within the run.
     pub step_id: StepId,
-    /// What is to change.
+    /// The resource to change.
     pub target: Target,
-    /// How.
+    /// The kind of change.
     pub method: String,
-    /// What to write.
+    /// The data to write.
     pub payload: Payload,
-    /// The consent that covers it.
+    /// The approval that the agent presents.
     pub approval_id: ApprovalId,
-    /// Whether it replaces the state that the agent saw, or depends on none.
+    /// Whether the write is conditional on the state that the agent read.
     pub is_conditional: bool,
-    /// Whether the consent was given for this effect, or for another one.
+    /// Whether the approval was issued for this effect.
     pub is_approved: bool,
 }
 
-/// What an agent keeps of one of its tasks.
+/// The durable state of one task.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Progress {
     /// The intent.
     pub intent: SealedIntent,
-    /// When the agent began with it.
+    /// The time at which the task started.
     pub asked_at: Timestamp,
-    /// How many calls it has made for it.
+    /// The number of calls made so far.
     pub requests: u32,
-    /// How it ended.
+    /// The outcome, once it is known.
     pub outcome: Option<Outcome>,
 }
 
-/// What an agent keeps: the progress of its n-th task.
+/// An agent's durable record: a task's index and its progress.
 pub type Record = (usize, Progress);
 
-/// Who an agent is and what it has to do.
+/// An agent's configuration.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Brief {
-    /// The agent.
+    /// The agent's id.
     pub id: AgentId,
-    /// Its run.
+    /// The run to which its tasks belong.
     pub run_id: RunId,
-    /// On whose behalf it acts.
+    /// The principal on whose behalf it acts.
     pub principal: String,
-    /// The edition of the policy under which it acts.
+    /// The version of the policy under which it acts.
     pub policy_version: String,
-    /// The workers it may ask, in the order in which it asks them.
+    /// The workers, in the order in which it tries them.
     pub workers: Vec<WorkerId>,
-    /// What it has to do.
+    /// The effects to request.
     pub tasks: Vec<Task>,
-    /// After how many calls for one task it stops asking; never, if `None`.
+    /// The maximum number of calls per task, or `None` for no limit.
     pub requests_max: Option<u32>,
 }
 
@@ -72,7 +72,7 @@ pub struct Brief {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Agent {
     brief: Brief,
-    /// When each task was begun that has no intent yet.
+    /// The start time of each task that has started.
     pub(super) begun: Vec<Option<Timestamp>>,
     pub(super) progress: Vec<Option<Progress>>,
 }
@@ -80,7 +80,7 @@ pub struct Agent {
 type Out = Output<Record>;
 
 impl Agent {
-    /// An agent that has not begun.
+    /// Creates an agent that has not started any task.
     pub fn new(brief: Brief) -> Self {
         let (begun, progress) = (vec![None; brief.tasks.len()], vec![None; brief.tasks.len()]);
         Self { brief, begun, progress }
@@ -91,18 +91,18 @@ impl Agent {
         self.progress.len()
     }
 
-    /// How each task ended, for those that have.
+    /// Returns each task's outcome, or `None` if it has none yet.
     pub fn outcomes(&self) -> impl Iterator<Item = Option<Outcome>> {
         self.progress.iter().map(|progress| progress.as_ref().and_then(|progress| progress.outcome))
     }
 
-    fn keep(&mut self, index: usize, progress: Progress, out: &mut Out) {
+    fn persist(&mut self, index: usize, progress: Progress, out: &mut Out) {
         out.records.push((index, progress.clone()));
         self.progress[index] = Some(progress);
     }
 
-    /// Writes the intent down; from here on it never changes.
-    fn intend(
+    /// Records the intent, which never changes afterwards, and makes the first call.
+    fn record_intent(
         &mut self,
         context: Context<'_>,
         index: usize,
@@ -137,7 +137,7 @@ impl Agent {
         self.call(context, index, progress, out);
     }
 
-    /// Makes one more call for a task, to the next worker in line.
+    /// Sends a task's request to the next worker.
     fn call(&mut self, context: Context<'_>, index: usize, mut progress: Progress, out: &mut Out) {
         if self.brief.requests_max.is_some_and(|max| progress.requests >= max) {
             return;
@@ -162,19 +162,18 @@ impl Agent {
         if context.design.recovery().orphans() == Orphans::AskedAgain {
             out.arm(Delay::AgentTimeout, Signal::TaskTimeout(index, progress.requests));
         }
-        self.keep(index, progress, out);
+        self.persist(index, progress, out);
     }
 
-    /// The consent that the agent shows: the one that it was given, or one that somebody was
-    /// given for another effect.
+    /// The approval to present. An unapproved task presents one issued for a different effect.
     fn consent(&self, index: usize, intent: &SealedIntent) -> Consent {
         let task = &self.brief.tasks[index];
         let intent_hash = if task.is_approved {
             intent.hash()
         } else {
-            let mut given_for = intent.record().clone();
-            given_for.method.push_str(", as approved");
-            given_for.seal().expect("the intent could be sealed").hash()
+            let mut approved = intent.record().clone();
+            approved.method.push_str(", as approved");
+            approved.seal().expect("the original intent was sealable").hash()
         };
         Consent { approval_id: task.approval_id.clone(), intent_hash, request_number: 1 }
     }
@@ -210,7 +209,7 @@ impl Role for Agent {
                     let is_waiting = self.progress[index].is_none()
                         && self.brief.tasks[index].target.resource_id() == resource;
                     if let (true, Some(asked_at)) = (is_waiting, self.begun[index]) {
-                        self.intend(context, index, asked_at, Some(version), out);
+                        self.record_intent(context, index, asked_at, Some(version), out);
                     }
                 }
             }
@@ -220,7 +219,7 @@ impl Role for Agent {
                 });
                 let Some(index) = found else { return };
                 let Some(mut progress) = self.progress[index].clone() else { return };
-                let is_evident = match &answer {
+                let has_evidence = match &answer {
                     Answer::Committed(Some(receipt)) => {
                         receipt.intent_hash == intent_hash
                             || !context.design.identity().compares_hashes()
@@ -228,13 +227,13 @@ impl Role for Agent {
                     Answer::Committed(None) => context.design.completes_without_receipt(),
                     Answer::Failed | Answer::Blocked => true,
                 };
-                if progress.outcome.is_some() || !is_evident {
+                if progress.outcome.is_some() || !has_evidence {
                     return;
                 }
                 let outcome = answer.outcome();
                 progress.outcome = Some(outcome);
                 out.events.push(Event::IntentAnswered { intent_hash, outcome });
-                self.keep(index, progress, out);
+                self.persist(index, progress, out);
             }
             _ => {}
         }
@@ -251,7 +250,7 @@ impl Role for Agent {
                 {
                     self.read(index, out);
                 } else {
-                    self.intend(context, index, context.now, None, out);
+                    self.record_intent(context, index, context.now, None, out);
                 }
             }
             Signal::TaskTimeout(index, requests) => match self.progress[index].clone() {

@@ -21,35 +21,36 @@ use crate::lease::{Epoch, Holder, Lease, Timestamp};
 use crate::resource::ResourceId;
 use crate::role::{Actor, Context, Delay, Message, Output, Role, Signal};
 
-/// What the authority knows of one resource.
+/// The lease state of one resource.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Tenure {
     /// The highest epoch ever issued.
     pub last_epoch: Epoch,
-    /// To whom, where a design asks for it.
+    /// The worker that received that epoch, if the design needs it.
     pub last_worker: Option<WorkerId>,
-    /// Who has it.
+    /// The state of the current lease.
     pub phase: Phase,
 }
 
-/// Where a resource is between two owners.
+/// The lifecycle of a resource's lease.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub enum Phase {
-    /// Nobody has it.
+    /// The resource is not leased.
     #[default]
     Free,
-    /// Granted; the destination has not confirmed the new epoch yet.
+    /// The lease is granted, and the destination has not yet acknowledged its epoch.
     Installing(Lease),
     /// The holder has been told that it is ready.
     Held(Lease),
-    /// To be over as soon as the destination has sealed it.
+    /// The lease ends once the destination has sealed it.
     Ending(Lease, LeaseEnd, Option<Holder>),
-    /// Restored from a backup: free as soon as the destination has sealed everything before.
+    /// After a restore, the resource becomes free once the destination has sealed all earlier
+    /// epochs.
     Voiding,
 }
 
 impl Phase {
-    /// The lease that counts, if one does.
+    /// Returns the current lease, if any.
     pub fn current(&self) -> Option<&Lease> {
         match self {
             Self::Installing(lease) | Self::Held(lease) => Some(lease),
@@ -58,12 +59,12 @@ impl Phase {
     }
 }
 
-/// What the authority keeps.
+/// A durable record of the authority.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Record {
     /// The tenure of one resource.
     Tenure(ResourceId, Tenure),
-    /// How often it was restored from a backup.
+    /// The number of restores from a backup.
     Incarnation(u32),
 }
 
@@ -77,17 +78,17 @@ pub struct Authority {
 type Out = Output<Record>;
 
 impl Authority {
-    /// An authority that has never granted anything.
+    /// Creates an authority without leases.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// What is known of this resource.
+    /// Returns the lease state of a resource.
     pub fn tenure(&self, resource: &ResourceId) -> Tenure {
         self.tenures.get(resource).cloned().unwrap_or_default()
     }
 
-    /// The holder whom the authority has told that it is ready, if there is one.
+    /// Returns the holder that has been told that it is ready, if any.
     pub fn holder(&self, resource: &ResourceId) -> Option<Holder> {
         match self.tenure(resource).phase {
             Phase::Held(lease) => Some(lease.holder()),
@@ -95,7 +96,7 @@ impl Authority {
         }
     }
 
-    /// How often it was restored from a backup, as far as it knows.
+    /// Returns the number of restores that the authority knows of.
     pub fn incarnation(&self) -> u32 {
         self.incarnation
     }
@@ -105,7 +106,7 @@ impl Authority {
         Epoch(u64::from(self.incarnation) << 32)
     }
 
-    fn keep(context: Context<'_>, record: Record, out: &mut Out) {
+    fn persist(context: Context<'_>, record: Record, out: &mut Out) {
         match context.design.authority().durability() {
             Durability::BeforeReply => out.records.push(record),
             Durability::AfterReply => out.late_records.push(record),
@@ -114,7 +115,7 @@ impl Authority {
     }
 
     fn set(&mut self, context: Context<'_>, resource: ResourceId, tenure: Tenure, out: &mut Out) {
-        Self::keep(context, Record::Tenure(resource.clone(), tenure.clone()), out);
+        Self::persist(context, Record::Tenure(resource.clone(), tenure.clone()), out);
         self.tenures.insert(resource, tenure);
     }
 
@@ -126,7 +127,7 @@ impl Authority {
     fn next_epoch(&self, context: Context<'_>, tenure: &Tenure, worker: &WorkerId) -> Epoch {
         let is_same_owner = context.design.authority().epoch() == EpochIssue::PerOwnerChange
             && tenure.last_worker.as_ref() == Some(worker);
-        // After a restore no epoch from before it is issued again.
+        // After a restore, epochs start above those of earlier incarnations.
         let last_epoch = tenure.last_epoch.max(self.base());
         if is_same_owner && tenure.last_epoch == last_epoch {
             last_epoch
@@ -146,7 +147,7 @@ impl Authority {
         }
     }
 
-    /// Gives the resource to `worker` under a new epoch. An earlier lease is over with it.
+    /// Grants a lease to `worker`, and ends any current one with the cause `earlier`.
     fn grant(
         &mut self,
         context: Context<'_>,
@@ -166,7 +167,7 @@ impl Authority {
             });
         }
         if tenure.last_epoch < self.base() {
-            // What was granted after the backup was taken is not known here.
+            // Leases granted after the backup are unknown, so all earlier epochs are voided.
             out.events.push(Event::LeasesVoided { resource: resource.clone(), below: self.base() });
         }
         let epoch = self.next_epoch(context, &tenure, &worker);
@@ -191,7 +192,7 @@ impl Authority {
         }
     }
 
-    /// Tells the destination what follows from a phase, until it confirms.
+    /// Sends the fence that `phase` requires, and arms its resend.
     fn push_fence(&self, resource: &ResourceId, phase: &Phase, out: &mut Out) {
         let (epoch, holder) = match phase {
             Phase::Installing(lease) => (lease.epoch, Some(lease.holder())),
@@ -204,14 +205,14 @@ impl Authority {
         out.send(Actor::Destination, Message::Admit { resource, epoch, holder });
     }
 
-    /// The takeover is complete: the holder is told.
+    /// Completes a takeover by telling the holder that it is ready.
     fn announce(lease: &Lease, out: &mut Out) {
         let resource = lease.resource.clone();
         out.events.push(Event::TakeoverComplete { resource, holder: lease.holder() });
         out.send(Actor::Worker(lease.worker.clone()), Message::Ready { lease: lease.clone() });
     }
 
-    /// Ends a lease: after the seal where the fence is pushed, else at once.
+    /// Ends a lease. With a pushed fence, it ends only after the seal.
     fn end(
         &mut self,
         context: Context<'_>,
@@ -224,9 +225,9 @@ impl Authority {
         if cause == LeaseEnd::Expired {
             self.reclaim(context, &resource);
         }
-        let is_trusting = cause == LeaseEnd::Expired
+        let trusts_holder = cause == LeaseEnd::Expired
             && context.design.lease().expiry_judged_by() != ExpiryJudgedBy::Authority;
-        if context.design.fence().is_pushed() && !is_trusting {
+        if context.design.fence().is_pushed() && !trusts_holder {
             let phase = Phase::Ending(lease, cause, asked_for);
             self.push_fence(&resource, &phase, out);
             self.enter(context, resource, phase, out);
@@ -256,11 +257,11 @@ impl Authority {
         let earlier = match self.tenure(&resource).phase {
             Phase::Free => Some(LeaseEnd::TakenOver),
             Phase::Ending(..) | Phase::Voiding => None,
-            // It will hear as soon as the fence is installed. With a new epoch for each time that it
-            // asks, that would never be, where this takes longer than a worker waits.
+            // The pending grant answers this request. Issuing a new epoch for each resend would
+            // livelock if installing a fence takes longer than the resend interval.
             Phase::Installing(lease) if lease.worker == worker => return,
             Phase::Installing(lease) | Phase::Held(lease) => {
-                let is_over = settings.authority().time() == Time::CallerSupplied
+                let is_expired = settings.authority().time() == Time::CallerSupplied
                     && at >= lease.expires_at
                     || settings.lease().expiry_judged_by() == ExpiryJudgedBy::ChallengerSetting
                         && insists;
@@ -268,7 +269,7 @@ impl Authority {
                 {
                     Some(LeaseEnd::TakenOver)
                 } else {
-                    is_over.then_some(LeaseEnd::Expired)
+                    is_expired.then_some(LeaseEnd::Expired)
                 }
             }
         };
@@ -323,12 +324,12 @@ impl Authority {
         out: &mut Out,
     ) {
         let Some(lease) = self.tenure(resource).phase.current().cloned() else { return };
-        let is_heeded = match context.design.authority().release() {
+        let is_accepted = match context.design.authority().release() {
             Release::CompareEpoch => lease.holder() == asked_for,
             Release::CompareOwner => lease.worker == asked_for.worker,
             Release::ByKey => true,
         };
-        if is_heeded {
+        if is_accepted {
             self.end(context, lease, LeaseEnd::Released, Some(asked_for), out);
         }
     }
@@ -342,11 +343,11 @@ impl Authority {
         out: &mut Out,
     ) {
         let Some(lease) = self.tenure(&resource).phase.current().cloned() else { return };
-        let is_heeded = match context.design.authority().takeover() {
+        let is_accepted = match context.design.authority().takeover() {
             Takeover::CompareAndSet | Takeover::AgeOnly => lease.epoch == epoch,
             Takeover::StaleSnapshot => lease.worker != successor,
         };
-        if is_heeded {
+        if is_accepted {
             self.reclaim(context, &resource);
             self.grant(context, resource, successor, LeaseEnd::TakenOver, out);
         }
@@ -361,7 +362,7 @@ impl Authority {
         out: &mut Out,
     ) {
         match self.tenure(&resource).phase {
-            // A grant whose deadline has passed by the time it could be used is refused.
+            // A grant that expires before its fence is installed is never announced.
             Phase::Installing(lease)
                 if lease.epoch == epoch
                     && context.now >= lease.expires_at
@@ -397,7 +398,7 @@ impl Authority {
             return;
         }
         self.incarnation = times;
-        Self::keep(context, Record::Incarnation(times), out);
+        Self::persist(context, Record::Incarnation(times), out);
         for resource in self.tenures.keys().cloned().collect::<Vec<_>>() {
             if context.design.fence().is_pushed() {
                 self.push_fence(&resource, &Phase::Voiding, out);
@@ -416,22 +417,22 @@ impl Authority {
         out: &mut Out,
     ) {
         let Some(lease) = self.tenure(&resource).phase.current().cloned() else { return };
-        let is_own_judgement = context.design.authority().time() == Time::AuthorityAtCommit
+        let judges_expiry = context.design.authority().time() == Time::AuthorityAtCommit
             && context.design.lease().expiry_judged_by() != ExpiryJudgedBy::ChallengerSetting;
-        if lease.epoch != epoch || !is_own_judgement {
+        if lease.epoch != epoch || !judges_expiry {
             return;
         }
         if context.now >= lease.expires_at {
             self.end(context, lease, LeaseEnd::Expired, None, out);
         } else {
-            // By this clock the term is not over: it was renewed or set back.
+            // The lease was renewed, or the clock was set back.
             out.arm(Delay::LeaseTerm, Signal::LeaseDeadline(resource, epoch));
         }
     }
 }
 
-/// The end of a lease that the authority has ended itself. Where that is an expiry, its own
-/// clock has shown the end of the term, even if it shows less by the time of the seal.
+/// The event for a lease that the authority ended. An expiry is dated at the end of the term, even
+/// if the clock was set back before the seal.
 fn ended(lease: &Lease, cause: LeaseEnd, asked_for: Option<Holder>) -> Event {
     Event::LeaseEnded {
         resource: lease.resource.clone(),
@@ -457,7 +458,7 @@ impl Role for Authority {
     fn resume(&mut self, _: Context<'_>, out: &mut Out) {
         for (resource, tenure) in &self.tenures {
             if let Some(lease) = tenure.phase.current() {
-                // Timers are not durable: the term is granted anew, and nobody is fenced early.
+                // Timers are not durable. Waiting a full term ensures that no lease ends early.
                 out.arm(Delay::LeaseTerm, Signal::LeaseDeadline(resource.clone(), lease.epoch));
             }
             self.push_fence(resource, &tenure.phase, out);

@@ -11,7 +11,7 @@ use crate::role::authority::{self, Authority};
 use crate::role::destination::{self, Destination};
 use crate::role::{Actor, Context, Message, Output, Role, Signal};
 
-/// What the store keeps.
+/// A durable record of the combined store.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Record {
     /// A record of the authority.
@@ -20,7 +20,7 @@ pub enum Record {
     Destination(destination::Record),
 }
 
-/// The two roles.
+/// The combined store.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct CoLocated {
     /// The authority.
@@ -30,12 +30,12 @@ pub struct CoLocated {
 }
 
 impl CoLocated {
-    /// A store in which nothing has been granted.
+    /// Combines the two roles.
     pub fn new(authority: Authority, destination: Destination) -> Self {
         Self { authority, destination }
     }
 
-    /// Which of the two says a message.
+    /// Returns the role that sends this kind of message.
     pub fn speaker(message: &Message) -> Actor {
         match message {
             Message::Ready { .. }
@@ -47,7 +47,7 @@ impl CoLocated {
         }
     }
 
-    /// Which of the two a message is for: each hears only what the other does not.
+    /// Routes by kind, because no message is handled by both roles.
     fn is_for_authority(message: &Message) -> bool {
         matches!(
             message,
@@ -61,21 +61,21 @@ impl CoLocated {
         )
     }
 
-    /// Ends the lease on a resource that is about to be written, if its term is over.
+    /// Ends an expired lease before a write to its resource.
     fn expire(&mut self, context: Context<'_>, resource: &ResourceId, output: &mut Output<Record>) {
         let Some(lease) = self.authority.tenure(resource).phase.current().cloned() else { return };
         if context.now >= lease.expires_at {
             let deadline = Signal::LeaseDeadline(lease.resource, lease.epoch);
             self.authority_step(output, |role, out| role.signal(context, deadline, out));
-            self.settle(context, output);
+            self.deliver_internal(context, output);
         }
     }
 
-    /// Hands on what the two say to each other, until both are silent.
-    fn settle(&mut self, context: Context<'_>, output: &mut Output<Record>) {
-        let is_inner =
+    /// Delivers the messages between the two roles until none is left.
+    fn deliver_internal(&mut self, context: Context<'_>, output: &mut Output<Record>) {
+        let is_internal =
             |(to, _): &(Actor, Message)| matches!(to, Actor::Authority | Actor::Destination);
-        while let Some(index) = output.sends.iter().position(is_inner) {
+        while let Some(index) = output.sends.iter().position(is_internal) {
             let (to, message) = output.sends.remove(index);
             if to == Actor::Authority {
                 self.authority_step(output, |role, out| {
@@ -132,7 +132,7 @@ impl Role for CoLocated {
     fn resume(&mut self, context: Context<'_>, output: &mut Output<Record>) {
         self.authority_step(output, |role, out| role.resume(context, out));
         self.destination_step(output, |role, out| role.resume(context, out));
-        self.settle(context, output);
+        self.deliver_internal(context, output);
     }
 
     fn receive(
@@ -150,7 +150,7 @@ impl Role for CoLocated {
         } else {
             self.destination_step(output, |role, out| role.receive(context, from, message, out));
         }
-        self.settle(context, output);
+        self.deliver_internal(context, output);
     }
 
     fn signal(&mut self, context: Context<'_>, signal: Signal, output: &mut Output<Record>) {
@@ -165,6 +165,6 @@ impl Role for CoLocated {
             }
             signal => self.authority_step(output, |role, out| role.signal(context, signal, out)),
         }
-        self.settle(context, output);
+        self.deliver_internal(context, output);
     }
 }

@@ -22,42 +22,42 @@ use crate::receipt::Receipt;
 use crate::resource::{Incarnation, ResourceId, ResourceVersion, Version};
 use crate::role::{Actor, Context, Delay, Message, Output, Role, Signal};
 
-/// One resource as the destination keeps it.
+/// The stored state of one resource.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Cell {
-    /// Its state.
+    /// The current version.
     pub version: ResourceVersion,
-    /// What was written last, by hash.
+    /// The hash of the last payload written.
     pub value: Option<PayloadHash>,
-    /// Whom it admits.
+    /// The fence that guards writes.
     pub fence: Fence,
 }
 
-/// What the destination remembers of one operation.
+/// The destination's record of one operation.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Trace {
-    /// The evidence of its effect, if it had one.
+    /// The receipt, if the operation committed.
     pub receipt: Option<Receipt>,
-    /// The tries up to this one can have no effect any more.
+    /// The last closed attempt. Neither it nor an earlier one can commit.
     pub closed: AttemptId,
-    /// Whether the operation is older than what is remembered, and refused for that.
+    /// Whether the record has expired, so that the operation is rejected.
     pub is_expired: bool,
 }
 
-/// What the destination keeps.
+/// A durable record of the destination.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Record {
     /// A resource's new state.
     Cell(ResourceId, Cell),
-    /// An operation's new trace; `None` once it is forgotten.
+    /// An operation's new trace, or `None` if it was deleted.
     Trace(OperationId, Option<Trace>),
-    /// A resource's new state together with the trace of the operation that made it.
+    /// A resource's new state and the committing operation's trace, written atomically.
     Effect(ResourceId, Cell, OperationId, Trace),
     /// The fence is misconfigured.
     Misconfigured,
 }
 
-/// A mutation on its way.
+/// A write request.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Mutation {
     from: Actor,
@@ -68,12 +68,12 @@ struct Mutation {
     payload: Payload,
 }
 
-/// Where a mutation is that was not decided at once.
+/// The stage of a pending mutation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 enum Inside {
-    /// The authority is being asked about its holder.
+    /// The destination is asking the authority whether the holder is current.
     Consulting,
-    /// It was let in; its effect comes next.
+    /// The mutation is admitted and waiting to commit.
     Admitted,
 }
 
@@ -83,14 +83,14 @@ pub struct Destination {
     cells: BTreeMap<ResourceId, Cell>,
     traces: BTreeMap<OperationId, Trace>,
     is_misconfigured: bool,
-    /// Mutations inside. They are not durable: a crash aborts them.
+    /// The pending mutations. They are not durable, so a crash aborts them.
     inside: BTreeMap<(OperationId, AttemptId), (Inside, Mutation)>,
 }
 
 type Out = Output<Record>;
 
 impl Destination {
-    /// A destination that owns these resources, each in its state.
+    /// Creates a destination with these resources and initial versions.
     pub fn new(resources: impl IntoIterator<Item = (ResourceId, ResourceVersion)>) -> Self {
         let cells = resources
             .into_iter()
@@ -99,27 +99,27 @@ impl Destination {
         Self { cells, ..Self::default() }
     }
 
-    /// The resource as it is.
+    /// Returns the state of a resource.
     pub fn cell(&self, resource: &ResourceId) -> Cell {
         self.cells.get(resource).cloned().unwrap_or_default()
     }
 
-    /// What is remembered of an operation.
+    /// Returns the record of an operation, if any.
     pub fn remembered(&self, operation_id: &OperationId) -> Option<&Trace> {
         self.traces.get(operation_id)
     }
 
-    /// The intents of the mutations that are inside.
+    /// The intents of the pending mutations.
     pub(in crate::role) fn inside_intents(&self) -> impl Iterator<Item = IntentHash> {
         self.inside.values().map(|(_, mutation)| mutation.envelope.intent_hash)
     }
 
-    /// Whether a mutation of this try is inside.
+    /// Returns whether this attempt's mutation is pending.
     pub fn is_inside(&self, operation_id: &OperationId, attempt_id: AttemptId) -> bool {
         self.inside.contains_key(&(operation_id.clone(), attempt_id))
     }
 
-    /// What the mutation of this try is to change, if it is inside.
+    /// The resource of a pending mutation.
     pub(super) fn target(
         &self,
         operation_id: &OperationId,
@@ -129,24 +129,23 @@ impl Destination {
         Some(&mutation.resource)
     }
 
-    fn keep(&mut self, record: Record, out: &mut Out) {
+    fn persist(&mut self, record: Record, out: &mut Out) {
         out.records.push(record.clone());
         self.load(record);
     }
 
-    /// Whether operations can be recognised here at all.
+    /// Whether operation ids reach the destination.
     fn knows_operations(context: Context<'_>) -> bool {
         context.design.identity().carried() == Carried::ToDestination
     }
 
-    /// What is remembered of an operation, where that is used.
+    /// The record of an operation, if the design can look it up.
     fn trace(&self, context: Context<'_>, operation_id: &OperationId) -> Option<&Trace> {
         if Self::knows_operations(context) { self.traces.get(operation_id) } else { None }
     }
 
-    /// The stored receipt that answers a mutation, or the reason to refuse it for what is
-    /// known of its operation.
-    fn known(
+    /// The stored receipt or rejection, if the operation's record already decides this mutation.
+    fn stored_result(
         &self,
         context: Context<'_>,
         envelope: &Envelope,
@@ -167,10 +166,14 @@ impl Destination {
         }
     }
 
-    /// What to refuse a mutation for. Where its try was closed before it had an effect and its
-    /// holder is not admitted either, it is told the latter: a worker that hears only of closed
-    /// tries goes on under a lease that it has lost, and closes those of its successor for ever.
-    fn refusal(&self, context: Context<'_>, mutation: &Mutation, reason: Rejection) -> Rejection {
+    /// The reason to report for a rejection. A stale holder takes precedence over a closed attempt.
+    /// Otherwise the worker would keep its lost lease, and close its successor's attempts forever.
+    fn rejection_reason(
+        &self,
+        context: Context<'_>,
+        mutation: &Mutation,
+        reason: Rejection,
+    ) -> Rejection {
         let trace = self.trace(context, &mutation.envelope.operation_id);
         let is_only_closed = reason == Rejection::AttemptClosed
             && trace.is_some_and(|trace| trace.receipt.is_none())
@@ -183,7 +186,7 @@ impl Destination {
         context.design.admit(&fence, &mutation.holder).err().unwrap_or(reason)
     }
 
-    /// Whether the resource is in the state that a mutation is to replace.
+    /// Whether the resource has the version that a mutation expects.
     fn is_expected(context: Context<'_>, cell: &Cell, expected: Option<ResourceVersion>) -> bool {
         let settings = context.design.destination();
         let Some(expected) = expected else { return true };
@@ -197,18 +200,18 @@ impl Destination {
         }
     }
 
-    /// A mutation arrives.
+    /// Admits, rejects or replays a new mutation.
     fn arrive(&mut self, context: Context<'_>, mutation: Mutation, out: &mut Out) {
         let envelope = &mutation.envelope;
         let key = (envelope.operation_id.clone(), envelope.attempt_id);
         if self.inside.contains_key(&key) {
-            // A second copy; the first will be answered.
+            // This is a duplicate, and the original will get the response.
             return;
         }
-        match self.known(context, envelope) {
+        match self.stored_result(context, envelope) {
             Some(Ok(receipt)) => return Self::replay(&mutation, receipt, out),
             Some(Err(reason)) => {
-                let reason = self.refusal(context, &mutation, reason);
+                let reason = self.rejection_reason(context, &mutation, reason);
                 return self.reject(context, mutation, reason, out);
             }
             None => {}
@@ -218,7 +221,7 @@ impl Destination {
                 Misconfigured::FailClosed => {
                     return self.reject(context, mutation, Rejection::Misconfigured, out);
                 }
-                Misconfigured::SilentlyOff => return self.let_in(mutation, out),
+                Misconfigured::SilentlyOff => return self.schedule_commit(mutation, out),
             }
         }
         if context.design.fence().is_consulted() {
@@ -228,20 +231,20 @@ impl Destination {
             return;
         }
         match context.design.admit(&self.cell(&mutation.resource).fence, &mutation.holder) {
-            Ok(_) => self.let_in(mutation, out),
+            Ok(_) => self.schedule_commit(mutation, out),
             Err(reason) => self.reject(context, mutation, reason, out),
         }
     }
 
-    fn let_in(&mut self, mutation: Mutation, out: &mut Out) {
+    fn schedule_commit(&mut self, mutation: Mutation, out: &mut Out) {
         let Envelope { operation_id, attempt_id, .. } = mutation.envelope.clone();
         out.arm(Delay::Effect, Signal::Effect(operation_id.clone(), attempt_id));
         self.inside.insert((operation_id, attempt_id), (Inside::Admitted, mutation));
     }
 
-    /// A mutation that was let in has its effect. Its holder is not compared again.
-    fn effect(&mut self, context: Context<'_>, mutation: Mutation, out: &mut Out) {
-        match self.known(context, &mutation.envelope) {
+    /// Commits an admitted mutation, without checking its holder again.
+    fn commit(&mut self, context: Context<'_>, mutation: Mutation, out: &mut Out) {
+        match self.stored_result(context, &mutation.envelope) {
             Some(Ok(receipt)) => return Self::replay(&mutation, receipt, out),
             Some(Err(reason)) => return self.reject(context, mutation, reason, out),
             None => {}
@@ -283,13 +286,13 @@ impl Destination {
             Trace { closed: envelope.attempt_id, receipt: Some(receipt), is_expired: false };
         match context.design.destination().receipt() {
             _ if !Self::knows_operations(context) => {
-                self.keep(Record::Cell(resource.clone(), cell), out);
+                self.persist(Record::Cell(resource.clone(), cell), out);
             }
             ReceiptKept::WithEffect => {
-                self.keep(Record::Effect(resource.clone(), cell, operation_id, trace), out);
+                self.persist(Record::Effect(resource.clone(), cell, operation_id, trace), out);
             }
             ReceiptKept::AfterEffect => {
-                self.keep(Record::Cell(resource.clone(), cell), out);
+                self.persist(Record::Cell(resource.clone(), cell), out);
                 let late = Record::Trace(operation_id, Some(trace));
                 out.late_records.push(late.clone());
                 self.load(late);
@@ -324,15 +327,14 @@ impl Destination {
                 reason,
             },
         );
-        // A try that was refused once stays refused, or the refusal would be no evidence: a
-        // second copy of it could still arrive.
+        // Close the attempt, or a duplicate could commit after the rejection.
         self.close(context, &envelope.operation_id, envelope.attempt_id, out);
         let rejected_write = context.design.destination().rejected_write();
         if rejected_write == RejectedWrite::LeavesItsValue {
             let mut cell = self.cell(&resource);
             cell.version = cell.version.next();
             cell.value = Some(payload.hash());
-            self.keep(Record::Cell(resource.clone(), cell), out);
+            self.persist(Record::Cell(resource.clone(), cell), out);
         }
         let is_logged = rejected_write == RejectedWrite::LeavesItsPayloadInTheLog;
         out.events.push(Event::EffectRejected {
@@ -345,7 +347,7 @@ impl Destination {
         });
     }
 
-    /// The tries up to this one can have no effect any more.
+    /// Closes every attempt up to `attempt_id`.
     fn close(
         &mut self,
         context: Context<'_>,
@@ -359,17 +361,17 @@ impl Destination {
         let mut trace = self.traces.get(operation_id).cloned().unwrap_or_default();
         if trace.closed < attempt_id && trace.receipt.is_none() {
             trace.closed = attempt_id;
-            self.keep(Record::Trace(operation_id.clone(), Some(trace)), out);
+            self.persist(Record::Trace(operation_id.clone(), Some(trace)), out);
         }
     }
 
-    /// The authority's word about whom to admit.
+    /// Installs a fence from the authority and acknowledges it.
     fn admit(&mut self, context: Context<'_>, resource: ResourceId, fence: &Fence, out: &mut Out) {
         let mut cell = self.cell(&resource);
         if *fence != cell.fence {
             out.events.push(fence_advanced(&resource, fence));
             cell.fence = fence.clone();
-            self.keep(Record::Cell(resource.clone(), cell), out);
+            self.persist(Record::Cell(resource.clone(), cell), out);
         }
         self.drain(context, &resource, fence, out);
         out.send(
@@ -378,7 +380,7 @@ impl Destination {
         );
     }
 
-    /// A fence that has moved aborts what was let in before and would not be now.
+    /// Aborts the pending mutations that the new fence rejects.
     fn drain(&mut self, context: Context<'_>, resource: &ResourceId, fence: &Fence, out: &mut Out) {
         if !context.design.fence().drains() {
             return;
@@ -419,7 +421,7 @@ impl Destination {
         for key in answered {
             let Some((_, mutation)) = self.inside.remove(&key) else { continue };
             if is_current {
-                self.let_in(mutation, out);
+                self.schedule_commit(mutation, out);
             } else {
                 self.reject(context, mutation, Rejection::StaleEpoch, out);
             }
@@ -442,11 +444,11 @@ impl Destination {
                     || receipt.binds(&operation_id, intent_hash)
             });
         if receipt.is_none() {
-            // What is inside is aborted: "no effect" has to stay true.
-            let is_asked_for = |(inside, attempt): &&(OperationId, AttemptId)| {
+            // Abort pending attempts, so that "no effect" stays true.
+            let is_covered = |(inside, attempt): &&(OperationId, AttemptId)| {
                 *inside == operation_id && *attempt <= attempt_id
             };
-            for key in self.inside.keys().filter(is_asked_for).cloned().collect::<Vec<_>>() {
+            for key in self.inside.keys().filter(is_covered).cloned().collect::<Vec<_>>() {
                 if let Some((_, mutation)) = self.inside.remove(&key) {
                     self.reject(context, mutation, Rejection::AttemptClosed, out);
                 }
@@ -468,17 +470,17 @@ impl Destination {
         cell.value = None;
         let version = cell.version;
         out.events.push(Event::ResourceRecreated { resource: resource.clone(), version });
-        self.keep(Record::Cell(resource, cell), out);
+        self.persist(Record::Cell(resource, cell), out);
     }
 
     fn forget(&mut self, context: Context<'_>, operation_id: OperationId, out: &mut Out) {
         let Some(mut trace) = self.traces.get(&operation_id).cloned() else { return };
         match context.design.identity().retention() {
             Retention::LongerThanRetries => {}
-            Retention::ShorterThenNew => self.keep(Record::Trace(operation_id, None), out),
+            Retention::ShorterThenNew => self.persist(Record::Trace(operation_id, None), out),
             Retention::ShorterThenRefuse => {
                 trace.is_expired = true;
-                self.keep(Record::Trace(operation_id, Some(trace)), out);
+                self.persist(Record::Trace(operation_id, Some(trace)), out);
             }
         }
     }
@@ -547,11 +549,11 @@ impl Role for Destination {
                 if self.inside.get(&key).is_some_and(|(stage, _)| *stage == Inside::Admitted)
                     && let Some((_, mutation)) = self.inside.remove(&key)
                 {
-                    self.effect(context, mutation, out);
+                    self.commit(context, mutation, out);
                 }
             }
             Signal::Recreate(resource) => self.recreate(resource, out),
-            Signal::Misconfigure => self.keep(Record::Misconfigured, out),
+            Signal::Misconfigure => self.persist(Record::Misconfigured, out),
             Signal::Forget(operation_id) => self.forget(context, operation_id, out),
             _ => {}
         }

@@ -20,38 +20,38 @@ use crate::role::{Actor, Consent, Context, Delay, EntryView, Message, Output, Ro
 use crate::shared::Shared;
 use crate::unordered;
 
-/// What the ledger keeps of one operation.
+/// The ledger's record of one operation.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Entry {
-    /// The intent, with its canonical bytes: they are compared along with the hash.
+    /// The intent. Its canonical bytes are compared as well as its hash.
     pub intent: SealedIntent,
-    /// The consent that came with it.
+    /// The approval presented with the claim.
     pub consent: Consent,
-    /// The number of the request with which it came, where a consent is bound to that.
+    /// The claim's request number, if approvals are bound to it.
     pub request_number: Option<u32>,
-    /// Where the operation is in its life.
+    /// The operation's status.
     pub status: OperationStatus,
-    /// The latest try; `AttemptId(0)` before the first.
+    /// The latest attempt; `AttemptId(0)` before the first.
     pub attempt_id: AttemptId,
-    /// The evidence, once committed.
+    /// The receipt, once committed.
     pub receipt: Option<Receipt>,
-    /// The evidence of every collision, in the order in which they were noticed.
+    /// The collisions, in order of detection.
     pub collisions: Vec<CollisionReceipt>,
-    /// Whether it has been given up: an agent was told that it failed, so it must stay so.
+    /// Whether further attempts are forbidden, so that a reported failure stays true.
     pub is_closed: bool,
 }
 
-/// What the ledger keeps.
+/// A durable record of the ledger.
 #[allow(clippy::large_enum_variant, reason = "most records are entries")]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Record {
-    /// One operation's entry; `None` once it is forgotten.
+    /// An operation's new entry, or `None` if it was deleted.
     Entry(OperationId, Option<Entry>),
-    /// A consent has been used for an operation.
+    /// An approval was used for an operation.
     Used(ApprovalId, OperationId),
 }
 
-/// A claim, as it arrives.
+/// The contents of a claim.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Proposal {
     intent: SealedIntent,
@@ -66,7 +66,7 @@ pub struct Ledger {
     entries: BTreeMap<OperationId, Shared<Entry>>,
     #[serde(serialize_with = "unordered::serialize")]
     used: BTreeSet<(ApprovalId, OperationId)>,
-    /// Claims whose look-up has found nothing and whose insertion comes later.
+    /// Claims whose lookup found no entry, and which are waiting to be inserted.
     inserting: BTreeMap<(IntentHash, WorkerId), Proposal>,
     /// In a rollout, the entries whose stored fingerprint covers other fields than `identity.binds`
     /// does now. No request matches them.
@@ -77,7 +77,7 @@ pub struct Ledger {
 type Out = Output<Record>;
 
 impl Ledger {
-    /// A ledger without entries.
+    /// Creates an empty ledger.
     pub fn new() -> Self {
         Self::default()
     }
@@ -87,12 +87,12 @@ impl Ledger {
         self.inserting.contains_key(&(intent_hash, worker.clone()))
     }
 
-    /// The entry of an operation.
+    /// Returns the entry of an operation.
     pub fn entry(&self, operation_id: &OperationId) -> Option<&Entry> {
         self.entries.get(operation_id).map(|entry| &**entry)
     }
 
-    /// Every operation with its entry, in the order of their ids.
+    /// Returns every operation and its entry, in id order.
     pub fn entries(&self) -> impl Iterator<Item = (&OperationId, &Entry)> {
         self.entries.iter().map(|(id, entry)| (id, &**entry))
     }
@@ -103,12 +103,18 @@ impl Ledger {
         self.unmatchable = matchable.cloned().collect();
     }
 
-    fn keep(&mut self, record: Record, out: &mut Out) {
+    fn persist(&mut self, record: Record, out: &mut Out) {
         out.records.push(record.clone());
         self.load(record);
     }
 
-    fn show(&self, to: Actor, intent_hash: IntentHash, operation_id: &OperationId, out: &mut Out) {
+    fn send_entry(
+        &self,
+        to: Actor,
+        intent_hash: IntentHash,
+        operation_id: &OperationId,
+        out: &mut Out,
+    ) {
         let Some(entry) = self.entries.get(operation_id) else {
             return out.send(to, Message::NotFound { intent_hash });
         };
@@ -123,7 +129,7 @@ impl Ledger {
         out.send(to, Message::Entry { intent_hash, entry });
     }
 
-    /// Moves an operation to a status and keeps that.
+    /// Changes an operation's status and persists the entry.
     fn transition(
         &mut self,
         operation_id: &OperationId,
@@ -138,10 +144,10 @@ impl Ledger {
         if from != to {
             out.events.push(Event::StatusChanged { operation_id: operation_id.clone(), from, to });
         }
-        self.keep(Record::Entry(operation_id.clone(), Some(entry)), out);
+        self.persist(Record::Entry(operation_id.clone(), Some(entry)), out);
     }
 
-    /// The operation that this intent already is, as far as identities go.
+    /// Finds the operation whose intent matches in the fields that the identity binds.
     fn find(&self, context: Context<'_>, intent: &SealedIntent) -> Option<&OperationId> {
         let binds = context.design.identity().binds();
         let is_same = |entry: &Entry| {
@@ -167,11 +173,11 @@ impl Ledger {
         match (known, context.design.identity().claim()) {
             (Some(operation_id), _) => {
                 self.compare(context, &operation_id, &claim, out);
-                self.show(from, intent_hash, &operation_id, out);
+                self.send_entry(from, intent_hash, &operation_id, out);
             }
             (None, Claim::UniqueInsert) => {
                 let operation_id = self.insert(context, claim, out);
-                self.show(from, intent_hash, &operation_id, out);
+                self.send_entry(from, intent_hash, &operation_id, out);
             }
             (None, Claim::LookupThenInsert) => {
                 out.arm(Delay::Insertion, Signal::Insert(intent_hash, worker.clone()));
@@ -198,12 +204,11 @@ impl Ledger {
             collisions: Vec::new(),
             is_closed: false,
         };
-        self.keep(Record::Entry(operation_id.clone(), Some(entry)), out);
+        self.persist(Record::Entry(operation_id.clone(), Some(entry)), out);
         operation_id
     }
 
-    /// An id that no entry has. Randomness makes a clash unlikely, this look makes it
-    /// impossible.
+    /// The first unused id, counting up from a random number.
     fn fresh_id(&self, entropy: u64) -> OperationId {
         let mut number = entropy;
         loop {
@@ -215,7 +220,7 @@ impl Ledger {
         }
     }
 
-    /// A known id has come with a claim: is it the same intent?
+    /// Applies the design's mismatch policy if a claim for a known id has a different intent.
     fn compare(
         &mut self,
         context: Context<'_>,
@@ -243,14 +248,14 @@ impl Ledger {
                     request_number,
                     ..Entry::clone(&self.entries[operation_id])
                 };
-                self.keep(Record::Entry(operation_id.clone(), Some(entry)), out);
+                self.persist(Record::Entry(operation_id.clone(), Some(entry)), out);
             }
             OnMismatch::Block => self.collide(operation_id, &claim.intent, true, out),
             OnMismatch::RecordOnly => self.collide(operation_id, &claim.intent, false, out),
         }
     }
 
-    /// One id, two intents: nothing under this id can be trusted any more.
+    /// Records that one id names two intents, and optionally blocks the operation.
     fn collide(
         &mut self,
         operation_id: &OperationId,
@@ -277,7 +282,7 @@ impl Ledger {
         self.transition(operation_id, status, |entry| entry.collisions.push(receipt), out);
     }
 
-    /// Whether an operation may leave under the consent that came with it.
+    /// Whether the operation's approval permits a dispatch.
     fn is_approved(&self, context: Context<'_>, operation_id: &OperationId, entry: &Entry) -> bool {
         let settings = context.design.approval();
         let consent = &entry.consent;
@@ -304,7 +309,7 @@ impl Ledger {
         };
         let is_same =
             entry.intent.hash() == intent_hash || !context.design.identity().compares_hashes();
-        let may_leave = match entry.status {
+        let is_dispatchable = match entry.status {
             OperationStatus::Prepared | OperationStatus::FailedBeforeEffect => true,
             OperationStatus::Dispatched | OperationStatus::Unknown => {
                 context.design.recovery().on_timeout() == OnTimeout::RetryBlindly
@@ -313,12 +318,12 @@ impl Ledger {
                 false
             }
         };
-        if !is_same || !may_leave || entry.is_closed || entry.attempt_id != after {
-            return self.show(from, intent_hash, operation_id, out);
+        if !is_same || !is_dispatchable || entry.is_closed || entry.attempt_id != after {
+            return self.send_entry(from, intent_hash, operation_id, out);
         }
         if !self.is_approved(context, operation_id, entry) {
             self.transition(operation_id, OperationStatus::Blocked, |_| (), out);
-            return self.show(from, intent_hash, operation_id, out);
+            return self.send_entry(from, intent_hash, operation_id, out);
         }
         let approval_id = entry.consent.approval_id.clone();
         if !self.used.contains(&(approval_id.clone(), operation_id.clone())) {
@@ -327,7 +332,7 @@ impl Ledger {
                 operation_id: operation_id.clone(),
                 intent_hash: entry.intent.hash(),
             });
-            self.keep(Record::Used(approval_id, operation_id.clone()), out);
+            self.persist(Record::Used(approval_id, operation_id.clone()), out);
         }
         let attempt_id = after.next();
         let status = OperationStatus::Dispatched;
@@ -336,18 +341,18 @@ impl Ledger {
         out.send(from, Message::MayDispatch { operation_id, intent_hash, attempt_id });
     }
 
-    /// Whether the latest try's fate may move an operation from one status to another.
+    /// Whether a reported outcome may change the status from `from` to `to`.
     fn may_settle(context: Context<'_>, from: OperationStatus, to: OperationStatus) -> bool {
         use OperationStatus::{
             Blocked, Committed, Dispatched, FailedBeforeEffect, NeverSent, Prepared, Unknown,
         };
         match from {
-            // Where claims follow effects, an entry begins with its effect.
+            // If the claim follows the effect, a new entry already has an outcome.
             Prepared if context.design.identity().claimed() == Claimed::AfterEffect => true,
             Prepared => to == Blocked,
             Dispatched => matches!(to, Committed | FailedBeforeEffect | Unknown | Blocked),
             Unknown => matches!(to, Committed | FailedBeforeEffect | Blocked),
-            // A late answer to an earlier try is news, where tries are not told apart.
+            // If attempts are not distinguished, a late success overrides a failure.
             FailedBeforeEffect => {
                 context.design.fence().completion() == Completion::ByOperationIdOnly
                     && to == Committed
@@ -365,7 +370,7 @@ impl Ledger {
         out: &mut Out,
     ) {
         let Some(entry) = self.entries.get(operation_id) else { return };
-        let is_evident = match &receipt {
+        let has_evidence = match &receipt {
             Some(receipt) => {
                 receipt.binds(operation_id, entry.intent.hash())
                     || !context.design.identity().compares_hashes()
@@ -374,22 +379,22 @@ impl Ledger {
                 status != OperationStatus::Committed || context.design.completes_without_receipt()
             }
         };
-        // The fate of an earlier try says nothing about a later one.
+        // The outcome of an earlier attempt does not settle a later one.
         let is_latest = entry.attempt_id == attempt_id
             || context.design.fence().completion() == Completion::ByOperationIdOnly
             || context.design.identity().claimed() == Claimed::AfterEffect;
-        if !is_evident || !is_latest || !Self::may_settle(context, entry.status, status) {
+        if !has_evidence || !is_latest || !Self::may_settle(context, entry.status, status) {
             return;
         }
         let is_forgotten = context.design.recovery().stored_outcome() == StoredOutcome::SuccessOnly
             && matches!(status, OperationStatus::Unknown | OperationStatus::FailedBeforeEffect);
         self.transition(operation_id, status, |entry| entry.receipt = receipt, out);
         if is_forgotten {
-            self.keep(Record::Entry(operation_id.clone(), None), out);
+            self.persist(Record::Entry(operation_id.clone(), None), out);
         }
     }
 
-    /// Nothing may leave under an operation any more.
+    /// Forbids further attempts of an operation.
     fn close(&mut self, operation_id: &OperationId, attempt_id: AttemptId, out: &mut Out) {
         let Some(entry) = self.entries.get(operation_id) else { return };
         if entry.attempt_id != attempt_id || entry.is_closed {
@@ -407,7 +412,7 @@ impl Ledger {
         match context.design.identity().retention() {
             Retention::LongerThanRetries => {}
             Retention::ShorterThenNew => {
-                self.keep(Record::Entry(operation_id.clone(), None), out);
+                self.persist(Record::Entry(operation_id.clone(), None), out);
             }
             Retention::ShorterThenRefuse => {
                 self.transition(operation_id, OperationStatus::Blocked, |_| (), out);
@@ -452,7 +457,7 @@ impl Role for Ledger {
                 let found =
                     self.entries.iter().find(|(_, entry)| entry.intent.hash() == intent_hash);
                 match found.map(|(id, _)| id.clone()) {
-                    Some(operation_id) => self.show(from, intent_hash, &operation_id, out),
+                    Some(operation_id) => self.send_entry(from, intent_hash, &operation_id, out),
                     None => out.send(from, Message::NotFound { intent_hash }),
                 }
             }
@@ -461,11 +466,11 @@ impl Role for Ledger {
             }
             (from, Message::Settle { operation_id, intent_hash, attempt_id, status, receipt }) => {
                 self.settle(context, &operation_id, (attempt_id, status), receipt, out);
-                self.show(from, intent_hash, &operation_id, out);
+                self.send_entry(from, intent_hash, &operation_id, out);
             }
             (from, Message::Close { operation_id, intent_hash, attempt_id }) => {
                 self.close(&operation_id, attempt_id, out);
-                self.show(from, intent_hash, &operation_id, out);
+                self.send_entry(from, intent_hash, &operation_id, out);
             }
             _ => {}
         }
@@ -476,7 +481,7 @@ impl Role for Ledger {
             Signal::Insert(intent_hash, worker) => {
                 if let Some(claim) = self.inserting.remove(&(intent_hash, worker.clone())) {
                     let operation_id = self.insert(context, claim, out);
-                    self.show(Actor::Worker(worker), intent_hash, &operation_id, out);
+                    self.send_entry(Actor::Worker(worker), intent_hash, &operation_id, out);
                 }
             }
             Signal::Forget(operation_id) => self.forget(context, &operation_id, out),

@@ -30,7 +30,7 @@ pub enum Actor {
 }
 
 impl Actor {
-    /// The actor's name, which is also its host's name.
+    /// Returns the actor's name, which is also its host's name.
     pub fn name(&self) -> &str {
         match self {
             Self::Agent(agent) => agent.as_str(),
@@ -57,13 +57,13 @@ impl fmt::Display for Actor {
 pub struct Consent {
     /// The approval's id.
     pub approval_id: ApprovalId,
-    /// The intent it was given for.
+    /// The intent that was approved.
     pub intent_hash: IntentHash,
-    /// The number of the request it was given for.
+    /// The number of the request that was approved.
     pub request_number: u32,
 }
 
-/// How a worker answers an agent.
+/// A worker's response to an agent.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Answer {
     /// The effect committed. The receipt is absent if the design does not require one.
@@ -75,7 +75,7 @@ pub enum Answer {
 }
 
 impl Answer {
-    /// The answer without its evidence.
+    /// Returns the outcome without the receipt.
     pub fn outcome(&self) -> Outcome {
         match self {
             Self::Committed(_) => Outcome::Committed,
@@ -96,7 +96,7 @@ pub struct EntryView {
     pub status: OperationStatus,
     /// The latest attempt; `AttemptId(0)` before the first.
     pub attempt_id: AttemptId,
-    /// The evidence, once committed.
+    /// The receipt, once committed.
     pub receipt: Option<Receipt>,
     /// Whether the operation is closed to further attempts.
     pub is_closed: bool,
@@ -111,7 +111,7 @@ macro_rules! messages {
         }
 
         impl Message {
-            /// What kind of message this is, as plans and timelines name it.
+            /// Returns the name of this kind of message in plans and timelines.
             pub fn kind(&self) -> &'static str {
                 match self { $(Self::$name { .. } => $label,)* }
             }
@@ -132,41 +132,41 @@ messages! {
     Read {
         /// The resource.
         resource: ResourceId,
-        /// For which of its jobs a worker asks. An agent asks before it has an intent.
+        /// The worker's job, or `None` for an agent, which reads before it has an intent.
         intent_hash: Option<IntentHash>,
     } = "read",
     /// The response to `Read`.
     State {
         /// The resource.
         resource: ResourceId,
-        /// Its state.
+        /// The current version.
         version: ResourceVersion,
-        /// What was written last, by hash.
+        /// The hash of the last payload written.
         value: Option<PayloadHash>,
-        /// For which job it was asked.
+        /// The job named in the request.
         intent_hash: Option<IntentHash>,
     } = "state",
 
     /// Agent to worker: perform an intent.
     Perform {
-        /// This request; a repeated one has another.
+        /// The id of this call. Each retry has a new one.
         call_id: CallId,
         /// The number of this request, unique among those that this agent waits for.
         request_number: u32,
-        /// When the agent first wanted the effect, by its own clock.
+        /// The time at which the task started, by the agent's clock.
         asked_at: Timestamp,
         /// The approval that the agent presents.
         consent: Consent,
-        /// The effect.
+        /// The intent to perform.
         intent: SealedIntent,
-        /// What to write.
+        /// The data to write.
         payload: Payload,
     } = "perform",
     /// The response to `Perform`.
     Answered {
-        /// The effect that was wanted.
+        /// The requested intent.
         intent_hash: IntentHash,
-        /// How it ended.
+        /// The result.
         answer: Answer,
     } = "answered",
 
@@ -174,9 +174,9 @@ messages! {
     Acquire {
         /// The resource.
         resource: ResourceId,
-        /// What time it is, by the worker's clock.
+        /// The time on the worker's clock.
         at: Timestamp,
-        /// Whether the worker was denied before, and holds that it has waited long enough.
+        /// Whether the worker was denied before, and considers the current lease expired.
         insists: bool,
     } = "acquire",
     /// Authority to worker: the lease is granted and can be used.
@@ -195,7 +195,7 @@ messages! {
         resource: ResourceId,
         /// The epoch that is held.
         epoch: Epoch,
-        /// What time it is, by the worker's clock.
+        /// The time on the worker's clock.
         at: Timestamp,
     } = "renew",
     /// Worker to authority: release a lease.
@@ -210,14 +210,14 @@ messages! {
     Confirm {
         /// The resource.
         resource: ResourceId,
-        /// The holder in question.
+        /// The holder to check.
         holder: Holder,
     } = "confirm",
     /// The response to `Confirm`.
     Confirmed {
         /// The resource.
         resource: ResourceId,
-        /// The holder in question.
+        /// The holder that was checked.
         holder: Holder,
         /// Whether it is the current one.
         is_current: bool,
@@ -235,11 +235,11 @@ messages! {
         /// Its leases.
         leases: Vec<Lease>,
     } = "holding",
-    /// Supervisor to authority: if this epoch is still the current one, pass the resource on.
+    /// Supervisor to authority: reassign a resource if this epoch is still current.
     TakeOver {
         /// The resource.
         resource: ResourceId,
-        /// The epoch that the request is about.
+        /// The epoch that the supervisor observed.
         epoch: Epoch,
         /// The new holder.
         successor: WorkerId,
@@ -268,14 +268,14 @@ messages! {
     Claim {
         /// The intent.
         intent: SealedIntent,
-        /// The id that the caller brings along, where the ledger does not allocate.
+        /// The caller's operation id, if the ledger does not allocate ids.
         proposal: Option<OperationId>,
         /// The approval that came with the request.
         consent: Consent,
         /// The number of the request.
         request_number: u32,
     } = "claim",
-    /// Worker to ledger: is this intent known? Asked where a claim follows its effect.
+    /// Worker to ledger: look up an intent. Used if the claim follows the effect.
     LookUp {
         /// The intent.
         intent_hash: IntentHash,
@@ -289,7 +289,7 @@ messages! {
     Dispatch {
         /// The operation.
         operation_id: OperationId,
-        /// The intent, which has to be the operation's.
+        /// The intent, which must match the operation's.
         intent_hash: IntentHash,
         /// The latest attempt that the worker knows of.
         after: AttemptId,
@@ -307,20 +307,20 @@ messages! {
     Settle {
         /// The operation.
         operation_id: OperationId,
-        /// The intent that the worker works on.
+        /// The intent of the worker's job.
         intent_hash: IntentHash,
         /// The attempt; nothing changes if there is a later one.
         attempt_id: AttemptId,
-        /// The status that follows from it.
+        /// The resulting status.
         status: OperationStatus,
-        /// The evidence of an effect.
+        /// The receipt, if the attempt committed.
         receipt: Option<Receipt>,
     } = "settle",
     /// Worker to ledger: close an operation to further attempts.
     Close {
         /// The operation.
         operation_id: OperationId,
-        /// The intent that the worker works on.
+        /// The intent of the worker's job.
         intent_hash: IntentHash,
         /// The latest attempt that the worker knows of; nothing changes if there is a later one.
         attempt_id: AttemptId,
@@ -335,15 +335,15 @@ messages! {
 
     /// Worker to destination: apply a mutation.
     Apply {
-        /// Which operation, which attempt.
+        /// The ids of the operation and attempt.
         envelope: Envelope,
-        /// What to change.
+        /// The resource to change.
         resource: ResourceId,
-        /// Under whose authority.
+        /// The lease holder that sends the write.
         holder: Holder,
-        /// The state that is to be replaced; any, if `None`.
+        /// The expected version, or `None` for an unconditional write.
         expected: Option<ResourceVersion>,
-        /// What to write.
+        /// The data to write.
         payload: Payload,
     } = "apply",
     /// Destination to worker: the operation committed with this receipt.
@@ -352,7 +352,7 @@ messages! {
         intent_hash: IntentHash,
         /// The attempt that this answers.
         attempt_id: AttemptId,
-        /// The evidence; perhaps of an earlier attempt.
+        /// The receipt, which can be from an earlier attempt.
         receipt: Receipt,
     } = "applied",
     /// Destination to worker: the attempt was rejected and can no longer commit.
@@ -371,7 +371,7 @@ messages! {
     Reconcile {
         /// The operation.
         operation_id: OperationId,
-        /// The intent that the worker works on.
+        /// The intent of the worker's job.
         intent_hash: IntentHash,
         /// The latest attempt that may have been dispatched.
         attempt_id: AttemptId,
@@ -384,7 +384,7 @@ messages! {
         intent_hash: IntentHash,
         /// The latest attempt that is closed.
         attempt_id: AttemptId,
-        /// The evidence, if there is an effect.
+        /// The receipt, if the operation committed.
         receipt: Option<Receipt>,
     } = "reconciled",
 }

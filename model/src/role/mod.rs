@@ -46,13 +46,13 @@ pub struct Context<'a> {
     pub design: Asked<'a, Design>,
     /// The local time.
     pub now: Timestamp,
-    /// How long a lease lasts.
+    /// The duration of a lease.
     pub lease_term: Duration,
     /// Randomness for unique ids.
     pub entropy: Entropy<'a>,
 }
 
-/// A random number that no other step was given.
+/// A random number that is unique to one step.
 #[derive(Clone, Copy, Debug)]
 pub struct Entropy<'a> {
     number: u64,
@@ -65,7 +65,7 @@ impl<'a> Entropy<'a> {
         Self { number, is_drawn: Some(is_drawn) }
     }
 
-    /// The number: always the same one within a step.
+    /// Returns the number, which is the same throughout a step.
     pub fn draw(self) -> u64 {
         self.is_drawn.inspect(|is_drawn| is_drawn.set(true));
         self.number
@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_is_the_one_that_was_given_and_to_draw_it_is_noted() {
+    fn entropy_returns_its_number_and_records_the_draw() {
         let is_drawn = Cell::new(false);
         let entropy = Entropy::noting(7, &is_drawn);
         assert!(!is_drawn.get());
@@ -173,14 +173,14 @@ mod tests {
     }
 
     #[test]
-    fn a_worker_that_never_gives_up_is_one_without_a_limit() {
+    fn never_give_up_removes_the_attempt_limit() {
         let mut worker = worker::Worker::new("A".into(), Some(2));
         worker.never_give_up();
         assert_eq!(worker, worker::Worker::new("A".into(), None));
     }
 
     #[test]
-    fn what_is_held_back_leaves_later() {
+    fn hold_back_delays_later_messages() {
         let mut out = Output::<()>::default();
         let denied = |resource: &str| Message::Denied { resource: resource.into() };
         for resource in ["one", "two"] {

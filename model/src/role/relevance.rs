@@ -17,10 +17,10 @@ use crate::role::supervisor::Supervisor;
 use crate::role::worker::{Stage, Worker};
 use crate::role::{Role, Signal};
 
-/// A role that can tell which of its signals cannot matter any more.
+/// A role that can identify its outdated signals.
 pub trait Relevance: Role {
-    /// Whether this signal, armed by this role, will do nothing, whenever it fires. If nothing else is said, a role needs
-    /// whatever it has armed.
+    /// Returns whether an armed signal would have no effect, whenever it fired. The default is
+    /// `false`.
     fn is_out_of_date(&self, _signal: &Signal) -> bool {
         false
     }
@@ -33,7 +33,8 @@ impl Relevance for Worker {
             Signal::JobTimeout(key, stage) => {
                 self.jobs.get(key).is_none_or(|job| job.stage != *stage)
             }
-            // Taking a lease up arms them, and so does forgetting one that is renewed.
+            // Adopting a lease arms the renewal, and so does forgetting one whose renewal
+            // continues.
             Signal::RenewalDue(resource, epoch) => {
                 !self.holds(resource, *epoch) && self.forgotten.get(resource) != Some(epoch)
             }
@@ -59,7 +60,7 @@ impl Relevance for Authority {
                 self.tenure(resource).phase,
                 Phase::Installing(lease) | Phase::Held(lease) if lease.epoch == *epoch
             ),
-            // Pushing a fence arms the repetition.
+            // Pushing a fence arms the resend.
             Signal::FenceResend(resource, epoch) => match self.tenure(resource).phase {
                 Phase::Installing(lease) | Phase::Ending(lease, ..) => lease.epoch != *epoch,
                 Phase::Voiding => false,
@@ -74,7 +75,7 @@ impl Relevance for Agent {
     fn is_out_of_date(&self, signal: &Signal) -> bool {
         match signal {
             Signal::Begin(index) => self.begun[*index].is_some() || self.progress[*index].is_some(),
-            // Reading and calling arm it.
+            // Each read or call arms its own timeout.
             Signal::TaskTimeout(index, requests) => match &self.progress[*index] {
                 None => *requests != 0,
                 Some(progress) => progress.outcome.is_some() || progress.requests != *requests,
@@ -91,7 +92,7 @@ impl Relevance for Ledger {}
 impl Relevance for Destination {
     fn is_out_of_date(&self, signal: &Signal) -> bool {
         match signal {
-            // Letting a mutation in arms it.
+            // Admitting a mutation arms it.
             Signal::Effect(operation_id, attempt_id) => !self.is_inside(operation_id, *attempt_id),
             _ => true,
         }
@@ -104,54 +105,53 @@ impl Relevance for CoLocated {
     }
 }
 
-// What the exhaustive checker asks in order to tell which messages and orders of steps
-// can make no difference. None of it decides anything in a role.
+// The remaining queries serve the checker's reductions. No role's behaviour depends on them.
 
-/// What the destination can say of an operation.
+/// An outcome that the destination reports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fate {
-    /// What became of this try: heeded only while it is in flight.
+    /// The outcome of one attempt. A worker accepts it only while that attempt is in flight.
     OfTry(AttemptId),
-    /// What became of all tries up to this one: heeded only by who has asked.
+    /// The outcome of all attempts up to this one. A worker accepts it only while reconciling them.
     UpTo(AttemptId),
 }
 
-/// What of its worker a step of a job depends on, or touches, beside the job itself.
+/// The worker state outside a job that one of the job's steps reads or writes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Reach {
-    /// Nothing.
+    /// The step touches only the job.
     Job,
-    /// It loses its lease: no job begins under that any more.
+    /// The job loses its lease, so no later job can use it.
     LosesLease,
-    /// It looks for a lease that the worker holds.
+    /// The job looks for a lease that the worker holds.
     SeeksLease,
-    /// It ends, and the lease is given back if no other job is left.
+    /// The job ends, and releases the lease if no other job needs it.
     Ends,
 }
 
 impl Worker {
-    /// Whether the worker is busy with this intent.
+    /// Returns whether the worker has a job for this intent.
     pub fn has_job(&self, key: IntentHash) -> bool {
         self.jobs.contains_key(&key)
     }
 
-    /// Whether the worker does nothing and holds nothing.
+    /// Returns whether the worker has no jobs and no leases.
     pub fn is_unoccupied(&self) -> bool {
         self.jobs.is_empty() && self.holdings.is_empty()
     }
 
-    /// How many intents the worker is busy with.
+    /// Returns the number of jobs.
     pub fn jobs(&self) -> usize {
         self.jobs.len()
     }
 
-    /// Whether a job waits for a lease.
+    /// Returns whether any job is waiting for a lease.
     pub fn awaits_lease(&self) -> bool {
         self.jobs.values().any(|job| job.stage == Stage::Acquiring)
     }
 
-    /// How far a step of a job has reached that has made `after` of this worker; `None` if it
-    /// was no step of this job.
+    /// Classifies the step of job `key` from `self` to `after`. Returns `None` if the job did not
+    /// change.
     pub fn reach(&self, after: &Self, key: IntentHash) -> Option<Reach> {
         let before = self.jobs.get(&key)?;
         let Some(job) = after.jobs.get(&key) else { return Some(Reach::Ends) };
@@ -164,17 +164,17 @@ impl Worker {
         }
     }
 
-    /// Whether the job with this intent has seen that its effect is not wanted any more.
+    /// Returns whether this job has seen that its expected version is gone.
     pub fn finds_state_gone(&self, key: IntentHash) -> bool {
         self.jobs.get(&key).is_some_and(|job| job.is_state_gone)
     }
 
-    /// Whether every job but this one has a lease to work under.
+    /// Returns whether every other job has a lease.
     pub fn others_have_leases(&self, key: IntentHash) -> bool {
         self.jobs.iter().all(|(other, job)| *other == key || job.holder.is_some())
     }
 
-    /// What the job with this intent waits to hear from the destination.
+    /// Returns the outcome that this job is waiting for.
     pub fn awaited_fate(&self, key: IntentHash) -> Option<Fate> {
         match self.jobs.get(&key)?.stage {
             Stage::Confirming(attempt) | Stage::InFlight(attempt) => Some(Fate::OfTry(attempt)),
@@ -192,7 +192,7 @@ impl Worker {
 }
 
 impl Ledger {
-    /// Whether nothing can change any more in what the ledger says of this intent.
+    /// Returns whether the entry for this intent is final.
     pub fn has_closed(&self, key: IntentHash) -> bool {
         self.entries().any(|(_, entry)| {
             entry.intent.hash() == key
@@ -206,9 +206,11 @@ impl Ledger {
         })
     }
 
-    /// The first try of this intent whose fate can still matter to a worker that learns
-    /// all it knows from now on from this ledger. `None` if no fate can; `AttemptId(0)` if
-    /// the intent has no operation yet.
+    /// Returns the first attempt whose outcome can matter to a worker that reads the ledger from
+    /// now on.
+    ///
+    /// The result is `None` if no outcome can matter, and `AttemptId(0)` if the intent has no
+    /// operation.
     pub fn first_open_attempt(&self, key: IntentHash, attempts_max: u32) -> Option<AttemptId> {
         let entry = self.entries().map(|(_, entry)| entry).find(|e| e.intent.hash() == key);
         let Some(entry) = entry else { return Some(AttemptId(0)) };
@@ -230,25 +232,24 @@ impl Ledger {
 }
 
 impl Destination {
-    /// Whether a mutation with this intent is inside.
+    /// Returns whether a mutation for this intent is pending.
     pub fn has_inside(&self, key: IntentHash) -> bool {
         self.inside_intents().any(|inside| inside == key)
     }
 
-    /// Whether this operation has had its effect.
+    /// Returns whether this operation has committed.
     pub fn has_effect(&self, operation_id: &OperationId) -> bool {
         self.remembered(operation_id).is_some_and(|trace| trace.receipt.is_some())
     }
 
-    /// Whether this try can have no effect any more.
+    /// Returns whether this attempt can no longer commit.
     pub fn has_closed(&self, operation_id: &OperationId, attempt_id: AttemptId) -> bool {
         self.remembered(operation_id).is_some_and(|trace| trace.closed >= attempt_id)
     }
 }
 
 impl Authority {
-    /// The epoch of the lease that is granted and not about to end, and the highest epoch
-    /// that was ever issued.
+    /// Returns the epoch of the current lease, unless it is ending, and the highest epoch issued.
     pub fn epochs(&self, resource: &ResourceId) -> (Option<Epoch>, Epoch) {
         let Tenure { phase, last_epoch, .. } = self.tenure(resource);
         match phase {
@@ -257,19 +258,19 @@ impl Authority {
         }
     }
 
-    /// Whether a grant to this worker waits for the destination.
+    /// Returns whether a grant to this worker is waiting for the fence to be installed.
     pub fn is_installing_for(&self, worker: &str) -> bool {
         self.tenures.values().any(|tenure| {
             matches!(&tenure.phase, Phase::Installing(lease) if lease.worker.as_str() == worker)
         })
     }
 
-    /// Whether the destination's word about its fence can have no consequence any more.
+    /// Returns whether a fence acknowledgement can no longer have an effect.
     pub fn has_done_with(&self, resource: &ResourceId, epoch: Epoch, sealed: bool) -> bool {
         let Tenure { phase, last_epoch, .. } = self.tenure(resource);
         let is_awaited = match phase {
             Phase::Installing(lease) => lease.epoch <= epoch,
-            // It could be about to end.
+            // A held lease can still end, and would then await its seal.
             Phase::Held(lease) | Phase::Ending(lease, ..) => (lease.epoch, true) <= (epoch, sealed),
             Phase::Voiding => true,
             Phase::Free => false,
@@ -279,12 +280,12 @@ impl Authority {
 }
 
 impl Agent {
-    /// Whether every task has its intent.
+    /// Returns whether every task has recorded its intent.
     pub fn has_asked(&self) -> bool {
         self.progress.iter().all(Option::is_some)
     }
 
-    /// Whether the agent has its answer for this intent.
+    /// Returns whether the agent has a response for this intent.
     pub fn has_answer(&self, key: IntentHash) -> bool {
         self.progress
             .iter()

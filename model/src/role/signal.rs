@@ -27,7 +27,7 @@ pub enum Delay {
     Idle,
     /// Until an admitted mutation commits.
     Effect,
-    /// Until a look-up that found nothing is followed by its insertion.
+    /// Until a claim whose lookup found no entry is inserted.
     Insertion,
 }
 
@@ -46,15 +46,15 @@ pub enum Signal {
     Effect(OperationId, AttemptId),
     /// To the destination: a third party has deleted and recreated this resource.
     Recreate(ResourceId),
-    /// To the destination: your fence is misconfigured from now on.
+    /// To the destination: the fence becomes misconfigured.
     Misconfigure,
     /// To the ledger or destination: this operation's record has expired.
     Forget(OperationId),
-    /// To the ledger: insert what a look-up by this worker has not found.
+    /// To the ledger: insert this worker's pending claim.
     Insert(IntentHash, WorkerId),
     /// To a worker: forge a higher epoch, which the destination must reject.
     InventEpoch(ResourceId),
-    /// To a worker: by its own clock, the term of this lease is over.
+    /// To a worker: this lease may have expired by its own clock.
     LeaseLapsed(ResourceId, Epoch),
     /// To a worker: this job may be stuck at this stage.
     JobTimeout(IntentHash, Stage),
@@ -62,21 +62,20 @@ pub enum Signal {
     RenewalDue(ResourceId, Epoch),
     /// To a worker: this lease may be idle.
     LeaseIdle(ResourceId, Epoch),
-    /// To the supervisor, from its failure detector: this worker does not answer.
+    /// To the supervisor, from its failure detector: this worker is unresponsive.
     Suspect(WorkerId),
-    /// To an agent: begin with the n-th of its tasks.
+    /// To an agent: start the task with this index.
     Begin(usize),
-    /// To an agent: the n-th task, after so many requests, may need another.
+    /// To an agent: the task with this index timed out after this many requests.
     TaskTimeout(usize, u32),
     /// To a worker: the caller reuses this step's operation id for a changed intent, which the
     /// ledger must detect.
     ReuseId(StepId),
-    /// To a worker: the code that works on this step hangs, and never comes back. The rest of the
-    /// process lives on.
+    /// To a worker: the job for this step hangs permanently. The rest of the process continues.
     Hang(StepId),
     /// To a role's host: the clock jumps by one lease term. The role is not notified.
     SetClock {
-        /// Forward, or back.
+        /// Whether the clock jumps forward.
         forward: bool,
     },
     /// To a role's host: it crashes or is partitioned permanently.

@@ -9,14 +9,14 @@ use serde::{Deserialize, Serialize};
 use crate::identity::WorkerId;
 use crate::role::{Actor, Context, Message, Nothing, Output, Role, Signal};
 
-/// The supervisor's state: whom it may appoint.
+/// The supervisor, which knows the workers and has no other state.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Supervisor {
     workers: Vec<WorkerId>,
 }
 
 impl Supervisor {
-    /// A supervisor of these workers.
+    /// Creates a supervisor for these workers.
     pub fn new(workers: Vec<WorkerId>) -> Self {
         Self { workers }
     }

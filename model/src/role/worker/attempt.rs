@@ -20,7 +20,7 @@ impl Worker {
         let resource = job.resource();
         let Some(holder) = job.holder.clone() else { return };
         let envelope = Envelope {
-            operation_id: job.operation_id.clone().expect("only operations leave"),
+            operation_id: job.operation_id.clone().expect("a dispatched job has an operation id"),
             intent_hash: key,
             attempt_id,
             run_id: record.run_id.clone(),
@@ -39,14 +39,15 @@ impl Worker {
         );
     }
 
-    /// The second path: what was not answered is sent again, below everything that decides.
-    pub(super) fn dispatch_again(&self, key: IntentHash, out: &mut Out) {
+    /// Resends the attempt in flight, as a transport would, without consulting the ledger.
+    pub(super) fn redispatch(&self, key: IntentHash, out: &mut Out) {
         if let Stage::InFlight(attempt_id) = self.jobs[&key].stage {
             self.dispatch(key, attempt_id, out);
         }
     }
 
-    /// The job that gets an answer of the destination to a try for this intent.
+    /// The job that receives the destination's response for this intent. It can be another job if
+    /// request numbers are ambiguous.
     pub(super) fn addressee(&self, context: Context<'_>, asked_for: IntentHash) -> IntentHash {
         let is_waiting =
             |job: &&Shared<Job>| matches!(job.stage, Stage::InFlight(_) | Stage::Reconciling(_));
@@ -89,12 +90,12 @@ impl Worker {
         let is_expected = matches!(job.stage, Stage::Marking(after) if after.next() == attempt_id)
             && job.operation_id.as_ref() == Some(operation_id);
         if is_expected {
-            self.send_off(context, key, attempt_id, out);
+            self.start_attempt(context, key, attempt_id, out);
         }
     }
 
-    /// A try leaves, if there is still a lease for it.
-    pub(super) fn send_off(
+    /// Starts an attempt that the ledger has recorded, or fails it if the lease is gone.
+    pub(super) fn start_attempt(
         &mut self,
         context: Context<'_>,
         key: IntentHash,
@@ -104,7 +105,7 @@ impl Worker {
         let Some(job) = self.jobs.get_mut(&key) else { return };
         job.has_conflicted = false;
         if job.holder.is_none() {
-            self.never_left(context, key, attempt_id, out);
+            self.fail_unsent(context, key, attempt_id, out);
         } else if context.design.fence().enforced_at() == EnforcedAt::Adapter
             || context.design.handover().token() == Token::ReadBack
         {
@@ -114,8 +115,8 @@ impl Worker {
         }
     }
 
-    /// Nothing has left under this attempt, so it is known to have failed.
-    pub(super) fn never_left(
+    /// Settles an attempt that was never sent, and is therefore known to have failed.
+    pub(super) fn fail_unsent(
         &mut self,
         context: Context<'_>,
         key: IntentHash,
@@ -135,7 +136,7 @@ impl Worker {
         out: &mut Out,
     ) {
         let Some(job) = self.jobs.get(&key) else { return };
-        // Once the outcome counts as unknown, only a reconcile tells it.
+        // After a timeout, only reconciliation resolves the outcome.
         if job.stage != Stage::InFlight(attempt_id) {
             return;
         }
@@ -179,12 +180,12 @@ impl Worker {
                     && context.design.recovery().conflict_after_unknown()
                         == ConflictAfterUnknown::Reconcile =>
             {
-                // Perhaps it is the earlier try that has changed the state.
+                // The conflict may be with this operation's own earlier attempt.
                 return self.enter(context, key, Stage::Reconciling(attempt_id), out);
             }
             Rejection::VersionConflict => OperationStatus::FailedBeforeEffect,
             Rejection::IdentityCollision | Rejection::Misconfigured => OperationStatus::Blocked,
-            // Somebody else has asked about this try: the ledger knows the rest.
+            // The attempt was reconciled elsewhere, so the ledger has the current status.
             Rejection::AttemptClosed => return self.enter(context, key, Stage::Claiming, out),
         };
         self.settle(context, key, attempt_id, status, None, out);
@@ -209,8 +210,8 @@ impl Worker {
         }
     }
 
-    /// Concludes from what the resource looks like, without evidence, what became of a try.
-    pub(super) fn judge_by_state(
+    /// Infers an attempt's outcome from the resource's value, without a receipt.
+    pub(super) fn infer_from_state(
         &mut self,
         context: Context<'_>,
         key: IntentHash,
@@ -227,8 +228,8 @@ impl Worker {
         self.settle(context, key, attempt_id, status, None, out);
     }
 
-    /// A mutation was not answered in time.
-    pub(super) fn unanswered(
+    /// Applies the design's timeout policy.
+    pub(super) fn attempt_timed_out(
         &mut self,
         context: Context<'_>,
         key: IntentHash,

@@ -11,7 +11,7 @@ use crate::receipt::Receipt;
 use crate::resource::{ResourceId, ResourceVersion};
 use crate::role::{Consent, Context};
 
-/// One intent that the worker is busy with.
+/// A worker's progress on one intent.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub(in crate::role) struct Job {
     pub(super) agent: AgentId,
@@ -22,23 +22,22 @@ pub(in crate::role) struct Job {
     pub(super) intent: SealedIntent,
     pub(super) payload: Payload,
     pub(in crate::role) stage: Stage,
-    /// The lease under which the job works, until that is refused. Each job has its own, as
-    /// a task has that was handed a token: what another job hears of a lease does not
-    /// reach it.
+    /// The job's own copy of the lease, kept until it is rejected. Another job's rejection does not
+    /// clear it.
     pub(in crate::role) holder: Option<Holder>,
-    /// Whether a refused acquisition is next time insisted on.
+    /// Whether the next lease request claims that the current lease has expired.
     pub(super) insists: bool,
-    /// Whether the state that was approved for replacement was seen to be gone.
+    /// Whether a read showed that the expected version is gone.
     pub(in crate::role) is_state_gone: bool,
-    /// The id that the worker brings to its claim, where the ledger does not allocate.
+    /// The id to propose in the claim, if the ledger does not allocate ids.
     pub(super) proposal: Option<OperationId>,
     /// The operation, once claimed.
     pub(super) operation_id: Option<OperationId>,
-    /// How often it was sent, where the ledger's count of tries begins anew in between.
+    /// The number of attempts, for designs in which the ledger's count can restart.
     pub(super) tries: u32,
-    /// Evidence of the effect, while it is being settled.
+    /// The receipt, while it is being settled.
     pub(super) receipt: Option<Receipt>,
-    /// Whether the latest try was refused because of the state the resource is in.
+    /// Whether the latest attempt was rejected with a version conflict.
     pub(super) has_conflicted: bool,
     /// The outdated cached state from which the write is computed, if any.
     pub(super) stale_base: Option<ResourceVersion>,
@@ -81,8 +80,8 @@ impl Job {
         self.intent.record().target.resource_id()
     }
 
-    /// The resource was seen to be in this state.
-    pub(super) fn has_read(&mut self, context: Context<'_>, read: ResourceVersion) {
+    /// Compares a version that was read with the expected one.
+    pub(super) fn record_read(&mut self, context: Context<'_>, read: ResourceVersion) {
         let settings = context.design.destination();
         let is_gone = self.intent.record().expected_version.is_some_and(|expected| match settings
             .version()
@@ -94,7 +93,7 @@ impl Job {
         self.is_state_gone = is_gone && settings.conditions() == Conditions::Honoured;
     }
 
-    /// Whether the state that was approved for replacement is known to be gone.
+    /// Whether the expected version is known to be gone.
     pub(super) fn is_outdated(&self) -> bool {
         self.is_state_gone || self.has_conflicted
     }

@@ -31,29 +31,27 @@ use crate::shared::Shared;
 pub(in crate::role) use job::Job;
 pub use stage::Stage;
 
-/// A lease, and whether any job has got on since it was granted or renewed.
+/// A lease, and whether any job has progressed since it was granted or renewed.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub(in crate::role) struct Holding {
     pub(in crate::role) lease: Lease,
     has_progressed: bool,
 }
 
-/// What a worker keeps, where its design lets it keep anything: the lease on a resource,
-/// or that there is none any more.
+/// A worker's durable record, in designs that persist leases: a resource and its lease, if any.
 pub type Record = (ResourceId, Option<Lease>);
 
-/// The worker's state. What has to survive it is in the ledger.
+/// The worker's state. The progress of operations is durable only in the ledger.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Worker {
     id: WorkerId,
     attempts_max: Option<u32>,
-    /// How many operation ids it has made up since it started.
+    /// The number of operation ids generated since the worker started.
     minted: u32,
     pub(in crate::role) holdings: BTreeMap<ResourceId, Holding>,
-    /// The highest epoch under which it has held each resource since it started: it does not
-    /// go back to an earlier one, however late word of that comes.
+    /// The highest epoch held on each resource since the worker started. Older grants are ignored.
     pub(in crate::role) heard: BTreeMap<ResourceId, Epoch>,
-    /// Leases that it has given up or never learnt of, and whose renewal goes on all the same.
+    /// Released or ignored leases that are still being renewed.
     pub(in crate::role) forgotten: BTreeMap<ResourceId, Epoch>,
     pub(in crate::role) jobs: BTreeMap<IntentHash, Shared<Job>>,
     cache: cache::StateCache,
@@ -80,12 +78,12 @@ impl Worker {
         }
     }
 
-    /// From now on it tries for as long as it takes.
+    /// Removes the attempt limit.
     pub fn never_give_up(&mut self) {
         self.attempts_max = None;
     }
 
-    /// Whether the worker is busy with nothing.
+    /// Returns whether the worker has no jobs.
     pub fn is_idle(&self) -> bool {
         self.jobs.is_empty()
     }
@@ -95,12 +93,12 @@ impl Worker {
         jobs.filter(move |(_, job)| job.resource() == *resource)
     }
 
-    /// The jobs on a resource that wait at one stage.
+    /// The jobs on a resource whose stage matches.
     fn waiting(&self, resource: &ResourceId, is_stage: impl Fn(Stage) -> bool) -> Vec<IntentHash> {
         self.jobs_on(resource).filter(|(_, job)| is_stage(job.stage)).map(|(key, _)| *key).collect()
     }
 
-    fn take_up(&mut self, context: Context<'_>, lease: Lease, out: &mut Out) {
+    fn adopt_lease(&mut self, context: Context<'_>, lease: Lease, out: &mut Out) {
         let resource = lease.resource.clone();
         out.arm(Delay::Renewal, Signal::RenewalDue(resource.clone(), lease.epoch));
         out.arm(Delay::Idle, Signal::LeaseIdle(resource.clone(), lease.epoch));
@@ -115,7 +113,7 @@ impl Worker {
         self.holdings.insert(resource, Holding { lease, has_progressed: true });
     }
 
-    /// The worker knows nothing of this lease. What renews leases does.
+    /// Leaves a lease unused, but lets its renewal continue.
     fn forget(&mut self, context: Context<'_>, lease: Lease, out: &mut Out) {
         if context.design.lease().renewal() != Renewal::None {
             out.arm(Delay::Renewal, Signal::RenewalDue(lease.resource.clone(), lease.epoch));
@@ -123,7 +121,7 @@ impl Worker {
         }
     }
 
-    /// The lease is gone, or not to be relied on any more: no job begins under it.
+    /// Removes a lease, so that no new job uses it. Running jobs keep their copies.
     fn drop_holding(
         &mut self,
         context: Context<'_>,
@@ -137,37 +135,36 @@ impl Worker {
         Some(holding.lease)
     }
 
-    /// The lease is gone, and no job relies on it any more.
-    fn let_go(&mut self, context: Context<'_>, resource: &ResourceId, out: &mut Out) {
+    /// Removes a lease from the worker and from its jobs.
+    fn abandon_lease(&mut self, context: Context<'_>, resource: &ResourceId, out: &mut Out) {
         let Some(lease) = self.drop_holding(context, resource, out) else { return };
-        self.rely_no_more(resource, &lease.holder());
+        self.detach_jobs(resource, &lease.holder());
     }
 
-    /// No job relies on this lease any more.
-    fn rely_no_more(&mut self, resource: &ResourceId, holder: &Holder) {
+    /// Removes a lease from the jobs that use it.
+    fn detach_jobs(&mut self, resource: &ResourceId, holder: &Holder) {
         for job in self.jobs.values_mut().filter(|job| job.resource() == *resource) {
             job.holder = job.holder.take().filter(|under| under != holder);
         }
     }
 
-    /// The job goes on under this lease.
-    fn works_under(&mut self, key: IntentHash, holder: &Holder) {
+    fn assign_lease(&mut self, key: IntentHash, holder: &Holder) {
         if let Some(job) = self.jobs.get_mut(&key) {
             job.holder = Some(holder.clone());
         }
     }
 
-    /// Whether the worker has held the resource under a later epoch than this, since it
-    /// started: then it disregards this lease.
+    /// Returns whether the worker has held a later epoch since it started, and so ignores this
+    /// lease.
     pub fn has_moved_beyond(&self, lease: &Lease) -> bool {
         self.heard.get(&lease.resource).is_some_and(|heard| lease.epoch < *heard)
     }
 
     fn ready(&mut self, context: Context<'_>, lease: Lease, out: &mut Out) {
         let resource = lease.resource.clone();
-        let is_news =
+        let is_newer =
             self.holdings.get(&resource).is_none_or(|held| held.lease.epoch < lease.epoch);
-        if lease.worker != self.id || !is_news || self.has_moved_beyond(&lease) {
+        if lease.worker != self.id || !is_newer || self.has_moved_beyond(&lease) {
             return;
         }
         let waiting = self.waiting(&resource, |stage| stage == Stage::Acquiring);
@@ -179,15 +176,15 @@ impl Worker {
             }
         }
         let holder = lease.holder();
-        self.take_up(context, lease, out);
+        self.adopt_lease(context, lease, out);
         for key in waiting {
-            self.works_under(key, &holder);
+            self.assign_lease(key, &holder);
             self.enter(context, key, Stage::Reading, out);
         }
         if context.design.recovery().resend() == Resend::SecondPath {
             for key in self.waiting(&resource, |stage| matches!(stage, Stage::InFlight(_))) {
-                self.works_under(key, &holder);
-                self.dispatch_again(key, out);
+                self.assign_lease(key, &holder);
+                self.redispatch(key, out);
             }
         }
     }
@@ -253,10 +250,10 @@ impl Worker {
         let mut asked = self.waiting(resource, |stage| matches!(stage, Stage::Confirming(_)));
         if !asked.is_empty() && context.design.handover().token() == Token::ReadBack {
             for key in &asked {
-                self.works_under(*key, holder);
+                self.assign_lease(*key, holder);
             }
             if !is_current {
-                self.let_go(context, resource, out);
+                self.abandon_lease(context, resource, out);
             }
         }
         asked.retain(|key| self.jobs[key].holder.as_ref() == Some(holder));
@@ -264,16 +261,16 @@ impl Worker {
             if is_holding {
                 self.drop_holding(context, resource, out);
             }
-            // Also where a later lease is held by now: a job that stuck to the earlier one would ask about
-            // it for ever. So the next try is under the later one.
-            self.rely_no_more(resource, holder);
+            // Detach the jobs even if a later lease is held, or they would check the old one
+            // forever.
+            self.detach_jobs(resource, holder);
         }
         for key in asked {
             let Stage::Confirming(attempt_id) = self.jobs[&key].stage else { continue };
             if is_current {
                 self.enter(context, key, Stage::InFlight(attempt_id), out);
             } else {
-                self.never_left(context, key, attempt_id, out);
+                self.fail_unsent(context, key, attempt_id, out);
             }
         }
     }
@@ -290,7 +287,7 @@ impl Worker {
             return;
         }
         if context.now >= holding.lease.expires_at {
-            self.let_go(context, resource, out);
+            self.abandon_lease(context, resource, out);
         } else {
             out.arm(Delay::LeaseTerm, Signal::LeaseLapsed(resource.clone(), epoch));
         }
@@ -313,7 +310,7 @@ impl Role for Worker {
 
     fn resume(&mut self, context: Context<'_>, out: &mut Out) {
         for holding in std::mem::take(&mut self.holdings).into_values() {
-            self.take_up(context, holding.lease, out);
+            self.adopt_lease(context, holding.lease, out);
         }
     }
 

@@ -16,8 +16,8 @@ use crate::role::{Actor, Answer, Context, Delay, EntryView, Message, Signal};
 /// After this many attempts, a job that has lost its lease waits before it asks for another.
 const ATTEMPTS_BEFORE_BACKOFF: u32 = 3;
 
-/// Whether one entry of the ledger counts all tries of an intent.
-fn ledger_counts_tries(context: Context<'_>) -> bool {
+/// Whether one ledger entry counts all attempts of an intent.
+fn ledger_counts_attempts(context: Context<'_>) -> bool {
     let design = context.design;
     design.identity().allocated_by() != AllocatedBy::PerAttempt
         && design.identity().claimed() == Claimed::BeforeDispatch
@@ -37,7 +37,7 @@ impl Worker {
         }
     }
 
-    /// Whether a job has a lease to work under: its own, or else the one that is held.
+    /// Gives a job the worker's lease if it has none, and returns whether it now has one.
     fn find_lease(&mut self, key: IntentHash) -> bool {
         let Some(job) = self.jobs.get_mut(&key) else { return false };
         if job.holder.is_none() {
@@ -46,7 +46,7 @@ impl Worker {
         job.holder.is_some()
     }
 
-    /// A job begins, or begins anew: with the lease if there is one.
+    /// Starts or restarts a job, acquiring a lease first if necessary.
     fn begin(&mut self, context: Context<'_>, key: IntentHash, out: &mut Out) {
         if self.find_lease(key) {
             self.enter(context, key, Stage::Reading, out);
@@ -69,7 +69,7 @@ impl Worker {
         }
     }
 
-    /// Moves a job to a stage, says what has to be said there, and sets its timer.
+    /// Moves a job to a stage, and sends that stage's request.
     pub(super) fn enter(
         &mut self,
         context: Context<'_>,
@@ -80,7 +80,7 @@ impl Worker {
         let Some(job) = self.jobs.get_mut(&key) else { return };
         job.stage = stage;
         job.unread_reply = self.unread_reply.take_if(|_| matches!(stage, Stage::InFlight(_)));
-        if matches!(stage, Stage::InFlight(_)) && !ledger_counts_tries(context) {
+        if matches!(stage, Stage::InFlight(_)) && !ledger_counts_attempts(context) {
             job.tries += 1;
         }
         let resource = job.resource();
@@ -89,16 +89,16 @@ impl Worker {
         }
         let is_acquiring = |stage| stage == Stage::Acquiring;
         if is_acquiring(stage) && self.waiting(&resource, is_acquiring).len() > 1 {
-            // One acquisition serves all jobs on the resource; a second one would take the
-            // lease from this very worker, and its writes under the first would be refused.
+            // One request serves all jobs on the resource. A second would supersede the first
+            // lease, and fence this worker's own writes.
             out.arm(Delay::Resend, Signal::JobTimeout(key, stage));
             return;
         }
-        self.ask(context, key, out);
+        self.send_request(context, key, out);
     }
 
-    /// Says what a job's stage has to say: once on entry, and again when no answer came.
-    fn ask(&mut self, context: Context<'_>, key: IntentHash, out: &mut Out) {
+    /// Sends or resends the request of a job's stage, and arms its timeout.
+    fn send_request(&mut self, context: Context<'_>, key: IntentHash, out: &mut Out) {
         let Some(job) = self.jobs.get_mut(&key).filter(|job| job.stage != Stage::Stuck) else {
             return;
         };
@@ -113,7 +113,7 @@ impl Worker {
         match stage {
             Stage::Acquiring => {
                 let insists = job.insists;
-                // The job asks for all that wait, so that the others need not ask too.
+                // This request serves every waiting job, so their timers restart.
                 for other in self.waiting(&resource, |stage| stage == Stage::Acquiring) {
                     if other != key {
                         out.arm(Delay::Resend, Signal::JobTimeout(other, stage));
@@ -151,7 +151,7 @@ impl Worker {
                     out.send(Actor::Destination, Message::Read { resource, intent_hash });
                 }
             },
-            Stage::Stuck => unreachable!("it was left out above"),
+            Stage::Stuck => unreachable!("stuck jobs return early"),
             Stage::Closing(attempt_id) => out.send(
                 Actor::Ledger,
                 Message::Close { operation_id: known(), intent_hash: key, attempt_id },
@@ -197,7 +197,7 @@ impl Worker {
         );
     }
 
-    /// A careless caller uses the id of the job's operation for a changed intent, too.
+    /// Claims the job's operation id for a changed intent, as a faulty caller would.
     pub(super) fn reuse_id(&self, step: &StepId, out: &mut Out) {
         let claimed = self.jobs.values().find(|job| job.intent.record().step_id == *step);
         let Some((job, operation_id)) =
@@ -205,13 +205,13 @@ impl Worker {
         else {
             return;
         };
-        let intent = job.intent.record().amended().seal().expect("the intent could be sealed");
+        let intent =
+            job.intent.record().amended().seal().expect("the original intent was sealable");
         let (consent, request_number) = (job.consent.clone(), job.request_number);
         let proposal = Some(operation_id);
         out.send(Actor::Ledger, Message::Claim { intent, proposal, consent, request_number });
     }
 
-    /// The code that does a job hangs.
     pub(super) fn hang(&mut self, step: &StepId) {
         let mut jobs = self.jobs.values_mut();
         if let Some(job) = jobs.find(|job| job.intent.record().step_id == *step) {
@@ -219,7 +219,7 @@ impl Worker {
         }
     }
 
-    /// The resource's state is known to a job that has asked for it.
+    /// Handles the response to a job's read.
     pub(super) fn state(
         &mut self,
         context: Context<'_>,
@@ -231,7 +231,7 @@ impl Worker {
         let Some(job) = self.jobs.get_mut(&key) else { return };
         match job.stage {
             Stage::Reading => {
-                job.has_read(context, version);
+                job.record_read(context, version);
                 if let Some(epoch) = job.holder.as_ref().map(|holder| holder.epoch)
                     && job.intent.record().expected_version.is_none()
                     && context.design.handover().cache() == Cache::AcrossLeases
@@ -247,13 +247,13 @@ impl Worker {
             Stage::Reconciling(attempt_id)
                 if context.design.recovery().reconcile_by() == ReconcileBy::ResourceState =>
             {
-                self.judge_by_state(context, key, attempt_id, value, out);
+                self.infer_from_state(context, key, attempt_id, value, out);
             }
             _ => {}
         }
     }
 
-    /// The ledger has shown an operation.
+    /// Handles a ledger entry, if the job is waiting for one.
     pub(super) fn entry(
         &mut self,
         context: Context<'_>,
@@ -261,21 +261,21 @@ impl Worker {
         entry: EntryView,
         out: &mut Out,
     ) {
-        let is_asked = self.jobs.get(&key).is_some_and(|job| match job.stage {
+        let is_awaited = self.jobs.get(&key).is_some_and(|job| match job.stage {
             Stage::Claiming | Stage::LookingUp => true,
-            // A late word about an earlier try would take the job back to where it was.
+            // A late response about an earlier attempt would move the job backwards.
             Stage::Marking(known) | Stage::Settling(known, _) | Stage::Closing(known) => {
                 job.operation_id.as_ref() == Some(&entry.operation_id) && entry.attempt_id >= known
             }
             _ => false,
         });
-        if is_asked {
-            self.consider(context, key, entry, out);
+        if is_awaited {
+            self.advance(context, key, entry, out);
         }
     }
 
-    /// Whatever the ledger says of the operation decides what comes next.
-    fn consider(&mut self, context: Context<'_>, key: IntentHash, entry: EntryView, out: &mut Out) {
+    /// Chooses a job's next step from the ledger's entry.
+    fn advance(&mut self, context: Context<'_>, key: IntentHash, entry: EntryView, out: &mut Out) {
         let design = context.design;
         let Some(job) = self.jobs.get_mut(&key) else { return };
         if entry.intent_hash != key && design.identity().compares_hashes() {
@@ -287,10 +287,10 @@ impl Worker {
         let is_given_up =
             self.attempts_max.is_some_and(|max| attempt_id.0 >= max || job.tries >= max);
         if let Stage::Marking(after) = job.stage
-            && has_left(entry.status)
+            && is_dispatched(entry.status)
             && design.recovery().on_refused() == OnRefused::GoOn
         {
-            return self.send_off(context, key, after.next(), out);
+            return self.start_attempt(context, key, after.next(), out);
         }
         let is_replayed = design.recovery().stored_outcome() == StoredOutcome::EveryStatus;
         match entry.status {
@@ -322,14 +322,16 @@ impl Worker {
             OperationStatus::Unknown if is_replayed => {
                 self.finish(context, key, Answer::Failed, out);
             }
-            status if may_leave(status) => self.leave(context, key, attempt_id, out),
+            status if is_dispatchable(status) => {
+                self.request_dispatch(context, key, attempt_id, out);
+            }
             _ => match design.recovery().on_timeout() {
                 OnTimeout::Reconcile => {
                     let before = out.sends.len();
                     self.enter(context, key, Stage::Reconciling(attempt_id), out);
                     if entry.status == OperationStatus::Dispatched && attempt_id > AttemptId(1) {
-                        // Several are busy with it. The question aborts what is inside, and two
-                        // workers that ask at once would abort each other's tries for ever.
+                        // Reconciling aborts the pending attempt. Without a delay, two workers
+                        // could abort each other's attempts forever.
                         out.hold_back(before, Delay::Poll);
                     }
                 }
@@ -356,8 +358,8 @@ impl Worker {
         }
     }
 
-    /// The next try may leave, once the ledger has recorded it; with a lease.
-    pub(super) fn leave(
+    /// Asks the ledger to record the next attempt, acquiring a lease first if necessary.
+    pub(super) fn request_dispatch(
         &mut self,
         context: Context<'_>,
         key: IntentHash,
@@ -388,7 +390,7 @@ impl Worker {
         if self.attempts_max.is_some_and(|max| attempts >= max) && self.find_lease(key) {
             self.defer(key, Stage::Marking(after), Delay::Resend, out);
         } else {
-            self.leave(context, key, after, out);
+            self.request_dispatch(context, key, after, out);
         }
     }
 
@@ -399,16 +401,16 @@ impl Worker {
         out.arm(delay, Signal::JobTimeout(key, stage));
     }
 
-    /// The ledger does not know what the job was about.
+    /// Handles a response that the ledger has no entry.
     pub(super) fn not_found(&mut self, context: Context<'_>, key: IntentHash, out: &mut Out) {
         let Some(job) = self.jobs.get_mut(&key) else { return };
         match job.stage {
             Stage::LookingUp => {
                 job.operation_id =
                     Some(OperationId::new(format!("op_{:016x}", context.entropy.draw())));
-                self.send_off(context, key, AttemptId(1), out);
+                self.start_attempt(context, key, AttemptId(1), out);
             }
-            // The ledger has forgotten the operation: as if nothing had been tried.
+            // The ledger has deleted the entry, so the job starts over.
             Stage::Marking(_) | Stage::Settling(..) | Stage::Closing(_) => {
                 let is_at_limit = self.attempts_max.is_some_and(|max| job.tries >= max);
                 let has_failed = matches!(
@@ -430,7 +432,7 @@ impl Worker {
         }
     }
 
-    /// Has the ledger record what became of a try.
+    /// Reports an attempt's outcome to the ledger.
     pub(super) fn settle(
         &mut self,
         context: Context<'_>,
@@ -448,7 +450,7 @@ impl Worker {
         let follows_effect = context.design.identity().claimed() == Claimed::AfterEffect;
         match status {
             OperationStatus::Committed if follows_effect && job.proposal.is_none() => {
-                // Only now is the operation written down, under the id that it had on the way.
+                // Claim the operation now, under the id that the attempt used.
                 let claimed = job.operation_id.clone();
                 job.proposal = claimed;
                 self.enter(context, key, Stage::Claiming, out);
@@ -471,7 +473,7 @@ impl Worker {
         }
     }
 
-    /// The operation is recorded as committed: the agent may know.
+    /// Finishes a job that the ledger has recorded as committed.
     fn complete(
         &mut self,
         context: Context<'_>,
@@ -481,7 +483,7 @@ impl Worker {
     ) {
         let Some(job) = self.jobs.get(&key) else { return };
         out.events.push(Event::OperationCompleted {
-            operation_id: job.operation_id.clone().expect("only operations are committed"),
+            operation_id: job.operation_id.clone().expect("a committed job has an operation id"),
             intent_hash: key,
             resource: job.resource(),
             worker: self.id.clone(),
@@ -490,7 +492,7 @@ impl Worker {
         self.finish(context, key, Answer::Committed(receipt), out);
     }
 
-    /// Answers the agent, and gives the lease back if nobody needs it.
+    /// Responds to the agent, and releases the lease if no other job needs it.
     pub(super) fn finish(
         &mut self,
         context: Context<'_>,
@@ -514,32 +516,33 @@ impl Worker {
         let Some(job) = self.jobs.get(&key).filter(|job| job.stage == stage) else { return };
         match stage {
             Stage::InFlight(attempt_id) => {
-                let operation_id = job.operation_id.clone().expect("only operations leave");
+                let operation_id =
+                    job.operation_id.clone().expect("a dispatched job has an operation id");
                 out.events.push(Event::OutcomeUnknown { operation_id, attempt_id });
                 if context.design.request().replies() == Replies::InOrderReused {
                     self.unread_reply = Some((key, attempt_id));
                 }
                 if context.design.recovery().resend() == Resend::SecondPath {
-                    self.dispatch_again(key, out);
+                    self.redispatch(key, out);
                 }
-                self.unanswered(context, key, attempt_id, out);
+                self.attempt_timed_out(context, key, attempt_id, out);
             }
-            // The lease that was to be confirmed is gone: the try never left.
+            // The lease was lost during the check, so the attempt was never sent.
             Stage::Confirming(attempt_id) if job.holder.is_none() => {
-                self.never_left(context, key, attempt_id, out);
+                self.fail_unsent(context, key, attempt_id, out);
             }
-            _ => self.ask(context, key, out),
+            _ => self.send_request(context, key, out),
         }
     }
 }
 
-/// Whether an operation's status says that a try has left, and perhaps has had its effect.
-fn has_left(status: OperationStatus) -> bool {
+/// Whether the status shows that an attempt was dispatched and may have committed.
+fn is_dispatched(status: OperationStatus) -> bool {
     use OperationStatus::{Committed, Dispatched, Unknown};
     matches!(status, Dispatched | Unknown | Committed)
 }
 
-/// Whether an operation's status is one from which the ledger lets it leave.
-fn may_leave(status: OperationStatus) -> bool {
+/// Whether the ledger permits a new attempt in this status.
+fn is_dispatchable(status: OperationStatus) -> bool {
     matches!(status, OperationStatus::Prepared | OperationStatus::FailedBeforeEffect)
 }

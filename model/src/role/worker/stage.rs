@@ -5,29 +5,29 @@ use serde::{Deserialize, Serialize};
 use crate::event::OperationStatus;
 use crate::identity::AttemptId;
 
-/// What a job is waiting for.
+/// The stage of a job, which determines the response that it waits for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Stage {
-    /// The authority, to say that the worker is ready.
+    /// Waiting for the authority to grant a lease.
     Acquiring,
-    /// The destination, to say which state the resource is in.
+    /// Waiting for the resource's state.
     Reading,
-    /// The ledger, to say whether the intent is known, where a claim follows its effect.
+    /// Waiting for the ledger to look up the intent, if the claim follows the effect.
     LookingUp,
-    /// The ledger, to say which operation this is.
+    /// Waiting for the ledger's response to the claim.
     Claiming,
-    /// The ledger, to record that the try after this one is about to leave.
+    /// Waiting for the ledger to record the attempt after this one.
     Marking(AttemptId),
-    /// The authority, to say whether the lease is still current.
+    /// Waiting for the authority to confirm the lease.
     Confirming(AttemptId),
-    /// The destination, to say what became of this try.
+    /// Waiting for the destination's response to this attempt.
     InFlight(AttemptId),
-    /// The destination, to say what became of the operation up to this try.
+    /// Waiting for the outcome of all attempts up to this one.
     Reconciling(AttemptId),
-    /// The ledger, to record what became of this try.
+    /// Waiting for the ledger to record this attempt's outcome.
     Settling(AttemptId, OperationStatus),
-    /// The ledger, to record that nothing leaves after this try.
+    /// Waiting for the ledger to close the operation after this attempt.
     Closing(AttemptId),
-    /// Nothing that will ever come: the code that does the work hangs.
+    /// Hung permanently.
     Stuck,
 }
