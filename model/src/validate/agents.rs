@@ -1,7 +1,7 @@
 //! Validation of an agent's events: one request and one response per intent.
 
 use super::ledger;
-use super::plain::evidence;
+use super::normalize::placeholder_receipt;
 use super::play::{Clock, Input};
 use super::search::Search;
 use crate::design::identity::Retention;
@@ -12,56 +12,58 @@ use crate::lease::Timestamp;
 use crate::role::agent::{Agent, Brief, Progress, Task};
 use crate::role::{Actor, Answer, Message};
 
-/// What is known of one intent.
+/// The tracked state of one intent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) struct Strand {
-    is_wanted: bool,
+pub(super) struct State {
+    is_requested: bool,
     outcome: Option<Outcome>,
 }
 
-/// What is known after this event, if an agent can say it.
-pub(super) fn takes(
+/// Returns the state after this event, or `None` if an agent cannot emit it.
+pub(super) fn explain(
     search: &mut Search<'_>,
-    known: Option<&Strand>,
-    entry: Option<&ledger::Strand>,
-    said: &Event,
-) -> Option<Strand> {
-    let strand = known.copied().unwrap_or_default();
-    match said {
-        // An intent is written down once; every later request is another call for it.
+    known: Option<&State>,
+    entry: Option<&ledger::State>,
+    observed: &Event,
+) -> Option<State> {
+    let state = known.copied().unwrap_or_default();
+    match observed {
+        // An intent is recorded once. Retries emit no new event.
         Event::IntentRequested { .. } => {
-            (strand == Strand::default()).then_some(Strand { is_wanted: true, ..strand })
+            (state == State::default()).then_some(State { is_requested: true, ..state })
         }
         Event::IntentAnswered { outcome, .. } => {
-            // A worker answers from what the ledger has told it, and what it has told last stays so.
+            // Workers respond from the ledger's final status.
             let remembers = search.design.identity().retention() == Retention::LongerThanRetries;
-            let entry = entry.filter(|_| search.others.is_some() && remembers);
-            if entry.is_some_and(|entry| !search.habits.answer(entry.status(), *outcome)) {
+            let entry = entry.filter(|_| search.history.is_some() && remembers);
+            if entry.is_some_and(|entry| !search.worker_outputs.responds(entry.status(), *outcome))
+            {
                 return None;
             }
             let intent_hash = IntentHash::UNKNOWN;
             let answers = match outcome {
                 Outcome::Committed => {
-                    let receipt = evidence(OperationId::new("an operation"), intent_hash);
+                    let receipt =
+                        placeholder_receipt(OperationId::new("an operation"), intent_hash);
                     vec![Answer::Committed(Some(receipt)), Answer::Committed(None)]
                 }
                 Outcome::Failed => vec![Answer::Failed],
                 Outcome::Blocked => vec![Answer::Blocked],
             };
             let event = Event::IntentAnswered { intent_hash, outcome: *outcome };
-            let is_said = answers.into_iter().any(|answer| {
+            let is_emitted = answers.into_iter().any(|answer| {
                 let from = Actor::Worker(WorkerId::new("a worker"));
-                let answered = Input::Hears(from, Message::Answered { intent_hash, answer });
-                let way = vec![waiting(intent_hash, strand.outcome), answered];
-                search.leads(agent(), Clock::Early, way, &event).is_some()
+                let answered = Input::Message(from, Message::Answered { intent_hash, answer });
+                let scenario = vec![waiting(intent_hash, state.outcome), answered];
+                search.try_inputs(agent(), Clock::Early, scenario, &event).is_some()
             });
-            is_said.then_some(Strand { outcome: Some(*outcome), ..strand })
+            is_emitted.then_some(State { outcome: Some(*outcome), ..state })
         }
-        _ => Some(strand),
+        _ => Some(state),
     }
 }
 
-/// An agent that has one thing to do, whatever that is.
+/// An agent with one placeholder task.
 fn agent() -> Agent {
     let task = Task {
         step_id: "".into(),
@@ -87,8 +89,8 @@ fn agent() -> Agent {
     })
 }
 
-/// It has written its intent down, and perhaps has its answer.
+/// The record of an agent that has sent its request.
 fn waiting(intent_hash: IntentHash, outcome: Option<Outcome>) -> Input<Agent> {
     let intent = SealedIntent::known_by(intent_hash);
-    Input::Keeps((0, Progress { intent, asked_at: Timestamp::default(), requests: 1, outcome }))
+    Input::Record((0, Progress { intent, asked_at: Timestamp::default(), requests: 1, outcome }))
 }

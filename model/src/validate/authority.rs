@@ -1,11 +1,11 @@
 //! Validation of the authority's events for one resource.
 //!
-//! Its events tell nearly all that it keeps: who has the resource, under which epoch. So a tenure is rebuilt from
-//! them. Hidden are the requests that it heard, and what it has forgotten.
+//! The events reveal the holder and epoch, from which the tenure is reconstructed. They do not
+//! reveal the requests that the authority received, or the state that it lost.
 
-use super::plain::plain;
+use super::normalize::normalize;
 use super::play::{Clock, Input};
-use super::search::{Due, Search};
+use super::search::{Pending, Search};
 use crate::design::authority::{Durability, Reacquire, Restore};
 use crate::design::handover::Counter;
 use crate::event::{Event, EventKind, LeaseEnd};
@@ -15,105 +15,110 @@ use crate::resource::ResourceId;
 use crate::role::authority::{Authority, Phase, Record, Tenure};
 use crate::role::{Actor, Message, Role, Signal};
 
-/// What is known of one resource's tenure.
+/// The tracked state of one resource.
 #[derive(Clone, Debug)]
-pub(super) struct Strand {
+pub(super) struct State {
     tenure: Tenure,
-    /// What it was before the latest step: a crash can bring that back, where a design keeps things late.
+    /// The tenure before the last step. A crash restores it if the design persists late.
     before: Option<Tenure>,
-    /// Why the lease before has ended, if the same step gives the resource to somebody who is not known yet.
-    passed_on: Option<LeaseEnd>,
+    /// The cause of the last lease's end, while the same step's grant is still pending.
+    handover: Option<LeaseEnd>,
 }
 
-type Way = (Clock, Vec<Input<Authority>>);
+type Scenario = (Clock, Vec<Input<Authority>>);
 
-/// The strand after this event, if the authority can say it.
-pub(super) fn takes(
+/// Returns the state after this event, or `None` if the authority cannot emit it.
+pub(super) fn explain(
     search: &mut Search<'_>,
-    known: Option<&Strand>,
-    said: &Event,
-) -> Option<Strand> {
-    let event = &plain(said);
+    known: Option<&State>,
+    observed: &Event,
+) -> Option<State> {
+    let event = &normalize(observed);
     let resource = event.resource()?;
-    if search.others.is_some() && known.is_some_and(|strand| strand.is_denied(search, event)) {
+    if search.history.is_some() && known.is_some_and(|state| state.is_denied(search, event)) {
         return None;
     }
     for tenure in starts(search, known, event) {
-        for (clock, inputs) in ways(search, resource, &tenure, said) {
+        for (clock, inputs) in scenarios(search, resource, &tenure, observed) {
             let mut role = Authority::new();
             role.load(Record::Tenure(resource.clone(), tenure.clone()));
-            if let Some(role) = search.leads(role, clock, inputs, event) {
-                let passed_on = known.filter(|strand| strand.passed_on.is_some());
-                let before = passed_on.and_then(|strand| strand.before.clone()).unwrap_or(tenure);
-                return Some(Strand::after(search, before, role.tenure(resource), said));
+            if let Some(role) = search.try_inputs(role, clock, inputs, event) {
+                let handover = known.filter(|state| state.handover.is_some());
+                let before = handover.and_then(|state| state.before.clone()).unwrap_or(tenure);
+                return Some(State::after(search, before, role.tenure(resource), observed));
             }
         }
     }
-    search.unexplained.before = unconfirmed(search, said);
+    search.unexplained.before = unconfirmed(search, observed);
     None
 }
 
-/// What the destination would have had to say before an event, if it has not.
-fn unconfirmed(search: &Search<'_>, said: &Event) -> Option<Event> {
-    let others = search.others.filter(|_| search.design.fence().is_pushed())?;
-    let (resource, holder, admits) = match said {
+/// The fence update that should have preceded this event, if it is missing.
+fn unconfirmed(search: &Search<'_>, observed: &Event) -> Option<Event> {
+    let history = search.history.filter(|_| search.design.fence().is_pushed())?;
+    let (resource, holder, admits) = match observed {
         Event::TakeoverComplete { resource, holder } => (resource, holder, Some(holder.clone())),
         Event::LeaseEnded { resource, holder, cause, .. } if *cause != LeaseEnd::TakenOver => {
             (resource, holder, None)
         }
         _ => return None,
     };
-    let is_confirmed = others.confirm(resource, holder.epoch, admits.is_none());
+    let is_confirmed = history.confirm(resource, holder.epoch, admits.is_none());
     let (resource, epoch) = (resource.clone(), holder.epoch);
     (!is_confirmed).then_some(Event::FenceAdvanced { resource, admits, epoch })
 }
 
-impl Strand {
-    fn after(search: &mut Search<'_>, before: Tenure, mut tenure: Tenure, said: &Event) -> Self {
-        let mut passed_on = None;
-        match said {
+impl State {
+    fn after(
+        search: &mut Search<'_>,
+        before: Tenure,
+        mut tenure: Tenure,
+        observed: &Event,
+    ) -> Self {
+        let mut handover = None;
+        match observed {
             Event::LeaseEnded { resource, cause, .. } => {
                 tenure = Tenure { phase: Phase::Free, ..before.clone() };
-                passed_on = (!search.due.is_empty()).then_some(*cause);
-                search.due.clear();
-                if passed_on.is_some() {
-                    search.due.push(Due::Like(EventKind::LeaseGranted, resource.clone()));
+                handover = (!search.pending.is_empty()).then_some(*cause);
+                search.pending.clear();
+                if handover.is_some() {
+                    search.pending.push(Pending::Like(EventKind::LeaseGranted, resource.clone()));
                 }
             }
-            // How a new incarnation numbers its epochs is its own affair.
+            // A new incarnation may start at any epoch.
             Event::LeasesVoided { below, resource } => {
-                if !search.due.is_empty() {
-                    search.due = vec![Due::Like(EventKind::LeaseGranted, resource.clone())];
+                if !search.pending.is_empty() {
+                    search.pending = vec![Pending::Like(EventKind::LeaseGranted, resource.clone())];
                 }
                 tenure = Tenure { last_epoch: *below, last_worker: None, phase: Phase::Free };
             }
             _ => {}
         }
-        Self { tenure, before: Some(before), passed_on }
+        Self { tenure, before: Some(before), handover }
     }
 
-    /// Whether a lease would be granted to its very holder, where a design refuses that.
+    /// Whether the event grants a lease to its current holder, in a design that refuses to.
     fn is_denied(&self, search: &Search<'_>, event: &Event) -> bool {
         let holder = self.before.as_ref().and_then(|tenure| tenure.phase.current());
-        self.passed_on == Some(LeaseEnd::TakenOver)
+        self.handover == Some(LeaseEnd::TakenOver)
             && search.design.authority().reacquire() == Reacquire::Refused
             && matches!((event, holder), (Event::LeaseGranted { lease, .. }, Some(held)) if lease.worker == held.worker)
     }
 }
 
-/// What the authority may have kept before this event.
-fn starts(search: &Search<'_>, known: Option<&Strand>, event: &Event) -> Vec<Tenure> {
-    let Some(Strand { tenure, before, .. }) = known else {
-        let is_whole = search.others.is_some();
-        return vec![if is_whole { Tenure::default() } else { presumed(event) }];
+/// The tenures that the authority could have had before this event.
+fn starts(search: &Search<'_>, known: Option<&State>, event: &Event) -> Vec<Tenure> {
+    let Some(State { tenure, before, .. }) = known else {
+        let is_complete = search.history.is_some();
+        return vec![if is_complete { Tenure::default() } else { presumed(event) }];
     };
     let settings = search.design.authority();
     let mut starts = vec![tenure.clone()];
     if let Event::LeaseGranted { lease, .. } = event
         && lease.epoch > tenure.last_epoch.next()
-        && search.others.is_none()
+        && search.history.is_none()
     {
-        // Epochs have to rise, not to be without gaps.
+        // Epochs must increase, but may have gaps.
         starts[0].last_epoch = Epoch(lease.epoch.0 - 1);
     }
     match settings.durability() {
@@ -133,7 +138,7 @@ fn starts(search: &Search<'_>, known: Option<&Strand>, event: &Event) -> Vec<Ten
     starts
 }
 
-/// What the authority kept before an event, if that is the first that is known of the resource.
+/// The tenure to assume before the first event about a resource.
 fn presumed(event: &Event) -> Tenure {
     let held = |resource: &ResourceId, holder: &Holder| Lease {
         resource: resource.clone(),
@@ -155,25 +160,31 @@ fn presumed(event: &Event) -> Tenure {
     Tenure { last_epoch, last_worker: None, phase }
 }
 
-fn hears(from: &WorkerId, message: Message) -> Input<Authority> {
-    Input::Hears(Actor::Worker(from.clone()), message)
+fn from_worker(from: &WorkerId, message: Message) -> Input<Authority> {
+    Input::Message(Actor::Worker(from.clone()), message)
 }
 
-/// A worker asks for the resource; late, it also holds that it has waited long enough.
+/// A lease request. With a late clock, it also claims that the current lease has expired.
 fn acquires(resource: &ResourceId, worker: &WorkerId, clock: Clock) -> Input<Authority> {
     let is_late = clock == Clock::Late;
     let at = Timestamp { unix_ns: if is_late { u64::MAX } else { 0 } };
-    hears(worker, Message::Acquire { resource: resource.clone(), at, insists: is_late })
+    from_worker(worker, Message::Acquire { resource: resource.clone(), at, insists: is_late })
 }
 
-/// What may have happened before this event.
-fn ways(search: &Search<'_>, resource: &ResourceId, tenure: &Tenure, event: &Event) -> Vec<Way> {
-    // The destination's word, if it can have given it.
+/// The inputs that could have caused this event.
+fn scenarios(
+    search: &Search<'_>,
+    resource: &ResourceId,
+    tenure: &Tenure,
+    event: &Event,
+) -> Vec<Scenario> {
+    // The fence acknowledgement, if the destination could have sent it.
     let confirmed = |epoch, sealed| {
-        let can_be = search.others.is_none_or(|others| others.confirm(resource, epoch, sealed));
+        let is_confirmed =
+            search.history.is_none_or(|history| history.confirm(resource, epoch, sealed));
         let resource = resource.clone();
         let message = Message::Admitted { resource, epoch, sealed };
-        can_be.then_some(Input::Hears(Actor::Destination, message))
+        is_confirmed.then_some(Input::Message(Actor::Destination, message))
     };
     let holder = tenure.phase.current().map(Lease::holder);
     let taken_over = |successor: &WorkerId| {
@@ -184,17 +195,17 @@ fn ways(search: &Search<'_>, resource: &ResourceId, tenure: &Tenure, event: &Eve
             successor: successor.clone(),
         };
         let is_possible = search.design.takes_over_automatically();
-        is_possible.then_some(vec![Input::Hears(Actor::Supervisor, message)])
+        is_possible.then_some(vec![Input::Message(Actor::Supervisor, message)])
     };
     match event {
         Event::LeaseGranted { lease, .. } => {
             let worker = &lease.worker;
-            let mut ways = vec![
+            let mut scenarios = vec![
                 (Clock::Early, vec![acquires(resource, worker, Clock::Early)]),
                 (Clock::Late, vec![acquires(resource, worker, Clock::Late)]),
             ];
-            ways.extend(taken_over(worker).map(|way| (Clock::Early, way)));
-            ways
+            scenarios.extend(taken_over(worker).map(|scenario| (Clock::Early, scenario)));
+            scenarios
         }
         Event::TakeoverComplete { holder, .. } => {
             vec![(Clock::Early, confirmed(holder.epoch, false).into_iter().collect())]
@@ -205,9 +216,9 @@ fn ways(search: &Search<'_>, resource: &ResourceId, tenure: &Tenure, event: &Eve
             }
             let Lease { resource, worker, epoch, .. } = lease.clone();
             let renew = Message::Renew { resource, epoch, at: Timestamp::default() };
-            let mut way: Vec<_> = confirmed(epoch, false).into_iter().collect();
-            way.push(hears(&worker, renew));
-            vec![(Clock::Early, way)]
+            let mut scenario: Vec<_> = confirmed(epoch, false).into_iter().collect();
+            scenario.push(from_worker(&worker, renew));
+            vec![(Clock::Early, scenario)]
         }
         Event::LeaseEnded { holder, cause, asked_for, .. } => {
             let sealed = confirmed(holder.epoch, true);
@@ -219,17 +230,17 @@ fn ways(search: &Search<'_>, resource: &ResourceId, tenure: &Tenure, event: &Eve
                 LeaseEnd::Released => {
                     let Holder { worker, epoch } = asked_for.as_ref().unwrap_or(holder);
                     let release = Message::Release { resource: resource.clone(), epoch: *epoch };
-                    vec![ends(Clock::Early, hears(worker, release))]
+                    vec![ends(Clock::Early, from_worker(worker, release))]
                 }
                 LeaseEnd::Revoked => {
-                    vec![ends(Clock::Early, Input::Gets(Signal::Revoke(resource.clone())))]
+                    vec![ends(Clock::Early, Input::Signal(Signal::Revoke(resource.clone())))]
                 }
                 LeaseEnd::Expired => {
                     let deadline = Signal::LeaseDeadline(resource.clone(), holder.epoch);
                     vec![
-                        ends(Clock::Late, Input::Gets(deadline)),
+                        ends(Clock::Late, Input::Signal(deadline)),
                         (Clock::Late, vec![acquires(resource, &successor, Clock::Late)]),
-                        // The fence was installed when the term was over already.
+                        // The lease expired before its fence was installed.
                         (
                             Clock::Late,
                             [confirmed(holder.epoch, false), sealed.clone()]
@@ -240,34 +251,34 @@ fn ways(search: &Search<'_>, resource: &ResourceId, tenure: &Tenure, event: &Eve
                     ]
                 }
                 LeaseEnd::TakenOver => {
-                    // To whom it passes is not known yet. That a holder can ask again matters only where nobody
-                    // else can take over.
+                    // The successor is not known yet. Reacquisition by the holder is tried last,
+                    // for designs without takeovers.
                     let again = vec![acquires(resource, &holder.worker, Clock::Early)];
-                    let ways = taken_over(&successor).into_iter().chain([again]);
-                    ways.map(|way| (Clock::Early, way)).collect()
+                    let scenarios = taken_over(&successor).into_iter().chain([again]);
+                    scenarios.map(|scenario| (Clock::Early, scenario)).collect()
                 }
             }
         }
         Event::LeasesVoided { below, .. } => {
-            let restored = Input::Gets(Signal::Restored(1));
+            let restored = Input::Signal(Signal::Restored(1));
             let first = Epoch(1 << 32);
             let sealed = confirmed(*below, true).map(|_| {
                 let resource = resource.clone();
                 let message = Message::Admitted { resource, epoch: first, sealed: true };
-                Input::Hears(Actor::Destination, message)
+                Input::Message(Actor::Destination, message)
             });
-            let way = [Some(restored), sealed].into_iter().flatten().collect();
-            // The backup may be older than all that was known of the resource.
-            let anew = vec![
-                Input::Keeps(Record::Tenure(resource.clone(), Tenure::default())),
-                Input::Keeps(Record::Incarnation(1)),
+            let scenario = [Some(restored), sealed].into_iter().flatten().collect();
+            // The backup can predate every event about the resource.
+            let from_empty = vec![
+                Input::Record(Record::Tenure(resource.clone(), Tenure::default())),
+                Input::Record(Record::Incarnation(1)),
                 acquires(resource, &WorkerId::new("another worker"), Clock::Early),
             ];
-            let mut ways = vec![(Clock::Early, way)];
+            let mut scenarios = vec![(Clock::Early, scenario)];
             if search.design.authority().restore() == Restore::NewIncarnation {
-                ways.push((Clock::Early, anew));
+                scenarios.push((Clock::Early, from_empty));
             }
-            ways
+            scenarios
         }
         _ => Vec::new(),
     }

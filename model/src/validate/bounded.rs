@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-/// Two generations: what is touched moves to the young one, and when that is full, the old one goes.
+/// A map with two generations. Entries are inserted into the young one, which replaces the old one
+/// when it is full.
 #[derive(Clone, Debug)]
 pub(super) struct Bounded<K, V> {
     young: BTreeMap<K, V>,
@@ -11,7 +12,7 @@ pub(super) struct Bounded<K, V> {
 }
 
 impl<K: Ord + Clone, V> Bounded<K, V> {
-    /// A map that remembers at least so many entries, and at most twice as many.
+    /// Creates a map that retains between `generation_max` and twice as many recent entries.
     pub(super) fn new(generation_max: usize) -> Self {
         Self { young: BTreeMap::new(), old: BTreeMap::new(), generation_max }
     }
@@ -39,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_touched_stays_and_the_rest_is_forgotten() {
+    fn evicts_only_entries_that_are_not_reinserted() {
         let mut map = Bounded::new(10);
         map.insert("kept".to_owned(), 0);
         for number in 0..1_000 {

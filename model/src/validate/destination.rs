@@ -1,11 +1,11 @@
 //! Validation of the destination's events for a resource and an operation.
 //!
-//! All that it keeps is in what it says: the state of a resource, whom its fence admits, which tries are closed.
-//! Hidden is what is inside: a mutation is let in, and a step later it has its effect, or is aborted.
+//! The events reveal the resource's version, its fence and the closed attempts. They do not reveal
+//! mutations that are admitted but not yet committed or aborted.
 
-use super::plain::plain;
+use super::normalize::normalize;
 use super::play::{Clock, Input};
-use super::search::{Due, Search};
+use super::search::{Pending, Search};
 use crate::design::destination::{ReceiptKept, RejectedWrite};
 use crate::design::fence::Fence;
 use crate::design::identity::Retention;
@@ -18,27 +18,27 @@ use crate::resource::{Incarnation, ResourceId, ResourceVersion, Version};
 use crate::role::destination::{Cell, Destination, Record, Trace};
 use crate::role::{Actor, Message, Role, Signal};
 
-/// How many earlier fences are remembered, where a write that they admitted may go on.
+/// The number of earlier fences to retain, for designs that do not abort admitted writes.
 const EARLIER_MAX: usize = 16;
 
-/// What is known of one resource.
+/// The tracked state of one resource.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Place {
+pub(super) struct ResourceState {
     version: Option<ResourceVersion>,
     fence: Option<Fence>,
-    /// The fences before, the latest last.
+    /// Earlier fences, oldest first.
     earlier: Vec<Fence>,
 }
 
-/// One resource and one operation, as they are known when an event about them comes.
+/// The tracked state of an event's resource and operation.
 struct Known {
-    place: Place,
+    resource_state: ResourceState,
     trace: Option<Trace>,
 }
 
-type Way = Vec<Input<Destination>>;
+type Scenario = Vec<Input<Destination>>;
 
-/// A mutation as it arrives.
+/// A write request.
 #[derive(Clone)]
 struct Mutation {
     envelope: Envelope,
@@ -52,53 +52,61 @@ impl Mutation {
     fn arrives(&self) -> Input<Destination> {
         let Self { envelope, resource, holder, expected, payload } = self.clone();
         let from = Actor::Worker(holder.worker.clone());
-        Input::Hears(from, Message::Apply { envelope, resource, holder, expected, payload })
+        Input::Message(from, Message::Apply { envelope, resource, holder, expected, payload })
     }
 
-    /// The authority's answer, where it is asked.
+    /// The authority's response, for designs that consult it.
     fn confirmed(&self, is_current: bool) -> Input<Destination> {
         let (resource, holder) = (self.resource.clone(), self.holder.clone());
-        Input::Hears(Actor::Authority, Message::Confirmed { resource, holder, is_current })
+        Input::Message(Actor::Authority, Message::Confirmed { resource, holder, is_current })
     }
 
     fn takes_effect(&self) -> Input<Destination> {
         let Envelope { operation_id, attempt_id, .. } = self.envelope.clone();
-        Input::Gets(Signal::Effect(operation_id, attempt_id))
+        Input::Signal(Signal::Effect(operation_id, attempt_id))
     }
 }
 
-/// What is known after this event, if the destination can say it.
-pub(super) fn takes(
+/// Returns the state after this event, or `None` if the destination cannot emit it.
+pub(super) fn explain(
     search: &mut Search<'_>,
-    place: Option<&Place>,
+    resource_state: Option<&ResourceState>,
     trace: Option<&Trace>,
-    said: &Event,
-) -> Option<(Place, Option<Trace>)> {
-    let known = Known { place: place.cloned().unwrap_or_default(), trace: trace.cloned() };
-    let event = &plain(said);
-    let nowhere = ResourceId::new("");
-    let resource = event.resource().unwrap_or(&nowhere);
+    observed: &Event,
+) -> Option<(ResourceState, Option<Trace>)> {
+    let known = Known {
+        resource_state: resource_state.cloned().unwrap_or_default(),
+        trace: trace.cloned(),
+    };
+    let event = &normalize(observed);
+    let no_resource = ResourceId::new("");
+    let resource = event.resource().unwrap_or(&no_resource);
     if let Event::ResourceRecreated { version, .. } = event {
-        // How somebody else numbers what they make is their affair.
-        return Some((Place { version: Some(*version), ..known.place }, known.trace));
+        // A third party may assign any version.
+        return Some((
+            ResourceState { version: Some(*version), ..known.resource_state },
+            known.trace,
+        ));
     }
     let cell = known.cell(search, event);
-    search.is_presumed = known.place.version.is_none();
+    search.is_presumed = known.resource_state.version.is_none();
     for trace in known.traces(search, event) {
-        for way in known.ways(search, &cell, trace.as_ref(), event) {
+        for inputs in known.scenarios(search, &cell, trace.as_ref(), event) {
             let mut role = Destination::new([]);
             load(&mut role, resource, &cell, event.operation_id(), trace.as_ref());
-            if let Some(role) = search.leads(role, Clock::Early, way, event) {
-                search.due.clear();
+            if let Some(role) = search.try_inputs(role, Clock::Early, inputs, event) {
+                search.pending.clear();
                 if matches!(event, Event::FenceAdvanced { .. })
                     && !search.design.fence().is_pushed()
                 {
-                    // Only an effect moves it then, and that is told of next.
-                    search.due.push(Due::Like(EventKind::EffectCommitted, resource.clone()));
+                    // Only a write advances such a fence, so its commit must follow.
+                    search
+                        .pending
+                        .push(Pending::Like(EventKind::EffectCommitted, resource.clone()));
                 }
                 let reached = role.cell(resource);
                 let trace = event.operation_id().and_then(|id| role.remembered(id).cloned());
-                return Some((known.place.after(search, said, reached), trace));
+                return Some((known.resource_state.after(search, observed, reached), trace));
             }
         }
     }
@@ -118,39 +126,39 @@ fn load(
     }
 }
 
-impl Place {
-    /// The resource after an event that was explained.
+impl ResourceState {
+    /// The state after a valid event.
     fn after(&self, search: &Search<'_>, event: &Event, cell: Cell) -> Self {
-        let mut place = self.clone();
+        let mut resource_state = self.clone();
         match event {
             Event::FenceAdvanced { admits, epoch, .. } => {
                 let fence = Fence { epoch: *epoch, admits: admits.clone() };
-                if let Some(earlier) = place.fence.replace(fence)
+                if let Some(earlier) = resource_state.fence.replace(fence)
                     && !search.design.fence().drains()
                 {
-                    place.earlier.push(earlier);
-                    let too_many = place.earlier.len().saturating_sub(EARLIER_MAX);
-                    place.earlier.drain(..too_many);
+                    resource_state.earlier.push(earlier);
+                    let too_many = resource_state.earlier.len().saturating_sub(EARLIER_MAX);
+                    resource_state.earlier.drain(..too_many);
                 }
             }
             Event::EffectCommitted { receipt, .. } => {
-                place.version = Some(receipt.version_after);
-                place.fence = Some(cell.fence);
+                resource_state.version = Some(receipt.version_after);
+                resource_state.fence = Some(cell.fence);
             }
-            Event::EffectRejected { .. } => place.version = Some(cell.version),
+            Event::EffectRejected { .. } => resource_state.version = Some(cell.version),
             _ => {}
         }
-        place
+        resource_state
     }
 }
 
 impl Known {
-    /// The resource before this event. What is not known is taken from the event itself.
+    /// The resource before this event. Unknown parts are inferred from the event.
     fn cell(&self, search: &Search<'_>, event: &Event) -> Cell {
         let design = search.design;
-        let Place { version, fence, .. } = &self.place;
+        let ResourceState { version, fence, .. } = &self.resource_state;
         let (version, presumed) = match event {
-            // Somebody else may have written in between; what is judged is what a write was to replace.
+            // A third party may have written since, so the receipt's version takes precedence.
             Event::EffectCommitted { receipt, .. } => (
                 receipt.version_before,
                 Fence::default().told(receipt.holder.epoch, Some(receipt.holder.clone())),
@@ -165,16 +173,16 @@ impl Known {
             }
             _ => (version.unwrap_or_default(), Fence::default()),
         };
-        let is_whole = search.others.is_some();
-        let presumed = if is_whole { Fence::default() } else { presumed };
+        let is_complete = search.history.is_some();
+        let presumed = if is_complete { Fence::default() } else { presumed };
         Cell { version, value: None, fence: fence.clone().unwrap_or(presumed) }
     }
 
-    /// What the destination may remember of the operation before this event.
+    /// The records of the operation that the destination could have had before this event.
     fn traces(&self, search: &Search<'_>, event: &Event) -> Vec<Option<Trace>> {
         let design = search.design;
         let Some(trace) = &self.trace else {
-            if search.others.is_some() {
+            if search.history.is_some() {
                 return vec![None];
             }
             return match event {
@@ -205,22 +213,22 @@ impl Known {
         traces
     }
 
-    /// What may have happened before this event.
-    fn ways(
+    /// The inputs that could have caused this event.
+    fn scenarios(
         &self,
         search: &Search<'_>,
         cell: &Cell,
         trace: Option<&Trace>,
         event: &Event,
-    ) -> Vec<Way> {
+    ) -> Vec<Scenario> {
         let design = search.design;
         match event {
             Event::FenceAdvanced { resource, admits, epoch } => {
-                let mut ways = Vec::new();
-                let can_be =
-                    |holder| search.others.is_none_or(|others| others.granted(resource, holder));
-                if design.fence().is_pushed() && admits.as_ref().is_none_or(can_be) {
-                    ways.push(vec![told(resource, *epoch, admits.clone())]);
+                let mut cases = Vec::new();
+                let granted =
+                    |holder| search.history.is_none_or(|past| past.granted(resource, holder));
+                if design.fence().is_pushed() && admits.as_ref().is_none_or(granted) {
+                    cases.push(vec![fence_update(resource, *epoch, admits.clone())]);
                 }
                 if let Some(holder) = admits {
                     let write = Mutation {
@@ -230,9 +238,9 @@ impl Known {
                         expected: None,
                         payload: Payload::new(b""),
                     };
-                    ways.push(vec![write.arrives(), write.confirmed(true), write.takes_effect()]);
+                    cases.push(vec![write.arrives(), write.confirmed(true), write.takes_effect()]);
                 }
-                ways
+                cases
             }
             Event::EffectCommitted { receipt, expected } => {
                 let write = Mutation {
@@ -245,16 +253,16 @@ impl Known {
                     expected: *expected,
                     payload: Payload::new(b""),
                 };
-                let mut ways =
+                let mut cases =
                     vec![vec![write.arrives(), write.confirmed(true), write.takes_effect()]];
-                // It may have been let in long ago.
-                for fence in self.place.earlier.iter().rev() {
-                    let mut way = inside(&write, cell, fence.clone());
-                    way.extend([present(&write, cell, trace), write.takes_effect()]);
-                    ways.push(way);
+                // The write may have been admitted under an earlier fence.
+                for fence in self.resource_state.earlier.iter().rev() {
+                    let mut inputs = admit_under(&write, cell, fence.clone());
+                    inputs.extend([catch_up(&write, cell, trace), write.takes_effect()]);
+                    cases.push(inputs);
                 }
-                ways.extend(misconfigured(&ways));
-                ways
+                cases.extend(misconfigured(&cases));
+                cases
             }
             Event::EffectRejected { envelope, resource, holder, reason, payload, .. } => {
                 let write = Mutation {
@@ -262,32 +270,32 @@ impl Known {
                     resource: resource.clone(),
                     holder: holder.clone(),
                     expected: (*reason == Rejection::VersionConflict)
-                        .then(|| another(cell.version)),
+                        .then(|| different_version(cell.version)),
                     payload: payload.clone().unwrap_or_else(|| Payload::new(b"")),
                 };
-                let mut ways = vec![
+                let mut cases = vec![
                     vec![write.arrives(), write.confirmed(false)],
                     vec![write.arrives(), write.confirmed(true), write.takes_effect()],
                 ];
                 let admitting = Fence { epoch: holder.epoch, admits: Some(holder.clone()) };
                 let mut ends = vec![write.takes_effect()];
                 if design.fence().is_pushed() {
-                    ends.push(told(resource, cell.fence.epoch, cell.fence.admits.clone()));
+                    ends.push(fence_update(resource, cell.fence.epoch, cell.fence.admits.clone()));
                 }
-                if search.habits.reconciles {
-                    ends.push(asked(
+                if search.worker_outputs.reconciles {
+                    ends.push(reconcile(
                         &envelope.operation_id,
                         envelope.intent_hash,
                         envelope.attempt_id,
                     ));
                 }
                 for end in ends {
-                    let mut way = inside(&write, cell, admitting.clone());
-                    way.extend([present(&write, cell, trace), end]);
-                    ways.push(way);
+                    let mut inputs = admit_under(&write, cell, admitting.clone());
+                    inputs.extend([catch_up(&write, cell, trace), end]);
+                    cases.push(inputs);
                 }
-                ways.extend(misconfigured(&ways[..1]));
-                ways
+                cases.extend(misconfigured(&cases[..1]));
+                cases
             }
             Event::EffectReplayed { receipt, attempt_id } => {
                 let write = Mutation {
@@ -302,11 +310,13 @@ impl Known {
                 };
                 vec![vec![write.arrives()]]
             }
-            Event::Reconciled { operation_id, attempt_id, .. } if search.habits.reconciles => {
+            Event::Reconciled { operation_id, attempt_id, .. }
+                if search.worker_outputs.reconciles =>
+            {
                 let receipt = trace.and_then(|trace| trace.receipt.as_ref());
                 let intent_hash =
                     receipt.map_or(IntentHash::UNKNOWN, |receipt| receipt.intent_hash);
-                vec![vec![asked(operation_id, intent_hash, *attempt_id)]]
+                vec![vec![reconcile(operation_id, intent_hash, *attempt_id)]]
             }
             _ => Vec::new(),
         }
@@ -324,35 +334,35 @@ fn envelope(operation_id: &str, attempt_id: AttemptId) -> Envelope {
     }
 }
 
-fn told(resource: &ResourceId, epoch: Epoch, holder: Option<Holder>) -> Input<Destination> {
+fn fence_update(resource: &ResourceId, epoch: Epoch, holder: Option<Holder>) -> Input<Destination> {
     let resource = resource.clone();
-    Input::Hears(Actor::Authority, Message::Admit { resource, epoch, holder })
+    Input::Message(Actor::Authority, Message::Admit { resource, epoch, holder })
 }
 
-fn asked(
+fn reconcile(
     operation_id: &OperationId,
     intent_hash: IntentHash,
     attempt_id: AttemptId,
 ) -> Input<Destination> {
     let from = Actor::Worker(WorkerId::new("a worker"));
     let operation_id = operation_id.clone();
-    Input::Hears(from, Message::Reconcile { operation_id, intent_hash, attempt_id })
+    Input::Message(from, Message::Reconcile { operation_id, intent_hash, attempt_id })
 }
 
-/// A mutation is let in under another fence, before anything was known of its operation.
-fn inside(write: &Mutation, cell: &Cell, fence: Fence) -> Way {
+/// The inputs that admit a mutation under `fence`, before its operation has a record.
+fn admit_under(write: &Mutation, cell: &Cell, fence: Fence) -> Scenario {
     vec![
-        Input::Keeps(Record::Trace(write.envelope.operation_id.clone(), None)),
-        Input::Keeps(Record::Cell(write.resource.clone(), Cell { fence, ..cell.clone() })),
+        Input::Record(Record::Trace(write.envelope.operation_id.clone(), None)),
+        Input::Record(Record::Cell(write.resource.clone(), Cell { fence, ..cell.clone() })),
         write.arrives(),
         write.confirmed(true),
     ]
 }
 
-/// Meanwhile things have come to be as they are.
-fn present(write: &Mutation, cell: &Cell, trace: Option<&Trace>) -> Input<Destination> {
+/// The record that advances the destination to the tracked state.
+fn catch_up(write: &Mutation, cell: &Cell, trace: Option<&Trace>) -> Input<Destination> {
     let (resource, operation_id) = (write.resource.clone(), write.envelope.operation_id.clone());
-    Input::Keeps(Record::Effect(
+    Input::Record(Record::Effect(
         resource,
         cell.clone(),
         operation_id,
@@ -360,15 +370,17 @@ fn present(write: &Mutation, cell: &Cell, trace: Option<&Trace>) -> Input<Destin
     ))
 }
 
-/// The same ways with a fence that does not work.
-fn misconfigured(ways: &[Way]) -> Vec<Way> {
-    let broken = |way: &Way| {
-        std::iter::once(Input::Keeps(Record::Misconfigured)).chain(way.iter().cloned()).collect()
+/// The first scenario, with a misconfigured fence.
+fn misconfigured(cases: &[Scenario]) -> Vec<Scenario> {
+    let broken = |inputs: &Scenario| {
+        std::iter::once(Input::Record(Record::Misconfigured))
+            .chain(inputs.iter().cloned())
+            .collect()
     };
-    ways.iter().take(1).map(broken).collect()
+    cases.iter().take(1).map(broken).collect()
 }
 
-/// A fence that refuses this holder for this reason.
+/// A fence that rejects this holder for this reason.
 fn refusing(holder: &Holder, reason: Rejection) -> Fence {
     let Holder { epoch, .. } = *holder;
     let other = |epoch| Some(Holder { worker: WorkerId::new("another worker"), epoch });
@@ -384,8 +396,8 @@ fn refusing(holder: &Holder, reason: Rejection) -> Fence {
     }
 }
 
-/// A state that differs from this one in whatever may be compared.
-fn another(version: ResourceVersion) -> ResourceVersion {
+/// A version that differs in every field.
+fn different_version(version: ResourceVersion) -> ResourceVersion {
     ResourceVersion {
         incarnation: Incarnation(version.incarnation.0 + 1),
         version: Version(version.version.0 + 1),

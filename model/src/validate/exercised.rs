@@ -1,12 +1,12 @@
 //! The settings that a log exercises: those that affected an event.
 //!
-//! When a way to an event is found, the same role takes the same inputs once more under every other value of each
-//! setting that was asked for. If it says something else then, a system with that value would have left another log.
+//! The inputs that explain an event are replayed under every other value of each setting that the
+//! role read. The setting is exercised if the events differ.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
 
-use super::plain::plain;
+use super::normalize::normalize;
 use super::play::{Clock, Input, play};
 use crate::design::Design;
 use crate::design::asked::Asked;
@@ -15,20 +15,20 @@ use crate::design::setting::{SettingId, SettingSet};
 use crate::event::Event;
 use crate::role::{Message, Role, Signal};
 
-/// How often a setting is tried that has made no difference yet.
-const TRIES_MAX: u32 = 2_000;
+/// The number of times that a change is tested without effect before it is dropped.
+const TESTS_MAX: u32 = 2_000;
 
-/// Every other value of each setting. What a design claims is not one, but for the claim on which roles act.
+/// Every single-setting change. Claims are excluded, except the one that affects behaviour.
 pub(super) fn changes(design: &Design) -> Vec<Change> {
     let is_setting =
         |id: &SettingId| !id.is_claim() || id.to_string() == "guarantee.automatic-takeover";
     SettingId::all().filter(is_setting).flat_map(|id| design.alternatives(id)).collect()
 }
 
-/// What a log has shown so far.
+/// The changes that a log has exercised so far.
 #[derive(Clone, Debug)]
 pub(super) struct Exercised {
-    /// The changes that have made no difference yet, and how often each was tried.
+    /// The changes without an effect so far, and the number of times that each was tested.
     open: Vec<(Change, Design, u32)>,
     found: BTreeSet<Change>,
 }
@@ -43,7 +43,7 @@ impl Exercised {
         self.found.clone()
     }
 
-    /// The role has taken these inputs.
+    /// Tests the open changes on one role's inputs.
     pub(super) fn note<R: Role>(
         &mut self,
         design: &Design,
@@ -52,9 +52,9 @@ impl Exercised {
         inputs: &[Input<R>],
     ) {
         let noted = Cell::new(SettingSet::default());
-        let said = |design: Asked<'_, Design>| -> Option<Vec<Event>> {
+        let emitted = |design: Asked<'_, Design>| -> Option<Vec<Event>> {
             let (_, output) = play(design, role.clone(), clock, inputs.iter().cloned());
-            let is_put_off = output.events.is_empty()
+            let is_deferred = output.events.is_empty()
                 && (output
                     .sends
                     .iter()
@@ -63,18 +63,18 @@ impl Exercised {
                         .timers
                         .iter()
                         .any(|(_, signal)| matches!(signal, Signal::Insert(..))));
-            (!is_put_off).then(|| output.events.iter().map(plain).collect())
+            (!is_deferred).then(|| output.events.iter().map(normalize).collect())
         };
-        let expected = said(design.asked_noting(&noted));
+        let expected = emitted(design.asked_noting(&noted));
         let found = &mut self.found;
-        self.open.retain_mut(|(change, other, tries)| {
+        self.open.retain_mut(|(change, other, tests)| {
             if !noted.get().contains(change.setting) {
                 return true;
             }
-            *tries += 1;
-            // Who asks somebody else first may say the same a moment later.
-            if said(other.asked()).is_none_or(|said| Some(said) == expected) {
-                return *tries < TRIES_MAX;
+            *tests += 1;
+            // A role that defers its decision may emit the same events later.
+            if emitted(other.asked()).is_none_or(|emitted| Some(emitted) == expected) {
+                return *tests < TESTS_MAX;
             }
             found.insert(*change);
             false

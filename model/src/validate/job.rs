@@ -12,25 +12,22 @@ use crate::resource::ResourceVersion;
 use crate::role::worker::Worker;
 use crate::role::{Actor, Consent, EntryView, Message};
 
-/// What a worker is at, as its event says it.
+/// A worker's job, reconstructed from an event.
 #[derive(Clone, Debug)]
 pub(super) struct Job {
     pub(super) operation_id: OperationId,
     pub(super) intent_hash: IntentHash,
-    /// The intent for which the ledger has claimed the operation.
+    /// The intent in the ledger's entry.
     pub(super) claimed_for: IntentHash,
     pub(super) attempt_id: AttemptId,
     pub(super) holder: Holder,
-    /// What the ledger shows of the operation, if it is committed.
-    #[expect(
-        clippy::option_option,
-        reason = "a ledger can lose the receipt of what it has committed"
-    )]
+    /// The receipt in the ledger's entry, if the operation is committed.
+    #[expect(clippy::option_option, reason = "a committed entry can lack a receipt")]
     pub(super) committed: Option<Option<Receipt>>,
 }
 
 impl Job {
-    pub(super) fn of_try(operation_id: &OperationId, attempt_id: AttemptId) -> Self {
+    pub(super) fn of_attempt(operation_id: &OperationId, attempt_id: AttemptId) -> Self {
         Self {
             operation_id: operation_id.clone(),
             intent_hash: IntentHash::UNKNOWN,
@@ -41,12 +38,12 @@ impl Job {
         }
     }
 
-    /// What an agent asks a worker for.
-    pub(super) fn asked(&self) -> Input<Worker> {
+    /// The agent's request for this job.
+    pub(super) fn request(&self) -> Input<Worker> {
         let intent = SealedIntent::known_by(self.intent_hash);
         let consent =
             Consent { approval_id: "".into(), intent_hash: self.intent_hash, request_number: 1 };
-        Input::Hears(
+        Input::Message(
             Actor::Agent(AgentId::new("an agent")),
             Message::Perform {
                 call_id: "".into(),
@@ -59,7 +56,7 @@ impl Job {
         )
     }
 
-    /// What others answer, so that the job gets on.
+    /// The response that lets the job proceed.
     pub(super) fn answer(&self, to: &Actor, message: &Message) -> Option<Input<Worker>> {
         let intent_hash = self.intent_hash;
         let answer = match message {
@@ -106,14 +103,14 @@ impl Job {
             }
             _ => return None,
         };
-        Some(Input::Hears(to.clone(), answer))
+        Some(Input::Message(to.clone(), answer))
     }
 
-    /// A worker that was asked for this intent and has got on as far as it can, and the latest answer that it has
-    /// not heard yet.
-    pub(super) fn begun(&self, design: Asked<'_, Design>) -> (Worker, Input<Worker>) {
+    /// Runs a new worker until it sends no request that `answer` handles. Returns the worker before
+    /// its last input, and that input.
+    pub(super) fn before_dispatch(&self, design: Asked<'_, Design>) -> (Worker, Input<Worker>) {
         let mut worker = Worker::new(self.holder.worker.clone(), None);
-        let mut input = self.asked();
+        let mut input = self.request();
         loop {
             let (reached, output) = play(design, worker.clone(), Clock::Early, [input.clone()]);
             match output.sends.iter().find_map(|(to, message)| self.answer(to, message)) {
@@ -123,9 +120,9 @@ impl Job {
         }
     }
 
-    /// The same worker when it has heard that, too.
+    /// The same worker after that last input.
     pub(super) fn sent(&self, design: Asked<'_, Design>) -> Worker {
-        let (worker, latest) = self.begun(design);
+        let (worker, latest) = self.before_dispatch(design);
         play(design, worker, Clock::Early, [latest]).0
     }
 }

@@ -1,12 +1,12 @@
 //! Validation of the ledger's events for one operation.
 //!
-//! Its events tell where an operation is in its life. Of an intent only the hash is known, and that is enough: it stands
-//! for all that the ledger compares. Hidden are the claims, the reports of workers, and what was forgotten.
+//! The events reveal the operation's status and its intent hash, which stands in for the intent.
+//! They do not reveal claims, workers' reports or deleted entries.
 
-use super::habits::Cause;
-use super::plain::{evidence, plain};
+use super::normalize::{normalize, placeholder_receipt};
 use super::play::{Clock, Input, play};
 use super::search::Search;
+use super::worker_outputs::Cause;
 use crate::design::fence::Completion;
 use crate::design::identity::{AllocatedBy, Claim, OnMismatch, Retention};
 use crate::design::recovery::{OnTimeout, StoredOutcome};
@@ -17,54 +17,52 @@ use crate::receipt::Receipt;
 use crate::role::ledger::{Entry, Ledger, Record};
 use crate::role::{Actor, Consent, Message, Signal};
 
-/// The id that is given or made up in a hidden step: what ids look like is nobody's business.
+/// The id that a replayed step generates. Generated ids are not compared.
 pub(super) const FRESH: &str = "op_0000000000000000";
 
-/// Another intent than the one that an operation is for.
+/// An intent hash that matches no operation.
 const OTHER: IntentHash = IntentHash::standing_for([1; 32]);
 
-/// Whether a consent was used for an operation.
+/// Whether an approval was used for an operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Approval {
     Unused,
     Used(ApprovalId),
-    /// Not known: the operation began before the log, or was forgotten in between.
+    /// The operation began before the log, or its entry was deleted.
     Unknown,
 }
 
-/// What is known of one operation.
+/// The tracked state of one operation.
 #[derive(Clone, Debug)]
-pub(super) struct Strand {
+pub(super) struct State {
     intent: SealedIntent,
     status: OperationStatus,
-    /// The latest try.
+    /// The latest attempt.
     attempt_id: AttemptId,
     approval: Approval,
 }
 
-/// All that is known when an event about an operation comes.
+/// The tracked state that is relevant to an event.
 pub(super) struct Known<'a> {
-    pub(super) strand: Option<&'a Strand>,
+    pub(super) state: Option<&'a State>,
     /// Another operation that was claimed for the same intent.
-    pub(super) twin: Option<(&'a OperationId, &'a Strand)>,
-    /// Another operation for which the same consent was used.
+    pub(super) duplicate: Option<(&'a OperationId, &'a State)>,
+    /// Another operation that used the same approval.
     pub(super) used_by: Option<&'a OperationId>,
 }
 
-type Way = Vec<Input<Ledger>>;
+type Scenario = Vec<Input<Ledger>>;
 
-impl Strand {
-    /// Where it is in its life.
+impl State {
     pub(super) fn status(&self) -> OperationStatus {
         self.status
     }
 
-    /// The intent for which it was claimed.
     pub(super) fn intent_hash(&self) -> IntentHash {
         self.intent.hash()
     }
 
-    /// What was known before an event, if that is the first of its operation.
+    /// The state to assume before the first event about an operation.
     fn presumed(event: &Event) -> Self {
         let (intent_hash, status) = match event {
             Event::StatusChanged { from, .. } => (IntentHash::UNKNOWN, *from),
@@ -77,7 +75,7 @@ impl Strand {
         Self { intent, status, attempt_id: AttemptId(1), approval: Approval::Unknown }
     }
 
-    /// Whether a worker can have reported this about the latest try.
+    /// Whether a worker could have reported this status for the latest attempt.
     fn reports(
         &self,
         search: &Search<'_>,
@@ -86,27 +84,27 @@ impl Strand {
         has_receipt: bool,
     ) -> bool {
         let design = search.design;
-        let Some(others) = search.others else {
-            return search.habits.reports(status, has_receipt, |_| true);
+        let Some(history) = search.history else {
+            return search.worker_outputs.reports(status, has_receipt, |_| true);
         };
-        let fate = others.fate(id);
-        // Where identities are not compared, an answer to something else does as well.
+        let fate = history.fate(id);
+        // If identities are not compared, a response to another request also counts.
         let is_loose = !design.identity().compares_hashes()
             || design.fence().completion() == Completion::ByOperationIdOnly;
         let retries_blindly = design.recovery().on_timeout() == OnTimeout::RetryBlindly;
-        search.habits.reports(status, has_receipt, |cause| match cause {
+        search.worker_outputs.reports(status, has_receipt, |cause| match cause {
             Cause::Effect if retries_blindly => is_loose || fate.effected > AttemptId(0),
             Cause::Effect => is_loose || fate.effected >= self.attempt_id,
             Cause::Refusal => is_loose || fate.refused >= self.attempt_id,
             Cause::Conflict => is_loose || fate.conflicted >= self.attempt_id,
             Cause::Timeout => is_loose || fate.unanswered >= self.attempt_id,
             Cause::NeverSent => retries_blindly || fate.sent < self.attempt_id,
-            Cause::Guess => true,
+            Cause::Other => true,
         })
     }
 
-    /// Whether the ledger can have let this try leave.
-    pub(super) fn lets_leave(
+    /// Whether the ledger could have permitted this attempt.
+    pub(super) fn allows_dispatch(
         &self,
         search: &Search<'_>,
         operation_id: &OperationId,
@@ -115,14 +113,14 @@ impl Strand {
         if attempt_id <= self.attempt_id {
             return true;
         }
-        // Some designs let the next one leave without a word.
-        let way = [
-            Input::Keeps(Record::Used("".into(), operation_id.clone())),
-            Input::Keeps(Record::Entry(
+        // Some designs permit the next attempt without emitting an event.
+        let inputs = [
+            Input::Record(Record::Used("".into(), operation_id.clone())),
+            Input::Record(Record::Entry(
                 operation_id.clone(),
                 Some(self.entry("".into(), self.intent.hash())),
             )),
-            Input::Hears(
+            Input::Message(
                 Actor::Worker(WorkerId::new("a worker")),
                 Message::Dispatch {
                     operation_id: operation_id.clone(),
@@ -131,12 +129,12 @@ impl Strand {
                 },
             ),
         ];
-        let (_, output) = play(search.design, Ledger::new(), Clock::Early, way);
-        let is_let = matches!(output.sends.first(), Some((_, Message::MayDispatch { .. })));
-        is_let && output.events.is_empty()
+        let (_, output) = play(search.design, Ledger::new(), Clock::Early, inputs);
+        let is_permitted = matches!(output.sends.first(), Some((_, Message::MayDispatch { .. })));
+        is_permitted && output.events.is_empty()
     }
 
-    /// The entry, with a consent that was given for this intent.
+    /// The ledger entry, with an approval issued for `intent_hash`.
     fn entry(&self, approval_id: ApprovalId, intent_hash: IntentHash) -> Entry {
         Entry {
             intent: self.intent.clone(),
@@ -151,61 +149,62 @@ impl Strand {
     }
 }
 
-/// What is known after this event, if the ledger can say it: nothing, if it forgets the operation with it.
-#[expect(clippy::option_option, reason = "an event can be explained and leave nothing behind")]
-pub(super) fn takes(
+/// Returns the state after this event, or `None` if the ledger cannot emit it. The inner value is
+/// `None` if the step deletes the entry.
+#[expect(clippy::option_option, reason = "a valid event can delete the state")]
+pub(super) fn explain(
     search: &mut Search<'_>,
     known: &Known<'_>,
-    said: &Event,
-) -> Option<Option<Strand>> {
-    let event = &plain(said);
+    observed: &Event,
+) -> Option<Option<State>> {
+    let event = &normalize(observed);
     if let Event::OperationClaimed { operation_id, intent_hash, .. } = event {
         return claimed(search, known, operation_id, *intent_hash, event).then(|| {
-            let strand = Strand::presumed(event);
-            let is_remembered = known.strand.is_none()
+            let state = State::presumed(event);
+            let is_remembered = known.state.is_none()
                 && search.design.identity().allocated_by() == AllocatedBy::Ledger;
             let approval = if is_remembered { Approval::Unused } else { Approval::Unknown };
-            Some(Strand { approval, attempt_id: AttemptId(0), ..strand })
+            Some(State { approval, attempt_id: AttemptId(0), ..state })
         });
     }
     let operation_id = event.operation_id()?;
     let presumed;
-    let strand = match known.strand {
-        Some(strand) => strand,
-        None if search.others.is_some() => return None,
+    let state = match known.state {
+        Some(state) => state,
+        None if search.history.is_some() => return None,
         None => {
-            presumed = Strand::presumed(event);
+            presumed = State::presumed(event);
             &presumed
         }
     };
-    // A log may tell of the consent after the change of status that it has allowed.
-    let is_told_late = search.others.is_none()
+    // A log can record the approval after the status change that it permitted.
+    let is_logged_late = search.history.is_none()
         && matches!(event, Event::ApprovalUsed { .. })
-        && strand.approval == Approval::Unused;
-    let before = if is_told_late {
-        &Strand { status: OperationStatus::Prepared, ..strand.clone() }
+        && state.approval == Approval::Unused;
+    let before = if is_logged_late {
+        &State { status: OperationStatus::Prepared, ..state.clone() }
     } else {
-        strand
+        state
     };
-    for way in ways(search, known.used_by, before, operation_id, event) {
-        if let Some(role) = search.leads(Ledger::new(), Clock::Early, way, event) {
+    for inputs in scenarios(search, known.used_by, before, operation_id, event) {
+        if let Some(role) = search.try_inputs(Ledger::new(), Clock::Early, inputs, event) {
             let Some(entry) = role.entry(operation_id) else { return Some(None) };
             let approval = match event {
                 Event::ApprovalUsed { approval_id, .. } => Approval::Used(approval_id.clone()),
-                _ => strand.approval.clone(),
+                _ => state.approval.clone(),
             };
-            if is_told_late && strand.status != OperationStatus::Prepared {
-                search.due.clear();
-                return Some(Some(Strand { approval, ..strand.clone() }));
+            if is_logged_late && state.status != OperationStatus::Prepared {
+                search.pending.clear();
+                return Some(Some(State { approval, ..state.clone() }));
             }
             let Entry { intent, status, attempt_id, .. } = entry.clone();
-            return Some(Some(Strand { intent, status, attempt_id, approval }));
+            return Some(Some(State { intent, status, attempt_id, approval }));
         }
     }
     None
 }
 
-/// Whether a store of this design forgets what it knew of an operation, so that its tries are counted anew.
+/// Whether the design deletes entries, which restarts their attempt numbers.
 pub(super) fn is_forgetful(search: &Search<'_>) -> bool {
     search.design.identity().retention() == Retention::ShorterThenNew
         || search.design.recovery().stored_outcome() == StoredOutcome::SuccessOnly
@@ -222,22 +221,22 @@ fn claimed(
     let identity = search.design.identity();
     let is_allocated = identity.allocated_by() == AllocatedBy::Ledger;
     let is_forgetful = is_forgetful(search);
-    if is_allocated && known.strand.is_some() && !is_forgetful {
+    if is_allocated && known.state.is_some() && !is_forgetful {
         return false;
     }
     let worker = WorkerId::new("a worker");
     let intent = SealedIntent::known_by(intent_hash);
     let consent = Consent { approval_id: "".into(), intent_hash, request_number: 1 };
     let proposal = (!is_allocated).then(|| operation_id.clone());
-    let claim = Input::Hears(
+    let claim = Input::Message(
         Actor::Worker(worker.clone()),
         Message::Claim { intent, proposal, consent, request_number: 1 },
     );
     let entries = || {
-        let own = known.strand.map(|strand| (operation_id, strand));
-        own.into_iter().chain(known.twin).map(|(id, strand)| {
-            let entry = strand.entry("".into(), strand.intent.hash());
-            Input::Keeps(Record::Entry(id.clone(), Some(entry)))
+        let own = known.state.map(|state| (operation_id, state));
+        own.into_iter().chain(known.duplicate).map(|(id, state)| {
+            let entry = state.entry("".into(), state.intent.hash());
+            Input::Record(Record::Entry(id.clone(), Some(entry)))
         })
     };
     let mut event = event.clone();
@@ -246,131 +245,133 @@ fn claimed(
     {
         *operation_id = OperationId::new(FRESH);
     }
-    let mut ways: Vec<Way> = Vec::new();
-    ways.push(entries().chain([claim.clone()]).collect());
+    let mut cases: Vec<Scenario> = Vec::new();
+    cases.push(entries().chain([claim.clone()]).collect());
     if identity.claim() == Claim::LookupThenInsert {
-        let insertion = Input::Gets(Signal::Insert(intent_hash, worker));
-        ways.push([claim.clone()].into_iter().chain(entries()).chain([insertion]).collect());
+        let insertion = Input::Signal(Signal::Insert(intent_hash, worker));
+        cases.push([claim.clone()].into_iter().chain(entries()).chain([insertion]).collect());
     }
     if is_forgetful {
-        ways.push(vec![claim]);
+        cases.push(vec![claim]);
     }
-    ways.into_iter().any(|way| search.leads(Ledger::new(), Clock::Early, way, &event).is_some())
+    cases
+        .into_iter()
+        .any(|inputs| search.try_inputs(Ledger::new(), Clock::Early, inputs, &event).is_some())
 }
 
-/// What may have happened before this event.
-fn ways(
+/// The inputs that could have caused this event.
+fn scenarios(
     search: &Search<'_>,
     used_by: Option<&OperationId>,
-    strand: &Strand,
+    state: &State,
     operation_id: &OperationId,
     event: &Event,
-) -> Vec<Way> {
-    let intent_hash = strand.intent.hash();
+) -> Vec<Scenario> {
+    let intent_hash = state.intent.hash();
     let worker = || Actor::Worker(WorkerId::new("a worker"));
-    let keeps = |entry| Input::Keeps(Record::Entry(operation_id.clone(), Some(entry)));
+    let stored = |entry| Input::Record(Record::Entry(operation_id.clone(), Some(entry)));
     let used = |approval_id: &ApprovalId, by: &OperationId| {
-        Input::Keeps(Record::Used(approval_id.clone(), by.clone()))
+        Input::Record(Record::Used(approval_id.clone(), by.clone()))
     };
     let operation_id = || operation_id.clone();
     let dispatch = || {
         let message = Message::Dispatch {
             operation_id: operation_id(),
             intent_hash,
-            after: strand.attempt_id,
+            after: state.attempt_id,
         };
-        Input::Hears(worker(), message)
+        Input::Message(worker(), message)
     };
-    let nameless = ApprovalId::new("");
+    let no_id = ApprovalId::new("");
     match event {
         Event::ApprovalUsed { approval_id, intent_hash: used_for, .. } => {
-            let mut strand = strand.clone();
+            let mut state = state.clone();
             if search.design.identity().on_mismatch() == OnMismatch::NewestWins
                 || intent_hash == IntentHash::UNKNOWN
             {
-                strand.intent = SealedIntent::known_by(*used_for);
+                state.intent = SealedIntent::known_by(*used_for);
             }
-            let was_given =
-                search.others.is_none_or(|others| others.consented(approval_id, *used_for));
-            let given_for = if was_given { strand.intent.hash() } else { OTHER };
-            let mut entry = strand.entry(approval_id.clone(), given_for);
-            // Which request it was, nobody says.
+            let granted = search.history.is_none_or(|past| past.consented(approval_id, *used_for));
+            let given_for = if granted { state.intent.hash() } else { OTHER };
+            let mut entry = state.entry(approval_id.clone(), given_for);
+            // Events omit the request number, so it is assumed to match.
             entry.request_number = Some(entry.consent.request_number);
-            let mut way = vec![keeps(entry)];
-            way.extend(used_by.map(|other| used(approval_id, other)));
-            way.push(Input::Hears(
+            let mut inputs = vec![stored(entry)];
+            inputs.extend(used_by.map(|other| used(approval_id, other)));
+            inputs.push(Input::Message(
                 worker(),
                 Message::Dispatch {
                     operation_id: operation_id(),
-                    intent_hash: strand.intent.hash(),
-                    after: strand.attempt_id,
+                    intent_hash: state.intent.hash(),
+                    after: state.attempt_id,
                 },
             ));
-            vec![way]
+            vec![inputs]
         }
         Event::IdentityCollision { receipt } => {
             let intent = SealedIntent::known_by(receipt.second_intent_hash);
-            let consent = Consent { approval_id: nameless.clone(), intent_hash, request_number: 1 };
+            let consent = Consent { approval_id: no_id.clone(), intent_hash, request_number: 1 };
             let proposal = Some(operation_id());
             let claim = Message::Claim { intent, proposal, consent, request_number: 1 };
-            vec![vec![keeps(strand.entry(nameless, intent_hash)), Input::Hears(worker(), claim)]]
+            vec![vec![stored(state.entry(no_id, intent_hash)), Input::Message(worker(), claim)]]
         }
         Event::StatusChanged { to, .. } => {
-            let approval_id = match &strand.approval {
+            let approval_id = match &state.approval {
                 Approval::Used(approval_id) => approval_id.clone(),
-                Approval::Unused | Approval::Unknown => nameless.clone(),
+                Approval::Unused | Approval::Unknown => no_id.clone(),
             };
-            let entry = || keeps(strand.entry(approval_id.clone(), intent_hash));
+            let entry = || stored(state.entry(approval_id.clone(), intent_hash));
             let settle = |receipt| {
                 let message = Message::Settle {
                     operation_id: operation_id(),
                     intent_hash,
-                    attempt_id: strand.attempt_id,
+                    attempt_id: state.attempt_id,
                     status: *to,
                     receipt,
                 };
-                vec![entry(), Input::Hears(worker(), message)]
+                vec![entry(), Input::Message(worker(), message)]
             };
-            let mut ways = Vec::new();
+            let mut cases = Vec::new();
             match to {
                 OperationStatus::Dispatched => {
-                    let mut way = vec![entry()];
-                    if strand.approval != Approval::Unused {
-                        way.push(used(&approval_id, &operation_id()));
+                    let mut inputs = vec![entry()];
+                    if state.approval != Approval::Unused {
+                        inputs.push(used(&approval_id, &operation_id()));
                     }
-                    way.push(dispatch());
-                    ways.push(way);
+                    inputs.push(dispatch());
+                    cases.push(inputs);
                 }
                 OperationStatus::NeverSent => {
                     let close = Message::Close {
                         operation_id: operation_id(),
                         intent_hash,
-                        attempt_id: strand.attempt_id,
+                        attempt_id: state.attempt_id,
                     };
-                    ways.push(vec![entry(), Input::Hears(worker(), close)]);
+                    cases.push(vec![entry(), Input::Message(worker(), close)]);
                 }
                 OperationStatus::Blocked => {
-                    // The consent was given for something else, or used already.
+                    // The entry expired, or the approval was already used or issued for another
+                    // intent.
                     let elsewhere = OperationId::new("another operation");
-                    ways.push(vec![entry(), Input::Gets(Signal::Forget(operation_id()))]);
-                    ways.push(vec![entry(), used(&approval_id, &elsewhere), dispatch()]);
-                    ways.push(vec![keeps(strand.entry(nameless.clone(), OTHER)), dispatch()]);
+                    cases.push(vec![entry(), Input::Signal(Signal::Forget(operation_id()))]);
+                    cases.push(vec![entry(), used(&approval_id, &elsewhere), dispatch()]);
+                    cases.push(vec![stored(state.entry(no_id.clone(), OTHER)), dispatch()]);
                 }
                 _ => {}
             }
-            let reports = |has_receipt| strand.reports(search, &operation_id(), *to, has_receipt);
+            let reports = |has_receipt| state.reports(search, &operation_id(), *to, has_receipt);
             let receipts = [
-                reports(true).then(|| Some(evidence(operation_id(), intent_hash))),
+                reports(true).then(|| Some(placeholder_receipt(operation_id(), intent_hash))),
                 reports(false).then_some(None),
             ];
             let reported = receipts.into_iter().flatten().map(settle);
-            reported.chain(ways).collect()
+            reported.chain(cases).collect()
         }
         _ => Vec::new(),
     }
 }
 
-/// Whether the ledger can hold this receipt as the evidence of an operation, or none.
+/// Whether the ledger would accept a commit with this receipt, or without one.
 pub(super) fn holds(
     search: &Search<'_>,
     operation_id: &OperationId,
@@ -379,7 +380,7 @@ pub(super) fn holds(
 ) -> bool {
     let intent = SealedIntent::known_by(intent_hash);
     let status = OperationStatus::Dispatched;
-    let strand = Strand { intent, status, attempt_id: AttemptId(1), approval: Approval::Unknown };
+    let state = State { intent, status, attempt_id: AttemptId(1), approval: Approval::Unknown };
     let settle = Message::Settle {
         operation_id: operation_id.clone(),
         intent_hash,
@@ -387,13 +388,13 @@ pub(super) fn holds(
         status: OperationStatus::Committed,
         receipt: receipt.cloned(),
     };
-    let way = [
-        Input::Keeps(Record::Entry(
+    let inputs = [
+        Input::Record(Record::Entry(
             operation_id.clone(),
-            Some(strand.entry("".into(), intent_hash)),
+            Some(state.entry("".into(), intent_hash)),
         )),
-        Input::Hears(Actor::Worker(WorkerId::new("a worker")), settle),
+        Input::Message(Actor::Worker(WorkerId::new("a worker")), settle),
     ];
-    let (ledger, _) = play(search.design, Ledger::new(), Clock::Early, way);
+    let (ledger, _) = play(search.design, Ledger::new(), Clock::Early, inputs);
     ledger.entry(operation_id).is_some_and(|entry| entry.status == OperationStatus::Committed)
 }

@@ -1,11 +1,11 @@
-//! The validator's state: one strand per resource, operation and intent.
+//! The validator's state for each resource, operation and intent.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::bounded::Bounded;
-use super::others::Others;
-use super::plain::plain;
-use super::search::{Due, Search};
+use super::history::History;
+use super::normalize::normalize;
+use super::search::{Pending, Search};
 use super::speaker::Role;
 use super::{agents, authority, destination, ledger, workers};
 use crate::event::Event;
@@ -14,91 +14,91 @@ use crate::intent::IntentHash;
 use crate::resource::ResourceId;
 use crate::role::destination::Trace;
 
-/// How many resources, operations and intents are remembered at least. What is quiet for longer is judged as if it were
+/// The minimum number of resources, operations and intents retained. An evicted one is treated as
 /// new.
-const REMEMBERED: usize = 50_000;
+const RETAINED_MIN: usize = 50_000;
 
-/// How many events of a host can be due at once: the rest is never written down.
-const DUE_MAX: usize = 32;
+/// The maximum number of pending events per host. Older ones are assumed to be missing from the
+/// log.
+const PENDING_MAX: usize = 32;
 
-/// Who says something, as a number.
+/// An interned host name.
 pub(super) type Host = usize;
 
-/// All that is known.
 #[derive(Clone, Debug)]
 pub(super) struct Memory {
     hosts: BTreeMap<String, Host>,
-    heard: BTreeSet<Role>,
-    tenures: Bounded<ResourceId, Told<authority::Strand>>,
-    places: Bounded<ResourceId, Told<destination::Place>>,
-    traces: Bounded<OperationId, Told<Trace>>,
-    operations: Bounded<OperationId, Told<ledger::Strand>>,
+    seen: BTreeSet<Role>,
+    tenures: Bounded<ResourceId, Reported<authority::State>>,
+    resources: Bounded<ResourceId, Reported<destination::ResourceState>>,
+    traces: Bounded<OperationId, Reported<Trace>>,
+    operations: Bounded<OperationId, Reported<ledger::State>>,
     claims: Bounded<IntentHash, OperationId>,
     approvals: Bounded<ApprovalId, OperationId>,
-    tries: Bounded<(Host, OperationId), workers::Strand>,
-    intents: Bounded<IntentHash, Told<agents::Strand>>,
-    /// What each host still has to say of a step that it has begun to tell of.
-    due: BTreeMap<Host, Vec<Due>>,
-    /// What everybody has said, if the log is whole.
-    others: Option<Others>,
+    attempts: Bounded<(Host, OperationId), workers::State>,
+    intents: Bounded<IntentHash, Reported<agents::State>>,
+    /// The remaining events of each host's current step.
+    pending: BTreeMap<Host, Vec<Pending>>,
+    /// The events of all roles, if the log is complete.
+    history: Option<History>,
 }
 
-/// What is known of something, and from whom. Two hosts that speak for the same thing have no common order, so what one
-/// of them said is nothing against which the other can be held.
+/// Tracked state, and the host that reported it. Hosts have no common order, so one host's state
+/// cannot be used to validate another's events.
 #[derive(Clone, Debug)]
-struct Told<T> {
+struct Reported<T> {
     by: Host,
-    what: T,
+    value: T,
 }
 
-/// What an event adds, once it is explained.
-pub(super) enum Learnt {
-    Authority(authority::Strand),
-    Destination(destination::Place, Option<Trace>),
-    Ledger(Option<ledger::Strand>),
-    Worker(workers::Strand),
-    Agent(agents::Strand),
-    /// It was due, and is known already. This is its place among what is.
-    Due(usize),
+/// The state change from a valid event.
+pub(super) enum Update {
+    Authority(authority::State),
+    Destination(destination::ResourceState, Option<Trace>),
+    Ledger(Option<ledger::State>),
+    Worker(workers::State),
+    Agent(agents::State),
+    /// The event was pending, at this index.
+    Pending(usize),
 }
 
-/// What this host has told of something.
-fn told<'a, K: Ord + Clone, T>(
-    map: &'a Bounded<K, Told<T>>,
+/// The state of `key`, if this host reported it.
+fn reported<'a, K: Ord + Clone, T>(
+    map: &'a Bounded<K, Reported<T>>,
     by: Host,
     key: Option<&K>,
 ) -> Option<&'a T> {
-    map.get(key?).filter(|told| told.by == by).map(|told| &told.what)
+    map.get(key?).filter(|reported| reported.by == by).map(|reported| &reported.value)
 }
 
 impl Memory {
-    /// Nothing is known. A log that is whole has all that was ever said, in one order.
-    pub(super) fn new(is_whole: bool) -> Self {
+    /// Creates an empty state. A complete log contains every event, in one total order.
+    pub(super) fn new(is_complete: bool) -> Self {
         Self {
             hosts: BTreeMap::new(),
-            heard: BTreeSet::new(),
-            tenures: Bounded::new(REMEMBERED),
-            places: Bounded::new(REMEMBERED),
-            traces: Bounded::new(REMEMBERED),
-            operations: Bounded::new(REMEMBERED),
-            claims: Bounded::new(REMEMBERED),
-            approvals: Bounded::new(REMEMBERED),
-            tries: Bounded::new(REMEMBERED),
-            intents: Bounded::new(REMEMBERED),
-            due: BTreeMap::new(),
-            others: is_whole.then(|| Others::new(REMEMBERED)),
+            seen: BTreeSet::new(),
+            tenures: Bounded::new(RETAINED_MIN),
+            resources: Bounded::new(RETAINED_MIN),
+            traces: Bounded::new(RETAINED_MIN),
+            operations: Bounded::new(RETAINED_MIN),
+            claims: Bounded::new(RETAINED_MIN),
+            approvals: Bounded::new(RETAINED_MIN),
+            attempts: Bounded::new(RETAINED_MIN),
+            intents: Bounded::new(RETAINED_MIN),
+            pending: BTreeMap::new(),
+            history: is_complete.then(|| History::new(RETAINED_MIN)),
         }
     }
 
-    pub(super) fn has_heard(&self, role: Role) -> bool {
-        self.heard.contains(&role)
+    pub(super) fn has_seen(&self, role: Role) -> bool {
+        self.seen.contains(&role)
     }
 
-    pub(super) fn others(&self) -> Option<&Others> {
-        self.others.as_ref()
+    pub(super) fn history(&self) -> Option<&History> {
+        self.history.as_ref()
     }
 
-    /// The number of a host.
+    /// Interns a host name.
     pub(super) fn host(&mut self, name: &str) -> Host {
         if let Some(host) = self.hosts.get(name) {
             return *host;
@@ -108,37 +108,39 @@ impl Memory {
         host
     }
 
-    /// Under whose number it is kept what a host has to say yet. Where all have one order, nothing at all comes between
-    /// the events of one step.
-    fn teller(&self, by: Host) -> Host {
-        if self.others.is_some() { 0 } else { by }
+    /// The key for a host's pending events. In a complete log, a step's events are adjacent, so all
+    /// hosts share one key.
+    fn pending_key(&self, by: Host) -> Host {
+        if self.history.is_some() { 0 } else { by }
     }
 
-    /// What follows from an event, if the role that it is of can say it now.
-    pub(super) fn explains(
+    /// Returns the update for an event, or `None` if its role cannot emit it now.
+    pub(super) fn explain(
         &self,
         search: &mut Search<'_>,
         by: Host,
         event: &Event,
-    ) -> Option<Learnt> {
-        if let Some(due) = self.due.get(&self.teller(by)).filter(|due| !due.is_empty()) {
-            let said = plain(event);
-            let place = due.iter().position(|due| match due {
-                Due::Exactly(due) => *due == said,
-                Due::Like(kind, resource) => {
+    ) -> Option<Update> {
+        if let Some(pending) =
+            self.pending.get(&self.pending_key(by)).filter(|pending| !pending.is_empty())
+        {
+            let observed = normalize(event);
+            let index = pending.iter().position(|pending| match pending {
+                Pending::Exactly(pending) => *pending == observed,
+                Pending::Like(kind, resource) => {
                     *kind == event.kind() && Some(resource) == event.resource()
                 }
             });
-            match (place, &self.others) {
-                (Some(place), _) if matches!(due[place], Due::Exactly(_)) => {
-                    return Some(Learnt::Due(place));
+            match (index, &self.history) {
+                (Some(index), _) if matches!(pending[index], Pending::Exactly(_)) => {
+                    return Some(Update::Pending(index));
                 }
                 (Some(0), _) | (_, None) => {}
-                // Nothing comes between the events of one step.
+                // A step's events must be adjacent.
                 _ => {
-                    let instead = due.iter().take(1).filter_map(|due| match due {
-                        Due::Exactly(due) => Some(due.clone()),
-                        Due::Like(..) => None,
+                    let instead = pending.iter().take(1).filter_map(|pending| match pending {
+                        Pending::Exactly(pending) => Some(pending.clone()),
+                        Pending::Like(..) => None,
                     });
                     search.unexplained.instead.extend(instead);
                     return None;
@@ -148,105 +150,115 @@ impl Memory {
         let (resource, operation_id) = (event.resource(), event.operation_id());
         match Role::of(event.kind()) {
             Role::Authority => {
-                let known = told(&self.tenures, by, resource);
-                authority::takes(search, known, event).map(Learnt::Authority)
+                let known = reported(&self.tenures, by, resource);
+                authority::explain(search, known, event).map(Update::Authority)
             }
             Role::Destination => {
-                let place = told(&self.places, by, resource);
-                let trace = told(&self.traces, by, operation_id);
-                let (place, trace) = destination::takes(search, place, trace, event)?;
-                Some(Learnt::Destination(place, trace))
+                let resource_state = reported(&self.resources, by, resource);
+                let trace = reported(&self.traces, by, operation_id);
+                let (resource_state, trace) =
+                    destination::explain(search, resource_state, trace, event)?;
+                Some(Update::Destination(resource_state, trace))
             }
             Role::Ledger => {
                 let known = ledger::Known {
-                    strand: told(&self.operations, by, operation_id),
-                    twin: self.twin(event),
+                    state: reported(&self.operations, by, operation_id),
+                    duplicate: self.duplicate(event),
                     used_by: self.used_by(event),
                 };
-                ledger::takes(search, &known, event).map(Learnt::Ledger)
+                ledger::explain(search, &known, event).map(Update::Ledger)
             }
             Role::Worker => {
-                let known = self.tries.get(&(by, operation_id?.clone()));
-                let entry = self.operations.get(operation_id?).map(|told| &told.what);
-                workers::takes(search, known, entry, event).map(Learnt::Worker)
+                let known = self.attempts.get(&(by, operation_id?.clone()));
+                let entry = self.operations.get(operation_id?).map(|reported| &reported.value);
+                workers::explain(search, known, entry, event).map(Update::Worker)
             }
             Role::Agent => {
                 let intent_hash = event.intent_hash()?;
-                let known = told(&self.intents, by, Some(&intent_hash));
+                let known = reported(&self.intents, by, Some(&intent_hash));
                 let claimed = self.claims.get(&intent_hash);
-                let entry = claimed.and_then(|id| self.operations.get(id)).map(|told| &told.what);
-                agents::takes(search, known, entry, event).map(Learnt::Agent)
+                let entry =
+                    claimed.and_then(|id| self.operations.get(id)).map(|reported| &reported.value);
+                agents::explain(search, known, entry, event).map(Update::Agent)
             }
         }
     }
 
     /// Another operation that was claimed for the same intent.
-    fn twin(&self, event: &Event) -> Option<(&OperationId, &ledger::Strand)> {
+    fn duplicate(&self, event: &Event) -> Option<(&OperationId, &ledger::State)> {
         let Event::OperationClaimed { operation_id, intent_hash, .. } = event else { return None };
-        let twin = self.claims.get(intent_hash).filter(|claimed| *claimed != operation_id)?;
-        Some((twin, &self.operations.get(twin)?.what))
+        let duplicate = self.claims.get(intent_hash).filter(|claimed| *claimed != operation_id)?;
+        Some((duplicate, &self.operations.get(duplicate)?.value))
     }
 
-    /// Another operation for which the same consent was used.
+    /// Another operation that used the same approval.
     fn used_by(&self, event: &Event) -> Option<&OperationId> {
         let Event::ApprovalUsed { approval_id, operation_id, .. } = event else { return None };
         self.approvals.get(approval_id).filter(|user| *user != operation_id)
     }
 
-    /// Keeps what follows from an event, and what its host has to say yet.
-    pub(super) fn learns(&mut self, by: Host, event: &Event, learnt: Learnt, mut next: Vec<Due>) {
-        self.heard.insert(Role::of(event.kind()));
-        if let Some(others) = &mut self.others {
-            others.hear(event);
+    /// Applies an event's update, and records the remaining events of its step.
+    pub(super) fn apply(
+        &mut self,
+        by: Host,
+        event: &Event,
+        update: Update,
+        mut next: Vec<Pending>,
+    ) {
+        self.seen.insert(Role::of(event.kind()));
+        if let Some(history) = &mut self.history {
+            history.record(event);
         }
-        let due = self.due.entry(self.teller(by)).or_default();
-        match learnt {
-            Learnt::Due(place) => {
-                due.remove(place);
+        let pending = self.pending.entry(self.pending_key(by)).or_default();
+        match update {
+            Update::Pending(index) => {
+                pending.remove(index);
             }
-            // Who has no order may say them later, or never.
-            _ if self.others.is_none() => {
-                due.append(&mut next);
-                let too_many = due.len().saturating_sub(DUE_MAX);
-                due.drain(..too_many);
+            // In an incomplete log, the pending events can come later or never.
+            _ if self.history.is_none() => {
+                pending.append(&mut next);
+                let too_many = pending.len().saturating_sub(PENDING_MAX);
+                pending.drain(..too_many);
             }
-            _ => *due = next,
+            _ => *pending = next,
         }
-        match learnt {
-            Learnt::Due(_) => {}
-            Learnt::Authority(what) => {
+        match update {
+            Update::Pending(_) => {}
+            Update::Authority(value) => {
                 if let Some(resource) = event.resource() {
-                    self.tenures.insert(resource.clone(), Told { by, what });
+                    self.tenures.insert(resource.clone(), Reported { by, value });
                 }
             }
-            Learnt::Destination(what, trace) => {
+            Update::Destination(value, trace) => {
                 if let Some(resource) = event.resource() {
-                    self.places.insert(resource.clone(), Told { by, what });
+                    self.resources.insert(resource.clone(), Reported { by, value });
                 }
                 match (event.operation_id(), trace) {
-                    (Some(id), Some(what)) => self.traces.insert(id.clone(), Told { by, what }),
+                    (Some(id), Some(value)) => {
+                        self.traces.insert(id.clone(), Reported { by, value });
+                    }
                     (Some(id), None) => self.traces.remove(id),
                     (None, _) => {}
                 }
             }
-            Learnt::Ledger(strand) => self.learns_of_operation(by, event, strand),
-            Learnt::Worker(strand) => {
+            Update::Ledger(state) => self.update_operation(by, event, state),
+            Update::Worker(state) => {
                 if let Some(id) = event.operation_id() {
-                    self.tries.insert((by, id.clone()), strand);
+                    self.attempts.insert((by, id.clone()), state);
                 }
             }
-            Learnt::Agent(what) => {
+            Update::Agent(value) => {
                 if let Some(intent_hash) = event.intent_hash() {
-                    self.intents.insert(intent_hash, Told { by, what });
+                    self.intents.insert(intent_hash, Reported { by, value });
                 }
             }
         }
     }
 
-    fn learns_of_operation(&mut self, by: Host, event: &Event, strand: Option<ledger::Strand>) {
+    fn update_operation(&mut self, by: Host, event: &Event, state: Option<ledger::State>) {
         let Some(operation_id) = event.operation_id() else { return };
-        match strand {
-            Some(what) => self.operations.insert(operation_id.clone(), Told { by, what }),
+        match state {
+            Some(value) => self.operations.insert(operation_id.clone(), Reported { by, value }),
             None => self.operations.remove(operation_id),
         }
         match event {
@@ -260,16 +272,16 @@ impl Memory {
         }
     }
 
-    /// After an event that nothing explains, nothing is known of what it is about.
-    pub(super) fn forgets(&mut self, by: Host, event: &Event) {
+    /// Clears the state of an invalid event's subjects.
+    pub(super) fn reset(&mut self, by: Host, event: &Event) {
         if let Some(resource) = event.resource() {
             self.tenures.remove(resource);
-            self.places.remove(resource);
+            self.resources.remove(resource);
         }
         if let Some(operation_id) = event.operation_id() {
             self.traces.remove(operation_id);
             self.operations.remove(operation_id);
-            self.tries.remove(&(by, operation_id.clone()));
+            self.attempts.remove(&(by, operation_id.clone()));
         }
         if let Some(intent_hash) = event.intent_hash() {
             self.intents.remove(&intent_hash);

@@ -33,15 +33,15 @@ mod authority;
 mod bounded;
 mod destination;
 mod exercised;
-mod habits;
+mod history;
 mod job;
 mod ledger;
 mod memory;
-mod others;
-mod plain;
+mod normalize;
 mod play;
 mod search;
 mod speaker;
+mod worker_outputs;
 mod workers;
 mod wrong;
 
@@ -49,7 +49,7 @@ use std::collections::BTreeSet;
 
 use exercised::Exercised;
 use memory::{Host, Memory};
-use search::{Frame, Search, Unexplained};
+use search::{Model, Search, Unexplained};
 pub use speaker::Role;
 pub use wrong::WrongStep;
 
@@ -61,7 +61,7 @@ use crate::identity::AttemptId;
 /// An incremental validator of a log against a design.
 #[derive(Clone, Debug)]
 pub struct Validation {
-    frame: Frame,
+    model: Model,
     memory: Memory,
     exercised: Option<Exercised>,
     unjudged: u64,
@@ -71,7 +71,7 @@ impl Validation {
     /// Creates a validator for a production log. The log can start at any point and omit hosts or
     /// events. Events must be ordered within each host, but not between hosts.
     pub fn of_log(design: &Design) -> Self {
-        Self { frame: Frame::new(design), memory: Memory::new(false), exercised: None, unjudged: 0 }
+        Self { model: Model::new(design), memory: Memory::new(false), exercised: None, unjudged: 0 }
     }
 
     /// Creates a validator for a complete, totally ordered run, as the simulator records it. This
@@ -84,7 +84,7 @@ impl Validation {
     /// slower.
     #[must_use]
     pub fn noting_what_is_exercised(mut self) -> Self {
-        self.exercised = Some(Exercised::new(&self.frame.design));
+        self.exercised = Some(Exercised::new(&self.model.design));
         self
     }
 
@@ -97,24 +97,24 @@ impl Validation {
     pub fn takes(&mut self, host: &str, event: &Event) -> Result<(), Box<WrongStep>> {
         let Err((by, unexplained)) = self.search(host, event) else { return Ok(()) };
         let fits = self.fits(by, event);
-        let wrong = WrongStep::new(&self.frame.design, host, event, *unexplained, fits);
-        self.memory.forgets(by, event);
+        let wrong = WrongStep::new(&self.model.design, host, event, *unexplained, fits);
+        self.memory.reset(by, event);
         Err(Box::new(wrong))
     }
 
-    /// Keeps what follows from an event; or gives what there is to say of one that nothing explains.
+    /// Applies an event, or returns the diagnostics if it is invalid.
     fn search(&mut self, host: &str, event: &Event) -> Result<(), (Host, Box<Unexplained>)> {
         let host = self.memory.host(host);
-        if lacks_its_try(event) {
+        if lacks_attempt_id(event) {
             self.unjudged += 1;
             return Ok(());
         }
-        let mut search = Search::new(&self.frame, self.memory.others(), self.exercised.as_mut());
-        let Some(learnt) = self.memory.explains(&mut search, host, event) else {
+        let mut search = Search::new(&self.model, self.memory.history(), self.exercised.as_mut());
+        let Some(update) = self.memory.explain(&mut search, host, event) else {
             return Err((host, Box::new(search.unexplained)));
         };
-        let due = std::mem::take(&mut search.due);
-        self.memory.learns(host, event, learnt, due);
+        let pending = std::mem::take(&mut search.pending);
+        self.memory.apply(host, event, update, pending);
         Ok(())
     }
 
@@ -132,7 +132,7 @@ impl Validation {
     /// Returns the roles that emitted no events. They are not validated, and their absence does not
     /// count against other roles.
     pub fn unheard(&self) -> Vec<Role> {
-        Role::ALL.iter().copied().filter(|role| !self.memory.has_heard(*role)).collect()
+        Role::ALL.iter().copied().filter(|role| !self.memory.has_seen(*role)).collect()
     }
 
     /// Returns the changes under which the same inputs would have produced different events.
@@ -140,17 +140,17 @@ impl Validation {
         self.exercised.as_ref().map(Exercised::changes).unwrap_or_default()
     }
 
-    /// The settings with another value that would allow an event. Of those fields that an identity can cover, one set is
-    /// enough.
+    /// The single changes that would allow an event, with at most one set of identity fields per
+    /// setting.
     fn fits(&self, by: Host, event: &Event) -> Vec<Change> {
-        let design = &self.frame.design;
+        let design = &self.model.design;
         let mut fits: Vec<Change> = Vec::new();
         for change in exercised::changes(design) {
-            let is_told = matches!(change.to, SettingValue::Fields(_))
+            let is_listed = matches!(change.to, SettingValue::Fields(_))
                 && fits.last().is_some_and(|last| last.setting == change.setting);
-            let frame = Frame::new(&design.with(change));
-            let mut search = Search::new(&frame, self.memory.others(), None);
-            if !is_told && self.memory.explains(&mut search, by, event).is_some() {
+            let model = Model::new(&design.with(change));
+            let mut search = Search::new(&model, self.memory.history(), None);
+            if !is_listed && self.memory.explain(&mut search, by, event).is_some() {
                 fits.push(change);
             }
         }
@@ -158,8 +158,8 @@ impl Validation {
     }
 }
 
-/// Whether an event is about a try and does not say which.
-fn lacks_its_try(event: &Event) -> bool {
+/// Whether an event concerns an attempt but has no attempt number.
+fn lacks_attempt_id(event: &Event) -> bool {
     let attempt_id = match event {
         Event::Dispatched { envelope, .. } | Event::EffectRejected { envelope, .. } => {
             envelope.attempt_id

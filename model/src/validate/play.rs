@@ -1,7 +1,7 @@
-//! Execution of one unobserved step of a role.
+//! Replay of a role's step on hypothetical inputs.
 //!
-//! A log has what roles say, not what they hear. So whoever explains an event makes up what the role may have heard,
-//! and here the role takes that, by the code that runs everywhere else.
+//! A log records a role's events but not its inputs. The validator constructs candidate inputs, and
+//! runs the real role on them.
 
 use std::time::Duration;
 
@@ -10,26 +10,24 @@ use crate::design::asked::Asked;
 use crate::lease::Timestamp;
 use crate::role::{Actor, Context, Message, Output, Role, Signal};
 
-/// What reaches a role out of sight.
+/// A hypothetical input to a role.
 #[derive(Clone, Debug)]
-#[expect(clippy::large_enum_variant, reason = "there are a few at a time, and most are messages")]
+#[expect(clippy::large_enum_variant, reason = "inputs are few and mostly messages")]
 pub(super) enum Input<R: Role> {
-    /// A message arrives.
-    Hears(Actor, Message),
-    /// A timer fires, or somebody does something to it.
-    Gets(Signal),
-    /// What it keeps is this by now, because of steps that are not part of this way.
-    Keeps(R::Record),
+    Message(Actor, Message),
+    Signal(Signal),
+    /// A durable record, standing in for steps that are not replayed.
+    Record(R::Record),
 }
 
-/// Which time it is in a hidden step, as far as that matters: before every deadline, or after.
+/// The time of a replayed step: before or after every deadline.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Clock {
     Early,
     Late,
 }
 
-/// What a role says and does under a design if it takes these inputs, one after the other.
+/// Feeds `inputs` to a role in order, and returns its state and combined output.
 pub(super) fn play<R: Role>(
     design: Asked<'_, Design>,
     mut role: R,
@@ -45,9 +43,9 @@ pub(super) fn play<R: Role>(
     let mut output = Output::default();
     for input in inputs {
         match input {
-            Input::Hears(from, message) => role.receive(context, from, message, &mut output),
-            Input::Gets(signal) => role.signal(context, signal, &mut output),
-            Input::Keeps(record) => role.load(record),
+            Input::Message(from, message) => role.receive(context, from, message, &mut output),
+            Input::Signal(signal) => role.signal(context, signal, &mut output),
+            Input::Record(record) => role.load(record),
         }
     }
     (role, output)

@@ -1,79 +1,86 @@
 //! The search for an input that makes a role emit a given event.
 
 use super::exercised::Exercised;
-use super::habits::Habits;
-use super::others::Others;
-use super::plain::plain;
+use super::history::History;
+use super::normalize::normalize;
 use super::play::{Clock, Input, play};
+use super::worker_outputs::WorkerOutputs;
 use crate::design::Design;
 use crate::design::asked::Asked;
 use crate::event::{Event, EventKind};
 use crate::resource::ResourceId;
 use crate::role::Role;
 
-/// What a host still has to say of a step that it has begun to tell of.
+/// An event that must follow, because it belongs to a step whose first event was seen.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[expect(clippy::large_enum_variant, reason = "there is hardly ever more than one at a time")]
-pub(super) enum Due {
-    /// This.
+#[expect(clippy::large_enum_variant, reason = "few events are pending at once")]
+pub(super) enum Pending {
     Exactly(Event),
-    /// Something of this kind about the same resource; what exactly, the hidden part of the step decides.
+    /// Any event of this kind about this resource.
     Like(EventKind, ResourceId),
 }
 
-/// What there is to say of an event to which no way leads.
+/// Diagnostics for an event that no input explains.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Unexplained {
-    /// What the role would have said instead, on the ways that were tried.
+    /// The events that the candidate inputs produced instead.
     pub(super) instead: Vec<Event>,
-    /// What somebody else would have had to say before.
+    /// A missing event that another role should have emitted first.
     pub(super) before: Option<Event>,
 }
 
-/// A design, and what follows from it for all steps.
+/// A design, and the outputs that its workers can produce.
 #[derive(Clone, Debug)]
-pub(super) struct Frame {
+pub(super) struct Model {
     pub(super) design: Design,
-    pub(super) habits: Habits,
+    pub(super) worker_outputs: WorkerOutputs,
 }
 
-impl Frame {
+impl Model {
     pub(super) fn new(design: &Design) -> Self {
-        Self { design: design.clone(), habits: Habits::of(design) }
+        Self { design: design.clone(), worker_outputs: WorkerOutputs::of(design) }
     }
 }
 
-/// The search for a way to one event.
+/// The search for inputs that explain one event.
 pub(super) struct Search<'a> {
     pub(super) design: Asked<'a, Design>,
-    pub(super) habits: &'a Habits,
-    /// What everybody has said, if the log is whole. Else anybody may have said anything.
-    pub(super) others: Option<&'a Others>,
-    frame: &'a Frame,
+    pub(super) worker_outputs: &'a WorkerOutputs,
+    /// The earlier events, if the log is complete. Otherwise any message is possible.
+    pub(super) history: Option<&'a History>,
+    model: &'a Model,
     exercised: Option<&'a mut Exercised>,
-    /// What there is to say of the event if no way leads to it.
     pub(super) unexplained: Unexplained,
-    /// Whether what the role kept was made up to fit the event: then a setting that makes a difference proves nothing.
+    /// Whether the role's state was inferred from the event. Such a step exercises no setting.
     pub(super) is_presumed: bool,
-    /// What the same step says beside the event that was found.
-    pub(super) due: Vec<Due>,
+    /// The other events of the step that was found.
+    pub(super) pending: Vec<Pending>,
 }
 
 impl<'a> Search<'a> {
     pub(super) fn new(
-        frame: &'a Frame,
-        others: Option<&'a Others>,
+        model: &'a Model,
+        history: Option<&'a History>,
         exercised: Option<&'a mut Exercised>,
     ) -> Self {
-        let (design, habits) = (frame.design.asked(), &frame.habits);
-        let (unexplained, due) = (Unexplained::default(), Vec::new());
+        let (design, worker_outputs) = (model.design.asked(), &model.worker_outputs);
+        let (unexplained, pending) = (Unexplained::default(), Vec::new());
         let is_presumed = false;
-        Self { design, habits, others, frame, exercised, unexplained, is_presumed, due }
+        Self {
+            design,
+            worker_outputs,
+            history,
+            model,
+            exercised,
+            unexplained,
+            is_presumed,
+            pending,
+        }
     }
 
-    /// The role after these inputs, if it says this event then. In a log that is whole, that has to be the first thing
-    /// that it says. Others have the events of one step in another order, or not all of them.
-    pub(super) fn leads<R: Role>(
+    /// Returns the role after `inputs` if they make it emit `event`. In a complete log it must be
+    /// the first event; other logs can reorder or omit a step's events.
+    pub(super) fn try_inputs<R: Role>(
         &mut self,
         role: R,
         clock: Clock,
@@ -83,19 +90,19 @@ impl<'a> Search<'a> {
         let is_noted = self.exercised.is_some() && !self.is_presumed;
         let noted = is_noted.then(|| (role.clone(), inputs.clone()));
         let (role, output) = play(self.design, role, clock, inputs);
-        let mut said: Vec<_> = output.events.iter().map(plain).collect();
-        let place = said.iter().position(|said| said == event);
-        let Some(place) = place.filter(|place| *place == 0 || self.others.is_none()) else {
+        let mut emitted: Vec<_> = output.events.iter().map(normalize).collect();
+        let index = emitted.iter().position(|emitted| emitted == event);
+        let Some(index) = index.filter(|index| *index == 0 || self.history.is_none()) else {
             let instead = &mut self.unexplained.instead;
-            let first = said.into_iter().next().filter(|first| !instead.contains(first));
+            let first = emitted.into_iter().next().filter(|first| !instead.contains(first));
             instead.extend(first);
             return None;
         };
         if let (Some(exercised), Some((role, inputs))) = (&mut self.exercised, noted) {
-            exercised.note(&self.frame.design, &role, clock, &inputs);
+            exercised.note(&self.model.design, &role, clock, &inputs);
         }
-        said.remove(place);
-        self.due = said.into_iter().map(Due::Exactly).collect();
+        emitted.remove(index);
+        self.pending = emitted.into_iter().map(Pending::Exactly).collect();
         Some(role)
     }
 }

@@ -4,27 +4,27 @@ use std::fmt;
 
 use crate::event::EventKind;
 
-/// A role that says something, whatever its host is called.
+/// A role that emits events, independent of its host's name.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Role {
-    /// Who may act on a resource.
+    /// The service that issues leases.
     Authority,
-    /// Who owns the resources.
+    /// The service that owns the resources.
     Destination,
-    /// Who knows which operation is which intent.
+    /// The store that maps operations to intents.
     Ledger,
-    /// Who performs operations.
+    /// A process that performs operations.
     Worker,
-    /// Who wants effects.
+    /// A client that requests effects.
     Agent,
 }
 
 impl Role {
-    /// Every role that says something.
+    /// Every role that emits events.
     pub const ALL: &'static [Self] =
         &[Self::Authority, Self::Destination, Self::Ledger, Self::Worker, Self::Agent];
 
-    /// The role that says events of this kind.
+    /// Returns the role that emits events of this kind.
     pub fn of(kind: EventKind) -> Self {
         match kind {
             EventKind::LeaseGranted

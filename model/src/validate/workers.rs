@@ -1,13 +1,13 @@
 //! Validation of a worker's events for one operation.
 //!
-//! A worker keeps nothing that matters, so each of its events has to make sense to one that has just started: it is
-//! asked for the intent, and everybody whom it asks answers as the event wants it. Only what is in flight is remembered.
+//! Workers have no relevant durable state, so each event is explained by a new worker that receives
+//! the intent and suitable responses. Only dispatched attempts are tracked.
 
 use super::job::Job;
 use super::ledger::{self, FRESH, is_forgetful};
-use super::plain::plain;
+use super::normalize::normalize;
 use super::play::{Clock, Input};
-use super::search::{Due, Search};
+use super::search::{Pending, Search};
 use crate::design::identity::Claimed;
 use crate::design::recovery::OnRefused;
 use crate::event::{Event, OperationStatus};
@@ -17,25 +17,25 @@ use crate::lease::{Epoch, Holder, Lease, Timestamp};
 use crate::role::worker::Stage;
 use crate::role::{Actor, Message, Signal};
 
-/// How many tries of one operation are remembered.
-const FLIGHTS_MAX: usize = 8;
+/// The number of attempts tracked per operation.
+const ATTEMPTS_MAX: usize = 8;
 
-/// A try that a worker has sent.
+/// A dispatched attempt.
 #[derive(Clone, Debug)]
-struct Flight {
+struct Attempt {
     job: Job,
-    /// Whether it counts as unanswered.
+    /// Whether it timed out.
     is_unknown: bool,
 }
 
-/// What is known of the tries of one operation.
+/// The tracked attempts of one operation.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Strand {
-    flights: Vec<Flight>,
+pub(super) struct State {
+    attempts: Vec<Attempt>,
 }
 
-/// The event as a worker of a hidden step says it: where claims follow effects, it makes up the id.
-fn named(search: &Search<'_>, mut event: Event) -> Event {
+/// Substitutes the id that a replayed worker generates, if claims follow effects.
+fn with_generated_id(search: &Search<'_>, mut event: Event) -> Event {
     let fresh = || OperationId::new(FRESH);
     if search.design.identity().claimed() == Claimed::AfterEffect {
         match &mut event {
@@ -47,20 +47,20 @@ fn named(search: &Search<'_>, mut event: Event) -> Event {
     event
 }
 
-/// What is known after this event, if a worker can say it.
-pub(super) fn takes(
+/// Returns the state after this event, or `None` if a worker cannot emit it.
+pub(super) fn explain(
     search: &mut Search<'_>,
-    known: Option<&Strand>,
-    entry: Option<&ledger::Strand>,
-    said: &Event,
-) -> Option<Strand> {
-    let event = &named(search, plain(said));
-    let mut strand = known.cloned().unwrap_or_default();
+    known: Option<&State>,
+    entry: Option<&ledger::State>,
+    observed: &Event,
+) -> Option<State> {
+    let event = &with_generated_id(search, normalize(observed));
+    let mut state = known.cloned().unwrap_or_default();
     let claimed_for = |intent_hash| {
-        let entry = entry.filter(|_| search.others.is_some());
-        entry.map_or(intent_hash, ledger::Strand::intent_hash)
+        let entry = entry.filter(|_| search.history.is_some());
+        entry.map_or(intent_hash, ledger::State::intent_hash)
     };
-    match said {
+    match observed {
         Event::Dispatched { envelope, holder, .. } => {
             let job = Job {
                 operation_id: envelope.operation_id.clone(),
@@ -70,32 +70,32 @@ pub(super) fn takes(
                 holder: holder.clone(),
                 committed: None,
             };
-            let is_claimed = search.others.is_none()
+            let is_claimed = search.history.is_none()
                 || is_forgetful(search)
                 || search.design.identity().claimed() == Claimed::AfterEffect
                 || entry.is_some_and(|entry| {
-                    entry.lets_leave(search, &job.operation_id, job.attempt_id)
+                    entry.allows_dispatch(search, &job.operation_id, job.attempt_id)
                 });
             if !is_claimed {
                 search.unexplained.before = Some(Event::StatusChanged {
                     operation_id: job.operation_id.clone(),
-                    from: entry.map_or(OperationStatus::Prepared, ledger::Strand::status),
+                    from: entry.map_or(OperationStatus::Prepared, ledger::State::status),
                     to: OperationStatus::Dispatched,
                 });
                 return None;
             }
             let earlier =
-                strand.flights.iter().position(|flight| flight.job.attempt_id == job.attempt_id);
-            // Who has lost the claim on a try sends it all the same, where nobody looks.
-            let can_be_double = search.design.recovery().on_refused() == OnRefused::GoOn;
-            let is_new = earlier.is_none() || is_forgetful(search) || can_be_double;
-            let leaves = is_new && {
-                let (worker, latest) = job.begun(search.design);
-                search.leads(worker, Clock::Early, vec![latest], event).is_some()
+                state.attempts.iter().position(|attempt| attempt.job.attempt_id == job.attempt_id);
+            // Some designs dispatch an attempt even though the ledger refused it.
+            let may_duplicate = search.design.recovery().on_refused() == OnRefused::GoOn;
+            let is_new = earlier.is_none() || is_forgetful(search) || may_duplicate;
+            let is_dispatched = is_new && {
+                let (worker, latest) = job.before_dispatch(search.design);
+                search.try_inputs(worker, Clock::Early, vec![latest], event).is_some()
             };
-            if !leaves {
-                // The ledger lets each try leave once: only a transport sends it again.
-                let first = &strand.flights[earlier?].job;
+            if !is_dispatched {
+                // The ledger permits each attempt once, so this can only be a transport's resend.
+                let first = &state.attempts[earlier?].job;
                 let intent = SealedIntent::known_by(first.intent_hash);
                 let lease = Lease {
                     resource: intent.record().target.resource_id(),
@@ -104,38 +104,38 @@ pub(super) fn takes(
                     expires_at: Timestamp { unix_ns: u64::MAX },
                 };
                 let worker = first.sent(search.design);
-                let ready = Input::Hears(Actor::Authority, Message::Ready { lease });
-                search.leads(worker, Clock::Early, vec![ready], event)?;
+                let ready = Input::Message(Actor::Authority, Message::Ready { lease });
+                search.try_inputs(worker, Clock::Early, vec![ready], event)?;
             }
-            strand.flights.retain(|flight| flight.job.attempt_id != job.attempt_id);
-            if strand.flights.len() == FLIGHTS_MAX {
-                strand.flights.remove(0);
+            state.attempts.retain(|attempt| attempt.job.attempt_id != job.attempt_id);
+            if state.attempts.len() == ATTEMPTS_MAX {
+                state.attempts.remove(0);
             }
-            strand.flights.push(Flight { job, is_unknown: false });
-            Some(strand)
+            state.attempts.push(Attempt { job, is_unknown: false });
+            Some(state)
         }
         Event::OutcomeUnknown { operation_id, attempt_id } => {
             let attempt_id = *attempt_id;
-            let place =
-                strand.flights.iter().position(|flight| flight.job.attempt_id == attempt_id);
-            let job = match place {
-                Some(place) if strand.flights[place].is_unknown => return None,
-                Some(place) => strand.flights[place].job.clone(),
-                None if search.others.is_some() => return None,
-                None => Job::of_try(operation_id, attempt_id),
+            let index =
+                state.attempts.iter().position(|attempt| attempt.job.attempt_id == attempt_id);
+            let job = match index {
+                Some(index) if state.attempts[index].is_unknown => return None,
+                Some(index) => state.attempts[index].job.clone(),
+                None if search.history.is_some() => return None,
+                None => Job::of_attempt(operation_id, attempt_id),
             };
             let worker = job.sent(search.design);
             let timeout = Signal::JobTimeout(job.intent_hash, Stage::InFlight(attempt_id));
-            search.leads(worker, Clock::Early, vec![Input::Gets(timeout)], event)?;
-            for due in &mut search.due {
-                if let Due::Exactly(Event::Dispatched { envelope, .. }) = due {
+            search.try_inputs(worker, Clock::Early, vec![Input::Signal(timeout)], event)?;
+            for pending in &mut search.pending {
+                if let Pending::Exactly(Event::Dispatched { envelope, .. }) = pending {
                     envelope.operation_id = operation_id.clone();
                 }
             }
-            if let Some(place) = place {
-                strand.flights[place].is_unknown = true;
+            if let Some(index) = index {
+                state.attempts[index].is_unknown = true;
             }
-            Some(strand)
+            Some(state)
         }
         Event::OperationCompleted { operation_id, intent_hash, worker, receipt, .. } => {
             if !ledger::holds(search, operation_id, *intent_hash, receipt.as_ref()) {
@@ -146,11 +146,11 @@ pub(super) fn takes(
                 claimed_for: claimed_for(*intent_hash),
                 holder: Holder { worker: worker.clone(), epoch: Epoch(1) },
                 committed: Some(receipt.clone()),
-                ..Job::of_try(operation_id, AttemptId(1))
+                ..Job::of_attempt(operation_id, AttemptId(1))
             };
-            let (worker, latest) = job.begun(search.design);
-            search.leads(worker, Clock::Early, vec![latest], event)?;
-            Some(strand)
+            let (worker, latest) = job.before_dispatch(search.design);
+            search.try_inputs(worker, Clock::Early, vec![latest], event)?;
+            Some(state)
         }
         _ => None,
     }

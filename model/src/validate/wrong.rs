@@ -2,14 +2,14 @@
 
 use std::fmt;
 
-use super::plain::{like, plain};
+use super::normalize::{normalize, restore_targets};
 use super::search::Unexplained;
 use crate::design::Design;
 use crate::design::change::Change;
 use crate::event::{Event, EventKind};
 
 /// The maximum number of events or changes in a message.
-const TOLD_MAX: usize = 3;
+const SHOWN_MAX: usize = 3;
 
 /// An event that the design does not allow at its position in the log.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -41,12 +41,16 @@ impl WrongStep {
             .map(|change| Change { setting: change.setting, to: design.value(change.setting) })
             .collect();
         because.dedup();
-        // What is ready is told so on the way to other events, too.
-        let is_told = |instead: &&Event| {
-            **instead != plain(event) && instead.kind() != EventKind::TakeoverComplete
+        // Scenarios for other events also emit `TakeoverComplete`, so it is not a useful
+        // alternative.
+        let is_shown = |instead: &&Event| {
+            **instead != normalize(event) && instead.kind() != EventKind::TakeoverComplete
         };
-        let mut instead: Vec<_> =
-            instead.iter().filter(is_told).map(|instead| like(event, instead)).collect();
+        let mut instead: Vec<_> = instead
+            .iter()
+            .filter(is_shown)
+            .map(|instead| restore_targets(event, instead))
+            .collect();
         if instead.iter().any(|instead| instead.kind() == event.kind()) {
             instead.retain(|instead| instead.kind() == event.kind());
         }
@@ -55,11 +59,11 @@ impl WrongStep {
     }
 }
 
-/// The first few of them, as a sentence has them.
-fn any(all: impl Iterator<Item = String>) -> String {
+/// Joins the first few items with commas and "or".
+fn alternatives(all: impl Iterator<Item = String>) -> String {
     let mut shown: Vec<_> = all.collect();
     shown.dedup();
-    shown.truncate(TOLD_MAX);
+    shown.truncate(SHOWN_MAX);
     match shown.pop() {
         Some(last) if shown.is_empty() => last,
         Some(last) => format!("{} or {last}", shown.join(", ")),
@@ -76,7 +80,7 @@ impl fmt::Display for WrongStep {
                 [only] => write!(f, " With `{only}`, expected ")?,
                 _ => f.write_str(" Expected ")?,
             }
-            write!(f, "{}.", any(instead.iter().map(|instead| format!("\"{instead}\""))))?;
+            write!(f, "{}.", alternatives(instead.iter().map(|instead| format!("\"{instead}\""))))?;
         }
         if let Some(before) = before {
             write!(f, " It must be preceded by \"{before}\".")?;
@@ -85,7 +89,7 @@ impl fmt::Display for WrongStep {
             write!(
                 f,
                 " The event is consistent with {}.",
-                any(fits.iter().map(|change| format!("`{change}`")))
+                alternatives(fits.iter().map(|change| format!("`{change}`")))
             )?;
         }
         Ok(())

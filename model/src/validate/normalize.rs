@@ -7,19 +7,18 @@ use crate::lease::{Epoch, Holder, Lease, Timestamp};
 use crate::receipt::Receipt;
 use crate::resource::{ResourceId, ResourceVersion};
 
-/// The resource of a stand-in for an intent: which target an intent has is in its hash.
+/// The resource of a placeholder intent. The real target is covered by the intent hash.
 pub(super) const UNKNOWN_TARGET: &str = "//";
 
-/// The same event, as a model says it that was told nothing but names and hashes. Any time is either none or
-/// the first after the beginning of time; any payload is the empty one.
-pub(super) fn plain(event: &Event) -> Event {
+/// Replaces the fields that a replayed step cannot reproduce with fixed values.
+pub(super) fn normalize(event: &Event) -> Event {
     let mut event = event.clone();
     match &mut event {
         Event::LeaseGranted { lease, granted_at } => {
-            timeless(lease);
+            normalize_lease(lease);
             *granted_at = Timestamp::default();
         }
-        Event::LeaseRenewed { lease } => timeless(lease),
+        Event::LeaseRenewed { lease } => normalize_lease(lease),
         Event::LeaseEnded { lapsed_at, .. } => {
             *lapsed_at = lapsed_at.map(|_| Timestamp { unix_ns: 1 });
         }
@@ -36,12 +35,12 @@ pub(super) fn plain(event: &Event) -> Event {
             receipt.second_target = ResourceId::new(UNKNOWN_TARGET);
         }
         Event::EffectCommitted { receipt, .. } | Event::EffectReplayed { receipt, .. } => {
-            bare(receipt);
+            normalize_receipt(receipt);
         }
         Event::OperationCompleted { receipt, resource, .. } => {
             *resource = ResourceId::new(UNKNOWN_TARGET);
             if let Some(receipt) = receipt {
-                bare(receipt);
+                normalize_receipt(receipt);
             }
         }
         _ => {}
@@ -49,10 +48,10 @@ pub(super) fn plain(event: &Event) -> Event {
     event
 }
 
-/// What a hidden step says, with the target of the event that was expected there.
-pub(super) fn like(expected: &Event, said: &Event) -> Event {
-    let mut said = said.clone();
-    match &mut said {
+/// Copies the targets of `expected` into a replayed event.
+pub(super) fn restore_targets(expected: &Event, replayed: &Event) -> Event {
+    let mut replayed = replayed.clone();
+    match &mut replayed {
         Event::OperationClaimed { resource, .. }
         | Event::Dispatched { resource, .. }
         | Event::OperationCompleted { resource, .. } => {
@@ -68,25 +67,24 @@ pub(super) fn like(expected: &Event, said: &Event) -> Event {
         }
         _ => {}
     }
-    said
+    replayed
 }
 
-fn timeless(lease: &mut Lease) {
+fn normalize_lease(lease: &mut Lease) {
     lease.expires_at = Timestamp { unix_ns: 1 };
 }
 
-/// A receipt without its payload. States may be numbered with gaps, or not at all.
-fn bare(receipt: &mut Receipt) {
+/// Clears a receipt's payload hash, and normalizes versions that have gaps or are absent.
+fn normalize_receipt(receipt: &mut Receipt) {
     receipt.payload_hash = PayloadHash::UNKNOWN;
     let Receipt { version_before, version_after, .. } = receipt;
-    let is_unsaid = *version_after == ResourceVersion::default();
-    if is_unsaid || version_after > version_before {
+    let is_absent = *version_after == ResourceVersion::default();
+    if is_absent || version_after > version_before {
         *version_after = version_before.next();
     }
 }
 
-/// The evidence of an effect of this operation.
-pub(super) fn evidence(operation_id: OperationId, intent_hash: IntentHash) -> Receipt {
+pub(super) fn placeholder_receipt(operation_id: OperationId, intent_hash: IntentHash) -> Receipt {
     Receipt {
         operation_id,
         intent_hash,

@@ -1,7 +1,7 @@
-//! Earlier events of other roles, in a totally ordered log.
+//! Earlier events of all roles, in a complete log.
 //!
-//! A role hears only what somebody has said. So where the log is the whole evidence of a run, in its order, a hidden
-//! message is only possible if the events before it bear it out.
+//! In a complete, totally ordered log, a role can have received a message only if an earlier event
+//! accounts for it.
 
 use super::bounded::Bounded;
 use crate::design::fence::Fence;
@@ -11,46 +11,46 @@ use crate::intent::IntentHash;
 use crate::lease::{Epoch, Holder};
 use crate::resource::ResourceId;
 
-/// What became of an operation's tries, as far as anybody has said.
+/// The latest attempt of an operation with each kind of outcome.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Fate {
-    /// The latest try that has left.
+    /// The latest attempt that was dispatched.
     pub(super) sent: AttemptId,
-    /// The latest try for which the destination has said that there is an effect.
+    /// The latest attempt reported as committed.
     pub(super) effected: AttemptId,
-    /// The latest try for which it has said that there is none.
+    /// The latest attempt reported as having no effect.
     pub(super) refused: AttemptId,
-    /// The latest try that has met another state than it was to replace, and was not the first one.
+    /// The latest retry that was rejected with a version conflict.
     pub(super) conflicted: AttemptId,
-    /// The latest try that counts as unanswered.
+    /// The latest attempt that timed out.
     pub(super) unanswered: AttemptId,
 }
 
-/// What was said.
+/// A summary of the events so far.
 #[derive(Clone, Debug)]
-pub(super) struct Others {
+pub(super) struct History {
     leases: Bounded<(ResourceId, Holder), ()>,
     fences: Bounded<ResourceId, Fence>,
     fates: Bounded<OperationId, Fate>,
     consents: Bounded<(ApprovalId, IntentHash), ()>,
 }
 
-impl Others {
-    pub(super) fn new(remembered: usize) -> Self {
+impl History {
+    pub(super) fn new(capacity: usize) -> Self {
         Self {
-            leases: Bounded::new(remembered),
-            fences: Bounded::new(remembered),
-            fates: Bounded::new(remembered),
-            consents: Bounded::new(remembered),
+            leases: Bounded::new(capacity),
+            fences: Bounded::new(capacity),
+            fates: Bounded::new(capacity),
+            consents: Bounded::new(capacity),
         }
     }
 
-    /// Whether the destination can have confirmed that it admits this epoch, or has sealed it.
+    /// Whether the destination could have acknowledged this epoch or its seal.
     pub(super) fn confirm(&self, resource: &ResourceId, epoch: Epoch, sealed: bool) -> bool {
         self.fences.get(resource).is_some_and(|fence| fence.covers(epoch, sealed))
     }
 
-    /// Whether the authority can have told whom to admit.
+    /// Whether the authority granted this lease.
     pub(super) fn granted(&self, resource: &ResourceId, holder: &Holder) -> bool {
         self.leases.get(&(resource.clone(), holder.clone())).is_some()
     }
@@ -59,12 +59,12 @@ impl Others {
         self.fates.get(operation_id).copied().unwrap_or_default()
     }
 
-    /// Whether this consent was given for this intent.
+    /// Whether this approval was issued for this intent.
     pub(super) fn consented(&self, approval_id: &ApprovalId, intent_hash: IntentHash) -> bool {
         self.consents.get(&(approval_id.clone(), intent_hash)).is_some()
     }
 
-    pub(super) fn hear(&mut self, event: &Event) {
+    pub(super) fn record(&mut self, event: &Event) {
         match event {
             Event::LeaseGranted { lease, .. } => {
                 self.leases.insert((lease.resource.clone(), lease.holder()), ());
@@ -77,30 +77,34 @@ impl Others {
                 self.consents.insert((approval_id.clone(), *intent_hash), ());
             }
             Event::Dispatched { envelope, .. } => {
-                self.tell(&envelope.operation_id, |fate| {
+                self.update_fate(&envelope.operation_id, |fate| {
                     latest(&mut fate.sent, envelope.attempt_id);
                 });
             }
             Event::OutcomeUnknown { operation_id, attempt_id } => {
-                self.tell(operation_id, |fate| latest(&mut fate.unanswered, *attempt_id));
+                self.update_fate(operation_id, |fate| latest(&mut fate.unanswered, *attempt_id));
             }
             Event::EffectCommitted { receipt, .. } => {
                 let attempt_id = receipt.attempt_id;
-                self.tell(&receipt.operation_id, |fate| latest(&mut fate.effected, attempt_id));
+                self.update_fate(&receipt.operation_id, |fate| {
+                    latest(&mut fate.effected, attempt_id);
+                });
             }
             Event::EffectReplayed { receipt, attempt_id } => {
-                self.tell(&receipt.operation_id, |fate| latest(&mut fate.effected, *attempt_id));
+                self.update_fate(&receipt.operation_id, |fate| {
+                    latest(&mut fate.effected, *attempt_id);
+                });
             }
             Event::EffectRejected { envelope, reason, .. } => {
                 let attempt_id = envelope.attempt_id;
                 let is_later = is_later_conflict(*reason, attempt_id);
-                self.tell(&envelope.operation_id, |fate| {
+                self.update_fate(&envelope.operation_id, |fate| {
                     let known = if is_later { &mut fate.conflicted } else { &mut fate.refused };
                     latest(known, attempt_id);
                 });
             }
             Event::Reconciled { operation_id, attempt_id, committed } => {
-                self.tell(operation_id, |fate| {
+                self.update_fate(operation_id, |fate| {
                     let known = if *committed { &mut fate.effected } else { &mut fate.refused };
                     latest(known, *attempt_id);
                 });
@@ -109,14 +113,14 @@ impl Others {
         }
     }
 
-    fn tell(&mut self, operation_id: &OperationId, change: impl FnOnce(&mut Fate)) {
+    fn update_fate(&mut self, operation_id: &OperationId, change: impl FnOnce(&mut Fate)) {
         let mut fate = self.fate(operation_id);
         change(&mut fate);
         self.fates.insert(operation_id.clone(), fate);
     }
 }
 
-/// Whether a try was refused for a state that an earlier try may have made.
+/// Whether a rejection could be a conflict with the operation's own earlier attempt.
 pub(super) fn is_later_conflict(reason: Rejection, attempt_id: AttemptId) -> bool {
     reason == Rejection::VersionConflict && attempt_id > AttemptId(1)
 }
