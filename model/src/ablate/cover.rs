@@ -1,11 +1,10 @@
 //! The search for covering safeguards, by removing two at a time.
 //!
-//! Safeguard B covers A within a bound if neither change alone breaks anything there, and both
-//! together do. It does not matter whether B carries a load of its own elsewhere.
+//! Safeguard B covers A within a bound if removing both violates an invariant there, and removing
+//! either alone does not. B may be load-bearing in other bounds.
 //!
-//! Budgets multiply and so do pairs. So, unless there are bounds of one's own, pairs are tried
-//! within those of the [small bounds](crate::check::small_portfolio) in which the design as it
-//! stands has few states.
+//! There are many pairs, so by default they are checked only within the [small
+//! bounds](crate::check::small_portfolio) in which the original design has few states.
 
 use crate::ablate::alone::Alone;
 use crate::ablate::options::{Focus, Stage};
@@ -15,11 +14,10 @@ use crate::design::Design;
 use crate::design::change::Change;
 use crate::parallel;
 
-/// How many states there may be within a bound for pairs to be tried there.
+/// Pairs are checked only in bounds with at most this many states.
 const STATES_MAX: u64 = 25_000;
 
-/// What came of each change, once it is known what covers those that break nothing; and the pairs
-/// that showed it.
+/// Classifies each change, and returns the pairs that show which safeguards cover others.
 pub(super) fn explain(
     design: &Design,
     all: &[Change],
@@ -42,7 +40,8 @@ pub(super) fn explain(
         if let Alone::Found(finding) = result {
             return (finding.clone(), Vec::new());
         }
-        let index = all.iter().position(|other| other == change).expect("it is one of all changes");
+        let index =
+            all.iter().position(|other| other == change).expect("`all` contains every change");
         let pairs = pairs(design, index, all, &alone, judge, options.pairs);
         let cover =
             |pair: &Pair| Cover { change: pair.changes[1], invariant: pair.violation.invariant };
@@ -68,7 +67,7 @@ pub(super) fn explain(
     (findings, distinct)
 }
 
-/// For each change, the bounds within which it alone breaks nothing, and pairs are tried.
+/// For each change, the bounds for pairs within which it is safe alone.
 fn alone(
     design: &Design,
     all: &[Change],
@@ -98,8 +97,7 @@ fn alone(
     })
 }
 
-/// The pairs that a change is in which break something that neither breaks alone: the first one,
-/// or all.
+/// Finds the first pair, or every pair, in which change `index` is unsafe only in combination.
 fn pairs(
     design: &Design,
     index: usize,
@@ -126,7 +124,7 @@ fn pairs(
     found
 }
 
-/// Which other changes are tried beside one, the nearest in the design file first.
+/// The changes to pair with change `index`, nearest in the design file first.
 fn partners(index: usize, all: &[Change]) -> Vec<usize> {
     let change = all[index];
     let mut partners: Vec<_> =
@@ -137,7 +135,7 @@ fn partners(index: usize, all: &[Change]) -> Vec<usize> {
     partners
 }
 
-/// What two changes break together, within bounds in which each alone breaks nothing.
+/// Checks two changes together, within bounds in which each is safe alone.
 fn together<'a>(
     design: &Design,
     changes: [Change; 2],

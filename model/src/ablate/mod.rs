@@ -101,7 +101,7 @@ pub fn ablate_with(design: &Design, options: &Options<'_>, focus: &Focus<'_>) ->
             }
             let singly: Vec<_> = changes.iter().copied().zip(alone).collect();
             let (findings, pairs) = cover::explain(design, &all, &singly, &judge, options, focus);
-            let findings = in_the_world(design, &changes, findings, &judge, options, focus);
+            let findings = simulate(design, &changes, findings, &judge, options, focus);
             let row = |(change, finding): (Change, _)| Ablated {
                 from: design.value(change.setting),
                 change,
@@ -126,7 +126,7 @@ pub fn ablate_with(design: &Design, options: &Options<'_>, focus: &Focus<'_>) ->
 }
 
 /// Updates the findings by simulating each change that broke nothing.
-fn in_the_world(
+fn simulate(
     design: &Design,
     changes: &[Change],
     findings: Vec<Finding>,

@@ -77,7 +77,7 @@ pub struct Progress {
     pub what: String,
 }
 
-/// Counts the pieces of one stage.
+/// The progress counter of one stage.
 pub(super) struct Stage<'a> {
     name: &'static str,
     of: usize,
@@ -88,16 +88,16 @@ pub(super) struct Stage<'a> {
 impl<'a> Stage<'a> {
     pub(super) fn new(name: &'static str, of: usize, options: &Options<'a>) -> Self {
         let stage = Self { name, of, done: AtomicUsize::new(0), progress: options.progress };
-        stage.tell(0, String::new());
+        stage.report(0, String::new());
         stage
     }
 
     pub(super) fn done(&self, what: &dyn ToString) {
         let done = self.done.fetch_add(1, Ordering::Relaxed) + 1;
-        self.tell(done, what.to_string());
+        self.report(done, what.to_string());
     }
 
-    fn tell(&self, done: usize, what: String) {
+    fn report(&self, done: usize, what: String) {
         (self.progress)(Progress { stage: self.name, done, of: self.of, what });
     }
 }

@@ -24,7 +24,7 @@ pub struct Asked<'a, S> {
     pub(super) settings: &'a S,
     /// The set in which reads are recorded, if any.
     noted: Option<&'a Cell<SettingSet>>,
-    /// The number of the first of these settings.
+    /// The id of the first setting in this view.
     first: SettingId,
 }
 
@@ -57,14 +57,14 @@ impl<'a, S> Asked<'a, S> {
     }
 
     /// Returns the id of the setting at this offset.
-    pub(super) fn id(self, place: u8) -> SettingId {
-        self.first.plus(place)
+    pub(super) fn id(self, offset: u8) -> SettingId {
+        self.first.plus(offset)
     }
 
     /// Records a read of the setting at this offset.
-    pub(super) fn note(self, place: u8) {
+    pub(super) fn note(self, offset: u8) {
         if let Some(noted) = self.noted {
-            noted.set(noted.get().with(self.id(place)));
+            noted.set(noted.get().with(self.id(offset)));
         }
     }
 }

@@ -19,7 +19,7 @@ macro_rules! fields {
         fn is_same_field(name: &str, a: &Intent, b: &Intent) -> bool {
             match name {
                 $($name => a.$field == b.$field,)*
-                _ => unreachable!("every name is in the list"),
+                _ => unreachable!("unknown field"),
             }
         }
     };
@@ -49,7 +49,7 @@ pub struct Binds {
 impl Binds {
     const EVERYTHING: Self = Self { bits: (1 << FIELDS.len()) - 1 };
 
-    /// The setting as data.
+    /// The schema of this setting.
     pub const SETTING: Setting = Setting {
         name: "binds",
         meaning: " The intent fields that determine identity: \"every-field\", or a list of fields.\n",
@@ -77,7 +77,7 @@ impl Binds {
         Ok(Self { bits })
     }
 
-    /// Whether the whole intent is covered.
+    /// Returns `true` if the set contains every field.
     pub fn is_everything(self) -> bool {
         self == Self::EVERYTHING
     }

@@ -34,7 +34,7 @@ pub struct Change {
 }
 
 impl Design {
-    /// The value of a setting, or claim.
+    /// Returns the value of a setting or claim.
     pub fn value(&self, setting: SettingId) -> SettingValue {
         self.part(setting.section().name).value(setting.setting().name)
     }
@@ -82,7 +82,7 @@ impl Design {
         others.map(|to| Change { setting, to }).collect()
     }
 
-    /// The settings and claims in which two designs differ.
+    /// Returns the settings and claims in which two designs differ.
     pub fn differing(&self, other: &Self) -> SettingSet {
         let (ours, theirs) = (self.asked(), other.asked());
         [
@@ -102,7 +102,7 @@ impl Design {
         .fold(SettingSet::default(), SettingSet::or)
     }
 
-    /// The changes of settings and claims that lead from this design to another one.
+    /// Returns the changes that turn this design into `other`.
     pub fn differences(&self, other: &Self) -> Vec<Change> {
         SettingId::all()
             .map(|setting| Change { setting, to: other.value(setting) })
@@ -118,7 +118,7 @@ macro_rules! parts {
                 match section {
                     $(stringify!($section) => &self.$section,)+
                     $(stringify!($extension) => &self.cost.extension.$extension,)+
-                    _ => unreachable!("a section belongs to a design"),
+                    _ => unreachable!("unknown section"),
                 }
             }
 
@@ -126,7 +126,7 @@ macro_rules! parts {
                 match section {
                     $(stringify!($section) => &mut self.$section,)+
                     $(stringify!($extension) => &mut self.cost.extension.$extension,)+
-                    _ => unreachable!("a section belongs to a design"),
+                    _ => unreachable!("unknown section"),
                 }
             }
         }
@@ -150,7 +150,7 @@ mod tests {
     use crate::design::binds::Binds;
     use crate::design::{NAMED, sections};
 
-    /// The safe design, and one in which every setting that it can is another one.
+    /// The default design, and one in which every setting differs from it.
     fn starts() -> Vec<Design> {
         let safe = Design::default();
         let other = SettingId::all().fold(safe.clone(), |design, setting| {
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn every_value_can_be_set_and_is_what_the_strict_reader_reads() {
+    fn every_change_can_be_applied_and_parsed() {
         for start in starts() {
             for setting in SettingId::all() {
                 for change in start.alternatives(setting) {
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn the_alternatives_are_the_vocabulary_without_the_present_value() {
+    fn alternatives_exclude_only_the_current_value() {
         for start in starts() {
             for (section, setting) in
                 sections().flat_map(|section| section.settings.iter().map(move |s| (section, s)))
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn an_identity_is_offered_everything_then_a_field_more_then_a_field_less() {
+    fn binds_alternatives_are_the_full_set_then_additions_then_removals() {
         let offered = |line: &str| -> Vec<String> {
             let design = Design::from_toml("binds", line).unwrap();
             let changes = design.alternatives(SettingId::of("identity", "binds"));
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn the_differences_of_two_designs_lead_from_one_to_the_other() {
+    fn differences_turn_one_design_into_another() {
         let designs: Vec<_> =
             NAMED.iter().map(|(name, text)| Design::from_toml(name, text).unwrap()).collect();
         for (from, to) in designs.iter().flat_map(|a| designs.iter().map(move |b| (a, b))) {
@@ -231,12 +231,12 @@ mod tests {
             assert_eq!(from.differing(to).iter().count(), differences.len());
             let arrived = from.with_all(differences);
             assert!(arrived.differences(to).is_empty());
-            assert_eq!(arrived.name, from.name, "what it is called is no setting");
+            assert_eq!(arrived.name, from.name, "the name is not a setting");
         }
     }
 
     #[test]
-    fn a_change_as_data_says_setting_and_value() {
+    fn a_change_serializes_as_setting_and_value() {
         let design = Design::default();
         let written = |name: &str| {
             let change = *design.alternatives(SettingId::named(name).unwrap()).last().unwrap();
@@ -249,7 +249,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "fence.check cannot be \"drained\"")]
-    fn a_value_of_another_setting_is_not_taken() {
+    fn a_value_of_another_setting_panics() {
         let setting = SettingId::of("fence", "check");
         let _ = Design::default().with(Change { setting, to: SettingValue::Word("drained") });
     }

@@ -60,7 +60,7 @@ impl Costs {
     /// # Errors
     ///
     /// Returns an error if the name is unknown, is a claim, or already has a cost.
-    pub(super) fn say(&mut self, name: &str, cost: Cost) -> Result<(), DesignError> {
+    pub(super) fn insert(&mut self, name: &str, cost: Cost) -> Result<(), DesignError> {
         let part = Part::named(name)?;
         match self.said.insert(part, cost) {
             None => Ok(()),
@@ -107,7 +107,6 @@ impl Part {
         }
     }
 
-    /// Its settings.
     pub(super) fn settings(self) -> SettingSet {
         let is_in = |id: &SettingId| match self {
             Self::Section(name) => id.section().name == name,
@@ -141,7 +140,7 @@ pub(super) fn fixed<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Settin
 }
 
 /// Returns `true` for a default value, which is not serialized.
-pub(super) fn is_unsaid<T: Default + PartialEq>(value: &T) -> bool {
+pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
@@ -156,7 +155,7 @@ impl<'de> Deserialize<'de> for Costs {
         let mut costs = Self::default();
         for (name, cost) in BTreeMap::<String, Cost>::deserialize(deserializer)? {
             costs
-                .say(&name, cost)
+                .insert(&name, cost)
                 .map_err(|problem| D::Error::custom(format!("cost: {problem}")))?;
         }
         Ok(costs)

@@ -25,7 +25,7 @@ impl Asked<'_, Guarantee> {
         differs.iter().filter(|(_, differs)| *differs).map(|(name, _)| id(name)).collect()
     }
 
-    /// Whether a successor takes over without a person: the one claim that roles act on.
+    /// Returns whether takeover needs no operator. This is the only claim that affects the roles.
     pub fn automatic_takeover(self) -> bool {
         self.note(const { Guarantee::SECTION.place("automatic-takeover") });
         self.settings.automatic_takeover

@@ -25,7 +25,7 @@ impl Cost {
         (1..=Self::MAX).contains(&cost).then_some(Self(cost))
     }
 
-    /// As a number.
+    /// Returns the cost as a number.
     pub fn get(self) -> u8 {
         self.0
     }
@@ -46,7 +46,7 @@ impl<'de> Deserialize<'de> for Cost {
     }
 }
 
-/// How far a change reaches.
+/// The reach of a change.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Effort {
     /// A configuration value or flag.
@@ -181,7 +181,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_setting_has_one_cost_and_a_reason_and_no_claim_has_any() {
+    fn only_settings_have_a_cost_and_a_reason() {
         for setting in SettingId::all() {
             let entries = EFFORTS.iter().filter(|(known, ..)| *known == setting).count();
             assert_eq!(entries, usize::from(!setting.is_claim()), "{setting}");
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn the_scale_rises_and_ends_where_costs_do() {
+    fn costs_increase_with_effort_and_stay_in_range() {
         assert!(Effort::ALL.is_sorted_by(|a, b| a < b && a.cost() < b.cost()));
         assert!(Effort::ALL.iter().all(|effort| EFFORTS.iter().any(|(_, used, _)| used == effort)));
         assert_eq!(Cost::new(0), None);

@@ -114,7 +114,7 @@ impl<'a> Asked<'a, Design> {
     /// Returns the reason if the write is rejected.
     pub fn admit(self, fence: &Fence, holder: &Holder) -> Result<Fence, Rejection> {
         let settings = self.fence();
-        let learnt = || Fence { epoch: holder.epoch, admits: Some(holder.clone()) };
+        let advanced = || Fence { epoch: holder.epoch, admits: Some(holder.clone()) };
         if !settings.is_kept() {
             return Ok(fence.clone());
         }
@@ -124,7 +124,7 @@ impl<'a> Asked<'a, Design> {
                 Some(current) if current.worker != holder.worker && settings.is_pushed() => {
                     Err(Rejection::OtherWorker)
                 }
-                _ => Ok(Fence { epoch: fence.epoch.max(holder.epoch), ..learnt() }),
+                _ => Ok(Fence { epoch: fence.epoch.max(holder.epoch), ..advanced() }),
             };
         }
         if holder.epoch < fence.epoch {
@@ -140,7 +140,7 @@ impl<'a> Asked<'a, Design> {
             }
             Check::CurrentEpoch if settings.is_pushed() => Err(Rejection::UnknownEpoch),
             // Without a pushed fence, even `CurrentEpoch` can learn epochs only from writes.
-            Check::AtLeastHighestSeen | Check::AnyHigher | Check::CurrentEpoch => Ok(learnt()),
+            Check::AtLeastHighestSeen | Check::AnyHigher | Check::CurrentEpoch => Ok(advanced()),
         }
     }
 }
@@ -179,11 +179,11 @@ mod tests {
         assert!(settings.admit(&after_a, &holder("worker-A", 41)).is_ok());
         let after_b = settings.admit(&after_a, &holder("worker-B", 42)).unwrap();
         assert_eq!(settings.admit(&after_b, &holder("worker-A", 41)), Err(Rejection::StaleEpoch));
-        assert!(settings.admit(&after_b, &holder("nobody", 99)).is_ok(), "a made-up epoch");
+        assert!(settings.admit(&after_b, &holder("nobody", 99)).is_ok(), "a forged epoch");
     }
 
     #[test]
-    fn without_epochs_workers_are_told_apart() {
+    fn without_epochs_the_fence_compares_workers() {
         let design = Design::from_toml("no epochs", "authority.epoch = \"none\"").unwrap();
         let settings = design.asked();
         let fence = Fence::default().told(Epoch(1), Some(holder("worker-B", 1)));
@@ -193,15 +193,15 @@ mod tests {
         let sealed = fence.told(Epoch(2), None);
         assert_eq!(settings.admit(&sealed, &ours), Err(Rejection::Sealed));
 
-        // Where the fence only learns from who writes, nothing is sealed and nothing goes back.
+        // A fence that learns from writes is never sealed, and its epoch never decreases.
         let text = "authority.epoch = \"none\"\nfence.advance = \"on-first-write\"";
         let design = Design::from_toml("no epochs", text).unwrap();
-        let learnt = design.asked().admit(&sealed, &ours).unwrap();
-        assert_eq!((learnt.epoch, learnt.admits), (Epoch(2), Some(ours)));
+        let advanced = design.asked().admit(&sealed, &ours).unwrap();
+        assert_eq!((advanced.epoch, advanced.admits), (Epoch(2), Some(ours)));
     }
 
     #[test]
-    fn who_takes_silence_for_success_needs_no_receipt() {
+    fn inferred_success_needs_no_receipt() {
         let completes =
             |text| Design::from_toml("ours", text).unwrap().asked().completes_without_receipt();
         assert!(!completes(""));

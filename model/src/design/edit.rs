@@ -25,7 +25,6 @@ use toml::de::{DeTable, DeValue};
 use crate::design::change::Change;
 use crate::design::{Design, DesignError};
 
-/// How many lines around a change are shown.
 const CONTEXT_LINES: usize = 3;
 
 /// Applies `changes` to the text of a design file.
@@ -46,8 +45,8 @@ pub fn edit(text: &str, changes: &[Change]) -> Result<String, DesignError> {
     let mut text = text.to_owned();
     for change in changes {
         if design.value(change.setting) != change.to {
-            let (place, new) = splice(&text, *change);
-            text.replace_range(place, &new);
+            let (span, new) = splice(&text, *change);
+            text.replace_range(span, &new);
             design = design.with(*change);
         }
     }
@@ -66,7 +65,7 @@ pub fn diff(before: &str, after: &str) -> String {
 
 /// Returns the byte range that a change replaces, and its replacement.
 fn splice(text: &str, change: Change) -> (Range<usize>, String) {
-    let document = DeTable::parse(text).expect("the text was read before");
+    let document = DeTable::parse(text).expect("the text was already validated");
     let (section, setting) = (change.setting.section().name, change.setting.setting().name);
     let Some((_, written)) = find(document.get_ref(), section) else {
         return (text.len()..text.len(), new_section(text, change));
@@ -102,13 +101,13 @@ fn find<'a, 'i>(table: &'a DeTable<'i>, name: &str) -> Option<Entry<'a, 'i>> {
     table.iter().find(|(key, _)| key.get_ref() == name)
 }
 
-/// Inserts a line below `place`, with the same indentation.
-fn line_after(text: &str, place: Range<usize>, line: &str) -> (Range<usize>, String) {
-    let begins = text[..place.start].rfind('\n').map_or(0, |newline| newline + 1);
+/// Inserts a line below `span`, with the same indentation.
+fn line_after(text: &str, span: Range<usize>, line: &str) -> (Range<usize>, String) {
+    let begins = text[..span.start].rfind('\n').map_or(0, |newline| newline + 1);
     let indent = &text[begins..];
     let indent = &indent[..indent.len() - indent.trim_start_matches([' ', '\t']).len()];
-    let rest = text[place.end..].lines().next().unwrap_or_default();
-    let end = place.end + rest.len();
+    let rest = text[span.end..].lines().next().unwrap_or_default();
+    let end = span.end + rest.len();
     (end..end, format!("{}{indent}{line}", newline(text)))
 }
 
@@ -139,7 +138,7 @@ mod tests {
     use crate::design::NAMED;
     use crate::design::setting::SettingId;
 
-    /// A change as a file says it: `fence.check = "any-higher"`.
+    /// Parses a change such as `fence.check = "any-higher"`.
     fn change(line: &str) -> Change {
         let read = Design::from_toml("change", line).unwrap();
         let setting = line.split('=').next().unwrap().trim().parse().unwrap();
@@ -153,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn every_change_of_every_named_design_is_that_change_and_no_other() {
+    fn an_edit_changes_only_its_setting() {
         for (name, text) in NAMED {
             let design = Design::from_toml(name, text).unwrap();
             let changes: Vec<_> =
@@ -163,10 +162,10 @@ mod tests {
                 assert_eq!(Design::from_toml(name, &edited).unwrap(), design.with(*change));
                 let before: Vec<_> = text.lines().collect();
                 let gone = before.iter().filter(|line| !edited.lines().any(|kept| kept == **line));
-                assert!(gone.count() <= 1, "{name}: {change}: more than one line is gone");
-                assert_eq!(edit(&edited, &[*change]).unwrap(), edited, "twice is once");
+                assert!(gone.count() <= 1, "{name}: {change}: more than one line was removed");
+                assert_eq!(edit(&edited, &[*change]).unwrap(), edited, "edits are idempotent");
             }
-            // All at once; of those of one setting the last one counts.
+            // When applied together, the last change to each setting wins.
             let edited = edit(text, &changes).unwrap();
             let wanted = design.with_all(changes.iter().copied());
             assert_eq!(Design::from_toml(name, &edited).unwrap(), wanted);
@@ -174,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_is_replaced_where_it_stands() {
+    fn an_existing_value_is_replaced_in_place() {
         let check = &["fence.check = \"current-epoch\""];
         for (before, after) in [
             ("fence.check = \"any-higher\"", "fence.check = \"current-epoch\""),
@@ -207,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_gets_a_line_of_its_own_in_its_section() {
+    fn a_missing_setting_is_added_to_its_section() {
         let advance = &["fence.advance = \"on-first-write\""];
         for (before, after) in [
             (
@@ -247,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_section_comes_last_and_comments_stay_with_what_they_are_about() {
+    fn a_missing_section_is_appended_after_comments() {
         let both = &["lease.renewal = \"none\"", "lease.proof-after-reconnect = \"kept\""];
         let lease = "[lease]\nrenewal = \"none\"\nproof-after-reconnect = \"kept\"\n";
         for before in ["", "name = 'x'\n\n", "[fence]\n# check = 'any-higher'\n\n"] {
@@ -260,13 +259,13 @@ mod tests {
     }
 
     #[test]
-    fn what_holds_already_is_not_written_down() {
+    fn an_unchanged_default_is_not_written() {
         let safe = "name = 'x'\n# nothing is said of the fence\n";
         becomes(safe, &["fence.check = \"current-epoch\""], safe);
     }
 
     #[test]
-    fn a_text_that_is_no_design_is_refused_as_the_reader_does() {
+    fn an_invalid_design_gives_the_parser_error() {
         let error = edit("[fenec]\n", &[]).unwrap_err().to_string();
         assert!(error.contains("the design:1: \"fenec\""), "{error}");
     }

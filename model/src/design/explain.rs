@@ -57,7 +57,7 @@ pub struct CostExplanation {
     pub cost: Cost,
     /// The kind of change that has this cost.
     pub meaning: &'static str,
-    /// Why this setting needs that kind of change.
+    /// The reason why this setting needs that kind of change.
     pub reason: &'static str,
 }
 
@@ -67,15 +67,15 @@ pub struct CostExplanation {
 ///
 /// Returns an error that lists the accepted names if `name` is unknown or ambiguous.
 pub fn explain(name: &str) -> Result<Explanation, DesignError> {
-    SettingId::named(name).map(in_words)
+    SettingId::named(name).map(explanation_of)
 }
 
 /// Explains every setting, in file order.
 pub fn explain_all() -> impl Iterator<Item = Explanation> {
-    SettingId::all().map(in_words)
+    SettingId::all().map(explanation_of)
 }
 
-fn in_words(id: SettingId) -> Explanation {
+fn explanation_of(id: SettingId) -> Explanation {
     let (name, setting) = (id.to_string(), id.setting());
     let (_, in_practice, sources) = PRACTICE
         .iter()
@@ -84,7 +84,7 @@ fn in_words(id: SettingId) -> Explanation {
     let values = setting
         .values
         .iter()
-        .map(|value| ValueExplanation { name: value.name, meaning: plain(value.meaning) });
+        .map(|value| ValueExplanation { name: value.name, meaning: one_line(value.meaning) });
     let to_change = effort(id).map(|(effort, reason)| CostExplanation {
         cost: effort.cost(),
         meaning: effort.meaning(),
@@ -93,7 +93,7 @@ fn in_words(id: SettingId) -> Explanation {
     Explanation {
         section: id.section().name,
         setting: setting.name,
-        meaning: plain(setting.meaning),
+        meaning: one_line(setting.meaning),
         values: values.collect(),
         listable: setting.listable,
         in_practice,
@@ -102,8 +102,8 @@ fn in_words(id: SettingId) -> Explanation {
     }
 }
 
-/// A documentation comment on one line.
-fn plain(text: &str) -> String {
+/// Joins the lines of a doc comment.
+fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
@@ -485,18 +485,18 @@ mod tests {
             assert!(!explanation.meaning.is_empty() && !explanation.in_practice.is_empty());
             assert!(!explanation.source.is_empty());
             let id = SettingId::of(explanation.section, explanation.setting);
-            let meant = id.setting().meaning.split_whitespace();
-            assert!(explanation.meaning.split(' ').eq(meant), "{id}: on one line");
+            let expected = id.setting().meaning.split_whitespace();
+            assert!(explanation.meaning.split(' ').eq(expected), "{id}: on one line");
             assert_eq!(explanation.to_change.is_none(), id.is_claim(), "{id}");
-            let said = explanation.to_string();
+            let text = explanation.to_string();
             if let Some(CostExplanation { cost, reason, .. }) = &explanation.to_change {
                 assert_eq!(*cost, Design::default().cost(id));
-                assert!(said.contains(&format!("costs {cost}: ")) && said.contains(reason), "{id}");
+                assert!(text.contains(&format!("costs {cost}: ")) && text.contains(reason), "{id}");
             }
-            let default = said.lines().position(|line| line.ends_with(" (default)"));
-            assert_eq!(default, Some(4), "of all values the first: {said}");
-            assert_eq!(said.matches(" (default)").count(), 1, "{said}");
-            assert_eq!(said.contains("or a list of"), !explanation.listable.is_empty(), "{said}");
+            let default = text.lines().position(|line| line.ends_with(" (default)"));
+            assert_eq!(default, Some(4), "the default is the first value: {text}");
+            assert_eq!(text.matches(" (default)").count(), 1, "{text}");
+            assert_eq!(text.contains("or a list of"), !explanation.listable.is_empty(), "{text}");
             let name = format!("{}.{}", explanation.section, explanation.setting);
             let known: Vec<_> = PRACTICE.iter().filter(|(known, ..)| *known == name).collect();
             assert_eq!(known.len(), 1, "{name}");
@@ -505,7 +505,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_setting_is_refused_with_the_nearest() {
+    fn an_unknown_setting_suggests_the_nearest() {
         let error = explain("fence.chekc").unwrap_err().to_string();
         assert!(error.contains("did you mean \"fence.check\"?"), "{error}");
         assert_eq!(explain("check").unwrap(), explain("fence.check").unwrap());

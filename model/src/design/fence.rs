@@ -110,9 +110,9 @@ impl Fence {
     /// duplicate updates have no effect.
     #[must_use]
     pub fn told(&self, epoch: Epoch, admits: Option<Holder>) -> Self {
-        // For one epoch, sealed is later than admitted.
-        let is_news = (epoch, admits.is_none()) > (self.epoch, self.admits.is_none());
-        if is_news { Self { epoch, admits } } else { self.clone() }
+        // Within one epoch, a seal supersedes an admission.
+        let is_newer = (epoch, admits.is_none()) > (self.epoch, self.admits.is_none());
+        if is_newer { Self { epoch, admits } } else { self.clone() }
     }
 
     /// Whether the fence has already reached or passed this state.
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_word_of_the_authority_never_reopens_a_fence() {
+    fn a_late_update_never_reopens_a_fence() {
         let first = Fence::default().told(Epoch(1), Some(holder("worker-A", 1)));
         let sealed = first.told(Epoch(1), None);
         assert_eq!(sealed.told(Epoch(1), Some(holder("worker-A", 1))), sealed);

@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_named_design_parses_and_bears_its_file_name() {
+    fn every_named_design_parses_and_matches_its_file_name() {
         for (name, text) in NAMED {
             let design = Design::from_toml(name, text).unwrap();
             assert_eq!(design.name, *name);
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_name_is_refused_with_the_names_there_are() {
+    fn an_unknown_name_lists_the_named_designs() {
         let message = Design::named("perfect").unwrap_err().to_string();
         assert!(message.contains("perfect") && message.contains("push-before-ready"), "{message}");
     }

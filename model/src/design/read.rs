@@ -41,7 +41,7 @@ impl Design {
 }
 
 fn read(file: &str, text: &str) -> Result<Design, DesignError> {
-    let malformed = |(span, problem): Wrong| DesignError::Malformed {
+    let malformed = |(span, problem): SpannedError| DesignError::Malformed {
         file: file.into(),
         line: line_of(text, span.start),
         problem,
@@ -56,14 +56,14 @@ fn read(file: &str, text: &str) -> Result<Design, DesignError> {
 }
 
 /// The span and description of an error.
-type Wrong = (Range<usize>, String);
+type SpannedError = (Range<usize>, String);
 
 fn line_of(text: &str, offset: usize) -> usize {
     let before = text.as_bytes().iter().take(offset);
     before.filter(|byte| **byte == b'\n').count() + 1
 }
 
-fn not_toml(text: &str, error: &toml::de::Error) -> Wrong {
+fn not_toml(text: &str, error: &toml::de::Error) -> SpannedError {
     let span = error.span().unwrap_or(0..0);
     let found = text.get(span.clone()).unwrap_or_default();
     let message = one_line(error.message());
@@ -78,7 +78,7 @@ fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-fn check_document(document: &DeTable<'_>) -> Result<(), Wrong> {
+fn check_document(document: &DeTable<'_>) -> Result<(), SpannedError> {
     for (key, value) in document {
         let name: &str = key.get_ref();
         if HEAD.contains(&name) {
@@ -103,7 +103,7 @@ fn unknown_key(name: &str) -> String {
     refusal(name, "a section of a design", known)
 }
 
-fn check_head(name: &str, value: &Spanned<DeValue<'_>>) -> Result<(), Wrong> {
+fn check_head(name: &str, value: &Spanned<DeValue<'_>>) -> Result<(), SpannedError> {
     let expected = match value.get_ref() {
         DeValue::Array(_) if name == EXPECT => {
             let known: Vec<_> = InvariantId::ALL.iter().map(|id| id.as_str()).collect();
@@ -119,8 +119,8 @@ fn check_head(name: &str, value: &Spanned<DeValue<'_>>) -> Result<(), Wrong> {
     Err((value.span(), format!("{name}: expected {expected}, found {found}")))
 }
 
-/// A list of settings and sections, none of them twice.
-fn check_fixed(parts: &[Spanned<DeValue<'_>>]) -> Result<(), Wrong> {
+/// Checks that `fixed` lists known settings and sections without duplicates.
+fn check_fixed(parts: &[Spanned<DeValue<'_>>]) -> Result<(), SpannedError> {
     let mut seen = SettingSet::default();
     for part in parts {
         let problem = match part.get_ref() {
@@ -139,8 +139,8 @@ fn check_fixed(parts: &[Spanned<DeValue<'_>>]) -> Result<(), Wrong> {
     Ok(())
 }
 
-/// A table of settings and sections, with a cost each.
-fn check_costs(value: &Spanned<DeValue<'_>>) -> Result<(), Wrong> {
+/// Checks that `[cost]` maps known settings and sections to valid costs.
+fn check_costs(value: &Spanned<DeValue<'_>>) -> Result<(), SpannedError> {
     let DeValue::Table(table) = value.get_ref() else {
         let found = kind(value.get_ref());
         return Err((value.span(), format!("{COST}: expected a table [{COST}], found {found}")));
@@ -152,13 +152,13 @@ fn check_costs(value: &Spanned<DeValue<'_>>) -> Result<(), Wrong> {
             DeValue::Integer(number) => {
                 let cost = u8::from_str_radix(number.as_str(), number.radix());
                 if let Some(cost) = cost.ok().and_then(Cost::new) {
-                    let said = costs.say(name, cost);
-                    said.map_err(|problem| (key.span(), format!("{COST}: {problem}")))?;
+                    let inserted = costs.insert(name, cost);
+                    inserted.map_err(|problem| (key.span(), format!("{COST}: {problem}")))?;
                     continue;
                 }
                 short(&number.to_string()).into()
             }
-            // A dotted name without quotes is a table in a table.
+            // TOML parses an unquoted dotted name as a nested table.
             DeValue::Table(inner) => {
                 let setting = inner.keys().next().map_or("", |key| key.get_ref());
                 format!("a table; write {} with quotes", quoted(&format!("{name}.{setting}")))
@@ -171,7 +171,7 @@ fn check_costs(value: &Spanned<DeValue<'_>>) -> Result<(), Wrong> {
     Ok(())
 }
 
-fn check_section(section: &Section, value: &Spanned<DeValue<'_>>) -> Result<(), Wrong> {
+fn check_section(section: &Section, value: &Spanned<DeValue<'_>>) -> Result<(), SpannedError> {
     let DeValue::Table(table) = value.get_ref() else {
         let (name, found) = (section.name, kind(value.get_ref()));
         return Err((value.span(), format!("{name}: expected a section [{name}], found {found}")));
@@ -199,7 +199,7 @@ fn check_setting(
     section: &Section,
     setting: &Setting,
     value: &Spanned<DeValue<'_>>,
-) -> Result<(), Wrong> {
+) -> Result<(), SpannedError> {
     let name = format!("{}.{}", section.name, setting.name);
     match value.get_ref() {
         DeValue::Boolean(_) if setting.is_truth() => Ok(()),
@@ -232,13 +232,13 @@ fn check_setting(
     }
 }
 
-/// A list of different words, all of them known.
+/// Checks that a list contains only `known` words, without duplicates.
 fn check_words(
     name: &str,
     what: &str,
     value: &Spanned<DeValue<'_>>,
     known: &[&str],
-) -> Result<(), Wrong> {
+) -> Result<(), SpannedError> {
     let mut seen: Vec<&str> = Vec::new();
     for element in value.get_ref().as_array().into_iter().flatten() {
         let problem = match element.get_ref() {

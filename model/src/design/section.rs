@@ -47,7 +47,7 @@ macro_rules! section {
         }
 
         impl $section {
-            /// The section as data.
+            /// The schema of this section.
             pub const SECTION: $crate::design::vocabulary::Section =
                 $crate::design::vocabulary::Section {
                     name: $section_name,
@@ -120,7 +120,7 @@ macro_rules! section {
             } }
 
             impl $setting {
-                /// The setting as data.
+                /// The schema of this setting.
                 pub const SETTING: $crate::design::vocabulary::Setting =
                     $crate::design::vocabulary::Setting {
                         name: $setting_name,

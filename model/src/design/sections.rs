@@ -36,52 +36,52 @@ const ALL: &[Section] = &[
     WorkloadSettings::SECTION,
 ];
 
-/// Every section of a design file but the guarantee, in order.
+/// Every section of a design file except `[guarantee]`, in order.
 pub const SECTIONS: &[Section] = ALL.split_at(1).1;
 
-/// Every section of a design file, in order.
+/// Returns every section of a design file, in order.
 pub fn sections() -> impl Iterator<Item = &'static Section> {
     ALL.iter()
 }
 
-/// The section of that name, and the number of its first setting.
+/// Returns the named section and the id of its first setting.
 const fn find(name: &str) -> (&'static Section, SettingId) {
-    let (mut place, mut first) = (0, 0);
-    while place < ALL.len() {
-        let section = &ALL[place];
+    let (mut index, mut first) = (0, 0);
+    while index < ALL.len() {
+        let section = &ALL[index];
         let after = first + section.settings.len();
         assert!(after <= u64::BITS as usize, "a set of settings has 64 bits");
         if is_same(section.name, name) {
-            #[expect(clippy::cast_possible_truncation, reason = "there are 64 at most")]
+            #[expect(clippy::cast_possible_truncation, reason = "there are at most 64 settings")]
             return (section, SettingId::FIRST.plus(first as u8));
         }
         first = after;
-        place += 1;
+        index += 1;
     }
-    panic!("there is no such section")
+    panic!("unknown section")
 }
 
 impl SettingId {
-    /// The setting of that name. Meant for constants: there, a wrong name does not compile.
+    /// Looks up a setting. In a constant, an unknown name fails to compile.
     ///
     /// # Panics
     ///
-    /// When there is no such setting.
+    /// Panics if there is no such setting.
     pub(crate) const fn of(section: &str, setting: &str) -> Self {
         let (section, first) = find(section);
         first.plus(section.place(setting))
     }
 
-    /// The first setting of the section of that name. Meant for constants, too.
+    /// Returns the id of a section's first setting.
     ///
     /// # Panics
     ///
-    /// When there is no such section.
+    /// Panics if there is no such section.
     pub(super) const fn first_of(section: &str) -> Self {
         find(section).1
     }
 
-    /// Every setting, the claims first, in the order of a design file.
+    /// Returns every claim and setting, in file order.
     pub fn all() -> impl Iterator<Item = Self> {
         let settings = ALL.iter().flat_map(|section| section.settings);
         settings.scan(Self::FIRST, |next, _| Some(std::mem::replace(next, next.plus(1))))
@@ -100,11 +100,11 @@ impl SettingId {
     ///
     /// Returns an error that lists the accepted names if `name` is unknown or ambiguous.
     pub fn named(name: &str) -> Result<Self, DesignError> {
-        let is_meant = |id: &Self| name == id.setting().name || name == id.to_string();
-        let mut matching = Self::all().filter(is_meant);
+        let is_match = |id: &Self| name == id.setting().name || name == id.to_string();
+        let mut matching = Self::all().filter(is_match);
         let problem = match (matching.next(), matching.next()) {
             (Some(id), None) => return Ok(id),
-            (Some(_), Some(_)) => candidates(name, "a setting of several sections", is_meant),
+            (Some(_), Some(_)) => candidates(name, "a setting of several sections", is_match),
             (None, _) if Self::all().any(|id| id.section().name == name) => {
                 candidates(name, "a section", |id| id.section().name == name)
             }
@@ -116,12 +116,12 @@ impl SettingId {
         Err(DesignError::UnknownSetting { problem })
     }
 
-    /// The section that it is in.
+    /// Returns the section that contains the setting.
     pub fn section(self) -> &'static Section {
         self.entry().0
     }
 
-    /// The setting's declaration.
+    /// Returns the setting's declaration.
     pub fn setting(self) -> &'static Setting {
         self.entry().1
     }
@@ -134,8 +134,8 @@ impl SettingId {
     fn entry(self) -> (&'static Section, &'static Setting) {
         ALL.iter()
             .flat_map(|section| section.settings.iter().map(move |setting| (section, setting)))
-            .nth(self.place())
-            .expect("the number of a setting")
+            .nth(self.index())
+            .expect("setting ids are in range")
     }
 }
 
@@ -179,7 +179,7 @@ impl fmt::Debug for SettingSet {
 
 impl Serialize for SettingSet {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        // As a list of known length: some formats write that first.
+        // Collect first, because some formats need the length up front.
         serializer.collect_seq(self.iter().collect::<Vec<_>>())
     }
 }
@@ -189,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_setting_has_a_number_of_its_own_and_is_found_by_its_name() {
+    fn every_setting_has_a_unique_id_and_name() {
         let all: Vec<_> = SettingId::all().collect();
         for id in &all {
             assert_eq!(SettingId::named(&id.to_string()).unwrap(), *id);
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_setting_that_several_sections_have_needs_its_section() {
+    fn lookup_errors_list_qualified_names() {
         let problem = SettingId::named("durabilty").unwrap_err().to_string();
         assert!(problem.contains("authority.durability"), "{problem}");
         let problem = SettingId::named("fence").unwrap_err().to_string();

@@ -3,21 +3,18 @@
 //! Sets record the settings that a run read ([`Asked`](crate::design::asked::Asked)), that are
 //! fixed, or that a repair changes. Ids follow the [order of sections](super::sections).
 
-/// A setting, or a claim, of a design.
+/// The id of a setting or claim.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SettingId(u8);
 
 impl SettingId {
-    /// The first of all.
     pub(super) const FIRST: Self = Self(0);
 
-    /// The one that comes so many places later.
-    pub(super) const fn plus(self, places: u8) -> Self {
-        Self(self.0 + places)
+    pub(super) const fn plus(self, offset: u8) -> Self {
+        Self(self.0 + offset)
     }
 
-    /// How many come before it.
-    pub(super) fn place(self) -> usize {
+    pub(super) fn index(self) -> usize {
         self.0.into()
     }
 }
@@ -63,7 +60,7 @@ impl SettingSet {
         Self { bits: self.bits | other.bits }
     }
 
-    /// Its settings, in the order of a design file.
+    /// Returns the settings in file order.
     pub fn iter(self) -> impl Iterator<Item = SettingId> {
         (0..64).map(SettingId).filter(move |id| self.contains(*id))
     }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::design::changeable::{self, Costs, is_unsaid};
+use crate::design::changeable::{self, Costs, is_default};
 use crate::design::extension::Extension;
 use crate::design::setting::SettingSet;
 use crate::design::{
@@ -20,7 +20,7 @@ struct Stored {
     summary: String,
     source: String,
     expect: Vec<InvariantId>,
-    #[serde(deserialize_with = "changeable::fixed", skip_serializing_if = "is_unsaid")]
+    #[serde(deserialize_with = "changeable::fixed", skip_serializing_if = "is_default")]
     fixed: SettingSet,
     guarantee: guarantee::Guarantee,
     authority: authority::AuthoritySettings,
@@ -30,13 +30,13 @@ struct Stored {
     recovery: recovery::RecoverySettings,
     destination: destination::DestinationSettings,
     approval: approval::ApprovalSettings,
-    #[serde(skip_serializing_if = "is_unsaid")]
+    #[serde(skip_serializing_if = "is_default")]
     request: request::RequestSettings,
-    #[serde(skip_serializing_if = "is_unsaid")]
+    #[serde(skip_serializing_if = "is_default")]
     handover: handover::HandoverSettings,
-    #[serde(skip_serializing_if = "is_unsaid")]
+    #[serde(skip_serializing_if = "is_default")]
     workload: workload::WorkloadSettings,
-    #[serde(skip_serializing_if = "is_unsaid")]
+    #[serde(skip_serializing_if = "is_default")]
     cost: Costs,
 }
 

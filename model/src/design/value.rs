@@ -19,7 +19,7 @@ pub enum SettingValue {
 }
 
 impl SettingValue {
-    /// What a word means as the value of a setting; `None` if it is not one of its words.
+    /// Parses one of a setting's named values.
     pub(super) fn of_word(setting: &Setting, word: &str) -> Option<Self> {
         let known = setting.values.iter().find(|value| value.name == word)?;
         Some(if setting.is_truth() {
@@ -52,54 +52,53 @@ impl Serialize for SettingValue {
     }
 }
 
-/// A section whose settings are found by their names.
+/// Access to a section's settings by name.
 pub(super) trait Settings {
-    /// The value of the setting of that name.
     fn value(&self, name: &str) -> SettingValue;
-    /// Sets the setting of that name, if it can have the value: says whether it can.
+    /// Sets a setting. Returns `false` if the value is invalid for it.
     fn set(&mut self, name: &str, to: SettingValue) -> bool;
 }
 
-/// A type whose values are those of a setting.
-pub(super) trait Valued: Copy {
+/// The type of a setting's values.
+pub(super) trait SettingType: Copy {
     /// Converts to the file representation.
-    fn said(self) -> SettingValue;
+    fn to_value(self) -> SettingValue;
     /// Converts from the file representation, or returns `None` if the value is invalid.
-    fn meant(said: SettingValue) -> Option<Self>;
+    fn from_value(value: SettingValue) -> Option<Self>;
 }
 
-impl Valued for bool {
-    fn said(self) -> SettingValue {
+impl SettingType for bool {
+    fn to_value(self) -> SettingValue {
         SettingValue::Truth(self)
     }
 
-    fn meant(said: SettingValue) -> Option<Self> {
-        if let SettingValue::Truth(truth) = said { Some(truth) } else { None }
+    fn from_value(value: SettingValue) -> Option<Self> {
+        if let SettingValue::Truth(truth) = value { Some(truth) } else { None }
     }
 }
 
-impl Valued for Binds {
-    fn said(self) -> SettingValue {
+impl SettingType for Binds {
+    fn to_value(self) -> SettingValue {
         SettingValue::Fields(self)
     }
 
-    fn meant(said: SettingValue) -> Option<Self> {
-        if let SettingValue::Fields(binds) = said { Some(binds) } else { None }
+    fn from_value(value: SettingValue) -> Option<Self> {
+        if let SettingValue::Fields(binds) = value { Some(binds) } else { None }
     }
 }
 
 /// Maps a setting's variants to their names.
 macro_rules! words {
     ($setting:ident { $($word:literal => $value:ident,)+ }) => {
-        impl $crate::design::value::Valued for $setting {
-            fn said(self) -> $crate::design::value::SettingValue {
+        impl $crate::design::value::SettingType for $setting {
+            fn to_value(self) -> $crate::design::value::SettingValue {
                 $crate::design::value::SettingValue::Word(match self {
                     $(Self::$value => $word,)+
                 })
             }
 
-            fn meant(said: $crate::design::value::SettingValue) -> Option<Self> {
-                match said {
+            fn from_value(value: $crate::design::value::SettingValue) -> Option<Self> {
+                match value {
                     $($crate::design::value::SettingValue::Word($word) => Some(Self::$value),)+
                     _ => None,
                 }
@@ -115,17 +114,17 @@ macro_rules! names {
         impl $crate::design::value::Settings for $section {
             fn value(&self, name: &str) -> $crate::design::value::SettingValue {
                 match name {
-                    $($name => $crate::design::value::Valued::said(self.$field),)+
-                    _ => unreachable!("a setting belongs to its section"),
+                    $($name => $crate::design::value::SettingType::to_value(self.$field),)+
+                    _ => unreachable!("unknown setting"),
                 }
             }
 
             fn set(&mut self, name: &str, to: $crate::design::value::SettingValue) -> bool {
                 match name {
-                    $($name => $crate::design::value::Valued::meant(to)
+                    $($name => $crate::design::value::SettingType::from_value(to)
                         .map(|value| self.$field = value)
                         .is_some(),)+
-                    _ => unreachable!("a setting belongs to its section"),
+                    _ => unreachable!("unknown setting"),
                 }
             }
         }

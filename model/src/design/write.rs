@@ -20,16 +20,16 @@ impl Design {
     }
 }
 
-/// How much is written.
+/// The settings to write.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Extent {
     /// Claims, and the settings that differ from the defaults.
     Differences,
-    /// Every setting; those that differ are marked.
+    /// Every setting, with non-default values marked.
     Everything,
 }
 
-/// Writes a design so that the [reader](super::read) gives it back.
+/// Writes a design in the format that the [reader](super::read) accepts.
 fn write(design: &Design, extent: Extent) -> String {
     let (ours, defaults) = (table(design), Design::default());
     let mut text = String::new();
