@@ -16,12 +16,12 @@ macro_rules! names {
         pub struct $name(SmolStr);
 
         impl $name {
-            /// Takes the name as it is written in logs and requests.
+            /// Creates an id from its text in logs and requests.
             pub fn new(name: impl AsRef<str>) -> Self {
                 Self(SmolStr::new(name))
             }
 
-            /// The name as it is written in logs and requests.
+            /// Returns the id's text.
             pub fn as_str(&self) -> &str {
                 &self.0
             }
@@ -48,7 +48,7 @@ macro_rules! names {
 }
 
 names! {
-    /// The adapter process that performs operations; it can be paused, crash, be replaced.
+    /// A process that performs operations. It can pause, crash or be replaced.
     WorkerId
     /// A client that requests operations and awaits their results.
     AgentId
@@ -74,7 +74,7 @@ names! {
 pub struct AttemptId(pub u32);
 
 impl AttemptId {
-    /// The attempt after this one.
+    /// Returns the next attempt number.
     #[must_use]
     pub fn next(self) -> Self {
         Self(self.0 + 1)

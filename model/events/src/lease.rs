@@ -17,7 +17,7 @@ use crate::resource::ResourceId;
 pub struct Epoch(pub u64);
 
 impl Epoch {
-    /// The epoch of the next acquisition.
+    /// Returns the next epoch.
     #[must_use]
     pub fn next(self) -> Self {
         Self(self.0 + 1)
@@ -43,7 +43,7 @@ pub struct Timestamp {
 }
 
 impl Timestamp {
-    /// Whole milliseconds since the Unix epoch.
+    /// Returns whole milliseconds since the Unix epoch.
     pub fn unix_ms(self) -> u64 {
         self.unix_ns / 1_000_000
     }
@@ -79,7 +79,7 @@ pub struct Holder {
 }
 
 impl Lease {
-    /// The holder that this lease names.
+    /// Returns the lease's worker and epoch.
     pub fn holder(&self) -> Holder {
         Holder { worker: self.worker.clone(), epoch: self.epoch }
     }

@@ -24,12 +24,12 @@ pub fn map<T: Sync, R: Send>(threads: usize, items: &[T], work: impl Fn(&T) -> R
                     let index = next.fetch_add(1, Ordering::Relaxed);
                     let Some(item) = items.get(index) else { break };
                     let result = work(item);
-                    done.lock().expect("no thread panics").push((index, result));
+                    done.lock().expect("lock is not poisoned").push((index, result));
                 }
             });
         }
     });
-    let mut done = done.into_inner().expect("no thread panics");
+    let mut done = done.into_inner().expect("lock is not poisoned");
     done.sort_by_key(|(index, _)| *index);
     done.into_iter().map(|(_, result)| result).collect()
 }

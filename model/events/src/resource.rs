@@ -12,12 +12,12 @@ use smol_str::SmolStr;
 pub struct ResourceId(SmolStr);
 
 impl ResourceId {
-    /// Takes the full name of the resource.
+    /// Creates an id from the resource's full name.
     pub fn new(name: impl AsRef<str>) -> Self {
         Self(SmolStr::new(name))
     }
 
-    /// The full name of the resource.
+    /// Returns the resource's full name.
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -9,7 +9,7 @@ use crate::design::vocabulary::{Section, Setting, Value};
 /// The guarantees that a design claims. Unclaimed guarantees are not checked.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
-#[expect(clippy::struct_excessive_bools, reason = "a claim is made or not")]
+#[expect(clippy::struct_excessive_bools, reason = "the claims are independent")]
 pub struct Guarantee {
     /// The point in a takeover after which the old holder can no longer write.
     pub fenced_from: FencedFrom,
@@ -44,7 +44,7 @@ macro_rules! truth {
 }
 
 impl Guarantee {
-    /// The section as data.
+    /// The schema of this section.
     pub const SECTION: Section = Section {
         name: "guarantee",
         meaning: "The guarantees that a design claims. Unclaimed guarantees are not checked.",
@@ -174,10 +174,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_keeps_more_keeps_less() {
+    fn stronger_claims_include_weaker_ones() {
         let all = Guarantee::default();
         for demand in ["fenced-from=never", "expiry=false", "stable-identity=false"] {
-            let fewer = all.demand(demand).expect("it is a claim");
+            let fewer = all.demand(demand).expect("the demand is valid");
             assert!(all.includes(fewer) && !fewer.includes(all), "{demand}");
             assert!(fewer.includes(fewer), "{demand}");
         }

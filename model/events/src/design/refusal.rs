@@ -13,7 +13,7 @@ pub fn refusal<'a>(word: &str, what: &str, accepted: impl Iterator<Item = &'a st
     format!("{} is not {what}{near} accepted: {}", quoted(word), accepted.join(", "))
 }
 
-/// The known word that differs least, if it does not differ much.
+/// The known word with the smallest edit distance, if it is close enough.
 fn nearest<'a>(word: &str, known: &[&'a str]) -> Option<&'a str> {
     if word.chars().count() > WORD_CHARS_MAX {
         return None;
@@ -44,19 +44,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_word_is_repeated_up_to_a_length() {
+    fn long_words_are_truncated() {
         let longest = "x".repeat(WORD_CHARS_MAX);
         assert_eq!(quoted(&longest), format!("{longest:?}"));
         assert_eq!(quoted(&format!("{longest}y")), format!("{longest:?}..."));
     }
 
     #[test]
-    fn a_third_of_a_word_may_be_wrong() {
+    fn suggestions_allow_a_third_of_the_characters_to_differ() {
         assert_eq!(nearest("fenec", &["lease", "fence"]), Some("fence"));
         assert_eq!(nearest("abcdefxyz", &["abcdefghi"]), Some("abcdefghi"));
         assert_eq!(nearest("abcdewxyz", &["abcdefghi"]), None);
         let longest = "x".repeat(WORD_CHARS_MAX);
         assert_eq!(nearest(&longest, &[&longest]), Some(&*longest));
-        assert_eq!(nearest(&format!("{longest}x"), &[&longest]), None, "that takes too long");
+        assert_eq!(
+            nearest(&format!("{longest}x"), &[&longest]),
+            None,
+            "long words get no suggestion"
+        );
     }
 }

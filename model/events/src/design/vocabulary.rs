@@ -27,26 +27,26 @@ pub struct Setting {
 }
 
 impl Section {
-    /// How many settings of the section come before the one of that name. Meant for constants: there, a
-    /// wrong name does not compile.
+    /// Returns the index of a setting in this section. In a constant, an unknown name fails to
+    /// compile.
     ///
     /// # Panics
     ///
-    /// When there is no such setting.
+    /// Panics if there is no such setting.
     #[doc(hidden)]
     pub const fn place(&self, name: &str) -> u8 {
-        let mut place = 0;
-        while place < self.settings.len() {
-            if is_same(self.settings[place].name, name) {
+        let mut index = 0;
+        while index < self.settings.len() {
+            if is_same(self.settings[index].name, name) {
                 #[expect(clippy::cast_possible_truncation, reason = "a section has few settings")]
-                return place as u8;
+                return index as u8;
             }
-            place += 1;
+            index += 1;
         }
-        panic!("there is no such setting")
+        panic!("unknown setting")
     }
 
-    /// The setting of that name.
+    /// Returns the setting with this name.
     pub fn setting(&self, name: &str) -> Option<&'static Setting> {
         self.settings.iter().find(|setting| setting.name == name)
     }

@@ -34,17 +34,17 @@ macro_rules! events {
         }
 
         impl EventKind {
-            /// Every kind, in the order in which this vocabulary lists them.
+            /// Every kind, in declaration order.
             pub const ALL: &'static [EventKind] = &[$(EventKind::$name),*];
 
-            /// The name in logs, plans and reports.
+            /// Returns the name used in logs, plans and reports.
             pub fn as_str(self) -> &'static str {
                 match self { $(EventKind::$name => $label,)* }
             }
         }
 
         impl Event {
-            /// The kind of this event.
+            /// Returns the kind of this event.
             pub fn kind(&self) -> EventKind {
                 match self { $(Event::$name { .. } => EventKind::$name,)* }
             }
@@ -71,7 +71,7 @@ events! {
     LeaseGranted {
         /// The lease.
         lease: Lease,
-        /// When, by the authority's own clock.
+        /// The time of the grant, by the authority's clock.
         granted_at: Timestamp,
     } = "lease-granted",
     /// The authority extended a lease.
@@ -89,12 +89,11 @@ events! {
         cause: LeaseEnd,
         /// The lease named in the request that ended this one, if any.
         asked_for: Option<Holder>,
-        /// The end of the term, if the authority's own clock has shown it. A clock that is set
-        /// back afterwards does not bring the lease back.
+        /// The expiry time, if the authority's clock reached it. Setting the clock back afterwards
+        /// does not revive the lease.
         lapsed_at: Option<Timestamp>,
     } = "lease-ended",
-    /// The authority, restored from a backup, declared every earlier lease void, whether it
-    /// knew of it or not.
+    /// The authority was restored from a backup and voided every earlier lease, known or not.
     LeasesVoided {
         /// The leased resource.
         resource: ResourceId,
@@ -107,7 +106,7 @@ events! {
         resource: ResourceId,
         /// The admitted holder, or `None` if the fence is sealed.
         admits: Option<Holder>,
-        /// The highest epoch that it has been told of.
+        /// The highest epoch that the fence has seen.
         epoch: Epoch,
     } = "fence-advanced",
     /// A successor was told that it is ready.
@@ -146,21 +145,21 @@ events! {
         envelope: Envelope,
         /// The target resource.
         resource: ResourceId,
-        /// The authority under which it is sent.
+        /// The lease holder that sends it.
         holder: Holder,
     } = "dispatched",
     /// The destination changed the resource.
     EffectCommitted {
-        /// The evidence, written together with the effect.
+        /// The receipt, written atomically with the effect.
         receipt: Receipt,
-        /// The state that the mutation was to replace, if it named one.
+        /// The expected version, if the write was conditional.
         expected: Option<ResourceVersion>,
     } = "effect-committed",
     /// A third party deleted and recreated a resource.
     ResourceRecreated {
         /// The resource.
         resource: ResourceId,
-        /// Its first state.
+        /// The new resource's initial version.
         version: ResourceVersion,
     } = "resource-recreated",
     /// The destination rejected a mutation and left the resource unchanged.
@@ -169,18 +168,18 @@ events! {
         envelope: Envelope,
         /// The target resource.
         resource: ResourceId,
-        /// The authority under which it was sent.
+        /// The lease holder that sent it.
         holder: Holder,
         /// The reason.
         reason: Rejection,
-        /// The state of the resource after that.
+        /// The resource's version after the rejection.
         version: ResourceVersion,
         /// A leaked payload, which violates `no-payload-in-evidence`.
         payload: Option<Payload>,
     } = "effect-rejected",
     /// The destination answered a repeated mutation from its stored receipt.
     EffectReplayed {
-        /// The stored evidence.
+        /// The stored receipt.
         receipt: Receipt,
         /// The repeated attempt.
         attempt_id: AttemptId,
@@ -205,20 +204,20 @@ events! {
     OperationCompleted {
         /// The operation.
         operation_id: OperationId,
-        /// The intent that the agent had asked for.
+        /// The requested intent.
         intent_hash: IntentHash,
         /// The requested resource.
         resource: ResourceId,
         /// The reporting worker.
         worker: WorkerId,
-        /// The evidence.
+        /// The receipt, if the worker has one.
         receipt: Option<Receipt>,
     } = "operation-completed",
     /// A person approved an effect.
     ApprovalGranted {
         /// The approval.
         approval_id: ApprovalId,
-        /// The effect.
+        /// The approved intent.
         intent_hash: IntentHash,
     } = "approval-granted",
     /// The ledger released an operation for dispatch under an approval.
@@ -227,7 +226,7 @@ events! {
         approval_id: ApprovalId,
         /// The operation.
         operation_id: OperationId,
-        /// The effect.
+        /// The operation's intent.
         intent_hash: IntentHash,
     } = "approval-used",
 }
@@ -253,7 +252,7 @@ impl Rejection {
 }
 
 impl Event {
-    /// The resource that this is about, if it names one.
+    /// Returns the resource that the event names, if any.
     pub fn resource(&self) -> Option<&ResourceId> {
         match self {
             Self::LeaseGranted { lease, .. } | Self::LeaseRenewed { lease } => {
@@ -282,7 +281,7 @@ impl Event {
         }
     }
 
-    /// The operation that this is about, if it names one.
+    /// Returns the operation that the event names, if any.
     pub fn operation_id(&self) -> Option<&OperationId> {
         match self {
             Self::OperationClaimed { operation_id, .. }
@@ -311,7 +310,7 @@ impl Event {
         self.operation_id().is_some_and(|id| is_empty(id.as_str())).then_some("its operation")
     }
 
-    /// The intent that this is about, if it names one.
+    /// Returns the intent that the event names, if any.
     pub fn intent_hash(&self) -> Option<IntentHash> {
         match self {
             Self::IntentRequested { intent_hash, .. }
@@ -335,11 +334,11 @@ impl Event {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LeaseEnd {
-    /// Its time is up.
+    /// The lease expired.
     Expired,
-    /// The authority took it back.
+    /// The authority revoked the lease.
     Revoked,
-    /// The holder gave it back.
+    /// The holder released the lease.
     Released,
     /// Ownership passed to a successor.
     TakenOver,
@@ -353,7 +352,7 @@ pub enum OperationStatus {
     Prepared,
     /// An attempt may have been sent.
     Dispatched,
-    /// Its effect is there, with a receipt.
+    /// The effect committed.
     Committed,
     /// No attempt took effect, and none can any more.
     FailedBeforeEffect,
@@ -366,7 +365,7 @@ pub enum OperationStatus {
 }
 
 impl OperationStatus {
-    /// The status in words.
+    /// Returns the status as shown in timelines.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Prepared => "prepared",
@@ -392,11 +391,11 @@ impl OperationStatus {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// The effect is there, with a receipt.
+    /// The effect committed.
     Committed,
     /// There was no effect and there will be none.
     Failed,
-    /// A person has to decide.
+    /// An operator must intervene.
     Blocked,
 }
 
@@ -408,7 +407,7 @@ pub enum Rejection {
     StaleEpoch,
     /// The epoch is newer than any that the fence knows.
     UnknownEpoch,
-    /// The epoch is right and the worker is not its holder.
+    /// The epoch is current, but belongs to another worker.
     OtherWorker,
     /// The fence is closed, because the lease expired or was revoked.
     Sealed,
@@ -418,6 +417,6 @@ pub enum Rejection {
     IdentityCollision,
     /// The attempt was closed by a reconcile or refused before.
     AttemptClosed,
-    /// The fence does not work, and without it nothing is admitted.
+    /// The fence is misconfigured, so every write is rejected.
     Misconfigured,
 }

@@ -12,8 +12,7 @@ use super::{Intent, IntentError, PayloadHash, Target};
 use crate::identity::{ApprovalId, RunId, StepId};
 use crate::resource::{Incarnation, ResourceVersion, Version};
 
-/// Separates these hashes from every other use of SHA-256, and this edition of the
-/// record from the next.
+/// The domain separator, which also versions the record's format.
 const DOMAIN: &[u8] = b"holdover/intent/v1\0";
 
 digest_type! {
@@ -61,7 +60,7 @@ pub struct SealedIntent {
 }
 
 impl SealedIntent {
-    /// The record.
+    /// Returns the record.
     pub fn record(&self) -> &Intent {
         &self.record
     }
@@ -89,12 +88,12 @@ impl SealedIntent {
         Self { record: Arc::new(record), bytes: hash.as_bytes().as_slice().into(), hash }
     }
 
-    /// The canonical bytes, without the domain prefix.
+    /// Returns the canonical bytes, without the domain prefix.
     pub fn canonical_bytes(&self) -> &[u8] {
         &self.bytes
     }
 
-    /// The hash of prefix and canonical bytes.
+    /// Returns the hash of the domain prefix and the canonical bytes.
     pub fn hash(&self) -> IntentHash {
         self.hash
     }
@@ -109,11 +108,11 @@ impl Intent {
     /// or the system or environment contains a slash.
     pub fn seal(self) -> Result<SealedIntent, IntentError> {
         if let Some(state) = self.expected_version {
-            exact("expected_version.incarnation", state.incarnation.0)?;
-            exact("expected_version.version", state.version.0)?;
+            check_exact("expected_version.incarnation", state.incarnation.0)?;
+            check_exact("expected_version.version", state.version.0)?;
         }
-        slashless("target.system", &self.target.system)?;
-        slashless("target.environment", &self.target.environment)?;
+        check_no_slash("target.system", &self.target.system)?;
+        check_no_slash("target.environment", &self.target.environment)?;
         let bytes = serde_json::to_vec(&Canonical::from(&self))?;
         let hash =
             IntentHash(Sha256::new().chain_update(DOMAIN).chain_update(&bytes).finalize().into());
@@ -121,9 +120,8 @@ impl Intent {
     }
 }
 
-/// The record as canonical JSON has it: the members of each object in the order of their names. Beyond that, canonical
-/// is what any JSON is of which all values are texts and exact numbers. Systems seal an intent again wherever it
-/// arrives, so this is written in one pass.
+/// An intent with its fields sorted by name. For strings and exact integers, `serde_json` then
+/// writes canonical JSON in one pass, which matters because every hop seals the intent again.
 #[derive(Serialize)]
 struct Canonical<'a> {
     approval_id: &'a ApprovalId,
@@ -152,7 +150,7 @@ struct CanonicalTarget<'a> {
 
 impl<'a> From<&'a Intent> for Canonical<'a> {
     fn from(intent: &'a Intent) -> Self {
-        // Named one by one, so that no field is forgotten.
+        // Destructured so that a new field is a compile error.
         let Intent {
             run_id,
             step_id,
@@ -180,19 +178,19 @@ impl<'a> From<&'a Intent> for Canonical<'a> {
     }
 }
 
-fn exact(field: &'static str, value: u64) -> Result<(), IntentError> {
+fn check_exact(field: &'static str, value: u64) -> Result<(), IntentError> {
     if value > LARGEST_EXACT { Err(IntentError::Inexact { field, value }) } else { Ok(()) }
 }
 
 /// [`Target::resource_id`](super::Target::resource_id) joins the parts with slashes.
-fn slashless(field: &'static str, value: &str) -> Result<(), IntentError> {
+fn check_no_slash(field: &'static str, value: &str) -> Result<(), IntentError> {
     if value.contains('/') {
         return Err(IntentError::Slash { field, value: value.to_owned() });
     }
     Ok(())
 }
 
-/// On the wire a sealed intent is its record.
+/// Only the record is serialized.
 impl Serialize for SealedIntent {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         self.record.serialize(serializer)

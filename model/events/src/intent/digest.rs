@@ -21,12 +21,12 @@ macro_rules! digest_type {
                 Self(bytes)
             }
 
-            /// The 32 bytes of the digest.
+            /// Returns the 32 bytes of the digest.
             pub fn as_bytes(&self) -> &[u8; 32] {
                 &self.0
             }
 
-            /// Reads the digest from its text.
+            /// Parses `sha256:` followed by 64 lower-case hexadecimal digits.
             pub fn from_text(text: &str) -> Option<Self> {
                 $crate::intent::digest::from_text(text).map(Self)
             }
@@ -60,7 +60,7 @@ macro_rules! digest_type {
                     return <[u8; 32]>::deserialize(deserializer).map(Self);
                 }
                 let text = String::deserialize(deserializer)?;
-                // The text is not repeated: a payload put here by mistake stays secret.
+                // The input is not quoted, because it may be a payload.
                 Self::from_text(&text).ok_or_else(|| {
                     serde::de::Error::custom(
                         "not a hash: expected \"sha256:\" and 64 lower-case hexadecimal digits",
@@ -78,9 +78,9 @@ pub(super) struct Text([u8; 71]);
 impl Text {
     pub(super) fn of(bytes: &[u8; 32]) -> Self {
         let mut text = [0; 71];
-        let (name, digits) = text.split_at_mut(NAME.len());
-        name.copy_from_slice(NAME.as_bytes());
-        hex::encode_to_slice(bytes, digits).expect("there is room for two digits of each byte");
+        let (name, digits) = text.split_at_mut(PREFIX.len());
+        name.copy_from_slice(PREFIX.as_bytes());
+        hex::encode_to_slice(bytes, digits).expect("the buffer fits 64 digits");
         Self(text)
     }
 }
@@ -89,28 +89,26 @@ impl std::ops::Deref for Text {
     type Target = str;
 
     fn deref(&self) -> &str {
-        std::str::from_utf8(&self.0).expect("it is made of digits")
+        std::str::from_utf8(&self.0).expect("the text is ASCII")
     }
 }
 
-/// What each text begins with.
-const NAME: &str = "sha256:";
+const PREFIX: &str = "sha256:";
 
-/// The bytes of a digest written as text. Logs are full of them, so nothing here depends on what a digit is, and the
-/// processor takes many at once.
+/// Parses a digest. The loops have no branches, so that they vectorize.
 pub(super) fn from_text(text: &str) -> Option<[u8; 32]> {
-    let digits: &[u8; 64] = text.strip_prefix(NAME)?.as_bytes().try_into().ok()?;
-    let (mut values, mut is_odd) = ([0; 64], false);
+    let digits: &[u8; 64] = text.strip_prefix(PREFIX)?.as_bytes().try_into().ok()?;
+    let (mut values, mut is_invalid) = ([0; 64], false);
     for (value, digit) in values.iter_mut().zip(digits) {
         let (number, letter) = (digit.wrapping_sub(b'0'), digit.wrapping_sub(b'a'));
         *value = if letter < 6 { letter + 10 } else { number };
-        is_odd |= letter >= 6 && number >= 10;
+        is_invalid |= letter >= 6 && number >= 10;
     }
     let mut bytes = [0; 32];
     for (byte, pair) in bytes.iter_mut().zip(values.chunks_exact(2)) {
         *byte = pair[0] << 4 | pair[1];
     }
-    (!is_odd).then_some(bytes)
+    (!is_invalid).then_some(bytes)
 }
 
 #[cfg(test)]
@@ -118,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lower_case_digits_are_digits_and_nothing_else_is() {
+    fn only_lower_case_hex_digits_are_accepted() {
         for byte in 0..=0x7f {
             let digits = format!("{}{}", "0f".repeat(31), "a") + &char::from(byte).to_string();
             let expected = hex::decode(&digits).ok().filter(|_| !byte.is_ascii_uppercase());

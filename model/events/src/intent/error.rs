@@ -1,7 +1,7 @@
 //! The error type for intents.
 
-/// The largest number up to which all numbers are exact in canonical JSON, whose numbers
-/// are IEEE 754 doubles: 2^53-1.
+/// The largest integer that canonical JSON represents exactly, because its numbers are IEEE 754
+/// doubles.
 pub(super) const LARGEST_EXACT: u64 = (1 << 53) - 1;
 
 /// An error parsing or sealing an intent.
@@ -14,7 +14,7 @@ pub enum IntentError {
         line: usize,
         /// The column in bytes, from 1.
         column: usize,
-        /// The field, what is wrong with it and what is expected there.
+        /// The field, the problem and the expected input.
         problem: String,
     },
     /// A number is too large for JSON to represent exactly. Rounding it would give different

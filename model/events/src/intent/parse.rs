@@ -1,10 +1,9 @@
-//! The strict reading of an intent.
+//! Strict parsing of intents.
 //!
-//! The rule behind every refusal: **what is accepted hashes as it was written**. A client
-//! that canonicalises its own text with any RFC 8785 library gets the bytes that are
-//! computed here. So nothing is optional, nothing is ignored, nothing is rounded, and no
-//! number or digest has two forms. Objects are closed and hold no free-form values, which
-//! also bounds how deep a text can nest.
+//! An accepted intent hashes exactly as it was written, so a client that canonicalizes its text
+//! with any RFC 8785 library gets the same bytes. No field is therefore optional, ignored or
+//! rounded, and no number or digest has two forms. Objects are closed, which also bounds the
+//! nesting depth.
 
 use std::fmt;
 
@@ -44,17 +43,17 @@ impl Intent {
         serde_json::from_str(text).map_err(|error| {
             let (line, column) = (error.line(), error.column());
             let problem = error.to_string();
-            let place = format!(" at line {line} column {column}");
-            let problem = problem.strip_suffix(&place).unwrap_or(&problem);
+            let position = format!(" at line {line} column {column}");
+            let problem = problem.strip_suffix(&position).unwrap_or(&problem);
             IntentError::Text { line, column, problem: shortened(problem) }
         })
     }
 }
 
-/// Implements `Deserialize` for a struct as a closed object: every field once, no others.
+/// Implements `Deserialize` for a struct that requires each field once and allows no others.
 ///
-/// Not derived, because a derived reader takes an absent `Option` for `None`, takes an
-/// array of values for an object, and does not say which field a value was for.
+/// A derived implementation would treat a missing `Option` as `None`, accept an array as an object,
+/// and omit the field's name from errors.
 macro_rules! closed_object {
     ($object:ident { $($field:ident: $read:ty),+ $(,)? }) => {
         impl<'de> Deserialize<'de> for $object {
@@ -125,7 +124,7 @@ closed_object!(Target { system: String, environment: String, resource: String })
 
 closed_object!(State { incarnation: Exact, version: Exact });
 
-/// A [`ResourceVersion`] as an intent may hold it.
+/// A [`ResourceVersion`] whose numbers are exact in JSON.
 struct State {
     incarnation: Exact,
     version: Exact,
@@ -149,7 +148,7 @@ impl<'de> Deserialize<'de> for ExpectedVersion {
     }
 }
 
-/// A whole number that every reader of JSON sees as the same number.
+/// An integer that every JSON parser reads exactly.
 struct Exact(u64);
 
 impl<'de> Deserialize<'de> for Exact {
@@ -187,7 +186,7 @@ impl<'de> Deserialize<'de> for Exact {
                 }
             }
 
-            /// The value is not repeated: it may already be rounded.
+            /// The error omits the value, which may already be rounded.
             fn visit_f64<E: Error>(self, _: f64) -> Result<Exact, E> {
                 Err(E::custom(format_args!(
                     "the number has a sign, a fraction or an exponent, or is too large, expected {}",
@@ -221,13 +220,12 @@ fn missing<E: Error>(field: &str) -> E {
     E::custom(format_args!("missing field \"{field}\": no field has a default{hint}"))
 }
 
-/// The same error with the field that it is about. `serde_json` finds the place at the end
-/// of the message and keeps it.
+/// Prefixes an error with its field. `serde_json` preserves the position at the end of the message.
 fn within<E: Error>(field: &str, error: &E) -> E {
     E::custom(format_args!("{field}: {error}"))
 }
 
-/// A message that repeats a long text of the client, without the middle of it.
+/// Removes the middle of a long message.
 fn shortened(text: &str) -> String {
     const HEAD: usize = 100;
     const TAIL: usize = 300;

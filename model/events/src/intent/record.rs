@@ -23,7 +23,7 @@ impl PayloadHash {
         0xb8, 0x55,
     ]);
 
-    /// The hash of these bytes.
+    /// Hashes a payload.
     pub fn of(payload: &[u8]) -> Self {
         Self(Sha256::digest(payload).into())
     }
@@ -37,12 +37,12 @@ impl PayloadHash {
 pub struct Payload(Arc<[u8]>);
 
 impl Payload {
-    /// Takes the bytes to write.
+    /// Creates a payload from its bytes.
     pub fn new(bytes: impl AsRef<[u8]>) -> Self {
         Self(Arc::from(bytes.as_ref()))
     }
 
-    /// The bytes to write.
+    /// Returns the bytes.
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
     }
@@ -71,7 +71,7 @@ pub struct Target {
 }
 
 impl Target {
-    /// The resource's full name, as leases, fences and receipts use it.
+    /// Returns the resource's full name, as used in leases, fences and receipts.
     pub fn resource_id(&self) -> ResourceId {
         let Self { system, environment, resource } = self;
         ResourceId::new([system, "/", environment, "/", resource].concat())

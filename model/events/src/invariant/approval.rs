@@ -34,7 +34,7 @@ impl Approvals {
             Event::ApprovalUsed { approval_id, operation_id, intent_hash } => {
                 let use_now = (operation_id.clone(), *intent_hash);
                 let first = self.used.entry(approval_id.clone()).or_insert(use_now.clone());
-                // Where an intent may get a second id, one approval covers both.
+                // If an intent may get a second id, one approval covers both.
                 let is_first =
                     *first == use_now || first.1 == *intent_hash && !self.guarantee.stable_identity;
                 let first = first.0.clone();

@@ -22,7 +22,7 @@ macro_rules! invariants {
             /// Every invariant.
             pub const ALL: &'static [Self] = &[$(Self::$name),*];
 
-            /// The name in designs, plans and reports.
+            /// Returns the name used in designs, plans and reports.
             pub fn as_str(self) -> &'static str {
                 match self { $(Self::$name => $label,)* }
             }

@@ -97,7 +97,7 @@ impl Monitor {
         self.settling.finish()
     }
 
-    /// Whether every request that was made is answered and every operation settled.
+    /// Returns whether every request has a response and every operation is settled.
     pub fn is_settled(&self) -> bool {
         self.settling.is_settled()
     }

@@ -15,14 +15,14 @@ use crate::resource::ResourceId;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 struct Seen {
-    /// Every epoch the authority issued, and to whom.
+    /// The worker to which each epoch was issued.
     issued: BTreeMap<Epoch, WorkerId>,
     /// The lowest epoch that may still have an effect, by the design's claim.
     fenced_below: Epoch,
     /// Whether a write raised the fence, rather than a lease event.
     #[serde(default)]
     is_fenced_by_write: bool,
-    /// Epochs whose lease is over, where the design claims that this ends their effects.
+    /// The epochs of ended leases that the design claims to fence.
     over: BTreeSet<Epoch>,
     /// The latest lease that no event has ended. It may have expired.
     unended: Option<Lease>,
@@ -122,7 +122,7 @@ impl Ownership {
                     // Without `lapsed_at`, the next grant's time shows whether the lease had
                     // expired.
                     LeaseEnd::Expired => *lapsed_at >= term_ends_at && lapsed_at.is_some(),
-                    // A release ends the lease that it is about, and no other.
+                    // A release ends only the lease that it names.
                     LeaseEnd::Released => asked_for.as_ref() == Some(holder),
                     LeaseEnd::Revoked | LeaseEnd::TakenOver => true,
                 };

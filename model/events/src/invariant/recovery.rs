@@ -21,7 +21,7 @@ pub(super) struct Recovery {
     /// Operations whose outcome the ledger has recorded.
     #[serde(serialize_with = "unordered::serialize")]
     settled: BTreeSet<OperationId>,
-    /// Operations and intents that have had their effect.
+    /// The committed operations and their intents.
     effects: BTreeMap<OperationId, IntentHash>,
     /// Operations that the ledger recorded as failed.
     #[serde(serialize_with = "unordered::serialize")]

@@ -33,7 +33,7 @@ impl Settling {
             Event::OperationClaimed { operation_id, intent_hash, .. } => {
                 let entry = (*intent_hash, OperationStatus::Prepared);
                 let previous = self.operations.insert(operation_id.clone(), entry);
-                // An id can come back after its entry was settled and forgotten.
+                // An id can be claimed again after its settled entry is deleted.
                 if previous.is_none_or(|(_, status)| status.is_settled()) {
                     self.open += 1;
                 }

@@ -72,7 +72,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for Fields<'a> {
     }
 }
 
-/// The name of a field, or of something else.
+/// A JSON key, and its field if it is a built-in one.
 struct Name(Option<Field>);
 
 impl<'de> Deserialize<'de> for Name {

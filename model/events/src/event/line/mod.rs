@@ -52,7 +52,7 @@ macro_rules! fields {
             /// The names of all fields in logs, in the order of [`ALL`](Self::ALL).
             pub const NAMES: &'static [&'static str] = &[$($label),*];
 
-            /// Its name in logs.
+            /// Returns the field's name in logs.
             pub fn as_str(self) -> &'static str {
                 match self { $(Self::$name => $label,)* }
             }
@@ -245,7 +245,7 @@ pub enum LineError {
     },
 }
 
-/// All names of events.
+/// The list of event names for error messages.
 fn names() -> String {
     EventKind::ALL.iter().map(|kind| format!("`{kind}`")).collect::<Vec<_>>().join(", ")
 }
@@ -289,7 +289,7 @@ impl<'a> Fields<'a> {
         self.all[begin..].iter().find(|(name, _)| *name == field).map(|(_, value)| value)
     }
 
-    /// All fields, in the order of the line.
+    /// Returns all fields in their original order.
     pub fn iter(&self) -> impl Iterator<Item = (Field, &Value<'a>)> {
         self.all.iter().map(|(field, value)| (*field, value))
     }
@@ -305,7 +305,7 @@ impl Value<'_> {
         }
     }
 
-    /// `v1.4` is the fourth state of the first incarnation; a bare number is a state of the only one.
+    /// Parses `v<incarnation>.<version>`, or a bare version of the default incarnation.
     pub(super) fn version(&self) -> Option<ResourceVersion> {
         if let Some(version) = self.number() {
             return Some(ResourceVersion { version: Version(version), ..Default::default() });

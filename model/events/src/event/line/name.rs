@@ -14,10 +14,10 @@ impl Field {
     #[inline]
     pub(super) fn of(name: &[u8]) -> Option<Self> {
         let ends = Ends::of(name);
-        let field = usize::from(PLACES[ends.place(FACTOR)]);
-        let is_it =
+        let field = usize::from(SLOTS[ends.slot(FACTOR)]);
+        let is_match =
             ENDS[field] == ends && (name.len() <= 16 || Self::NAMES[field].as_bytes() == name);
-        is_it.then_some(Self::ALL[field])
+        is_match.then_some(Self::ALL[field])
     }
 }
 
@@ -56,7 +56,7 @@ impl Ends {
     }
 
     #[inline]
-    const fn place(self, factor: u64) -> usize {
+    const fn slot(self, factor: u64) -> usize {
         (self.first.wrapping_add(self.last.rotate_left(23)).wrapping_mul(factor) >> 56) as usize
     }
 }
@@ -72,34 +72,34 @@ const ENDS: [Ends; Field::NAMES.len()] = {
     ends
 };
 
-/// A factor that gives each name a place of its own, found by trying.
+/// A multiplier that gives each name its own slot, found by search.
 const FACTOR: u64 = {
     let mut factor = 0x9e37_79b9_7f4a_7c15_u64;
-    while places(factor).is_none() {
+    while slots(factor).is_none() {
         factor = factor.wrapping_mul(0xd134_2543_de82_ef95).wrapping_add(2);
     }
     factor
 };
 
 /// The field in each slot.
-const PLACES: [u8; 256] = places(FACTOR).expect("the factor was chosen for that");
+const SLOTS: [u8; 256] = slots(FACTOR).expect("FACTOR has no collisions");
 
 /// Returns the field in each slot, unless two collide.
-const fn places(factor: u64) -> Option<[u8; 256]> {
-    let (mut places, mut is_taken) = ([0; 256], [false; 256]);
+const fn slots(factor: u64) -> Option<[u8; 256]> {
+    let (mut slots, mut is_taken) = ([0; 256], [false; 256]);
     let mut field = 0;
     while field < ENDS.len() {
-        let place = ENDS[field].place(factor);
-        if is_taken[place] {
+        let slot = ENDS[field].slot(factor);
+        if is_taken[slot] {
             return None;
         }
-        is_taken[place] = true;
-        #[expect(clippy::cast_possible_truncation, reason = "there are fewer than 64")]
+        is_taken[slot] = true;
+        #[expect(clippy::cast_possible_truncation, reason = "there are at most 64 fields")]
         let number = field as u8;
-        places[place] = number;
+        slots[slot] = number;
         field += 1;
     }
-    Some(places)
+    Some(slots)
 }
 
 #[cfg(test)]
@@ -107,22 +107,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_that_of_its_field_and_no_other_text_is() {
+    fn only_exact_names_match_a_field() {
         for (field, name) in Field::ALL.iter().zip(Field::NAMES) {
             assert_eq!(Field::named(name), Some(*field));
-            for place in 0..name.len() {
+            for index in 0..name.len() {
                 let mut other = name.as_bytes().to_vec();
-                other[place] ^= 1;
-                let other = String::from_utf8(other).expect("it is still ASCII");
+                other[index] ^= 1;
+                let other = String::from_utf8(other).expect("flipping the low bit preserves ASCII");
                 assert_eq!(Field::named(&other), None, "{other}");
-                other_lengths(&name[..place]);
+                other_lengths(&name[..index]);
             }
             other_lengths(&format!("{name}{name}"));
         }
     }
 
     fn other_lengths(name: &str) {
-        let is_there = Field::NAMES.contains(&name);
-        assert_eq!(Field::named(name).is_some(), is_there, "{name}");
+        let is_known = Field::NAMES.contains(&name);
+        assert_eq!(Field::named(name).is_some(), is_known, "{name}");
     }
 }

@@ -5,7 +5,7 @@
 
 #![expect(
     clippy::inline_always,
-    reason = "a line takes a quarter longer if what is read is handed around in memory"
+    reason = "passing results through memory makes parsing a quarter slower"
 )]
 
 use super::{Field, Fields, Value};
@@ -17,7 +17,7 @@ impl<'a> Fields<'a> {
     /// ```
     /// use holdover_events::event::line::{Field, Fields, Value};
     ///
-    /// let fields = Fields::quick(r#"{"event":"dispatched","epoch":41}"#).expect("it is plain");
+    /// let fields = Fields::quick(r#"{"event":"dispatched","epoch":41}"#).expect("the line is flat");
     /// assert_eq!(fields.get(Field::Epoch), Some(&Value::Number(41)));
     /// assert_eq!(Fields::quick(r#"{"event":["dispatched"]}"#), None);
     /// ```
@@ -103,7 +103,7 @@ fn word(bytes: &[u8], at: usize) -> Option<(Option<Value<'static>>, usize)> {
     Some((flag.map(Value::Flag), at + word.len()))
 }
 
-/// A whole number, and where it ends.
+/// Parses an unsigned integer, and returns its end.
 #[inline(always)]
 fn number(bytes: &[u8], begin: usize) -> Option<(u64, usize)> {
     /// A number of this length always fits in a `u64`.
@@ -136,13 +136,14 @@ const POWERS: [u64; 9] = [1, 10, 100, 1_000, 10_000, 100_000, 1_000_000, 10_000_
 #[inline(always)]
 fn digits(eight: u64) -> (usize, u64) {
     let values = eight ^ (ONES * u64::from(b'0'));
-    // The highest bit of a byte is set where it is no digit: it is there, or comes with 118 if it was more than nine.
+    // Sets the top bit of each non-digit byte: it is either set already, or set by adding 118 to a
+    // value above 9.
     let others = (values | (values & (ONES * 0x7f)).wrapping_add(ONES * 118)) & (ONES << 7);
     let count = others.trailing_zeros() as usize / 8;
     if count == 0 {
         return (0, 0);
     }
-    // Zeros go before the digits, and then neighbours are put together: to pairs, to fours, to eight.
+    // Pads with leading zeros, then combines digits into groups of two, four and eight.
     let values = values << (64 - 8 * count);
     let pairs = (values.wrapping_mul(10) + (values >> 8)) & 0x00ff_00ff_00ff_00ff;
     let fours = (pairs.wrapping_mul(100) + (pairs >> 16)) & 0x0000_ffff_0000_ffff;
@@ -155,7 +156,7 @@ fn digits(eight: u64) -> (usize, u64) {
 fn quote(bytes: &[u8], begin: usize) -> Option<usize> {
     let (mut at, mut rest) = (begin, &bytes[begin..]);
     while let Some((eight, more)) = rest.split_first_chunk() {
-        // A quote becomes zero, and the lowest byte that is zero is the first one to lend from the one above it.
+        // XOR turns quotes into zero bytes, and the lowest zero byte is the first to borrow.
         let others = u64::from_le_bytes(*eight) ^ (ONES * u64::from(b'"'));
         let zeros = others.wrapping_sub(ONES) & !others & (ONES << 7);
         if zeros != 0 {
@@ -172,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_read_quickly_is_what_serde_reads() {
+    fn results_match_serde() {
         let hash = "ab".repeat(32);
         let plain = [
             format!(
@@ -183,13 +184,13 @@ mod tests {
             r#"{"worker":"Jürgen","host":"","epoch":0,"epoch":1}"#.to_owned(),
         ];
         for text in plain {
-            let fields = Fields::quick(&text).unwrap_or_else(|| panic!("{text} is plain"));
+            let fields = Fields::quick(&text).unwrap_or_else(|| panic!("{text} should parse"));
             assert_eq!(fields, serde_json::from_str(&text).unwrap(), "{text}");
         }
     }
 
     #[test]
-    fn what_is_not_plain_is_left_to_serde() {
+    fn other_input_is_left_to_serde() {
         for text in [
             "",
             "{",

@@ -13,7 +13,7 @@ use crate::receipt::{CollisionDecision, CollisionReceipt, Receipt};
 use crate::resource::ResourceId;
 
 impl Fields<'_> {
-    /// The kind of the event.
+    /// Returns the kind of the event.
     ///
     /// # Errors
     ///
@@ -28,14 +28,14 @@ impl Fields<'_> {
         named(name).ok_or_else(|| LineError::UnknownEvent { name: name.to_string() })
     }
 
-    /// The event.
+    /// Parses the event.
     ///
     /// # Errors
     ///
     /// Fails if the kind is unknown, a required field is missing, or a value is invalid.
     pub fn read(&self) -> Result<Read, LineError> {
         let mut reader = Reader { fields: self, event: self.kind()?, lacks: Vec::new() };
-        reader.refuse_contradictions()?;
+        reader.reject_contradictions()?;
         let event = reader.event()?;
         Ok(Read { event, lacks: reader.lacks })
     }
@@ -60,7 +60,7 @@ const TIME_EXPECTED: &str = "nanoseconds since 1970";
 
 impl<'a> Reader<'a> {
     /// Rejects a line that has two different values for one field.
-    fn refuse_contradictions(&self) -> Result<(), LineError> {
+    fn reject_contradictions(&self) -> Result<(), LineError> {
         let Fields { all, there, .. } = self.fields;
         if there.count_ones() as usize == all.len() {
             return Ok(());
@@ -88,7 +88,7 @@ impl<'a> Reader<'a> {
     }
 
     /// A required field.
-    fn needed<T>(
+    fn required<T>(
         &self,
         field: Field,
         expected: &str,
@@ -98,8 +98,8 @@ impl<'a> Reader<'a> {
         self.optional(field, expected, read)?.ok_or_else(lacks)
     }
 
-    /// A field that only some invariants ask for.
-    fn judged<T: Default>(
+    /// A field that only some invariants need. If it is missing, it is recorded in `lacks`.
+    fn or_lacking<T: Default>(
         &mut self,
         field: Field,
         expected: &str,
@@ -113,11 +113,11 @@ impl<'a> Reader<'a> {
     }
 
     fn name<T: for<'b> From<&'b str>>(&self, field: Field) -> Result<T, LineError> {
-        self.needed(field, "a non-empty string", name)
+        self.required(field, "a non-empty string", name)
     }
 
-    /// A name that may be missing, and then is empty.
-    fn some_name<T: for<'b> From<&'b str>>(&self, field: Field) -> Result<T, LineError> {
+    /// A name that defaults to the empty string.
+    fn optional_name<T: for<'b> From<&'b str>>(&self, field: Field) -> Result<T, LineError> {
         let found = self.optional(field, "a string", |value| match value {
             Value::Text(text) => Some(T::from(text)),
             value => name(value),
@@ -126,15 +126,15 @@ impl<'a> Reader<'a> {
     }
 
     fn epoch(&self, field: Field) -> Result<Epoch, LineError> {
-        self.needed(field, "a non-negative integer", Value::number).map(Epoch)
+        self.required(field, "a non-negative integer", Value::number).map(Epoch)
     }
 
     fn time(&mut self, field: Field) -> Result<Timestamp, LineError> {
-        Ok(Timestamp { unix_ns: self.judged(field, TIME_EXPECTED, Value::number)? })
+        Ok(Timestamp { unix_ns: self.or_lacking(field, TIME_EXPECTED, Value::number)? })
     }
 
     fn intent_hash(&self, field: Field) -> Result<IntentHash, LineError> {
-        self.needed(field, HASH_EXPECTED, intent_hash)
+        self.required(field, HASH_EXPECTED, intent_hash)
     }
 
     /// No invariant checks the payload hash, so it is optional.
@@ -154,7 +154,7 @@ impl<'a> Reader<'a> {
     }
 
     fn one_of<T: DeserializeOwned>(&self, field: Field, names: &str) -> Result<T, LineError> {
-        self.needed(field, names, named)
+        self.required(field, names, named)
     }
 
     fn resource(&self) -> Result<ResourceId, LineError> {
@@ -184,9 +184,9 @@ impl<'a> Reader<'a> {
             operation_id: self.operation_id()?,
             intent_hash: self.intent_hash(Field::IntentHash)?,
             attempt_id: self.attempt_id(Field::AttemptId)?,
-            run_id: self.some_name::<RunId>(Field::RunId)?,
-            call_id: self.some_name::<CallId>(Field::CallId)?,
-            approval_id: self.some_name::<ApprovalId>(Field::ApprovalId)?,
+            run_id: self.optional_name::<RunId>(Field::RunId)?,
+            call_id: self.optional_name::<CallId>(Field::CallId)?,
+            approval_id: self.optional_name::<ApprovalId>(Field::ApprovalId)?,
         })
     }
 
@@ -197,14 +197,22 @@ impl<'a> Reader<'a> {
             attempt_id: self.attempt_id(Field::AttemptId)?,
             resource: self.resource()?,
             holder: self.holder()?,
-            version_before: self.judged(Field::VersionBefore, VERSION_EXPECTED, Value::version)?,
-            version_after: self.judged(Field::VersionAfter, VERSION_EXPECTED, Value::version)?,
+            version_before: self.or_lacking(
+                Field::VersionBefore,
+                VERSION_EXPECTED,
+                Value::version,
+            )?,
+            version_after: self.or_lacking(
+                Field::VersionAfter,
+                VERSION_EXPECTED,
+                Value::version,
+            )?,
             payload_hash: self.payload_hash(Field::PayloadHash)?,
         })
     }
 
     /// Reads the receipt of a completion, if any. Missing fields default to those of the operation.
-    fn shown_receipt(
+    fn completion_receipt(
         &mut self,
         resource: &ResourceId,
         worker: &WorkerId,
@@ -212,12 +220,12 @@ impl<'a> Reader<'a> {
         let operation_id = self.optional(Field::ReceiptOperationId, "a non-empty string", name);
         let Some(operation_id) = operation_id? else {
             // A partial receipt must not be read as a completion without a receipt.
-            let is_there =
+            let has_receipt_field =
                 self.fields.iter().any(|(field, _)| field.as_str().starts_with("receipt_"));
             let expected = "a non-empty string".into();
             let lacks =
                 LineError::Lacks { event: self.event, field: Field::ReceiptOperationId, expected };
-            return if is_there { Err(lacks) } else { Ok(None) };
+            return if has_receipt_field { Err(lacks) } else { Ok(None) };
         };
         let resource_named = self.optional(Field::ReceiptResource, "a non-empty string", name)?;
         let worker_named = self.optional(Field::ReceiptWorker, "a non-empty string", name)?;
@@ -234,7 +242,7 @@ impl<'a> Reader<'a> {
                 epoch: Epoch(epoch.unwrap_or_default()),
             },
             version_before: before.unwrap_or_default(),
-            version_after: self.judged(
+            version_after: self.or_lacking(
                 Field::ReceiptVersionAfter,
                 VERSION_EXPECTED,
                 Value::version,
@@ -340,14 +348,14 @@ impl<'a> Reader<'a> {
             },
             EventKind::ResourceRecreated => Event::ResourceRecreated {
                 resource: self.resource()?,
-                version: self.needed(Field::Version, VERSION_EXPECTED, Value::version)?,
+                version: self.required(Field::Version, VERSION_EXPECTED, Value::version)?,
             },
             EventKind::EffectRejected => Event::EffectRejected {
                 envelope: self.envelope()?,
                 resource: self.resource()?,
                 holder: self.holder()?,
                 reason: self.one_of(Field::Reason, REASON)?,
-                version: self.judged(Field::Version, VERSION_EXPECTED, Value::version)?,
+                version: self.or_lacking(Field::Version, VERSION_EXPECTED, Value::version)?,
                 // Any value counts as a leak.
                 payload: self
                     .fields
@@ -365,11 +373,11 @@ impl<'a> Reader<'a> {
             EventKind::Reconciled => Event::Reconciled {
                 operation_id: self.operation_id()?,
                 attempt_id: self.attempt_id(Field::AttemptId)?,
-                committed: self.needed(Field::Committed, FLAG, flag)?,
+                committed: self.required(Field::Committed, FLAG, flag)?,
             },
             EventKind::OperationCompleted => {
                 let (resource, worker) = (self.resource()?, self.name(Field::Worker)?);
-                let receipt = self.shown_receipt(&resource, &worker)?;
+                let receipt = self.completion_receipt(&resource, &worker)?;
                 let (operation_id, intent_hash) =
                     (self.operation_id()?, self.intent_hash(Field::IntentHash)?);
                 Event::OperationCompleted { operation_id, intent_hash, resource, worker, receipt }

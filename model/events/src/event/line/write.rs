@@ -128,7 +128,7 @@ impl<'a> Fields<'a> {
                 self.set(Field::Resource, resource.as_str());
                 self.set(Field::Worker, worker.as_str());
                 if let Some(receipt) = receipt {
-                    self.add_shown_receipt(receipt);
+                    self.add_completion_receipt(receipt);
                 }
             }
             Event::ApprovalGranted { approval_id, intent_hash } => {
@@ -180,7 +180,7 @@ impl<'a> Fields<'a> {
         self.set(Field::PayloadHash, receipt.payload_hash.to_string());
     }
 
-    fn add_shown_receipt(&mut self, receipt: &'a Receipt) {
+    fn add_completion_receipt(&mut self, receipt: &'a Receipt) {
         self.set(Field::ReceiptOperationId, receipt.operation_id.as_str());
         self.set(Field::ReceiptIntentHash, receipt.intent_hash.to_string());
         self.set(Field::ReceiptAttemptId, u64::from(receipt.attempt_id.0));
@@ -193,7 +193,7 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// The name that serde has for a value without fields.
+/// The serialized name of a unit variant.
 fn name_of<'a>(value: &impl Serialize) -> Value<'a> {
     match serde_json::to_value(value) {
         Ok(serde_json::Value::String(name)) => Value::Text(name.into()),
