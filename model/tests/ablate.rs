@@ -1,4 +1,4 @@
-//! Which safeguards carry the load: what is known of a few, and what is never said.
+//! Ablation: the classification of safeguards.
 
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,7 +11,7 @@ use holdover_model::design::setting::SettingSet;
 use holdover_model::invariant::{InvariantId, Subject, Violation};
 use holdover_model::trial::{Objection, Trial};
 
-/// Within these bounds something is told about most safeguards in little time.
+/// A small bound that exercises most safeguards.
 fn scope() -> Scope {
     let one = Bounds { operations: 1, ..Bounds::default() };
     Scope::Own(vec![one.with(Budget::Takeovers, 1)])
@@ -22,7 +22,7 @@ fn ablation(name: &str) -> Ablation {
     ablate(&design, &Options { scope: scope(), ..Options::default() })
 }
 
-/// One ablation, looked at from several sides.
+/// One ablation, shared by several tests.
 static PUSHED: LazyLock<Ablation> = LazyLock::new(|| ablation("push-before-ready"));
 
 fn finding<'a>(ablation: &'a Ablation, change: &str) -> &'a Finding {
@@ -41,11 +41,11 @@ fn every_other_value_of_every_setting_is_tried() {
     assert_eq!(ablation.ablated.len(), values);
     assert!(ablation.ablated.iter().all(|ablated| ablated.from != ablated.change.to));
     let spared = ablation.searches_spared;
-    assert!(spared > ablation.searches, "only {spared} were spared of {}", ablation.searches);
+    assert!(spared > ablation.searches, "only {spared} searches avoided, of {}", ablation.searches);
 }
 
 #[test]
-fn what_the_stale_worker_is_held_back_by_carries_the_load() {
+fn fencing_safeguards_are_load_bearing() {
     let ablation = &*PUSHED;
     for change in [
         "fence.in-flight-writes = \"left-running\"",
@@ -61,7 +61,6 @@ fn what_the_stale_worker_is_held_back_by_carries_the_load() {
     }
 }
 
-/// Whatever is covered, it is said by what; and it takes both to break something.
 #[test]
 fn two_safeguards_that_cover_each_other_are_named() {
     let ablation = &*PUSHED;
@@ -76,19 +75,19 @@ fn two_safeguards_that_cover_each_other_are_named() {
         let is_shown =
             |changes: [_; 2]| changes.contains(&change) && changes.contains(&by[0].change);
         let pair = ablation.pairs.iter().find(|pair| is_shown(pair.changes));
-        assert!(pair.expect("the pair that shows it").steps > 0);
+        assert!(pair.expect("the covering pair is reported").steps > 0);
     }
 }
 
 #[test]
-fn what_nobody_asked_for_is_never_called_safe() {
+fn unexercised_settings_are_not_reported_safe() {
     let ablation = &*PUSHED;
     for change in [
-        // Nothing is restored, forgotten or misconfigured within these bounds.
+        // This bound has no restores, record expiry or misconfiguration.
         "authority.restore = \"as-is\"",
         "identity.retention = \"shorter-then-new\"",
         "fence.misconfigured = \"silently-off\"",
-        // No two intents differ in nothing but this.
+        // No two intents differ only in the omitted field.
         "identity.binds = [\"run-id\", \"step-id\", \"principal\", \"target\", \"payload-hash\", \
          \"expected-version\", \"approval-id\", \"policy-version\"]",
     ] {
@@ -96,15 +95,15 @@ fn what_nobody_asked_for_is_never_called_safe() {
     }
 }
 
-/// A world in which only a destination that knows operations again is safe.
+/// The mock simulation fails every design without deduplication.
 #[test]
-fn what_a_run_in_the_world_breaks_carries_the_load_whatever_the_searches_say() {
+fn a_failed_simulation_overrides_the_checker() {
     let design = Design::named("no-automatic-takeover").unwrap();
     let objection = |changed: &Design| {
         (changed.destination.dedupe == Dedupe::None).then(|| Objection {
             violation: Violation {
                 invariant: InvariantId::AtMostOneEffect,
-                explanation: "it came again".into(),
+                explanation: "duplicate effect".into(),
                 subject: Subject::default(),
             },
             because: SettingSet::default(),
@@ -118,12 +117,12 @@ fn what_a_run_in_the_world_breaks_carries_the_load_whatever_the_searches_say() {
     let found = finding(&ablation, "destination.dedupe = \"none\"");
     let Finding::LoadBearingInTheWorld(objection) = found else { panic!("{found:?}") };
     assert_eq!(found.as_str(), "load-bearing");
-    assert_eq!(objection.violation.explanation, "it came again");
+    assert_eq!(objection.violation.explanation, "duplicate effect");
     let survives = |ablated: &Ablated| matches!(ablated.finding, Finding::Covered { .. });
-    assert!(ablation.ablated.iter().any(survives), "what covers others may survive in the world");
+    assert!(ablation.ablated.iter().any(survives), "covered findings survive simulation");
     assert_eq!((ablation.verdict, ablation.runs), (Judgement::Safe, 7));
 
-    // What breaks a design as it stands is not blamed on what was taken away from it.
+    // A failure of the original design is not attributed to any change.
     let mut broken = design.clone();
     broken.destination.dedupe = Dedupe::None;
     let ablation = ablate(&broken, &Options { scope: scope(), trial, ..Options::default() });
@@ -133,7 +132,7 @@ fn what_a_run_in_the_world_breaks_carries_the_load_whatever_the_searches_say() {
 }
 
 #[test]
-fn nothing_is_taken_away_from_a_design_that_is_broken_as_it_stands() {
+fn a_broken_design_is_not_ablated() {
     let ablation = ablation("highest-seen");
     assert_eq!(ablation.verdict, Judgement::Violated);
     assert_eq!(ablation.violation.unwrap().invariant.as_str(), "no-stale-effect");
@@ -155,7 +154,7 @@ fn all_pairs_include_those_that_are_found_first() {
 }
 
 #[test]
-fn an_interrupted_ablation_gives_what_it_has() {
+fn an_interrupted_ablation_returns_partial_results() {
     let design = Design::named("push-before-ready").unwrap();
     let stop = AtomicBool::new(false);
     let progress = |progress: Progress| {
@@ -177,5 +176,9 @@ fn an_interrupted_ablation_gives_what_it_has() {
     };
     assert!(count(|finding| matches!(finding, Finding::LoadBearing { .. })) > 3);
     assert!(count(|finding| *finding == Finding::NotLookedAt) > 5);
-    assert_eq!(count(|finding| *finding == Finding::NotNeeded), 0, "that was not looked at");
+    assert_eq!(
+        count(|finding| *finding == Finding::NotNeeded),
+        0,
+        "unchecked changes have no verdict"
+    );
 }

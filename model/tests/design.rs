@@ -1,5 +1,4 @@
-//! The strict reader and the writer of designs: every error is one line that helps, every
-//! text is either a design or refused, and what is written is read back.
+//! Parsing and writing of designs: one-line errors, no panics, and round trips.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -36,13 +35,13 @@ fn an_unknown_value_is_refused_with_its_line_the_nearest_and_all_values() {
 }
 
 #[test]
-fn nothing_is_suggested_for_a_word_that_is_like_none() {
+fn a_distant_word_gets_no_suggestion() {
     let error = refusal("fence.check = \"whatever\"");
     assert!(error.contains("\"whatever\" is not a value; accepted: "), "{error}");
 }
 
 #[test]
-fn every_kind_of_mistake_is_told_in_one_line() {
+fn every_kind_of_error_is_one_line() {
     for (text, parts) in [
         ("[fenec]\n", &["ours.toml:1:", "\"fenec\"", "did you mean \"fence\"?", "approval"][..]),
         ("\nnmae = \"x\"\n", &["ours.toml:2:", "did you mean \"name\"?"]),
@@ -125,13 +124,13 @@ fn every_kind_of_mistake_is_told_in_one_line() {
 }
 
 #[test]
-fn a_wrong_word_without_end_is_not_repeated_without_end() {
+fn a_long_value_is_truncated_in_the_error() {
     let error = refusal(&format!("[fence]\ncheck = \"{}\"\n", "é".repeat(100_000)));
     assert!(error.len() < 300, "{}", error.len());
 }
 
 #[test]
-fn nothing_nests_so_deep_that_the_reader_fails() {
+fn deep_nesting_gives_an_error() {
     for (open, close) in [("[", "]"), ("{a=", "}"), ("[{a=", "}]")] {
         for depth in [100, 100_000] {
             refusal(&format!("name = {}1{}\n", open.repeat(depth), close.repeat(depth)));
@@ -144,7 +143,7 @@ fn nothing_nests_so_deep_that_the_reader_fails() {
 }
 
 #[test]
-fn what_stands_in_a_design_is_what_is_written() {
+fn to_toml_writes_claims_and_non_default_settings() {
     let design = Design::named("highest-seen").unwrap();
     let written = design.to_toml();
     assert!(written.contains("check = \"at-least-highest-seen\"\n"), "{written}");
@@ -154,7 +153,7 @@ fn what_stands_in_a_design_is_what_is_written() {
 }
 
 #[test]
-fn what_a_team_says_of_changes_is_kept_by_every_format() {
+fn fixed_settings_and_costs_survive_every_format() {
     let text = "fixed = [\"advance\", \"destination\"]\n\
                 handover.token = 'read-back'\n\
                 cost = { lease = 100, \"lease.renewal\" = 0x10, check = 7 }\n";
@@ -185,7 +184,7 @@ fn what_a_team_says_of_changes_is_kept_by_every_format() {
 }
 
 #[test]
-fn a_format_without_strictness_takes_no_claim_for_a_setting_either() {
+fn serde_also_validates_fixed_settings_and_costs() {
     for (text, part) in [
         ("fixed = [\"guarantee.expiry\"]", "is a claim"),
         ("fixed = [\"fenec\"]", "not a setting or a section"),
@@ -198,20 +197,20 @@ fn a_format_without_strictness_takes_no_claim_for_a_setting_either() {
 }
 
 #[test]
-fn a_design_that_says_nothing_of_changes_is_stored_as_it_was() {
+fn default_extensions_are_not_serialized() {
     let bytes = postcard::to_stdvec(&Design::default()).unwrap();
     let section_bytes: usize =
         sections().take(RELEASED_SECTIONS).map(|section| section.settings.len()).sum();
-    // Three empty texts, an empty list, one byte per setting, and a second one for the fields.
+    // Three empty strings, an empty list, one byte per setting, and a second byte for `binds`.
     assert_eq!(bytes.len(), 4 + section_bytes + 1);
-    for says in ["fixed = [\"fence\"]", "cost.fence = 3", "request.key = 'global'"] {
-        let design = Design::from_toml("ours.toml", says).unwrap();
-        assert!(postcard::to_stdvec(&design).unwrap().len() > bytes.len(), "{says}");
+    for line in ["fixed = [\"fence\"]", "cost.fence = 3", "request.key = 'global'"] {
+        let design = Design::from_toml("ours.toml", line).unwrap();
+        assert!(postcard::to_stdvec(&design).unwrap().len() > bytes.len(), "{line}");
     }
 }
 
 #[test]
-fn the_sections_are_what_a_design_is_made_of() {
+fn the_schema_matches_the_serialized_design() {
     let table = toml::Table::try_from(Design::default()).unwrap();
     let (mut count, mut named) = (0, Vec::new());
     for section in sections().take(RELEASED_SECTIONS) {
@@ -234,11 +233,11 @@ fn the_sections_are_what_a_design_is_made_of() {
 }
 
 #[test]
-fn a_set_of_settings_is_one() {
+fn setting_set_operations() {
     let ids = ["fence.check", "lease.expiry-judged-by"].map(|name| SettingId::named(name).unwrap());
     let [check, expiry] = ids;
     let (none, one) = (SettingSet::default(), SettingSet::default().with(check));
-    assert_eq!(one.with(check), one, "nothing is in it twice");
+    assert_eq!(one.with(check), one, "insertion is idempotent");
     assert_eq!(one.with(expiry).without(check), none.with(expiry));
     assert_eq!(one.without(expiry), one);
     assert!(one.meets(one.with(expiry)) && !one.meets(none) && !one.meets(none.with(expiry)));
@@ -246,7 +245,7 @@ fn a_set_of_settings_is_one() {
 }
 
 #[test]
-fn what_cannot_be_changed_can_be_said_in_code_too() {
+fn fixing_marks_settings_and_sections() {
     let design = Design::default().fixing("fence").unwrap().fixing("recovery.resend").unwrap();
     let fixed = ["fence.check", "recovery.resend"].map(|name| SettingId::named(name).unwrap());
     assert!(fixed.into_iter().all(|setting| design.is_fixed(setting)));
@@ -256,15 +255,15 @@ fn what_cannot_be_changed_can_be_said_in_code_too() {
 }
 
 #[test]
-fn a_section_is_no_setting() {
+fn a_section_name_is_not_a_setting() {
     let error = SettingId::named("fence").unwrap_err().to_string();
     assert!(error.contains("\"fence\" is a section"), "{error}");
     assert!(error.contains("fence.check") && !error.contains("lease."), "{error}");
 }
 
-/// Bits of fields that a later version may know are passed over, and words never.
+/// Unknown bits are ignored for forward compatibility, but unknown names are errors.
 #[test]
-fn of_the_fields_of_an_identity_only_known_ones_are_read() {
+fn binds_reads_only_known_fields() {
     let some = Binds::only(["target", "method"]).unwrap();
     let bytes = postcard::to_allocvec(&some).unwrap();
     assert_eq!(postcard::from_bytes::<Binds>(&bytes).unwrap(), some);
@@ -274,9 +273,8 @@ fn of_the_fields_of_an_identity_only_known_ones_are_read() {
     assert!(serde_json::from_str::<Binds>("\"no-field\"").is_err());
 }
 
-/// An identity that covers some fields can cover all, or one more, or one less.
 #[test]
-fn what_an_identity_covers_changes_by_one_field() {
+fn binds_alternatives_differ_by_one_field() {
     let some = Design::from_toml("ours", "identity.binds = [\"target\", \"method\"]").unwrap();
     let changes = some.alternatives("identity.binds".parse().unwrap());
     let all: Vec<_> = changes.iter().map(|change| some.with(*change).identity.binds).collect();
@@ -290,7 +288,7 @@ fn what_an_identity_covers_changes_by_one_field() {
 }
 
 #[test]
-fn what_is_not_the_default_is_marked() {
+fn non_default_values_are_marked() {
     let changed = "fence.check".parse().unwrap();
     let safe = Design::default();
     let design = safe.with(safe.alternatives(changed)[0]);
@@ -301,7 +299,7 @@ fn what_is_not_the_default_is_marked() {
 }
 
 #[test]
-fn every_value_is_somebodys_practice() {
+fn every_value_is_used_by_a_design() {
     let check = SettingId::named("fence.check").unwrap().setting();
     assert_eq!(check.values[0].to_string(), "current-epoch");
     let designs = NAMED.iter().map(|(name, text)| Design::from_toml(name, text).unwrap());
@@ -325,7 +323,7 @@ fn every_value_is_somebodys_practice() {
 }
 
 #[test]
-fn the_zoo_is_large_sorted_and_each_design_is_its_own() {
+fn named_designs_are_sorted_and_summarized() {
     assert!(NAMED.len() >= 45, "{}", NAMED.len());
     assert!(NAMED.is_sorted_by_key(|(name, _)| *name));
     for (name, text) in NAMED {
@@ -335,21 +333,21 @@ fn the_zoo_is_large_sorted_and_each_design_is_its_own() {
 }
 
 #[test]
-fn what_somebody_elses_system_fixes_is_said_with_the_reason() {
+fn fixed_settings_have_a_comment() {
     let mut fixed = 0;
     for (name, text) in NAMED {
         let design = Design::from_toml(name, text).unwrap();
         if !design.fixed.is_empty() {
             let lines: Vec<_> = text.lines().collect();
-            let place = lines.iter().position(|line| line.starts_with("fixed = ")).unwrap();
-            assert!(lines[place - 1].starts_with("# "), "{name}: no reason above `fixed`");
+            let index = lines.iter().position(|line| line.starts_with("fixed = ")).unwrap();
+            assert!(lines[index - 1].starts_with("# "), "{name}: no reason above `fixed`");
             fixed += 1;
         }
     }
     assert!(fixed >= 3, "{fixed}");
 }
 
-/// A document with any choice of settings and values.
+/// A design file with arbitrary settings and values.
 fn document() -> impl Strategy<Value = String> {
     let lines = sections().flat_map(|section| {
         section.settings.iter().flat_map(move |setting| {
@@ -402,7 +400,7 @@ fn document() -> impl Strategy<Value = String> {
     )
 }
 
-/// Any choice of changes of the safe design.
+/// Arbitrary changes to the default design.
 fn changes() -> impl Strategy<Value = Vec<Change>> {
     let safe = Design::default();
     let all: Vec<_> = SettingId::all().flat_map(|setting| safe.alternatives(setting)).collect();
@@ -410,22 +408,22 @@ fn changes() -> impl Strategy<Value = Vec<Change>> {
     subsequence(all, 0..count)
 }
 
-/// These changes as a design file: in sections, in inline tables or in dotted names.
+/// Formats changes as sections, inline tables or dotted keys.
 fn laid_out(changes: &[Change], layout: &str, newline: &str) -> String {
     let mut lines = vec!["name = 'x' # a comment".to_owned(), String::new()];
     for section in sections() {
         let name = section.name;
         let of_section = changes.iter().filter(|change| change.setting.section().name == name);
-        let said: Vec<_> = of_section
+        let entries: Vec<_> = of_section
             .map(|change| format!("{} = {}", change.setting.setting().name, change.to))
             .collect();
         match layout {
-            _ if said.is_empty() => {}
-            "dotted" => lines.extend(said.iter().map(|one| format!(" {name} . {one} # dotted"))),
-            "inline" => lines.push(format!("{name} = {{ {} }} # inline", said.join(", "))),
+            _ if entries.is_empty() => {}
+            "dotted" => lines.extend(entries.iter().map(|one| format!(" {name} . {one} # dotted"))),
+            "inline" => lines.push(format!("{name} = {{ {} }} # inline", entries.join(", "))),
             _ => {
                 lines.push(format!("[{name}] # a head"));
-                lines.extend(said.iter().map(|one| format!("{one} # a line")));
+                lines.extend(entries.iter().map(|one| format!("{one} # a line")));
                 lines.push("# the end".into());
             }
         }
@@ -463,8 +461,8 @@ fn value() -> impl Strategy<Value = String> {
     .prop_map(str::to_owned)
 }
 
-/// Either a design or one line; never a panic.
-fn is_judged(text: &str) {
+/// Asserts that `text` parses or gives a one-line error.
+fn assert_parses_or_fails_cleanly(text: &str) {
     if let Err(error) = Design::from_toml("ours.toml", text) {
         let error = error.to_string();
         assert_eq!(error.lines().count(), 1, "{error}");
@@ -484,14 +482,14 @@ proptest! {
     }
 
     #[test]
-    fn an_edited_file_is_the_changed_design_and_keeps_every_other_word(
+    fn edits_preserve_the_rest_of_the_file(
         before in changes(),
         after in changes(),
         layout in select(vec!["sections", "inline", "dotted"]),
         newline in select(vec!["\n", "\r\n"]),
         is_cut in any::<bool>(),
     ) {
-        // The later of two values of a setting is the one that counts, and TOML has each once.
+        // Apply the changes first, because TOML allows each key only once.
         let safe = Design::default();
         let with = |design: &Design, changes: &[Change]| {
             changes.iter().fold(design.clone(), |design, change| design.with(*change))
@@ -510,12 +508,12 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_judged(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
-        is_judged(&String::from_utf8_lossy(&bytes));
+    fn arbitrary_bytes_do_not_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+        assert_parses_or_fails_cleanly(&String::from_utf8_lossy(&bytes));
     }
 
     #[test]
-    fn any_text_of_toml_like_pieces_is_judged(
+    fn toml_fragments_do_not_panic(
         pieces in prop::collection::vec(
             prop_oneof![
                 value(),
@@ -528,11 +526,11 @@ proptest! {
             0..30,
         )
     ) {
-        is_judged(&pieces.concat());
+        assert_parses_or_fails_cleanly(&pieces.concat());
     }
 
     #[test]
-    fn a_value_of_any_type_is_judged(
+    fn values_of_any_type_do_not_panic(
         (section, setting) in select(
             sections()
                 .flat_map(|section| section.settings.iter().map(|s| (section.name, s.name)))
@@ -540,44 +538,44 @@ proptest! {
         ),
         value in value(),
     ) {
-        is_judged(&format!("[{section}]\n{setting} = {value}\n"));
-        is_judged(&format!("{section} = {value}\n"));
-        is_judged(&format!("name = {value}\nexpect = {value}\n"));
-        is_judged(&format!("fixed = {value}\n"));
-        is_judged(&format!("fixed = [{value}]\n"));
-        is_judged(&format!("cost = {value}\n"));
-        is_judged(&format!("cost.{setting} = {value}\n"));
+        assert_parses_or_fails_cleanly(&format!("[{section}]\n{setting} = {value}\n"));
+        assert_parses_or_fails_cleanly(&format!("{section} = {value}\n"));
+        assert_parses_or_fails_cleanly(&format!("name = {value}\nexpect = {value}\n"));
+        assert_parses_or_fails_cleanly(&format!("fixed = {value}\n"));
+        assert_parses_or_fails_cleanly(&format!("fixed = [{value}]\n"));
+        assert_parses_or_fails_cleanly(&format!("cost = {value}\n"));
+        assert_parses_or_fails_cleanly(&format!("cost.{setting} = {value}\n"));
     }
 
     #[test]
-    fn a_truncated_or_damaged_file_is_judged(
+    fn damaged_files_do_not_panic(
         (name, text) in select(NAMED.to_vec()),
         cut in any::<prop::sample::Index>(),
         noise in any::<char>(),
     ) {
         let cut = cut.index(text.len() + 1);
         let kept = String::from_utf8_lossy(&text.as_bytes()[..cut]).into_owned();
-        is_judged(&kept);
+        assert_parses_or_fails_cleanly(&kept);
         let rest = String::from_utf8_lossy(&text.as_bytes()[cut..]).into_owned();
-        is_judged(&format!("{kept}{noise}{rest}"));
+        assert_parses_or_fails_cleanly(&format!("{kept}{noise}{rest}"));
         prop_assert!(Design::from_toml(name, text).is_ok());
     }
 }
 
 #[test]
-fn a_change_that_reaches_further_costs_more_and_is_told_in_other_words() {
+fn effort_levels_have_distinct_costs_and_meanings() {
     let costs = Effort::ALL.map(|effort| effort.cost().get());
     assert!(costs.is_sorted_by(|nearer, further| nearer < further), "{costs:?}");
     assert_eq!(Effort::Protocol.cost().to_string(), "5");
-    let told = Effort::ALL.map(Effort::meaning);
-    assert_eq!(BTreeSet::from(told).len(), told.len(), "{told:?}");
+    let meanings = Effort::ALL.map(Effort::meaning);
+    assert_eq!(BTreeSet::from(meanings).len(), meanings.len(), "{meanings:?}");
     let to_change = explain("authority.epoch").unwrap().to_change.unwrap();
     assert_eq!(to_change.cost, Effort::Stored.cost());
     assert_eq!(to_change.reason, "A counter is stored beside the lease, and outlives it.");
 }
 
 #[test]
-fn what_a_step_asks_for_is_noted() {
+fn setting_reads_are_recorded() {
     let (design, noted) = (Design::default(), Cell::new(SettingSet::default()));
     design.asked_noting(&noted).fence().is_pushed();
     let names: Vec<_> = noted.get().iter().map(|id| id.to_string()).collect();

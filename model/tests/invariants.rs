@@ -1,5 +1,5 @@
-//! Each invariant against the smallest run that breaks it and its nearest neighbour that
-//! does not, as bare events: what a system of any make would log.
+//! For each invariant, a minimal sequence of events that violates it and a similar one that does
+//! not.
 
 use holdover_model::design::guarantee::{FencedFrom, Guarantee};
 use holdover_model::envelope::Envelope;
@@ -128,7 +128,7 @@ fn holds(guarantee: Guarantee, events: &[Event]) {
     run(guarantee, events).unwrap();
 }
 
-/// The last event, and none before it, breaks the invariant: how.
+/// Asserts that only the last event violates `invariant`, and returns the violation.
 #[track_caller]
 fn breaks(guarantee: Guarantee, invariant: InvariantId, events: &[Event]) -> Violation {
     let mut monitor = Monitor::new(guarantee);
@@ -138,9 +138,9 @@ fn breaks(guarantee: Guarantee, invariant: InvariantId, events: &[Event]) -> Vio
     }
     let violation = monitor.observe(last).unwrap_err();
     assert_eq!(violation.invariant, invariant);
-    assert!(violation.subject.concerns(last), "{violation} says nothing of {last}");
-    let is_spoken_of = |event: &Event| invariant.speaks_of().contains(&event.kind());
-    assert!(events.iter().any(is_spoken_of), "{invariant} would hold for lack of evidence");
+    assert!(violation.subject.concerns(last), "{violation} does not concern {last}");
+    let is_checked = |event: &Event| invariant.speaks_of().contains(&event.kind());
+    assert!(events.iter().any(is_checked), "{invariant} would hold for lack of evidence");
     *violation
 }
 
@@ -301,14 +301,14 @@ fn every_operation_settles() {
 }
 
 #[test]
-fn an_operation_id_that_comes_back_is_open_again() {
+fn a_reclaimed_operation_id_is_unsettled() {
     use OperationStatus::{Blocked, NeverSent, Prepared};
     let mut monitor = Monitor::new(Guarantee { stable_identity: false, ..Guarantee::default() });
     let mut observe = |event| monitor.observe(&event).unwrap();
     observe(claimed("op-1", "one"));
     observe(status("op-1", Prepared, NeverSent));
     observe(claimed("op-1", "one"));
-    assert!(!monitor.is_settled(), "it was claimed anew");
+    assert!(!monitor.is_settled(), "the id was claimed again");
     monitor.observe(&status("op-1", Prepared, Blocked)).unwrap();
     assert!(monitor.is_settled());
 }
@@ -328,7 +328,7 @@ fn every_request_is_answered() {
 }
 
 #[test]
-fn a_violation_names_what_it_is_about() {
+fn a_violation_names_its_subject() {
     let run = run(
         Guarantee::default(),
         &[granted("worker-A", 41), effect("op-1", "one", holder("worker-A", 99), 7)],
@@ -360,8 +360,7 @@ fn single_holder_by_the_authoritys_time() {
     let overlapping = granted_at("worker-B", 2, 99, 200);
     breaks(Guarantee::default(), InvariantId::SingleHolder, &[first(), overlapping.clone()]);
     holds(Guarantee::default(), &[first(), granted_at("worker-B", 2, 100, 200)]);
-    // An end ends it, but expiry only when the time is really up, and a release only by
-    // the holder of this very lease.
+    // An expiry ends the lease only after its term, and a release only if it names this lease.
     for cause in [LeaseEnd::Revoked, LeaseEnd::Released, LeaseEnd::TakenOver] {
         holds(Guarantee::default(), &[first(), ended("worker-A", 1, cause), overlapping.clone()]);
     }
@@ -380,7 +379,7 @@ fn single_holder_by_the_authoritys_time() {
         asked_for: None,
         lapsed_at: Some(Timestamp { unix_ns }),
     };
-    // The clock that has shown the end of the term may be set back afterwards.
+    // The clock may be set back after the expiry.
     holds(Guarantee::default(), &[first(), lapsed(100), overlapping.clone()]);
     for end in [too_early, lapsed(99), by_another] {
         let run = [first(), end, overlapping.clone()];
@@ -393,9 +392,9 @@ fn single_holder_by_the_authoritys_time() {
     breaks(Guarantee::default(), InvariantId::SingleHolder, &run);
 }
 
-/// A monitor is a part of each state of the checker: what can make no difference would only make more of them.
+/// The monitor is part of every checker state, so irrelevant history would multiply states.
 #[test]
-fn what_is_below_the_fence_is_forgotten() {
+fn fenced_epochs_are_dropped() {
     let after = |takeovers| {
         let mut monitor = Monitor::new(Guarantee::default());
         for epoch in 1..=takeovers {
@@ -408,9 +407,9 @@ fn what_is_below_the_fence_is_forgotten() {
     assert_eq!(after(9), after(3));
 }
 
-/// A late word of a takeover moves the fence to an epoch that is not the last one: what was issued from there on counts.
+/// A late takeover event fences below the latest epoch, so later epochs must be retained.
 #[test]
-fn what_is_not_below_the_fence_is_remembered() {
+fn unfenced_epochs_are_retained() {
     let run = [
         granted("worker-A", 41),
         granted("worker-B", 42),
@@ -478,7 +477,7 @@ fn unknown_stays_unknown_until_a_reconcile() {
     breaks(Guarantee::default(), InvariantId::UnknownStaysUnknown, &with(&[failed()]));
     holds(Guarantee::default(), &with(&[reconciled("op-1", false), failed()]));
     holds(Guarantee::default(), &with(&[status("op-1", Unknown, Blocked)]));
-    // What a reconcile told of one try says nothing of the next.
+    // Reconciling one attempt does not cover the next.
     let again = [
         reconciled("op-1", false),
         failed(),
@@ -492,12 +491,13 @@ fn unknown_stays_unknown_until_a_reconcile() {
 }
 
 #[test]
-fn nothing_completes_without_a_receipt_and_what_failed_has_no_effect() {
+fn completions_need_a_receipt_and_failures_have_no_effect() {
     use OperationStatus::{Dispatched, FailedBeforeEffect, Prepared};
     let start = || [granted("worker-A", 1), claimed("op-1", "one")];
     let happens = || effect("op-1", "one", holder("worker-A", 1), 7);
     let fails = || status("op-1", Dispatched, FailedBeforeEffect);
-    let told = || Event::IntentAnswered { intent_hash: intent("one"), outcome: Outcome::Failed };
+    let reported_failed =
+        || Event::IntentAnswered { intent_hash: intent("one"), outcome: Outcome::Failed };
     let unproven = Event::OperationCompleted {
         operation_id: "op-1".into(),
         intent_hash: intent("one"),
@@ -509,8 +509,8 @@ fn nothing_completes_without_a_receipt_and_what_failed_has_no_effect() {
         vec![unproven],
         vec![status("op-1", Prepared, Dispatched), fails(), happens()],
         vec![status("op-1", Prepared, Dispatched), happens(), fails()],
-        vec![told(), happens()],
-        vec![happens(), told()],
+        vec![reported_failed(), happens()],
+        vec![happens(), reported_failed()],
     ] {
         let run = [&start()[..], &rest].concat();
         breaks(Guarantee::default(), InvariantId::UnknownStaysUnknown, &run);
@@ -534,15 +534,19 @@ fn no_lost_update() {
     };
     let with = |event| [granted("worker-A", 1), event];
     breaks(Guarantee::default(), InvariantId::NoLostUpdate, &with(replaced(Some(version(6)))));
-    let other_life = ResourceVersion { incarnation: Incarnation(2), ..version(7) };
-    breaks(Guarantee::default(), InvariantId::NoLostUpdate, &with(replaced(Some(other_life))));
+    let other_incarnation = ResourceVersion { incarnation: Incarnation(2), ..version(7) };
+    breaks(
+        Guarantee::default(),
+        InvariantId::NoLostUpdate,
+        &with(replaced(Some(other_incarnation))),
+    );
     holds(Guarantee::default(), &with(replaced(Some(version(7)))));
     holds(Guarantee::default(), &with(replaced(None)));
 }
 
 fn rejected(after: ResourceVersion, payload: Option<Payload>) -> Event {
     let Event::Dispatched { envelope, resource, holder } = dispatched("op-2", "two") else {
-        unreachable!("that is what it makes")
+        unreachable!("`dispatched` returns this variant")
     };
     let reason = Rejection::StaleEpoch;
     Event::EffectRejected { envelope, resource, holder, reason, version: after, payload }
@@ -588,7 +592,7 @@ fn approval_bound_and_used_once() {
     let violation = breaks(Guarantee::default(), bound, &retried);
     assert_eq!(violation.subject.operations, ["op-1".into(), "op-2".into()]);
     assert_eq!(violation.subject.intents, [intent("one")]);
-    // Where an intent may get a second id, one consent covers both.
+    // If an intent may get a second id, one approval covers both.
     holds(Guarantee { stable_identity: false, ..Guarantee::default() }, &retried);
     let again = [grant("a-1", "one"), usage("a-1", "op-1", "one"), usage("a-1", "op-1", "one")];
     holds(Guarantee::default(), &again);

@@ -1,4 +1,4 @@
-//! Each event has one flat form in logs, and comes back from it as it was; what is missing or wrong is named.
+//! The flat form of events: round trips, and errors for missing or invalid fields.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use holdover_model::resource::{Incarnation, ResourceId, ResourceVersion, Version
 
 fn hash(digit: char) -> IntentHash {
     let text = format!("sha256:{}", digit.to_string().repeat(64));
-    IntentHash::from_text(&text).expect("these are 64 digits")
+    IntentHash::from_text(&text).expect("the hash is valid")
 }
 
 fn resource() -> ResourceId {
@@ -58,8 +58,8 @@ fn envelope() -> Envelope {
     }
 }
 
-/// An event of each kind in which every field says something.
-fn whole() -> Vec<Event> {
+/// One event of each kind, with every field set.
+fn full_events() -> Vec<Event> {
     let (resource, intent_hash) = (resource(), hash('a'));
     let lease = Lease {
         resource: resource.clone(),
@@ -145,9 +145,9 @@ fn whole() -> Vec<Event> {
     ]
 }
 
-/// The same events where they say as little as they can.
-fn sparse() -> Vec<Event> {
-    let mut events = whole();
+/// The same events without their optional fields.
+fn sparse_events() -> Vec<Event> {
+    let mut events = full_events();
     for event in &mut events {
         match event {
             Event::LeaseEnded { asked_for, lapsed_at, .. } => {
@@ -169,21 +169,21 @@ fn sparse() -> Vec<Event> {
 
 #[test]
 fn there_is_an_event_of_each_kind() {
-    let kinds: Vec<_> = whole().iter().map(Event::kind).collect();
+    let kinds: Vec<_> = full_events().iter().map(Event::kind).collect();
     assert_eq!(kinds, EventKind::ALL);
 }
 
 #[test]
-fn every_event_comes_back_from_its_line_as_it_was() {
-    for event in whole().into_iter().chain(sparse()) {
+fn every_event_round_trips() {
+    for event in full_events().into_iter().chain(sparse_events()) {
         let fields = Fields::from(&event);
         let text = serde_json::to_string(&fields).unwrap();
         let from_text: Fields<'_> = serde_json::from_str(&text).unwrap();
         assert_eq!(from_text, fields, "{text}");
         let read = from_text.read().unwrap();
         assert_eq!(read.lacks, [], "{text}");
-        // A payload is not repeated, but that there was one is.
-        let told = match (event, &read.event) {
+        // A payload is redacted, but its presence is preserved.
+        let expected = match (event, &read.event) {
             (
                 Event::EffectRejected { envelope, resource, holder, reason, version, payload },
                 now,
@@ -195,13 +195,13 @@ fn every_event_comes_back_from_its_line_as_it_was() {
             }
             (event, _) => event,
         };
-        assert_eq!(read.event, told, "{text}");
+        assert_eq!(read.event, expected, "{text}");
     }
 }
 
 #[test]
-fn numbers_and_flags_may_come_as_texts() {
-    for event in whole() {
+fn numbers_and_booleans_may_be_strings() {
+    for event in full_events() {
         let fields = Fields::from(&event);
         let mut texts = Fields::default();
         for (field, value) in fields.iter() {
@@ -220,65 +220,65 @@ fn without<'a>(fields: &Fields<'a>, left_out: Field) -> Fields<'a> {
     rest
 }
 
-/// What becomes of a line that lacks a field.
+/// The effect of omitting a field.
 #[derive(PartialEq, Debug)]
 enum Lacking {
-    IsAboutNothing,
-    CannotBeJudged,
-    IsFine,
+    Required,
+    NeededByInvariant,
+    Optional,
 }
 
 fn lacking(fields: &Fields<'_>, field: Field) -> Lacking {
     match without(fields, field).read() {
         Err(LineError::Lacks { field: named, .. }) => {
             assert_eq!(named, field);
-            Lacking::IsAboutNothing
+            Lacking::Required
         }
-        Ok(read) if read.lacks.is_empty() => Lacking::IsFine,
+        Ok(read) if read.lacks.is_empty() => Lacking::Optional,
         Ok(read) => {
             assert_eq!(read.lacks, [field]);
-            Lacking::CannotBeJudged
+            Lacking::NeededByInvariant
         }
         Err(error) => panic!("{error}"),
     }
 }
 
 #[test]
-fn what_is_missing_is_named() {
-    let mut cannot_be_judged = BTreeSet::new();
-    for event in whole() {
+fn missing_fields_are_named() {
+    let mut needed_by_invariants = BTreeSet::new();
+    for event in full_events() {
         let fields = Fields::from(&event);
         for (field, _) in fields.iter().filter(|(field, _)| *field != Field::Event) {
-            if lacking(&fields, field) == Lacking::CannotBeJudged {
-                cannot_be_judged.insert((event.kind(), field));
+            if lacking(&fields, field) == Lacking::NeededByInvariant {
+                needed_by_invariants.insert((event.kind(), field));
             }
         }
         assert_eq!(without(&fields, Field::Event).read(), Err(LineError::NoEvent));
     }
-    // What an invariant rests on must not be read as if it had been said, and nothing else is missed, but for what
-    // belongs to any receipt, also to one that is shown again.
+    // The reported fields must be exactly those that invariants need. Replays are excluded, because
+    // they share the receipt's fields.
     let rests_on = InvariantId::ALL.iter().flat_map(|invariant| invariant.rests_on());
-    cannot_be_judged.retain(|(event, _)| *event != EventKind::EffectReplayed);
-    assert_eq!(cannot_be_judged, rests_on.copied().collect());
+    needed_by_invariants.retain(|(event, _)| *event != EventKind::EffectReplayed);
+    assert_eq!(needed_by_invariants, rests_on.copied().collect());
 }
 
 #[test]
-fn who_writes_receipts_is_told_the_same_names() {
+fn the_receipt_schema_has_the_same_fields() {
     use holdover_receipts::{TARGET, VERSION, event};
 
     assert_eq!((TARGET, VERSION), ("holdover", holdover_model::event::line::VERSION));
     assert_eq!(event::ALL.len(), EventKind::ALL.len());
-    for (event, described) in whole().iter().zip(event::ALL) {
+    for (event, described) in full_events().iter().zip(event::ALL) {
         assert_eq!(described.name, event.kind().as_str());
         let fields = Fields::from(event);
         let (mut needed, mut optional) = (BTreeSet::new(), BTreeSet::new());
-        // A payload has no business in a receipt, and the kind is the message.
-        let told = fields.iter().map(|(field, _)| field);
-        for field in told.filter(|field| ![Field::Event, Field::Payload].contains(field)) {
-            // With a receipt much more has to be said, but there may be none.
+        // The kind is logged as the message, and payloads are never logged.
+        let listed = fields.iter().map(|(field, _)| field);
+        for field in listed.filter(|field| ![Field::Event, Field::Payload].contains(field)) {
+            // Receipt fields are optional as a group.
             let is_of_receipt = field.as_str().starts_with("receipt_");
-            let is_fine = lacking(&fields, field) == Lacking::IsFine || is_of_receipt;
-            if is_fine { &mut optional } else { &mut needed }.insert(field.as_str());
+            let is_optional = lacking(&fields, field) == Lacking::Optional || is_of_receipt;
+            if is_optional { &mut optional } else { &mut needed }.insert(field.as_str());
         }
         assert_eq!(described.needed.iter().copied().collect::<BTreeSet<_>>(), needed, "{event}");
         assert_eq!(
@@ -290,11 +290,11 @@ fn who_writes_receipts_is_told_the_same_names() {
 }
 
 #[test]
-fn what_cannot_be_read_is_named() {
-    for event in whole() {
+fn invalid_fields_are_named() {
+    for event in full_events() {
         let fields = Fields::from(&event);
         let fields: Vec<_> = fields.iter().map(|(field, _)| field).skip(1).collect();
-        // Whatever a payload looks like, it should not be there.
+        // Any payload value is accepted, and reported as a leak.
         for field in fields.into_iter().filter(|field| *field != Field::Payload) {
             let line = Fields::from(&event);
             let mut line = without(&line, field);
@@ -308,24 +308,24 @@ fn what_cannot_be_read_is_named() {
 }
 
 #[test]
-fn the_names_that_a_field_takes_are_told_wherever_it_is() {
-    let mut told = BTreeSet::new();
-    for event in whole() {
+fn errors_and_docs_list_the_same_values() {
+    let mut listed = BTreeSet::new();
+    for event in full_events() {
         let line = Fields::from(&event);
         for field in [Field::Outcome, Field::Cause, Field::From, Field::Reason] {
             let mut line = without(&line, field);
             line.set(field, "else");
             if let Err(LineError::Malformed { expected, .. }) = line.read() {
                 assert!(field.meaning().ends_with(&format!("{expected}.")), "{expected}");
-                told.insert(field);
+                listed.insert(field);
             }
         }
     }
-    assert_eq!(told.len(), 4);
+    assert_eq!(listed.len(), 4);
 }
 
 #[test]
-fn a_receipt_of_which_a_part_is_missing_is_not_read_as_none() {
+fn a_partial_receipt_is_an_error() {
     let text = format!(
         r#"{{"event": "operation-completed", "operation_id": "op-7", "intent_hash": "{0}", "resource": "routes",
             "worker": "A", "receipt_intent_hash": "{0}"}}"#,
@@ -336,7 +336,7 @@ fn a_receipt_of_which_a_part_is_missing_is_not_read_as_none() {
 }
 
 #[test]
-fn what_a_line_says_beside_an_event_does_no_harm_and_what_it_contradicts_does() {
+fn extra_fields_are_ignored_and_contradictions_rejected() {
     let read = |text: &str| serde_json::from_str::<Fields<'_>>(text).unwrap().read();
     let line = r#""event": "outcome-unknown", "operation_id": "op-7", "attempt_id": 1"#;
     let plain = read(&format!("{{{line}}}"));
@@ -356,7 +356,7 @@ fn what_a_line_says_beside_an_event_does_no_harm_and_what_it_contradicts_does() 
 
 #[test]
 fn every_field_belongs_to_an_event_or_to_every_line() {
-    let of_events: BTreeSet<_> = whole()
+    let of_events: BTreeSet<_> = full_events()
         .iter()
         .flat_map(|event| Fields::from(event).iter().map(|(field, _)| field).collect::<Vec<_>>())
         .collect();

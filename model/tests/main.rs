@@ -1,4 +1,4 @@
-//! What the model's public interface promises: in one program, because each takes its time to link.
+//! Integration tests of the model's public API, in one binary to save link time.
 
 mod ablate;
 mod check;

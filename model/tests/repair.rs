@@ -1,6 +1,6 @@
-//! The smallest fix: that it is one, that it is the smallest, and what is said where there is none.
+//! Repairs are safe and minimal, and an impossible repair is explained.
 //!
-//! `HOLDOVER_REPAIR=1` looks for repairs of every broken design of the zoo, instead of a few.
+//! `HOLDOVER_REPAIR=1` repairs every broken named design instead of a sample.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
@@ -12,7 +12,7 @@ use holdover_model::invariant::{InvariantId, Subject, Violation};
 use holdover_model::repair::{Options, Progress, Repair, Repairs, repair};
 use holdover_model::trial::{Objection, Trial};
 
-/// How long a repair may take within small bounds, in seconds.
+/// The time limit for a repair within small bounds.
 const SECONDS_MAX: f64 = 180.0;
 
 fn named(name: &str) -> Design {
@@ -27,12 +27,12 @@ fn words(changes: &[Change]) -> Vec<String> {
     changes.iter().map(ToString::to_string).collect()
 }
 
-/// What the checker says by itself.
+/// The checker's verdict, independent of the repair search.
 fn judged(design: &Design) -> Judgement {
     check(design, &small_portfolio(design), check::Options::default()).verdict
 }
 
-/// A repair is one, and none of its changes can be left out.
+/// Asserts that a repair is safe, and unsafe without any one of its changes.
 fn assert_is_minimal(design: &Design, repair: &Repair) {
     let name = &design.name;
     let with = |changes: &mut dyn Iterator<Item = &Change>| {
@@ -50,15 +50,14 @@ fn assert_is_minimal(design: &Design, repair: &Repair) {
     }
 }
 
-/// Where nothing helps, the safe answer is one: nobody takes over automatically, and what is
-/// claimed then is kept.
+/// Asserts that no repair exists, and that any fallback is safe and has no automatic takeover.
 fn assert_is_impossible(design: &Design, repairs: &Repairs) {
     let name = &design.name;
     let impossible = repairs.impossible.as_ref().unwrap_or_else(|| panic!("{name}: {repairs:?}"));
     assert!(impossible.is_proved, "{name}");
-    assert!(!impossible.because.is_empty(), "{name}: what stands in the way is named");
+    assert!(!impossible.because.is_empty(), "{name}: the blocking settings are named");
     let Some(answer) = &impossible.safe_answer else {
-        // What every design has to keep cannot be given up.
+        // The violated invariant is not an optional claim.
         assert!(impossible.unmet.is_empty(), "{name}");
         return;
     };
@@ -115,22 +114,22 @@ fn a_demand_is_repaired_like_a_claim() {
 }
 
 #[test]
-fn a_team_decides_what_is_cheap() {
+fn custom_costs_apply() {
     let cheapest = |text: &str| {
         let design = Design::from_toml("ours.toml", text).unwrap();
         words(&found(&design, 1).repairs[0].changes)
     };
-    // That the ledger allocates is not enough: a caller may use an id again.
+    // Allocating ids in the ledger is not enough, because a caller can reuse one.
     let text = "name = \"ours\"\n[identity]\nallocated-by = \"run-and-millisecond\"\non-mismatch = \"newest-wins\"\n";
     assert_eq!(cheapest(text), ["identity.on-mismatch = \"block\""]);
-    let dear = format!("{text}[cost]\n\"identity.on-mismatch\" = 50\n");
-    let repairs = found(&Design::from_toml("ours.toml", &dear).unwrap(), 1).repairs;
+    let costly = format!("{text}[cost]\n\"identity.on-mismatch\" = 50\n");
+    let repairs = found(&Design::from_toml("ours.toml", &costly).unwrap(), 1).repairs;
     assert_eq!((repairs[0].cost, repairs[0].changes.len()), (50, 1));
 }
 
 #[test]
 #[ignore = "slow: `.ci/run` runs it with `--ignored`"]
-fn where_the_destination_cannot_enforce_a_fence_nobody_takes_over_automatically() {
+fn without_a_fence_the_fallback_is_manual_takeover() {
     let design = named("kubernetes-lease");
     let repairs = found(&design, 1);
     assert!(repairs.repairs.is_empty());
@@ -143,26 +142,26 @@ fn where_the_destination_cannot_enforce_a_fence_nobody_takes_over_automatically(
 }
 
 #[test]
-fn an_interrupted_repair_says_so() {
+fn an_interrupted_repair_is_incomplete() {
     let stop = AtomicBool::new(true);
     let options = Options { stop: Some(&stop), ..Options::default() };
     let repairs = repair(&named("redis-set-px"), &options);
     assert!(!repairs.is_complete && repairs.repairs.is_empty() && repairs.impossible.is_none());
 }
 
-/// There are repairs, and sometimes too little memory to verify one.
+/// Repairs exist, but the memory limit can prevent their verification.
 #[test]
-fn what_was_not_searched_to_the_end_is_called_neither_impossible_nor_all_there_is() {
+fn incomplete_searches_prove_nothing() {
     let memory_mib_max = 1;
     let options = Options { memory_mib_max, ..Options::default() };
     let repairs = repair(&named("highest-seen"), &options);
-    let said = format!("{memory_mib_max} MiB: {repairs:?}");
-    assert!(repairs.is_complete && repairs.undecided > 0 && !repairs.are_all, "{said}");
+    let context = format!("{memory_mib_max} MiB: {repairs:?}");
+    assert!(repairs.is_complete && repairs.undecided > 0 && !repairs.are_all, "{context}");
     if let Some(impossible) = repairs.impossible {
-        assert!(!impossible.is_proved, "{said}");
-        assert!(impossible.unmet.iter().all(|claim| !claim.is_proved), "{said}");
+        assert!(!impossible.is_proved, "{context}");
+        assert!(impossible.unmet.iter().all(|claim| !claim.is_proved), "{context}");
     } else {
-        assert!(!repairs.repairs.is_empty(), "{said}");
+        assert!(!repairs.repairs.is_empty(), "{context}");
     }
 }
 
@@ -177,11 +176,11 @@ fn the_number_of_threads_changes_nothing() {
 }
 
 #[test]
-fn every_broken_design_of_the_zoo_is_repaired_or_proved_to_be_beyond_it() {
-    let is_whole = std::env::var_os("HOLDOVER_REPAIR").is_some();
+fn every_broken_named_design_is_repaired_or_proved_unrepairable() {
+    let is_exhaustive = std::env::var_os("HOLDOVER_REPAIR").is_some();
     let few = ["fence-without-drain"];
     let broken = NAMED.iter().map(|(name, _)| named(name)).filter(|it| !it.expect.is_empty());
-    for design in broken.filter(|it| is_whole || few.contains(&it.name.as_str())) {
+    for design in broken.filter(|it| is_exhaustive || few.contains(&it.name.as_str())) {
         let began = Instant::now();
         let repairs = found(&design, 3);
         let seconds = began.elapsed().as_secs_f64();
@@ -196,13 +195,13 @@ fn every_broken_design_of_the_zoo_is_repaired_or_proved_to_be_beyond_it() {
     }
 }
 
-/// Nobody takes over within the bound of the hunt; the portfolio begins with that.
+/// The custom bound has no takeover, but the portfolio does.
 #[test]
-fn what_holds_within_small_bounds_only_is_no_repair() {
+fn verification_uses_the_full_portfolio() {
     let design = named("fence-without-drain");
     let quiet = Bounds { operations: 1, ..Bounds::default() };
     let found = |is_verified| {
-        // Once the design as it stands is refuted, another one is judged: that is enough.
+        // Stop at the second candidate, once the original design is refuted.
         let stop = AtomicBool::new(false);
         let progress = |at: Progress| stop.store(at.judged > 1, Ordering::Relaxed);
         let scope = Scope::Own(vec![quiet.clone()]);
@@ -215,10 +214,10 @@ fn what_holds_within_small_bounds_only_is_no_repair() {
     assert_eq!(verified.violation.unwrap().invariant, InvariantId::NoStaleEffect);
 }
 
-/// A world in which only workers that renew while they make progress are safe: what it says is
-/// counted, whatever the searches say, and what it suggests is tried next.
+/// The mock simulation fails unless renewal depends on progress. It overrides the checker, and its
+/// suggested setting is changed next.
 #[test]
-fn what_the_world_breaks_is_no_repair_and_the_hunt_goes_on() {
+fn the_search_continues_after_a_failed_simulation() {
     let text = "name = \"ours\"\n[fence]\nin-flight-writes = \"left-running\"\n\
         [lease]\nrenewal = \"none\"\n";
     let design = Design::from_toml("ours.toml", text).unwrap();
@@ -227,7 +226,7 @@ fn what_the_world_breaks_is_no_repair_and_the_hunt_goes_on() {
         (design.value(renewal) != Design::default().value(renewal)).then(|| Objection {
             violation: Violation {
                 invariant: InvariantId::EveryOperationSettles,
-                explanation: "nobody renews".into(),
+                explanation: "the lease is not renewed".into(),
                 subject: Subject::default(),
             },
             because: [renewal].into_iter().collect(),
@@ -243,9 +242,9 @@ fn what_the_world_breaks_is_no_repair_and_the_hunt_goes_on() {
     let repairs = repair(&design, &options);
     let drained = "fence.in-flight-writes = \"drained\"";
     assert_eq!(words(&repairs.refused[0].changes), [drained]);
-    assert_eq!(repairs.refused[0].objection.violation.explanation, "nobody renews");
+    assert_eq!(repairs.refused[0].objection.violation.explanation, "the lease is not renewed");
     let [first] = &repairs.repairs[..] else { panic!("{repairs:?}") };
     assert_eq!(words(&first.changes), ["lease.renewal = \"progress-coupled\"", drained]);
     assert_eq!(first.runs, 7);
-    assert!(!repairs.are_all, "a run does not tell everything that would help");
+    assert!(!repairs.are_all, "conflicts from simulation are heuristic");
 }

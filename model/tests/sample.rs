@@ -1,19 +1,18 @@
-//! Tables that take minutes in full: by default a sample, with `HOLDOVER_TABLES=1` all of it.
+//! Sampling of test tables that take minutes in full. `HOLDOVER_TABLES=1` runs every entry.
 
-/// Whether a row is looked at of a table of which, by default, every so-many-th is.
-pub(crate) fn has_turn(row: usize, one_in: usize) -> bool {
-    row.is_multiple_of(one_in) || is_whole()
+/// Whether a row is in a sample of one in `one_in`.
+pub(crate) fn is_sampled(row: usize, one_in: usize) -> bool {
+    row.is_multiple_of(one_in) || is_exhaustive()
 }
 
-pub(crate) fn is_whole() -> bool {
+pub(crate) fn is_exhaustive() -> bool {
     std::env::var_os("HOLDOVER_TABLES").is_some()
 }
 
-/// The cells of a table's row that are looked at: by default one, in turn, so that every row and
-/// every column is there.
+/// The sampled cells of a row. The column rotates, so that every row and column is covered.
 pub(crate) fn cells<T>(row: usize, columns: Vec<T>) -> impl Iterator<Item = T> {
-    let is_whole = is_whole();
-    let turn = row % columns.len();
+    let is_exhaustive = is_exhaustive();
+    let sampled = row % columns.len();
     let cells = columns.into_iter().enumerate();
-    cells.filter(move |(column, _)| is_whole || *column == turn).map(|(_, cell)| cell)
+    cells.filter(move |(column, _)| is_exhaustive || *column == sampled).map(|(_, cell)| cell)
 }

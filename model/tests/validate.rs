@@ -1,4 +1,4 @@
-//! Whether a log is held against a design as production has it: begun somewhere, with hosts and lines missing.
+//! Validation of production logs, which start anywhere and can omit hosts and lines.
 
 use holdover_model::design::Design;
 use holdover_model::event::Event;
@@ -14,7 +14,7 @@ fn event(line: &str) -> Event {
     fields.read().unwrap().event
 }
 
-/// Takes lines, each after the name of its host; gives the first that is wrong.
+/// Validates (host, line) pairs, and returns the first error.
 fn validate(design: &Design, lines: &[(&str, &str)]) -> Result<Validation, Box<WrongStep>> {
     let mut validation = Validation::of_log(design);
     for (host, line) in lines {
@@ -33,7 +33,7 @@ const RELEASED: &str =
 const GRANTED_AGAIN: &str = r#"{"event":"lease-granted","resource":"r","worker":"A","epoch":8}"#;
 
 #[test]
-fn a_wrong_step_is_named_with_what_would_have_been_allowed() {
+fn an_invalid_step_lists_the_alternatives() {
     let lines = [("a", GRANTED), ("a", RELEASED), ("a", GRANTED_AGAIN)];
     validate(&Design::default(), &lines).unwrap();
     let wrong = validate(&with("authority.epoch = \"per-owner-change\""), &lines).unwrap_err();
@@ -57,16 +57,18 @@ fn epochs_may_have_gaps_but_do_not_go_back() {
 const CLAIMED: &str =
     r#"{"event":"operation-claimed","operation_id":"op-7","intent_hash":"$INTENT","resource":"r"}"#;
 const USED: &str = r#"{"event":"approval-used","operation_id":"op-7","intent_hash":"$INTENT","approval_id":"yes"}"#;
-const LEFT: &str =
+const DISPATCHED: &str =
     r#"{"event":"status-changed","operation_id":"op-7","from":"prepared","to":"dispatched"}"#;
 const DONE: &str =
     r#"{"event":"status-changed","operation_id":"op-7","from":"dispatched","to":"committed"}"#;
 
 #[test]
-fn what_one_step_says_may_stand_in_any_order_or_not_at_all() {
-    for lines in
-        [&[CLAIMED, USED, LEFT, DONE][..], &[CLAIMED, LEFT, USED, DONE], &[CLAIMED, LEFT, DONE]]
-    {
+fn events_of_one_step_may_be_reordered_or_missing() {
+    for lines in [
+        &[CLAIMED, USED, DISPATCHED, DONE][..],
+        &[CLAIMED, DISPATCHED, USED, DONE],
+        &[CLAIMED, DISPATCHED, DONE],
+    ] {
         let lines: Vec<_> = lines.iter().map(|line| ("ledger", *line)).collect();
         validate(&Design::default(), &lines).unwrap();
     }
@@ -75,9 +77,12 @@ fn what_one_step_says_may_stand_in_any_order_or_not_at_all() {
 #[test]
 fn a_log_may_begin_anywhere_and_hosts_that_share_a_store_have_no_order() {
     validate(&Design::default(), &[("ledger", DONE)]).unwrap();
-    // One of them has seen it leave, the other has seen it come back: whose line is first nobody knows.
-    validate(&Design::default(), &[("ledger-2", DONE), ("ledger-1", CLAIMED), ("ledger-1", LEFT)])
-        .unwrap();
+    // Lines from different hosts have no order.
+    validate(
+        &Design::default(),
+        &[("ledger-2", DONE), ("ledger-1", CLAIMED), ("ledger-1", DISPATCHED)],
+    )
+    .unwrap();
     let backwards = [("ledger", CLAIMED), ("ledger", DONE)];
     assert!(validate(&Design::default(), &backwards).is_err(), "one host has an order");
 }
@@ -92,9 +97,10 @@ fn two_operations_for_one_intent_are_not_allocated_by_a_ledger() {
 }
 
 #[test]
-fn who_is_not_in_the_log_is_said_and_so_is_what_lacks_its_try() {
-    let unsaid = r#"{"event":"outcome-unknown","operation_id":"op-7"}"#;
-    let validation = validate(&Design::default(), &[("a", GRANTED), ("w", unsaid)]).unwrap();
+fn absent_roles_and_skipped_events_are_reported() {
+    let without_attempt = r#"{"event":"outcome-unknown","operation_id":"op-7"}"#;
+    let validation =
+        validate(&Design::default(), &[("a", GRANTED), ("w", without_attempt)]).unwrap();
     assert_eq!(validation.unjudged(), 1);
     assert_eq!(validation.unheard(), [Role::Destination, Role::Ledger, Role::Worker, Role::Agent]);
 }

@@ -1,4 +1,4 @@
-//! What a worker sends, message by message.
+//! The messages that a worker sends.
 
 use std::time::Duration;
 
@@ -68,7 +68,7 @@ fn jobs_on_one_resource_share_an_acquisition() {
     let denied = receive(&mut worker, Actor::Authority, Message::Denied { resource });
     assert_eq!(acquisitions, 1);
 
-    // Refused, both jobs may ask again; the first that does asks for both.
+    // After a denial both jobs have a timer, and the first to fire sends one request for both.
     assert_eq!(denied.timers.len(), 2);
     let mut output = Output::default();
     worker.signal(context, denied.timers[0].1.clone(), &mut output);

@@ -1,4 +1,4 @@
-//! What is assumed restricts behaviour, is assumed only if asked for, and is said.
+//! Assumptions restrict behaviour, are off by default, and appear in the verdict.
 
 use holdover_model::check::{
     Assumptions, Bounds, Budget, Judgement, Options, Reductions, Verdict, check,
@@ -15,10 +15,9 @@ fn verdict(design: &str, bounds: Bounds, assumptions: Assumptions) -> Verdict {
     check(&Design::named(design).unwrap(), &[bounds], options)
 }
 
-/// A worker gives its lease back, acquires again, and the release comes after the request:
-/// that takes a link on which the second message overtakes the first one.
+/// The violation needs a worker's second lease request to overtake its release of the first lease.
 #[test]
-fn a_late_release_needs_a_link_that_does_not_keep_order() {
+fn a_late_release_needs_an_unordered_link() {
     let bounds = || {
         Bounds { attempts_max: 1, is_conditional: false, ..Bounds::default() }
             .with(Budget::Retries, 1)
@@ -30,7 +29,7 @@ fn a_late_release_needs_a_link_that_does_not_keep_order() {
 }
 
 #[test]
-fn each_restricts_what_can_happen() {
+fn each_assumption_removes_states() {
     let states = |assumptions| {
         let bounds = Bounds { operations: 1, ..Bounds::default() }.with(Budget::Takeovers, 1);
         verdict("push-before-ready", bounds, assumptions).unique_states()
@@ -39,12 +38,12 @@ fn each_restricts_what_can_happen() {
     let both = Assumptions { ordered_links: true, unawaited_replies_vanish: true };
     for one in [ORDERED, AWAITED] {
         assert!(states(one) < all, "{one} restricts nothing");
-        assert!(states(both) < states(one), "{one} is all that {both} restrict");
+        assert!(states(both) < states(one), "{both} restrict no more than {one}");
     }
 }
 
 #[test]
-fn nothing_is_assumed_unless_it_is_asked_for_and_then_the_verdict_says_so() {
+fn assumptions_are_opt_in_and_reported() {
     assert_eq!(Options::default().assumptions, Assumptions::none());
     let quick = || Bounds { operations: 1, attempts_max: 1, ..Bounds::default() };
     for (assumptions, words, key) in [

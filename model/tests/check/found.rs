@@ -1,4 +1,4 @@
-//! What was called safe once, because nobody did it: each is found within the portfolio, alone.
+//! Regression tests for violations that the portfolio once missed.
 
 use holdover_model::check::{
     Bounds, Budget, Graph, Judgement, Options, Outlook, Settling, Verdict, check, portfolio,
@@ -13,7 +13,7 @@ fn design(text: &str) -> Design {
 
 fn found(text: &str) -> Verdict {
     let design = design(text);
-    // None of them takes more than the first bounds, which are the small ones.
+    // The first, small bounds are enough for these.
     check(&design, &portfolio(&design)[..5], Options::default())
 }
 
@@ -25,13 +25,13 @@ fn breaks(text: &str, invariant: InvariantId) -> Verdict {
 }
 
 #[test]
-fn an_id_that_is_reused_is_missed_by_a_ledger_that_does_not_block() {
+fn a_reused_id_breaks_a_ledger_that_does_not_block() {
     breaks("identity.on-mismatch = \"newest-wins\"", InvariantId::OneOperationPerIntent);
     breaks("identity.on-mismatch = \"record-only\"", InvariantId::CollisionBlocks);
 }
 
 #[test]
-fn a_clock_that_is_ahead_takes_a_lease_that_is_not_over() {
+fn a_fast_clock_takes_an_unexpired_lease() {
     let text = "authority.time = \"caller-supplied\"\n\
                 [guarantee]\nautomatic-takeover = false\nstable-identity = false\n\
                 fenced-from = \"never\"\nexpiry = false\n";
@@ -40,9 +40,9 @@ fn a_clock_that_is_ahead_takes_a_lease_that_is_not_over() {
     assert!(steps.iter().any(|step| step.action.contains("clock set forward")), "{steps:?}");
 }
 
-/// Whoever is not fenced by a successor may still claim that a lease ends by itself, or by a word.
+/// A design with late or no fencing can still claim expiry or revocation.
 #[test]
-fn a_fence_that_is_off_is_missed_whatever_is_claimed_of_it() {
+fn a_disabled_fence_breaks_expiry_and_revocation_claims() {
     for claim in ["expiry", "revocation"] {
         for from in ["first-write", "never"] {
             let text = format!(
@@ -61,7 +61,7 @@ fn a_fence_that_is_off_is_missed_whatever_is_claimed_of_it() {
 }
 
 #[test]
-fn a_lease_that_is_renewed_beside_a_job_that_hangs_is_kept_for_ever() {
+fn background_renewal_deadlocks_with_a_hung_job() {
     breaks("lease.renewal = \"background\"", InvariantId::EveryOperationSettles);
     let coupled = design("lease.renewal = \"progress-coupled\"");
     let one = Bounds { operations: 1, ..Bounds::default() };
@@ -71,28 +71,29 @@ fn a_lease_that_is_renewed_beside_a_job_that_hangs_is_kept_for_ever() {
     }
 }
 
-/// Each takes the other's tries for failed. They are always one step from the end.
+/// Each worker treats the other's attempts as failed, so a settled state stays reachable but is
+/// never reached.
 #[test]
-fn two_workers_that_never_believe_each_other_go_round_for_ever() {
+fn workers_that_fail_each_others_attempts_livelock() {
     let text = "guarantee.definite-outcomes = false\n\
                 identity.retention = \"shorter-then-refuse\"\n\
                 recovery.on-timeout = \"assume-failed\"\n";
     let verdict = breaks(text, InvariantId::EveryOperationSettles);
     let graph = Graph::of(&design(text), &verdict, 300).unwrap();
     let found = verdict.counterexample.unwrap();
-    let round = &found.steps[found.repeats_from.unwrap()..];
-    let leaves = |worker: &str| {
-        let is_it = |step: &&holdover_model::check::Moment| step.actor == worker;
-        round.iter().filter(is_it).any(|step| !step.events.is_empty())
+    let cycle = &found.steps[found.repeats_from.unwrap()..];
+    let emits = |worker: &str| {
+        let is_by_worker = |step: &&holdover_model::check::Moment| step.actor == worker;
+        cycle.iter().filter(is_by_worker).any(|step| !step.events.is_empty())
     };
-    assert!(leaves("worker-A") && leaves("worker-B"), "{found}");
-    // Neither time nor the agent's patience ends it.
-    assert!(round.iter().any(|step| step.actor == "clock"), "{found}");
-    assert!(round.iter().any(|step| step.actor == "agent-1"), "{found}");
-    // In a picture, the last step leads back to where the round begins.
-    let way: Vec<_> = graph.steps.iter().filter(|step| step.is_taken).collect();
-    assert_eq!(way.len(), found.steps.len());
-    let back = way.iter().find(|step| step.to < step.from).expect("one leads back");
+    assert!(emits("worker-A") && emits("worker-B"), "{found}");
+    // The cycle is fair to the clock and the agent's timer.
+    assert!(cycle.iter().any(|step| step.actor == "clock"), "{found}");
+    assert!(cycle.iter().any(|step| step.actor == "agent-1"), "{found}");
+    // In the graph, the last step leads back to the start of the cycle.
+    let path: Vec<_> = graph.steps.iter().filter(|step| step.is_taken).collect();
+    assert_eq!(path.len(), found.steps.len());
+    let back = path.iter().find(|step| step.to < step.from).expect("the cycle has a back edge");
     assert_eq!(graph.states[back.to].outlook, Outlook::Stuck(found.violation));
 }
 
@@ -110,7 +111,7 @@ fn a_repeated_lease_request_causes_no_livelock() {
 }
 
 #[test]
-fn a_verdict_says_of_which_runs_it_is_known_that_they_settle() {
+fn the_verdict_reports_the_liveness_strength() {
     let one = Bounds { operations: 1, attempts_max: 1, ..Bounds::default() };
     let settling = |bounds: Bounds| {
         let verdict = check(&Design::default(), &[bounds], Options::default());

@@ -1,25 +1,25 @@
-//! The graph for a picture shows what the search has seen, and how the counterexample goes through it.
+//! The state graph matches the search and contains the counterexample.
 
 use holdover_model::check::{
     Bounds, Budget, Graph, Options, Outlook, Reductions, Verdict, check, portfolio,
 };
 use holdover_model::design::Design;
 
-/// Counted as the graph shows them: step by step, each operation by its own name.
+/// Checks with the reductions that the graph uses.
 fn checked(design: &Design, bounds: &[Bounds]) -> Verdict {
     let reductions = Reductions { dead_messages: true, ..Reductions::none() };
     check(design, bounds, Options { reductions, threads: 1, ..Options::default() })
 }
 
-/// The counterexample as the graph has it, and what is at its end.
+/// Follows the counterexample through the graph, and returns the outlook of its last state.
 #[track_caller]
 fn follow<'a>(graph: &'a Graph, verdict: &Verdict) -> &'a Outlook {
     let found = verdict.counterexample.as_ref().unwrap();
     let mut at = 0;
     for expected in &found.steps {
         let mut next = graph.steps.iter().filter(|step| step.is_taken && step.from == at);
-        let step = next.next().expect("the way goes on");
-        assert!(next.next().is_none(), "there is one way");
+        let step = next.next().expect("the path continues");
+        assert!(next.next().is_none(), "the path does not branch");
         assert_eq!((&step.actor, &step.action), (&expected.actor, &expected.action));
         assert_eq!(step.events, expected.events);
         at = step.to;
@@ -44,7 +44,7 @@ fn a_small_system_has_as_many_states_as_the_search_reports() {
 }
 
 #[test]
-fn of_a_large_system_there_is_the_counterexample_with_what_else_could_have_happened() {
+fn a_large_system_shows_the_counterexample_and_its_alternatives() {
     let design = Design::named("highest-seen").unwrap();
     let verdict = check(&design, &portfolio(&design), Options::default());
     let graph = Graph::of(&design, &verdict, 300).unwrap();
@@ -52,8 +52,8 @@ fn of_a_large_system_there_is_the_counterexample_with_what_else_could_have_happe
     let found = verdict.counterexample.as_ref().unwrap();
     assert_eq!(*follow(&graph, &verdict), Outlook::Broken(found.violation.clone()));
 
-    // The worker's late write breaks the rule whatever else has happened before it.
-    let is_broken = |place: usize| matches!(graph.states[place].outlook, Outlook::Broken(_));
+    // The late write violates the invariant after each alternative step too.
+    let is_broken = |index: usize| matches!(graph.states[index].outlook, Outlook::Broken(_));
     let (breaking, harmless): (Vec<_>, Vec<_>) =
         graph.steps.iter().filter(|step| !step.is_taken).partition(|step| is_broken(step.to));
     assert!(breaking.len() > 1);
@@ -61,8 +61,8 @@ fn of_a_large_system_there_is_the_counterexample_with_what_else_could_have_happe
         assert!(step.to_string().contains(" executes "), "{step}");
         assert!(harmless.iter().any(|before| before.to == step.from), "{step}");
     }
-    let is_on_way = |place| graph.steps.iter().any(|step| step.is_taken && step.from == place);
-    assert!(harmless.iter().all(|step| is_on_way(step.from)));
+    let is_on_path = |index| graph.steps.iter().any(|step| step.is_taken && step.from == index);
+    assert!(harmless.iter().all(|step| is_on_path(step.from)));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Every invariant is broken first by a design that is known for it, and by no safe one.
+//! Each invariant is violated by a named design, and by no safe one.
 
 use holdover_model::check::{
     Bounds, Budget, Consents, Judgement, Options, Reductions, Verdict, check,
@@ -10,8 +10,7 @@ use crate::sample;
 
 use Budget::{InventedEpochs, Recreations, Retries, Revocations, Takeovers, WorkerCrashes};
 
-/// A named design and a small bound within which nothing is broken before this invariant. An
-/// invariant without one does not compile.
+/// A named design and a small bound in which this invariant is the first to break.
 fn witness(invariant: InvariantId) -> (&'static str, Bounds) {
     let one = Bounds { operations: 1, ..Bounds::default() };
     let two = Bounds { operations: 2, attempts_max: 1, ..Bounds::default() };
@@ -52,7 +51,7 @@ fn every_invariant_is_the_first_that_some_named_design_breaks() {
     for invariant in InvariantId::ALL {
         let (name, bounds) = witness(*invariant);
         let design = Design::named(name).unwrap();
-        assert!(design.expect.contains(invariant), "{name} does not say so of {invariant}");
+        assert!(design.expect.contains(invariant), "{name} does not expect {invariant}");
         for reductions in [Reductions::all(), Reductions::none()] {
             let verdict = verdict(&design, &bounds, reductions);
             assert_eq!(verdict.invariant(), Some(*invariant), "{reductions:?}: {verdict}");
@@ -60,14 +59,14 @@ fn every_invariant_is_the_first_that_some_named_design_breaks() {
     }
 }
 
-/// What a bound shows of a broken design says something only where a safe one is quiet.
+/// A witness bound is meaningful only if safe designs pass it.
 #[test]
 fn no_safe_design_breaks_any_of_them_within_the_same_bounds() {
     let mut bounds: Vec<_> = InvariantId::ALL.iter().map(|id| witness(*id).1).collect();
     bounds.sort_by_key(ToString::to_string);
     bounds.dedup();
     let designs = NAMED.iter().map(|(name, _)| Design::named(name).unwrap());
-    // Each within a few of them: together they have seen all.
+    // Each design is checked within a sample of the bounds.
     for (row, design) in designs.filter(|design| design.expect.is_empty()).enumerate() {
         for bounds in (0..3).flat_map(|turn| sample::cells(row + 5 * turn, bounds.clone())) {
             let verdict = verdict(&design, &bounds, Reductions::all());

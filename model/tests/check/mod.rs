@@ -1,4 +1,4 @@
-//! The exhaustive checker: what it finds, and that another checker finds the same.
+//! The model checker's verdicts, and their agreement with an independent checker.
 
 mod assumptions;
 mod found;

@@ -1,5 +1,5 @@
-//! The transition system once more, on plain values and for another checker: nothing is
-//! shared with the search but the step of a single role.
+//! An independent implementation of the transition system for `stateright`. It shares only the
+//! roles' steps with the search.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use holdover_model::invariant::Monitor;
 use holdover_model::role::{Actor, Message, Signal};
 use stateright::{Model, Property};
 
-/// A design within a bound, as `stateright` wants it.
+/// A design within a bound, as a `stateright` model.
 pub(crate) struct Plain(System);
 
 impl Plain {
@@ -50,13 +50,13 @@ pub(crate) enum Choice {
 impl State {
     fn spend(&mut self, budget: Budget) -> bool {
         let left = &mut self.left[budget as usize];
-        let is_there = *left > 0;
+        let is_available = *left > 0;
         *left = left.saturating_sub(1);
-        is_there
+        is_available
     }
 
     fn remove(&mut self, letter: &Letter) {
-        let copies = self.network.get_mut(letter).expect("it is under way");
+        let copies = self.network.get_mut(letter).expect("the message is in flight");
         *copies -= 1;
         if *copies == 0 {
             self.network.remove(letter);
@@ -69,7 +69,7 @@ impl Plain {
         self.0.slot(&Actor::Authority).unwrap()
     }
 
-    /// Takes a step of one role; false if nothing came of it or an invariant broke.
+    /// Takes one role's step, and returns whether it changed anything. Fails on a violation.
     fn take(&self, state: &mut State, slot: usize, input: &Input) -> Result<bool, ()> {
         let before = Arc::clone(&state.components[slot]);
         let step = self.0.step(slot, &before, state.tick, input);
@@ -188,7 +188,7 @@ impl Model for Plain {
                 next.backup != state.backup
             }
             Choice::Restore => {
-                let backup = next.backup.clone().expect("a backup is there from the start");
+                let backup = next.backup.clone().expect("the initial state has a backup");
                 next.spend(Budget::Restores)
                     && self.take(&mut next, self.authority(), &Input::Restore(backup)).is_ok()
             }
@@ -199,8 +199,8 @@ impl Model for Plain {
         is_step.then_some(next)
     }
 
-    /// Always true: steps that break an invariant are left out, as the search is told to.
+    /// A trivial property. Violating steps are omitted, as with `explores_past_violations`.
     fn properties(&self) -> Vec<Property<Self>> {
-        vec![Property::always("goes on", |_, _| true)]
+        vec![Property::always("trivial", |_, _| true)]
     }
 }

@@ -1,4 +1,4 @@
-//! Reductions change how many states there are, not what is found.
+//! Reductions change state counts, but not verdicts.
 
 use holdover_model::check::{Assumptions, Bounds, Budget, Options, Reductions, Verdict, check};
 use holdover_model::design::{Design, NAMED};
@@ -35,7 +35,7 @@ fn with_and_without_reductions_the_verdict_is_the_same() {
         one.with(Budget::Expiries, 1).with(Budget::Revocations, 1),
     ];
     let rows = NAMED.iter().enumerate();
-    for (row, (name, _)) in rows.filter(|(row, _)| sample::has_turn(*row, 5)) {
+    for (row, (name, _)) in rows.filter(|(row, _)| sample::is_sampled(*row, 5)) {
         let design = Design::named(name).unwrap();
         for bounds in &sample::cells(row, bounds.clone()).collect::<Vec<_>>() {
             let plain = verdict(&design, bounds, Reductions::none());
@@ -52,10 +52,10 @@ fn with_and_without_reductions_the_verdict_is_the_same() {
     }
 }
 
-/// How many states each of them leaves is a fact: a mistake in one of them, or in what a role forgets, can make the search
-/// larger and change nothing else. Whoever changes the protocol writes the new figures down, after a look at them.
+/// Pins the state counts, because a bug in a reduction or a stale field in a role can enlarge the
+/// search without changing a verdict. Review and update them when the protocol changes.
 #[test]
-fn each_leaves_so_many_states() {
+fn state_counts_for_each_reduction() {
     let design = Design::named("push-before-ready").unwrap();
     let one = Bounds { operations: 1, attempts_max: 1, ..Bounds::default() };
     let bounds = [
@@ -81,31 +81,31 @@ fn each_leaves_so_many_states() {
     );
 }
 
-/// The same of all reductions together under every named design, because under one design little of them is asked for.
+/// One design exercises only some of the rules, so counts are pinned for every named design.
 #[test]
-fn so_many_states_are_left_of_each_named_design() {
+fn state_counts_for_each_named_design() {
     let one = Bounds { operations: 1, attempts_max: 1, ..Bounds::default() };
     let small = [
         one.clone().with(Budget::WorkerCrashes, 1).with(Budget::Expiries, 1),
         one.clone().with(Budget::Takeovers, 1),
         one.with(Budget::Retries, 1).with(Budget::DestinationCrashes, 1),
     ];
-    // Two operations take longer than all of these together.
+    // Two operations are slow, so only every tenth design gets this bound.
     let two = Bounds { attempts_max: 1, is_conditional: false, ..Bounds::default() };
-    let mut told = Vec::new();
-    for (place, (name, _)) in NAMED.iter().enumerate() {
+    let mut lines = Vec::new();
+    for (index, (name, _)) in NAMED.iter().enumerate() {
         let design = Design::named(name).unwrap();
-        let bounds = small.iter().chain(place.is_multiple_of(10).then_some(&two));
+        let bounds = small.iter().chain(index.is_multiple_of(10).then_some(&two));
         let left = bounds
             .map(|bounds| verdict(&design, bounds, Reductions::all()).unique_states().to_string());
-        told.push(format!("{name} {}\n", left.collect::<Vec<_>>().join(" ")));
+        lines.push(format!("{name} {}\n", left.collect::<Vec<_>>().join(" ")));
     }
-    snapshot("check/states.txt", &told.concat());
+    snapshot("check/states.txt", &lines.concat());
 }
 
-/// What two operations have to do with each other, and what comes again, is asked for by these.
+/// These bounds exercise the rules for concurrent operations and repeated messages.
 #[test]
-fn so_many_states_are_left_of_what_meets() {
+fn state_counts_for_combined_faults() {
     let design = Design::named("push-before-ready").unwrap();
     let two = Bounds { attempts_max: 1, ..Bounds::default() };
     let free = Bounds { is_conditional: false, ..two.clone() };
@@ -136,7 +136,7 @@ fn so_many_states_are_left_of_what_meets() {
 }
 
 #[test]
-fn together_they_leave_a_twentieth() {
+fn all_reductions_shrink_the_search_twentyfold() {
     let design = Design::named("push-before-ready").unwrap();
     let bounds = Bounds { attempts_max: 1, ..Bounds::default() }.with(Budget::Takeovers, 1);
     let plain = verdict(&design, &bounds, Reductions::none());
@@ -145,9 +145,9 @@ fn together_they_leave_a_twentieth() {
     assert!(reduced.bounds[0].symmetric);
 }
 
-/// Where links keep their order, two states can differ only in which message comes first.
+/// On ordered links, two states can differ only in the order of their messages.
 #[test]
-fn the_order_of_messages_counts_where_it_is_kept() {
+fn symmetry_preserves_message_order() {
     let states = |symmetry| {
         let options = Options {
             reductions: Reductions { symmetry, ..Reductions::none() },

@@ -103,7 +103,7 @@ fn each_pair_gets_its_answer_and_the_state_counts_of_check() {
 /// `HOLDOVER_TABLES=1` includes the pairs with several faults.
 #[test]
 fn answers_are_the_same_without_reductions() {
-    for pair in pairs().iter().filter(|pair| pair.faults.len() < 2 || sample::is_whole()) {
+    for pair in pairs().iter().filter(|pair| pair.faults.len() < 2 || sample::is_exhaustive()) {
         let found = pair.run(Options { reductions: Reductions::none(), ..Options::default() });
         assert_eq!(summary(&found), pair.answer, "{}", pair.name);
     }

@@ -51,7 +51,7 @@ fn examples_and_templates_break_exactly_the_expected_rules() {
             (within, only) = (portfolio(&design).pop().into_iter().collect(), &design.expect);
         } else if design.name == "counter-reset" {
             only = &design.expect;
-        } else if sample::is_whole() && design.expect.is_empty() {
+        } else if sample::is_exhaustive() && design.expect.is_empty() {
             within = portfolio(&design);
         }
         let found = verdicts(&design, &within, only);

@@ -1,8 +1,7 @@
-//! No value is decoration: every two values of a setting differ in what can happen.
+//! Every two values of a setting behave differently.
 //!
-//! Within small bounds, the cheapest first, it is counted how many states a design can reach
-//! with each value of a setting, all else equal. Two values with different counts differ. Two
-//! with the same count may differ all the same, and are told apart within a later bound.
+//! Values are distinguished by their numbers of reachable states. Those with equal counts in one
+//! bound are compared in the next.
 
 use std::collections::BTreeMap;
 
@@ -18,8 +17,8 @@ use Budget::{
     WorkerCrashes,
 };
 
-/// What a setting only matters beside: ids that can clash, where it is about clashes.
-fn beside(section: &str, setting: &str) -> &'static str {
+/// The other settings needed to exercise a setting, such as colliding ids for `on-mismatch`.
+fn prerequisites(section: &str, setting: &str) -> &'static str {
     match (section, setting) {
         ("identity", "on-mismatch") => "[identity]\nallocated-by = \"run-and-millisecond\"\n",
         ("recovery", "conflict-after-unknown") => {
@@ -35,9 +34,9 @@ fn beside(section: &str, setting: &str) -> &'static str {
     }
 }
 
-/// A design with one setting on top of what it matters beside.
+/// A design with one setting and its prerequisites.
 fn design(section: &str, setting: &str, value: &str) -> Design {
-    let base = beside(section, setting);
+    let base = prerequisites(section, setting);
     let line = format!("{setting} = {value}\n");
     let header = format!("[{section}]\n");
     let text = if base.contains(&header) {
@@ -81,9 +80,8 @@ fn bounds() -> Vec<Bounds> {
         Bounds { consents: Consents::Shared, ..two },
         one(&[Takeovers, Revocations]),
         one(&[Takeovers]).with(Takeovers, 2),
-        // A takeover of A by B that comes again when B has lost the resource to C. With two
-        // workers, or fewer suspicions, whoever holds the resource by then could as well have
-        // been suspected just now.
+        // A delayed takeover from A to B arrives after C has the resource. With fewer workers or
+        // suspicions, that is indistinguishable from a fresh takeover.
         Bounds { workers: 3, attempts_max: 1, ..one(&[Takeovers]) }.with(Takeovers, 3),
         one(&[Takeovers, Retries]),
     ]
@@ -99,15 +97,15 @@ fn reachable(design: &Design, bounds: &Bounds) -> u64 {
     check(design, std::slice::from_ref(bounds), options).unique_states()
 }
 
-/// The values of a setting, as they are written in a design. Of the lists that can be given
-/// instead of a value, one stands for all: the fields that are the same in all operations.
+/// A setting's values as TOML. One list represents all lists: the fields that every operation
+/// shares.
 fn values(setting: &Setting) -> Vec<String> {
     let words = setting.values.iter().map(|value| format!("{:?}", value.name));
     let list = (!setting.listable.is_empty()).then(|| r#"["method", "payload-hash"]"#.to_owned());
     words.chain(list).collect()
 }
 
-/// Which of these designs could not be told apart within any of the bounds.
+/// The groups of designs that have equal state counts in every bound.
 fn indistinct(designs: Vec<Design>, bounds: &[Bounds]) -> Vec<Vec<Design>> {
     bounds.iter().fold(vec![designs], |groups, bounds| {
         let split = |group: Vec<Design>| {
@@ -122,20 +120,20 @@ fn indistinct(designs: Vec<Design>, bounds: &[Bounds]) -> Vec<Vec<Design>> {
 }
 
 #[test]
-fn every_two_values_of_a_setting_differ_in_what_can_happen() {
+fn every_two_values_of_a_setting_behave_differently() {
     let bounds = bounds();
     let settings =
         SECTIONS.iter().flat_map(|section| section.settings.iter().map(move |it| (section, it)));
-    // A fifth of them by default.
+    // Samples a fifth of the settings by default.
     for (row, (section, setting)) in settings.enumerate() {
-        if sample::has_turn(row, 5) {
+        if sample::is_sampled(row, 5) {
             let design = |value: &String| design(section.name, setting.name, value);
             let same = indistinct(values(setting).iter().map(design).collect(), &bounds);
             let names: Vec<Vec<_>> = same
                 .iter()
                 .map(|group| group.iter().map(|design| &design.name).collect())
                 .collect();
-            assert!(names.is_empty(), "it makes no difference which of these holds: {names:?}");
+            assert!(names.is_empty(), "these values are indistinguishable: {names:?}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What the checker says of the named designs.
+//! Verdicts on the named designs.
 
 use holdover_model::check::{
     Bounds, Budget, Judgement, Options, Reductions, Verdict, check, portfolio,
@@ -61,18 +61,18 @@ fn a_timeout_that_means_failed_has_an_effect_twice() {
     assert_breaks("timeout-means-failed", bounds, InvariantId::AtMostOneEffect, 23);
 }
 
-/// The late release of an earlier lease ends a later one, and what leads on from there breaks
-/// an invariant. But the release may as well come first, and then everything settles.
+/// A late release can end a later lease and cause a violation. But the release can also arrive
+/// first, and then every operation settles.
 #[test]
-fn a_state_is_wedged_only_if_no_way_leads_out() {
+fn a_state_is_deadlocked_only_if_no_run_settles() {
     let bounds = Bounds { attempts_max: 1, ..Bounds::default() };
     let verdict = verdict("released-by-earlier-self", bounds);
     assert_eq!(verdict.verdict, Judgement::Safe, "{verdict}");
 }
 
 #[test]
-fn what_is_reported_does_not_depend_on_the_number_of_threads() {
-    // Without partial order there are enough states for two threads to share them.
+fn results_do_not_depend_on_the_thread_count() {
+    // Without partial-order reduction, the search is large enough to use both threads.
     let reductions = Reductions { partial_order: false, ..Reductions::all() };
     let bounds = Bounds { attempts_max: 1, ..Bounds::default() }.with(Budget::Takeovers, 1);
     for design in ["push-before-ready", "highest-seen"] {
@@ -88,7 +88,7 @@ fn what_is_reported_does_not_depend_on_the_number_of_threads() {
 }
 
 #[test]
-fn too_little_memory_is_no_safety() {
+fn running_out_of_memory_is_not_safe() {
     let options =
         Options { memory_mib_max: 8, reductions: Reductions::none(), ..Options::default() };
     let bounds = Bounds::default().with(Budget::Takeovers, 1);
@@ -98,7 +98,7 @@ fn too_little_memory_is_no_safety() {
 }
 
 #[test]
-fn a_verdict_is_data() {
+fn a_verdict_serializes_to_json() {
     let bounds = Bounds { operations: 1, ..Bounds::default() }.with(Budget::Takeovers, 1);
     let json = serde_json::to_value(verdict("highest-seen", bounds)).unwrap();
     assert_eq!(json["verdict"], "violated");

@@ -1,15 +1,15 @@
-//! Which bytes are hashed, and what changes the hash.
+//! The canonical bytes and hash of an intent.
 
 use std::collections::HashMap;
 
 use holdover_model::intent::{Intent, IntentError, PayloadHash, Target};
 use sha2::{Digest, Sha256};
 
-use crate::intent::{ARTICLE, LARGEST_EXACT, article, state};
+use crate::intent::{EXAMPLE, LARGEST_EXACT, example, state};
 
-/// Frozen: whoever stored a hash of this edition must find the same intent under it.
+/// These values must never change, because users store hashes.
 #[test]
-fn the_articles_record_has_these_bytes_and_this_hash() {
+fn the_example_has_stable_bytes_and_hash() {
     let bytes = concat!(
         r#"{"approval_id":"approval-552","#,
         r#""expected_version":{"incarnation":1,"version":27},"#,
@@ -23,17 +23,17 @@ fn the_articles_record_has_these_bytes_and_this_hash() {
     );
     let hash = "sha256:e3926b51b223c0958d0b47d93be5f4db28c16ad01994ddb7bfe2230e25de6f27";
 
-    let sealed = article().seal().unwrap();
+    let sealed = example().seal().unwrap();
     assert_eq!(std::str::from_utf8(sealed.canonical_bytes()).unwrap(), bytes);
     assert_eq!(sealed.hash().to_string(), hash);
 
-    let computed_apart = Sha256::digest(format!("holdover/intent/v1\0{bytes}"));
-    assert_eq!(sealed.hash().as_bytes(), computed_apart.as_slice());
+    let independent = Sha256::digest(format!("holdover/intent/v1\0{bytes}"));
+    assert_eq!(sealed.hash().as_bytes(), independent.as_slice());
 }
 
 #[test]
 fn the_text_and_the_record_are_the_same_intent() {
-    assert_eq!(Intent::from_json(ARTICLE).unwrap(), article());
+    assert_eq!(Intent::from_json(EXAMPLE).unwrap(), example());
 }
 
 #[test]
@@ -50,37 +50,37 @@ fn the_order_of_the_fields_does_not_matter() {
     }"#;
     assert_eq!(
         Intent::from_json(reversed).unwrap().seal().unwrap().hash(),
-        article().seal().unwrap().hash(),
+        example().seal().unwrap().hash(),
     );
 }
 
 #[test]
 fn every_changed_field_is_another_intent() {
     let target = |change: fn(&mut Target)| {
-        let mut intent = article();
+        let mut intent = example();
         change(&mut intent.target);
         intent
     };
     let variants = [
-        ("nothing", article()),
-        ("run_id", Intent { run_id: "cc-9022".into(), ..article() }),
-        ("step_id", Intent { step_id: "rotate-webhook-2".into(), ..article() }),
-        ("principal", Intent { principal: "claude-code".into(), ..article() }),
+        ("nothing", example()),
+        ("run_id", Intent { run_id: "cc-9022".into(), ..example() }),
+        ("step_id", Intent { step_id: "rotate-webhook-2".into(), ..example() }),
+        ("principal", Intent { principal: "claude-code".into(), ..example() }),
         ("target.system", target(|t| t.system = "billing".into())),
         ("target.environment", target(|t| t.environment = "staging".into())),
         ("target.resource", target(|t| t.resource = "webhook/account-419".into())),
-        ("method", Intent { method: "delete_destination".into(), ..article() }),
-        ("payload_hash", Intent { payload_hash: PayloadHash::of(b"other"), ..article() }),
-        ("no version", Intent { expected_version: None, ..article() }),
-        ("incarnation", Intent { expected_version: Some(state(2, 27)), ..article() }),
-        ("version", Intent { expected_version: Some(state(1, 28)), ..article() }),
-        ("swapped version", Intent { expected_version: Some(state(27, 1)), ..article() }),
-        ("zero version", Intent { expected_version: Some(state(0, 0)), ..article() }),
-        ("approval_id", Intent { approval_id: "approval-553".into(), ..article() }),
-        ("policy_version", Intent { policy_version: "policy-2026-09-06.5".into(), ..article() }),
-        ("case", Intent { principal: "Claude-code-release".into(), ..article() }),
-        ("space", Intent { principal: "claude-code-release ".into(), ..article() }),
-        ("empty", Intent { principal: String::new(), ..article() }),
+        ("method", Intent { method: "delete_destination".into(), ..example() }),
+        ("payload_hash", Intent { payload_hash: PayloadHash::of(b"other"), ..example() }),
+        ("no version", Intent { expected_version: None, ..example() }),
+        ("incarnation", Intent { expected_version: Some(state(2, 27)), ..example() }),
+        ("version", Intent { expected_version: Some(state(1, 28)), ..example() }),
+        ("swapped version", Intent { expected_version: Some(state(27, 1)), ..example() }),
+        ("zero version", Intent { expected_version: Some(state(0, 0)), ..example() }),
+        ("approval_id", Intent { approval_id: "approval-553".into(), ..example() }),
+        ("policy_version", Intent { policy_version: "policy-2026-09-06.5".into(), ..example() }),
+        ("case", Intent { principal: "Claude-code-release".into(), ..example() }),
+        ("space", Intent { principal: "claude-code-release ".into(), ..example() }),
+        ("empty", Intent { principal: String::new(), ..example() }),
     ];
     let mut seen = HashMap::new();
     for (change, intent) in variants {
@@ -93,24 +93,23 @@ fn every_changed_field_is_another_intent() {
 
 #[test]
 fn no_version_is_written_as_null() {
-    let sealed = Intent { expected_version: None, ..article() }.seal().unwrap();
+    let sealed = Intent { expected_version: None, ..example() }.seal().unwrap();
     let text = std::str::from_utf8(sealed.canonical_bytes()).unwrap();
     assert!(text.contains(r#""expected_version":null,"#), "{text}");
 }
 
-/// Two spellings of one text are two texts: normalising inside the hash would let an
-/// approval for one name cover another.
+/// Normalizing would let an approval for one name cover another.
 #[test]
 fn unicode_is_not_normalised() {
-    let composed = Intent { principal: "caf\u{e9}".into(), ..article() }.seal().unwrap();
-    let decomposed = Intent { principal: "cafe\u{301}".into(), ..article() }.seal().unwrap();
+    let composed = Intent { principal: "caf\u{e9}".into(), ..example() }.seal().unwrap();
+    let decomposed = Intent { principal: "cafe\u{301}".into(), ..example() }.seal().unwrap();
     assert_ne!(composed.canonical_bytes(), decomposed.canonical_bytes());
     assert_ne!(composed.hash(), decomposed.hash());
 }
 
 #[test]
 fn numbers_are_sealed_only_while_they_are_exact() {
-    let with = |state| Intent { expected_version: Some(state), ..article() }.seal();
+    let with = |state| Intent { expected_version: Some(state), ..example() }.seal();
 
     let sealed = with(state(LARGEST_EXACT, LARGEST_EXACT)).unwrap();
     let text = std::str::from_utf8(sealed.canonical_bytes()).unwrap();
@@ -146,7 +145,7 @@ fn two_targets_are_never_one_resource() {
             environment: environment.into(),
             resource: "webhook/account-418".into(),
         };
-        Intent { target, ..article() }.seal()
+        Intent { target, ..example() }.seal()
     };
     assert_eq!(
         at("payments/eu", "production").unwrap_err().to_string(),

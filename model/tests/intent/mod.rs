@@ -1,4 +1,4 @@
-//! The intent record: what is one intent, what is another, and what is none.
+//! Parsing, hashing and serialization of intents.
 
 mod hash;
 mod properties;
@@ -12,8 +12,8 @@ use holdover_model::resource::{Incarnation, ResourceVersion, Version};
 /// 2^53-1, the largest number up to which canonical JSON is exact.
 const LARGEST_EXACT: u64 = 9_007_199_254_740_991;
 
-/// The record that the article about operation identity shows, as a client writes it.
-const ARTICLE: &str = r#"{
+/// An intent as a client writes it.
+const EXAMPLE: &str = r#"{
     "run_id": "cc-9021",
     "step_id": "rotate-webhook",
     "principal": "claude-code-release",
@@ -29,11 +29,11 @@ const ARTICLE: &str = r#"{
     "policy_version": "policy-2026-09-06.4"
 }"#;
 
-/// What the article's intent writes.
+/// The example's payload.
 const PAYLOAD: &[u8] = b"https://hooks.example/account-418/next";
 
 /// The same record, built from its parts.
-fn article() -> Intent {
+fn example() -> Intent {
     Intent {
         run_id: "cc-9021".into(),
         step_id: "rotate-webhook".into(),

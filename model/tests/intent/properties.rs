@@ -1,4 +1,4 @@
-//! What holds for every record and every text.
+//! Property tests for intents.
 
 use std::fmt::Write;
 
@@ -7,9 +7,9 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use serde_json::Value;
 
-use crate::intent::{ARTICLE, LARGEST_EXACT, state};
+use crate::intent::{EXAMPLE, LARGEST_EXACT, state};
 
-/// Any text, and often a text that looks like JSON or like its neighbour.
+/// An arbitrary string, biased towards JSON syntax and collisions.
 fn text() -> impl Strategy<Value = String> {
     let likely = prop::sample::select(vec!["", "a", "b", "\"", "\\", "\",\"b\":\"", "null", "\0"]);
     let any = vec(any::<char>(), 0..8).prop_map(String::from_iter);
@@ -52,9 +52,8 @@ prop_compose! {
     }
 }
 
-/// Writes JSON as differently as it allows: other spaces, fields in another order,
-/// characters escaped.
-fn written_otherwise(value: &Value, choices: &mut impl Iterator<Item = u8>) -> String {
+/// Writes equivalent JSON with different whitespace, field order and escapes.
+fn reformat(value: &Value, choices: &mut impl Iterator<Item = u8>) -> String {
     let mut choose = |out: &mut String, texts: [&str; 4]| {
         out.push_str(texts[usize::from(choices.next().unwrap() % 4)]);
     };
@@ -65,8 +64,8 @@ fn written_otherwise(value: &Value, choices: &mut impl Iterator<Item = u8>) -> S
             let mut members: Vec<_> = members.iter().collect();
             members.sort_by_cached_key(|_| choices.next());
             let members = members.into_iter().map(|(name, value)| {
-                let name = written_otherwise(&Value::from(name.as_str()), choices);
-                format!("{name} :{}", written_otherwise(value, choices))
+                let name = reformat(&Value::from(name.as_str()), choices);
+                format!("{name} :{}", reformat(value, choices))
             });
             out = format!("{out}{{{}}}", members.collect::<Vec<_>>().join(","));
         }
@@ -94,14 +93,14 @@ const PARTS: &str = concat!(
     r#"\u0061 \ud83d \u00E9 \n // "run_id": "version":1, "retry_count":2, "system":"a/b" "#,
 );
 
-/// A record with parts of it overwritten, mostly by other parts of records.
+/// A record with random edits, mostly fragments of other records.
 fn nearly_a_record() -> impl Strategy<Value = String> {
     let part = prop_oneof![
         4 => prop::sample::select(PARTS.split(' ').collect::<Vec<_>>()).prop_map(str::to_owned),
         1 => any::<char>().prop_map(String::from),
     ];
     let edits = vec((any::<prop::sample::Index>(), 0..6_usize, part), 1..4);
-    (prop_oneof![Just(ARTICLE.to_owned()), intent().prop_map(|intent| json(&intent))], edits)
+    (prop_oneof![Just(EXAMPLE.to_owned()), intent().prop_map(|intent| json(&intent))], edits)
         .prop_map(|(text, edits)| {
             let mut characters: Vec<char> = text.chars().collect();
             for (at, removed, part) in edits {
@@ -121,7 +120,7 @@ proptest! {
     #![proptest_config(crate::seeded::cases(256))]
 
     #[test]
-    fn a_record_survives_its_text(intent in intent()) {
+    fn records_round_trip_through_json(intent in intent()) {
         let sealed = intent.clone().seal().unwrap();
         let canonical = std::str::from_utf8(sealed.canonical_bytes()).unwrap();
         for text in [&json(&intent), canonical] {
@@ -133,12 +132,12 @@ proptest! {
     }
 
     #[test]
-    fn it_does_not_matter_how_the_text_is_written(
+    fn formatting_does_not_affect_the_hash(
         intent in intent(),
         choices in vec(any::<u8>(), 1..300),
     ) {
         let value = serde_json::to_value(&intent).unwrap();
-        let text = written_otherwise(&value, &mut choices.into_iter().cycle());
+        let text = reformat(&value, &mut choices.into_iter().cycle());
         let read = Intent::from_json(&text).unwrap();
         prop_assert_eq!(read.seal().unwrap(), intent.seal().unwrap());
     }
@@ -150,7 +149,7 @@ proptest! {
         prop_assert_eq!(first.hash() == second.hash(), one == other);
     }
 
-    /// A text that moves from one field to its neighbour is another intent.
+    /// Swapping the values of two fields gives another intent.
     #[test]
     fn fields_do_not_run_into_each_other(intent in intent(), left in text(), right in text()) {
         prop_assume!(left != right);
@@ -171,10 +170,9 @@ proptest! {
 proptest! {
     #![proptest_config(crate::seeded::cases(4096))]
 
-    /// The rule behind every refusal: whoever canonicalises the text with any other library
-    /// gets the bytes that are hashed here.
+    /// An independent library must canonicalize accepted text to the same bytes.
     #[test]
-    fn what_is_accepted_hashes_as_it_was_written(text in nearly_a_record()) {
+    fn accepted_text_has_the_same_canonical_form(text in nearly_a_record()) {
         match Intent::from_json(&text).map(Intent::seal) {
             Ok(Ok(sealed)) => {
                 let value: Value = serde_json::from_str(&text).unwrap();

@@ -1,11 +1,11 @@
-//! The parts of a record in other formats, and what they show of themselves.
+//! Serialization and `Debug` output of an intent's parts.
 
 use std::fmt::Debug;
 
 use holdover_model::intent::{Intent, IntentHash, Payload, PayloadHash, SealedIntent};
 use serde::{Serialize, de::DeserializeOwned};
 
-use crate::intent::{LARGEST_EXACT, PAYLOAD, article, state};
+use crate::intent::{LARGEST_EXACT, PAYLOAD, example, state};
 
 fn through_json<T: Serialize + DeserializeOwned>(value: &T) -> T {
     serde_json::from_str(&serde_json::to_string(value).unwrap()).unwrap()
@@ -15,44 +15,44 @@ fn through_postcard<T: Serialize + DeserializeOwned>(value: &T) -> T {
     postcard::from_bytes(&postcard::to_stdvec(value).unwrap()).unwrap()
 }
 
-fn survives_both<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
+fn assert_round_trips<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
     assert_eq!(&through_json(value), value);
     assert_eq!(&through_postcard(value), value);
 }
 
 #[test]
-fn everything_survives_text_and_binary() {
-    let sealed = article().seal().unwrap();
-    survives_both(&article());
-    survives_both(&Intent { expected_version: None, ..article() });
-    survives_both(&sealed);
-    survives_both(&sealed.hash());
-    survives_both(&PayloadHash::of(PAYLOAD));
-    survives_both(&Payload::new(PAYLOAD));
+fn every_type_round_trips_in_json_and_postcard() {
+    let sealed = example().seal().unwrap();
+    assert_round_trips(&example());
+    assert_round_trips(&Intent { expected_version: None, ..example() });
+    assert_round_trips(&sealed);
+    assert_round_trips(&sealed.hash());
+    assert_round_trips(&PayloadHash::of(PAYLOAD));
+    assert_round_trips(&Payload::new(PAYLOAD));
 
     let received: SealedIntent = through_postcard(&sealed);
     assert_eq!(received.canonical_bytes(), sealed.canonical_bytes());
     assert_eq!(received.hash(), sealed.hash());
 }
 
-/// A peer cannot hand over bytes or a hash: it hands over a record.
+/// A peer cannot supply its own bytes or hash.
 #[test]
 fn a_sealed_intent_travels_as_its_record() {
-    let sealed = article().seal().unwrap();
+    let sealed = example().seal().unwrap();
     assert_eq!(
         postcard::to_stdvec(&sealed).unwrap(),
         postcard::to_stdvec(sealed.record()).unwrap()
     );
-    assert_eq!(Intent::from(sealed), article());
+    assert_eq!(Intent::from(sealed), example());
 }
 
 #[test]
 fn binary_records_obey_the_same_limits() {
-    let bytes = postcard::to_stdvec(&article()).unwrap();
+    let bytes = postcard::to_stdvec(&example()).unwrap();
     for cut in 0..bytes.len() {
         postcard::from_bytes::<Intent>(&bytes[..cut]).unwrap_err();
     }
-    let beyond = Intent { expected_version: Some(state(1, LARGEST_EXACT + 1)), ..article() };
+    let beyond = Intent { expected_version: Some(state(1, LARGEST_EXACT + 1)), ..example() };
     let bytes = postcard::to_stdvec(&beyond).unwrap();
     postcard::from_bytes::<Intent>(&bytes).unwrap_err();
     postcard::from_bytes::<SealedIntent>(&bytes).unwrap_err();

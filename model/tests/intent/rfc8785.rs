@@ -99,7 +99,7 @@ fn numbers() {
     }
 }
 
-/// The reason for the limit of 2^53-1: beyond it the library rounds without a word.
+/// Above 2^53-1, the library rounds silently, which is the reason for the limit.
 #[test]
 fn large_numbers_are_rounded() {
     let canonical = |number: u64| serde_json_canonicalizer::to_string(&number).unwrap();

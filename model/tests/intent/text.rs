@@ -1,11 +1,11 @@
-//! Texts that are no intent, and what the client is told.
+//! Invalid intents and their error messages.
 
 use holdover_model::intent::{Intent, IntentError, SealedIntent};
 
-use crate::intent::ARTICLE;
+use crate::intent::EXAMPLE;
 
 fn refusal(text: &str) -> (usize, usize, String) {
-    // `SealedIntent` is read through the same door.
+    // `SealedIntent` uses the same parser.
     serde_json::from_str::<SealedIntent>(text).unwrap_err();
     match Intent::from_json(text) {
         Err(IntentError::Text { line, column, problem }) => (line, column, problem),
@@ -13,13 +13,13 @@ fn refusal(text: &str) -> (usize, usize, String) {
     }
 }
 
-/// The article's record with one part replaced.
+/// The example with one part replaced.
 fn with(part: &str, replacement: &str) -> String {
-    assert_eq!(ARTICLE.matches(part).count(), 1, "{part}");
-    ARTICLE.replace(part, replacement)
+    assert_eq!(EXAMPLE.matches(part).count(), 1, "{part}");
+    EXAMPLE.replace(part, replacement)
 }
 
-/// (name, as it is written in [`ARTICLE`]) of every field.
+/// Each field's name, and its text in [`EXAMPLE`].
 const FIELDS: [(&str, &str); 14] = [
     ("run_id", r#""run_id": "cc-9021","#),
     ("step_id", r#""step_id": "rotate-webhook","#),
@@ -83,7 +83,7 @@ fn unknown_fields_are_refused_at_every_depth() {
     assert!(problem.starts_with("expected_version: unknown field \"etag\""), "{problem}");
     assert!(problem.ends_with("expected only incarnation, version"), "{problem}");
 
-    // A name is a name only in its own spelling.
+    // Names must match exactly.
     for near in ["Run_id", "run_id ", "run\\u0000_id", "runId", ""] {
         refusal(&with(r#""run_id""#, &format!(r#""{near}""#)));
     }
@@ -107,7 +107,7 @@ fn a_field_written_twice_is_refused_however_it_is_escaped() {
                 format!("duplicate field \"{name}\": expected once, however it is escaped");
             assert!(problem.ends_with(&expected), "{both}: {problem}");
         }
-        // Escaped once is the same field, not another one.
+        // A single escaped name is accepted.
         Intent::from_json(&with(member, &escaped)).unwrap();
     }
 }
@@ -141,7 +141,7 @@ fn null_is_for_the_expected_version_only() {
 }
 
 #[test]
-fn only_exact_whole_numbers_are_numbers() {
+fn only_exact_integers_are_accepted() {
     for number in ["0", "27", "9007199254740991"] {
         Intent::from_json(&with("27", number)).unwrap().seal().unwrap();
     }
@@ -187,7 +187,7 @@ fn only_exact_whole_numbers_are_numbers() {
 }
 
 #[test]
-fn a_version_alone_names_no_state() {
+fn a_version_needs_its_incarnation() {
     let (_, _, problem) = refusal(&with(r#"{"incarnation": 1, "version": 27}"#, "27"));
     assert_eq!(
         problem,
@@ -195,7 +195,7 @@ fn a_version_alone_names_no_state() {
     );
 }
 
-/// A derived reader would take these: the values in the order of the fields.
+/// A derived `Deserialize` would accept the values in field order.
 #[test]
 fn an_array_is_not_an_object() {
     let expected = "invalid type: sequence, expected an object with";
@@ -210,7 +210,7 @@ fn an_array_is_not_an_object() {
 }
 
 #[test]
-fn half_a_character_is_refused() {
+fn lone_surrogates_are_refused() {
     for lone in ["\\ud83d", "\\ude00", "\\ud83dx", "\\ud83d\\ud83d", "\\ud83d\\u0041", "\\uDEAD"] {
         let (line, _, problem) = refusal(&with("cc-9021", lone));
         assert_eq!(line, 2);
@@ -223,19 +223,19 @@ fn half_a_character_is_refused() {
 
 #[test]
 fn only_one_whole_record_is_accepted() {
-    for trailing in ["{}", "x", ",", "\0", "null", ARTICLE] {
-        let (_, _, problem) = refusal(&format!("{ARTICLE}{trailing}"));
+    for trailing in ["{}", "x", ",", "\0", "null", EXAMPLE] {
+        let (_, _, problem) = refusal(&format!("{EXAMPLE}{trailing}"));
         assert_eq!(problem, "trailing characters");
     }
-    for cut in (0..ARTICLE.len()).filter(|&cut| ARTICLE.is_char_boundary(cut)) {
-        refusal(&ARTICLE[..cut]);
+    for cut in (0..EXAMPLE.len()).filter(|&cut| EXAMPLE.is_char_boundary(cut)) {
+        refusal(&EXAMPLE[..cut]);
     }
     for text in ["", " ", "null", "7", "\"cc-9021\"", "\u{feff}{}", "{'run_id': 1}", "{,}"] {
         refusal(text);
     }
     refusal(&with(r#""run_id""#, r#"/* run */ "run_id""#));
     refusal(&with(r#""policy-2026-09-06.4""#, r#""policy-2026-09-06.4","#));
-    Intent::from_json(&format!(" \n\t\r{ARTICLE} \n\t\r")).unwrap();
+    Intent::from_json(&format!(" \n\t\r{EXAMPLE} \n\t\r")).unwrap();
 }
 
 /// Objects are closed, so nesting is refused where it starts and costs no stack.
@@ -251,9 +251,8 @@ fn deep_nesting_is_refused() {
     }
 }
 
-/// A client gets its mistake back, not its whole text.
 #[test]
-fn a_refusal_is_short() {
+fn errors_shorten_long_input() {
     let long = "\u{1f600}secret".repeat(100_000);
     for text in [
         with("27", &format!("{long:?}")),
@@ -267,7 +266,7 @@ fn a_refusal_is_short() {
 }
 
 #[test]
-fn a_refusal_says_where() {
+fn errors_give_the_position() {
     let error = Intent::from_json(&with("27", "27.0")).unwrap_err();
     assert_eq!(
         error.to_string(),

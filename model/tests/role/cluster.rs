@@ -1,7 +1,7 @@
-//! All roles around one table: the test decides which message arrives when.
+//! A cluster of all roles in which the test controls message delivery.
 //!
-//! Nothing moves by itself. A test lets everything flow, or holds back the messages that it
-//! names, as a network or a paused process would.
+//! Nothing happens automatically. A test delivers all messages, or holds some back as a network or
+//! a paused process would.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -23,15 +23,15 @@ use holdover_model::role::supervisor::Supervisor;
 use holdover_model::role::worker::Worker;
 use holdover_model::role::{Actor, Context, Delay, Message, Signal};
 
-use crate::role::host::{Done, Host, Input};
+use crate::role::host::{Effects, Host, Input};
 
-/// How long a lease lasts.
+/// The lease duration.
 pub(crate) const TERM: Duration = Duration::from_secs(1);
 
-/// More steps than any story takes.
+/// A limit that detects livelocks.
 const STEPS_MAX: u32 = 10_000;
 
-/// Makes one test of each function for each of the two safe designs, whose name it takes.
+/// Generates a test of each function for both safe designs, passing the design's name.
 macro_rules! for_both_designs {
     ($($case:ident)*) => {
         mod push_before_ready {
@@ -44,7 +44,7 @@ macro_rules! for_both_designs {
 }
 pub(crate) use for_both_designs;
 
-/// The resource that most tests are about.
+/// The resource that most tests use.
 pub(crate) fn rule() -> ResourceId {
     target("routing-rule").resource_id()
 }
@@ -73,18 +73,18 @@ pub(crate) fn worker(letter: &str) -> Actor {
     Actor::Worker(worker_id(letter))
 }
 
-/// A message under way.
-pub(crate) type Mail = (Actor, Actor, Message);
+/// A message in flight, with its sender and receiver.
+pub(crate) type Packet = (Actor, Actor, Message);
 
-pub(crate) fn is(kind: &'static str) -> impl Fn(&Mail) -> bool {
+pub(crate) fn is(kind: &'static str) -> impl Fn(&Packet) -> bool {
     move |(_, _, message)| message.kind() == kind
 }
 
-/// Where ownership and value live.
+/// The authority and destination, separate or co-located.
 #[derive(Clone)]
 enum Store {
-    Apart(Host<Authority>, Host<Destination>),
-    Together(Host<CoLocated>),
+    Separate(Host<Authority>, Host<Destination>),
+    CoLocated(Host<CoLocated>),
 }
 
 #[derive(Clone)]
@@ -96,33 +96,33 @@ pub(crate) struct Cluster {
     workers: Vec<(Actor, Host<Worker>)>,
     supervisor: Host<Supervisor>,
     agents: Vec<(Actor, Host<Agent>)>,
-    pub(crate) mail: VecDeque<Mail>,
+    pub(crate) in_flight: VecDeque<Packet>,
     armed: Vec<(Actor, Delay, Signal)>,
-    /// How many messages were to leave after a while only.
+    /// The number of delayed messages sent.
     pub(crate) held_back: usize,
-    /// How many records were kept.
+    /// The number of records persisted.
     pub(crate) records: usize,
     pub(crate) events: Vec<Event>,
     monitor: Monitor,
-    /// What was broken, if that is endured.
+    /// The violations so far, or `None` if a violation panics.
     broken: Option<Vec<Violation>>,
     steps: u32,
 }
 
 impl Cluster {
-    /// Workers A and B under a named design, and one agent per task.
+    /// Creates workers A and B under a named design, and one agent per task.
     pub(crate) fn new(design: &str, tasks: Vec<Task>) -> Self {
         Self::with_workers(Design::named(design).unwrap(), &["A", "B"], tasks)
     }
 
-    /// These workers, and one agent per task; the n-th agent asks the n-th worker first.
+    /// Creates these workers and one agent per task. The nth agent tries the nth worker first.
     pub(crate) fn with_workers(design: Design, letters: &[&str], tasks: Vec<Task>) -> Self {
-        Self::giving_up_after(None, design, letters, tasks)
+        Self::with_attempt_limit(None, design, letters, tasks)
     }
 
-    /// The same, where workers try an operation so many times at most, and agents ask as often.
-    pub(crate) fn giving_up_after(
-        tries_max: Option<u32>,
+    /// Like `with_workers`, but limits both workers' attempts and agents' requests.
+    pub(crate) fn with_attempt_limit(
+        attempts_max: Option<u32>,
         design: Design,
         letters: &[&str],
         tasks: Vec<Task>,
@@ -145,19 +145,19 @@ impl Cluster {
                     policy_version: "policy-2026-09-06.4".into(),
                     workers,
                     tasks: vec![task],
-                    requests_max: tries_max,
+                    requests_max: attempts_max,
                 };
                 (Actor::Agent(id), Host::new(Agent::new(brief)))
             })
             .collect();
         let (authority, destination) = (Authority::new(), Destination::new(resources));
         let store = if design.fence.asked().is_co_located() {
-            Store::Together(Host::new(CoLocated::new(authority, destination)))
+            Store::CoLocated(Host::new(CoLocated::new(authority, destination)))
         } else {
-            Store::Apart(Host::new(authority), Host::new(destination))
+            Store::Separate(Host::new(authority), Host::new(destination))
         };
         let a_worker = |id: &WorkerId| {
-            (Actor::Worker(id.clone()), Host::new(Worker::new(id.clone(), tries_max)))
+            (Actor::Worker(id.clone()), Host::new(Worker::new(id.clone(), attempts_max)))
         };
         Self {
             monitor: Monitor::new(design.guarantee),
@@ -168,7 +168,7 @@ impl Cluster {
             workers: names.iter().map(a_worker).collect(),
             supervisor: Host::new(Supervisor::new(names)),
             agents,
-            mail: VecDeque::new(),
+            in_flight: VecDeque::new(),
             armed: Vec::new(),
             held_back: 0,
             records: 0,
@@ -178,39 +178,38 @@ impl Cluster {
         }
     }
 
-    /// Goes on when an invariant is broken.
-    pub(crate) fn enduring(self) -> Self {
+    /// Records violations instead of panicking.
+    pub(crate) fn tolerating_violations(self) -> Self {
         Self { broken: Some(Vec::new()), ..self }
     }
 
-    /// What was broken and endured.
+    /// The recorded violations.
     pub(crate) fn broken(&self) -> &[Violation] {
         self.broken.as_deref().unwrap_or_default()
     }
 
-    /// What has not settled yet, if anything has not.
+    /// The liveness violation, if an operation or request is unsettled.
     pub(crate) fn unsettled(&self) -> Option<Violation> {
         self.monitor.clone().finish().err().map(|violation| *violation)
     }
 
-    /// Everybody who can crash.
-    pub(crate) fn everybody(&self) -> Vec<Actor> {
+    pub(crate) fn actors(&self) -> Vec<Actor> {
         let others = [Actor::Authority, Actor::Destination, Actor::Ledger, Actor::Supervisor];
         let (workers, agents) = (self.workers.iter(), self.agents.iter());
         let busy = workers.map(|(actor, _)| actor).chain(agents.map(|(actor, _)| actor));
         others.into_iter().chain(busy.cloned()).collect()
     }
 
-    /// Whose timers run, and for what.
+    /// The armed timers and their owners.
     pub(crate) fn armed(&self) -> impl Iterator<Item = (Actor, Delay, Signal)> {
         self.armed.iter().cloned()
     }
 
-    /// Whether a signal that an actor has armed will do nothing, whenever it fires.
+    /// Whether an armed signal would have no effect.
     pub(crate) fn is_out_of_date(&self, home: &Actor, signal: &Signal) -> bool {
         match (home, &self.store) {
-            (Actor::Authority, Store::Together(store)) => store.role().is_out_of_date(signal),
-            (Actor::Authority, Store::Apart(..)) => self.authority().is_out_of_date(signal),
+            (Actor::Authority, Store::CoLocated(store)) => store.role().is_out_of_date(signal),
+            (Actor::Authority, Store::Separate(..)) => self.authority().is_out_of_date(signal),
             (Actor::Destination, _) => self.destination().is_out_of_date(signal),
             (Actor::Ledger, _) => self.ledger().is_out_of_date(signal),
             (Actor::Supervisor, _) => self.supervisor.role().is_out_of_date(signal),
@@ -235,15 +234,15 @@ impl Cluster {
 
     pub(crate) fn authority(&self) -> &Authority {
         match &self.store {
-            Store::Apart(authority, _) => authority.role(),
-            Store::Together(store) => &store.role().authority,
+            Store::Separate(authority, _) => authority.role(),
+            Store::CoLocated(store) => &store.role().authority,
         }
     }
 
     pub(crate) fn destination(&self) -> &Destination {
         match &self.store {
-            Store::Apart(_, destination) => destination.role(),
-            Store::Together(store) => &store.role().destination,
+            Store::Separate(_, destination) => destination.role(),
+            Store::CoLocated(store) => &store.role().destination,
         }
     }
 
@@ -259,72 +258,71 @@ impl Cluster {
     /// The ledger's only operation.
     pub(crate) fn operation(&self) -> (&OperationId, &Entry) {
         let mut entries = self.ledger().entries();
-        let operation = entries.next().expect("something was claimed");
+        let operation = entries.next().expect("an operation was claimed");
         assert!(entries.next().is_none(), "one operation only");
         operation
     }
 
-    /// Its entry.
+    /// The only operation's entry.
     pub(crate) fn entry(&self) -> &Entry {
         self.operation().1
     }
 
-    /// Its id, and the intent that it is for: what messages about it name.
+    /// The only operation's id and intent hash.
     pub(crate) fn identity(&self) -> (OperationId, IntentHash) {
         let (operation_id, entry) = self.operation();
         (operation_id.clone(), entry.intent.hash())
     }
 
-    /// The resource that most tests are about, as it is.
+    /// The current state of [`rule()`].
     pub(crate) fn rule(&self) -> Cell {
         self.destination().cell(&rule())
     }
 
-    /// Gives a signal to an actor.
     pub(crate) fn signal(&mut self, to: &Actor, signal: Signal) {
         let home = self.home(to);
         self.armed.retain(|(actor, _, armed)| (actor, armed) != (&home, &signal));
         self.act(&home, Input::Signal(signal));
     }
 
-    /// Gives a message to an actor, whoever would have sent it.
+    /// Delivers a message, which `from` need not have sent.
     pub(crate) fn deliver(&mut self, from: Actor, to: &Actor, message: Message) {
         self.act(&self.home(to), Input::Message(from, message));
     }
 
-    /// The n-th agent begins.
+    /// Starts the nth agent.
     pub(crate) fn begin(&mut self, number: usize) {
         let agent = self.agents[number - 1].0.clone();
         self.signal(&agent, Signal::Begin(0));
     }
 
-    /// The n-th agent waits no longer and asks the next worker.
-    pub(crate) fn ask_again(&mut self, number: usize) {
+    /// Times out the nth agent, which retries with the next worker.
+    pub(crate) fn retry(&mut self, number: usize) {
         let agent = self.agents[number - 1].0.clone();
         self.fire(&agent, Delay::AgentTimeout);
     }
 
-    /// Lets messages arrive in the order in which they were sent, except those that are to
-    /// be held back, until none is left. Gives what was held back.
-    pub(crate) fn flow_except(&mut self, is_held: impl Fn(&Mail) -> bool) -> Vec<Mail> {
+    /// Delivers messages in order until none is left, except those that match `is_held`, which it
+    /// returns.
+    pub(crate) fn flow_except(&mut self, is_held: impl Fn(&Packet) -> bool) -> Vec<Packet> {
         let mut held = Vec::new();
         loop {
-            while let Some(mail) = self.mail.pop_front() {
-                if is_held(&mail) {
-                    held.push(mail);
+            while let Some(packet) = self.in_flight.pop_front() {
+                if is_held(&packet) {
+                    held.push(packet);
                 } else {
-                    let (from, to, message) = mail;
+                    let (from, to, message) = packet;
                     self.deliver(from, &to, message);
                 }
             }
-            if !self.take_inner_step() {
+            if !self.take_internal_step() {
                 return held;
             }
         }
     }
 
-    /// Lets one mutation that was let in have its effect, or one claim its insertion.
-    pub(crate) fn take_inner_step(&mut self) -> bool {
+    /// Commits one admitted mutation or inserts one pending claim, if there is any.
+    pub(crate) fn take_internal_step(&mut self) -> bool {
         let is_inner = |delay| matches!(delay, Delay::Effect | Delay::Insertion);
         let next = self.armed.iter().find(|(_, delay, _)| is_inner(*delay)).cloned();
         if let Some((actor, _, signal)) = &next {
@@ -333,17 +331,17 @@ impl Cluster {
         next.is_some()
     }
 
-    /// Lets everything arrive.
+    /// Delivers every message.
     pub(crate) fn flow(&mut self) {
         self.flow_except(|_| false);
     }
 
-    /// Puts messages back under way.
-    pub(crate) fn release(&mut self, held: impl IntoIterator<Item = Mail>) {
-        self.mail.extend(held);
+    /// Puts held messages back in flight.
+    pub(crate) fn release(&mut self, held: impl IntoIterator<Item = Packet>) {
+        self.in_flight.extend(held);
     }
 
-    /// Lets every timer of this kind fire that an actor has armed.
+    /// Fires all of an actor's timers with this delay.
     pub(crate) fn fire(&mut self, of: &Actor, delay: Delay) {
         let home = self.home(of);
         let due: Vec<_> = self
@@ -357,20 +355,20 @@ impl Cluster {
         }
     }
 
-    /// Lets the term of every lease pass, also by the clock of who holds it.
+    /// Advances every clock by a lease term, and fires the lease timers.
     pub(crate) fn expire_leases(&mut self) {
         self.now = self.now.after(TERM);
-        for actor in self.everybody() {
+        for actor in self.actors() {
             self.fire(&actor, Delay::LeaseTerm);
         }
     }
 
-    /// The failure detector suspects a worker.
+    /// Makes the supervisor suspect a worker.
     pub(crate) fn suspect(&mut self, letter: &str) {
         self.signal(&Actor::Supervisor, Signal::Suspect(worker_id(letter)));
     }
 
-    /// An actor crashes and starts again with what it has kept.
+    /// Crashes an actor and restarts it from its records.
     pub(crate) fn restart(&mut self, actor: &Actor) {
         let home = self.home(actor);
         self.armed.retain(|(owner, ..)| *owner != home);
@@ -385,7 +383,7 @@ impl Cluster {
         self.events.iter().filter(|event| event.kind() == kind).count()
     }
 
-    /// Why mutations were refused, in order.
+    /// The reasons for rejected mutations, in order.
     pub(crate) fn rejections(&self) -> Vec<Rejection> {
         let reason = |event: &Event| match event {
             Event::EffectRejected { reason, .. } => Some(*reason),
@@ -403,37 +401,39 @@ impl Cluster {
         self.events.iter().filter_map(epoch).collect()
     }
 
-    /// Whose step it is when this actor acts: a co-located store acts for both.
+    /// The actor that hosts this one. A co-located store hosts the destination.
     fn home(&self, actor: &Actor) -> Actor {
         match (&self.store, actor) {
-            (Store::Together(_), Actor::Destination) => Actor::Authority,
+            (Store::CoLocated(_), Actor::Destination) => Actor::Authority,
             _ => actor.clone(),
         }
     }
 
-    /// Who at home says a message.
+    /// The sender of a message from the host `home`.
     fn speaker(&self, home: &Actor, message: &Message) -> Actor {
         match (&self.store, home) {
-            (Store::Together(_), Actor::Authority) => CoLocated::speaker(message),
+            (Store::CoLocated(_), Actor::Authority) => CoLocated::speaker(message),
             _ => home.clone(),
         }
     }
 
     fn act(&mut self, home: &Actor, input: Input) {
         self.steps += 1;
-        assert!(self.steps < STEPS_MAX, "the roles never come to rest");
-        // Every step is given the same random number: that ids differ must not be luck.
+        assert!(self.steps < STEPS_MAX, "livelock: too many steps");
+        // Every step gets the same random number, so that unique ids cannot be due to chance.
         let context = Context {
             design: self.design.asked(),
             now: self.now,
             lease_term: TERM,
             entropy: 7.into(),
         };
-        let Done { events, sends, held_back, timers, records } = match (home, &mut self.store) {
-            (Actor::Authority, Store::Apart(authority, _)) => authority.step(context, input),
-            (Actor::Authority, Store::Together(store)) => store.step(context, input),
-            (Actor::Destination, Store::Apart(_, destination)) => destination.step(context, input),
-            (Actor::Destination, Store::Together(_)) => unreachable!("the authority's is its home"),
+        let Effects { events, sends, held_back, timers, records } = match (home, &mut self.store) {
+            (Actor::Authority, Store::Separate(authority, _)) => authority.step(context, input),
+            (Actor::Authority, Store::CoLocated(store)) => store.step(context, input),
+            (Actor::Destination, Store::Separate(_, destination)) => {
+                destination.step(context, input)
+            }
+            (Actor::Destination, Store::CoLocated(_)) => unreachable!("hosted by the authority"),
             (Actor::Ledger, _) => self.ledger.step(context, input),
             (Actor::Supervisor, _) => self.supervisor.step(context, input),
             (Actor::Worker(_), _) => {
@@ -461,7 +461,7 @@ impl Cluster {
             self.armed.push((home.clone(), delay, signal));
         }
         for (to, message) in sends {
-            self.mail.push_back((self.speaker(home, &message), to, message));
+            self.in_flight.push_back((self.speaker(home, &message), to, message));
         }
     }
 }

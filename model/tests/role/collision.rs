@@ -1,4 +1,4 @@
-//! One operation id, two intents: fail loudly, block both, keep the evidence.
+//! One operation id for two intents: both are blocked, and the collision is recorded.
 
 use holdover_model::design::Design;
 use holdover_model::design::approval::BoundTo;
@@ -11,10 +11,9 @@ use holdover_model::role::agent::Task;
 use holdover_model::role::{Actor, Message};
 use serde_json::json;
 
-use crate::role::cluster::{Cluster, Mail, is, task, worker};
+use crate::role::cluster::{Cluster, Packet, is, task, worker};
 
-/// The release task of the operation-identity article, whose workers make ids up from the
-/// run and the current millisecond.
+/// Two operations whose ids derive from the same run and millisecond.
 fn two_writes_within_a_millisecond() -> Cluster {
     let mut design = Design::named("push-before-ready").unwrap();
     design.identity.allocated_by = AllocatedBy::RunAndMillisecond;
@@ -37,13 +36,15 @@ fn collisions(cluster: &Cluster) -> Vec<CollisionReceipt> {
     cluster.events.iter().filter_map(receipt).collect()
 }
 
-fn intent_of((_, _, message): &Mail) -> Intent {
-    let Message::Claim { intent, .. } = message else { panic!("{} is no claim", message.kind()) };
+fn intent_of((_, _, message): &Packet) -> Intent {
+    let Message::Claim { intent, .. } = message else {
+        panic!("{} is not a claim", message.kind())
+    };
     intent.record().clone()
 }
 
 #[test]
-fn the_collision_receipt_has_every_field_of_the_article() {
+fn the_collision_receipt_has_every_field() {
     let mut cluster = two_writes_within_a_millisecond();
     cluster.begin(1);
     cluster.begin(2);
@@ -71,7 +72,7 @@ fn the_collision_receipt_has_every_field_of_the_article() {
 }
 
 #[test]
-fn both_write_paths_are_blocked_whoever_tries_again() {
+fn both_intents_stay_blocked_on_retry() {
     let mut cluster = two_writes_within_a_millisecond();
     cluster.begin(1);
     cluster.begin(2);
@@ -95,8 +96,8 @@ fn both_write_paths_are_blocked_whoever_tries_again() {
                 after: evidence.attempt_id,
             };
             cluster.deliver(worker(letter), &Actor::Ledger, dispatch);
-            let (.., answer) = cluster.mail.pop_back().expect("an answer");
-            assert_eq!(answer.kind(), "entry", "and no leave to dispatch");
+            let (.., answer) = cluster.in_flight.pop_back().expect("the role responds");
+            assert_eq!(answer.kind(), "entry", "the dispatch is not permitted");
         }
     }
     assert_eq!(*cluster.entry(), evidence, "the evidence survives crashes and retries");
@@ -104,8 +105,7 @@ fn both_write_paths_are_blocked_whoever_tries_again() {
     assert_eq!(cluster.count(EventKind::EffectCommitted), 0);
 }
 
-/// The article's first page: billing has succeeded, and its receipt is about to prove that
-/// the webhook was rotated.
+/// The billing operation has committed, and its receipt must not complete the webhook's.
 #[test]
 fn a_receipt_under_a_shared_id_does_not_complete_the_other_intent() {
     let mut cluster = two_writes_within_a_millisecond();
@@ -132,7 +132,7 @@ fn every_collision_of_an_id_stays_on_record() {
     cluster.release(claims);
     cluster.flow_except(is("dispatch"));
     let others = ["second", "third"].map(|step| Intent { step_id: step.into(), ..first.clone() });
-    // Each comes twice, and what comes again is no news.
+    // A repeated collision is recorded only once.
     for other in others.iter().chain(&others) {
         claim_known_id(&mut cluster, other);
     }
@@ -142,7 +142,7 @@ fn every_collision_of_an_id_stays_on_record() {
     assert_eq!(collisions(&cluster), cluster.entry().collisions);
 }
 
-/// Claims the id of the only operation for another intent, with a second request.
+/// Claims the only operation's id for `intent`, in a second request.
 fn claim_known_id(cluster: &mut Cluster, intent: &Intent) {
     let (operation_id, entry) = cluster.operation();
     let claim = Message::Claim {
@@ -169,7 +169,7 @@ fn no_field_that_changes_authority_or_outcome_can_change_under_an_id() {
     for (field, changed) in [
         ("run_id", Intent { run_id: "cc-9022".into(), ..original.clone() }),
         ("step_id", Intent { step_id: "two".into(), ..original.clone() }),
-        ("principal", Intent { principal: "somebody".into(), ..original.clone() }),
+        ("principal", Intent { principal: "other".into(), ..original.clone() }),
         ("target.system", elsewhere(|target| target.system = "billing".into())),
         ("target.environment", elsewhere(|target| target.environment = "production".into())),
         ("target.resource", elsewhere(|target| target.resource = "another-rule".into())),
@@ -190,15 +190,16 @@ fn no_field_that_changes_authority_or_outcome_can_change_under_an_id() {
         cluster.flow();
         assert_eq!(cluster.count(EventKind::Dispatched), 0, "{field}");
     }
-    // The very same intent is no collision, however often it comes.
+    // The same intent is not a collision.
     claim_known_id(&mut prepared, &original);
     assert_eq!(prepared.entry().collisions, []);
     assert_eq!(prepared.entry().status, OperationStatus::Prepared);
 }
 
-/// The newest claim replaces the earlier one as a whole, or its consent would be held against another request.
+/// The newer claim replaces the whole entry, or its approval would be checked against the wrong
+/// request.
 #[test]
-fn a_claim_that_wins_because_it_is_newer_brings_its_own_request() {
+fn a_newer_claim_replaces_the_request_number() {
     let mut design = Design::named("newest-wins").unwrap();
     design.approval.bound_to = BoundTo::RequestId;
     let mut cluster = Cluster::with_workers(design, &["A"], vec![task("one", "routing-rule")]);
@@ -211,7 +212,7 @@ fn a_claim_that_wins_because_it_is_newer_brings_its_own_request() {
     assert_eq!(*cluster.entry().intent.record(), changed);
 }
 
-/// The last line of defence: an id that names another intent by the time it gets there.
+/// The destination also checks the intent, independently of the ledger.
 #[test]
 fn the_destination_refuses_a_known_id_with_another_intent() {
     let mut cluster = Cluster::new("push-before-ready", vec![task("one", "routing-rule")]);
@@ -220,7 +221,7 @@ fn the_destination_refuses_a_known_id_with_another_intent() {
     cluster.release(apply.clone());
     cluster.flow();
     let before = cluster.rule();
-    let Ok([(from, to, mut message)]) = <[Mail; 1]>::try_from(apply) else { panic!("one write") };
+    let Ok([(from, to, mut message)]) = <[Packet; 1]>::try_from(apply) else { panic!("one write") };
     let other = Intent { method: "delete".into(), ..cluster.entry().intent.record().clone() };
     if let Message::Apply { envelope, .. } = &mut message {
         envelope.intent_hash = other.seal().unwrap().hash();
@@ -228,14 +229,14 @@ fn the_destination_refuses_a_known_id_with_another_intent() {
     cluster.deliver(from, &to, message);
     assert_eq!(cluster.rejections(), [Rejection::IdentityCollision]);
     assert_eq!(cluster.rule(), before);
-    assert_eq!(cluster.count(EventKind::EffectReplayed), 0, "nor is it shown the receipt");
+    assert_eq!(cluster.count(EventKind::EffectReplayed), 0, "the receipt is not replayed");
     assert_eq!(before.version, ResourceVersion::default().next());
 }
 
-/// What blocking is good for: the same story where a collision is only written to the log.
+/// The counterpart of the tests above, with a ledger that does not block.
 #[test]
 #[should_panic(expected = "collision-blocks")]
-fn a_collision_that_is_only_logged_lets_the_work_go_on() {
+fn a_logged_collision_does_not_block_dispatch() {
     let tasks = vec![task("one", "billing"), task("two", "webhook")];
     let mut cluster = Cluster::new("collision-logged-only", tasks);
     cluster.begin(1);
@@ -243,10 +244,10 @@ fn a_collision_that_is_only_logged_lets_the_work_go_on() {
     cluster.flow();
 }
 
-/// Requests are numbered by who asks, so those of two agents have the same numbers.
+/// Each agent numbers its own requests, so two agents use the same numbers.
 #[test]
 #[should_panic(expected = "receipt-binds-intent")]
-fn an_answer_that_is_matched_by_the_number_of_its_request_proves_another_intent() {
+fn matching_by_request_number_completes_the_wrong_intent() {
     let tasks = vec![task("one", "billing"), task("two", "webhook")];
     let design = Design::named("json-rpc-id").unwrap();
     let mut cluster = Cluster::with_workers(design, &["A"], tasks);

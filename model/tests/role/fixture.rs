@@ -1,7 +1,6 @@
-//! The ten cases of the stale-worker article's fixture, each for both safe designs.
+//! Writes by current and stale holders, under both safe designs.
 //!
-//! In the fixture, ownership and value live behind one lock: that is `co_located`. Where they
-//! live apart, `push_before_ready` has to come to the same answers.
+//! The two designs must give the same results, whether or not leases and data share a store.
 
 use holdover_model::design::Design;
 use holdover_model::design::authority::Time;
@@ -11,7 +10,7 @@ use holdover_model::resource::{ResourceId, ResourceVersion};
 use holdover_model::role::{Actor, Delay, Message, Signal};
 
 use crate::role::cluster::{
-    Cluster, Mail, TERM, for_both_designs, is, rule, target, task, worker, worker_id,
+    Cluster, Packet, TERM, for_both_designs, is, rule, target, task, worker, worker_id,
 };
 
 for_both_designs! {
@@ -20,12 +19,12 @@ for_both_designs! {
     the_successor_writes_then_the_old_worker
     expiry_without_a_replacement
     immediate_revocation
-    a_made_up_higher_epoch
+    a_forged_higher_epoch
     the_right_epoch_from_another_worker
     a_lease_for_another_resource
-    the_same_worker_acquires_again_and_its_earlier_epoch_comes_back
+    an_earlier_epoch_of_the_same_worker
     a_timestamp_chosen_by_the_worker_does_not_revive_a_lease
-    a_timestamp_chosen_by_the_worker_revives_a_lease_where_it_is_believed
+    a_trusted_worker_timestamp_revives_a_lease
 }
 
 fn the_current_holder_writes(design: &str) {
@@ -64,7 +63,7 @@ fn takeover_before_the_successors_first_write(design: &str) {
     cluster.flow();
     assert_eq!(cluster.authority().holder(&rule()), Some(holder("B", 2)), "B is ready");
     assert_eq!(cluster.rule().value, None, "and has written nothing");
-    is_refused(&mut cluster, write, Rejection::StaleEpoch);
+    assert_rejected(&mut cluster, write, Rejection::StaleEpoch);
 }
 
 fn the_successor_writes_then_the_old_worker(design: &str) {
@@ -77,7 +76,7 @@ fn the_successor_writes_then_the_old_worker(design: &str) {
     assert_eq!(receipt.holder, holder("B", 2));
     let value = cluster.rule().value;
     assert_eq!(value, Some(receipt.payload_hash));
-    is_refused(&mut cluster, write, Rejection::StaleEpoch);
+    assert_rejected(&mut cluster, write, Rejection::StaleEpoch);
     assert_eq!(cluster.rule().value, value, "B's rule survives");
 
     cluster.release(written);
@@ -85,7 +84,7 @@ fn the_successor_writes_then_the_old_worker(design: &str) {
     assert_eq!(cluster.outcome(2), Some(Outcome::Committed));
     cluster.fire(&worker("A"), Delay::Poll);
     cluster.flow();
-    // A reads again, sees that the approved state is gone, and says so.
+    // A reads again, finds the expected version gone, and reports failure.
     assert_eq!(cluster.outcome(1), Some(Outcome::Failed));
     assert_eq!(cluster.rule().value, value);
 }
@@ -95,31 +94,31 @@ fn expiry_without_a_replacement(design: &str) {
     cluster.expire_leases();
     cluster.flow();
     assert_eq!(ends(&cluster), [LeaseEnd::Expired]);
-    assert_eq!(cluster.authority().holder(&rule()), None, "nobody has succeeded");
-    is_refused(&mut cluster, write, Rejection::Sealed);
+    assert_eq!(cluster.authority().holder(&rule()), None, "there is no successor");
+    assert_rejected(&mut cluster, write, Rejection::Sealed);
 }
 
 fn immediate_revocation(design: &str) {
     let (mut cluster, write) = paused_before_the_mutation(design);
-    // No time passes: by the clock, A's lease has its whole term left.
+    // No time passes, so A's lease has its whole term left.
     cluster.signal(&Actor::Authority, Signal::Revoke(rule()));
     cluster.flow();
     assert_eq!(ends(&cluster), [LeaseEnd::Revoked]);
-    is_refused(&mut cluster, write, Rejection::Sealed);
+    assert_rejected(&mut cluster, write, Rejection::Sealed);
 }
 
-fn a_made_up_higher_epoch(design: &str) {
-    for made_up in [2, 9, u64::MAX] {
+fn a_forged_higher_epoch(design: &str) {
+    for epoch in [2, 9, u64::MAX] {
         let (mut cluster, write) = paused_before_the_mutation(design);
-        let forged = under(holder("A", made_up), write);
-        is_refused(&mut cluster, forged, Rejection::UnknownEpoch);
+        let forged = under(holder("A", epoch), write);
+        assert_rejected(&mut cluster, forged, Rejection::UnknownEpoch);
     }
 }
 
 fn the_right_epoch_from_another_worker(design: &str) {
     let (mut cluster, write) = paused_before_the_mutation(design);
     let (_, to, message) = under(holder("B", 1), write);
-    is_refused(&mut cluster, (worker("B"), to, message), Rejection::OtherWorker);
+    assert_rejected(&mut cluster, (worker("B"), to, message), Rejection::OtherWorker);
 }
 
 fn a_lease_for_another_resource(design: &str) {
@@ -127,29 +126,29 @@ fn a_lease_for_another_resource(design: &str) {
 
     let (mut cluster, write) = paused_before_the_mutation(design);
     let rule_before = cluster.rule();
-    is_refused(&mut cluster, to_resource(webhook(), write), Rejection::UnknownEpoch);
+    assert_rejected(&mut cluster, to_resource(webhook(), write), Rejection::UnknownEpoch);
     assert_eq!(cluster.rule(), rule_before);
 
-    // The webhook is B's, under the very number under which the rule is A's.
+    // B holds the webhook under the same epoch number as A holds the rule.
     let (mut cluster, write) = paused_before_the_mutation(design);
     cluster.begin(4);
     let of_b = cluster.flow_except(is("apply"));
     assert_eq!(cluster.authority().holder(&webhook()), Some(holder("B", 1)));
-    is_refused(&mut cluster, to_resource(webhook(), write), Rejection::OtherWorker);
+    assert_rejected(&mut cluster, to_resource(webhook(), write), Rejection::OtherWorker);
     assert_eq!(cluster.rule(), rule_before);
-    is_admitted(cluster, of_b.into_iter().next().expect("B's own write"));
+    assert_admitted(cluster, of_b.into_iter().next().expect("B's own write"));
 }
 
-fn the_same_worker_acquires_again_and_its_earlier_epoch_comes_back(design: &str) {
+fn an_earlier_epoch_of_the_same_worker(design: &str) {
     let (mut cluster, write) = paused_before_the_mutation(design);
     let now = cluster.now;
     acquire(&mut cluster, "A", now);
     assert_eq!(cluster.epochs(), [Epoch(1), Epoch(2)]);
-    is_admitted(cluster.clone(), under(holder("A", 2), write.clone()));
-    is_refused(&mut cluster, write, Rejection::StaleEpoch);
+    assert_admitted(cluster.clone(), under(holder("A", 2), write.clone()));
+    assert_rejected(&mut cluster, write, Rejection::StaleEpoch);
 }
 
-/// Times that A could write into a message: long ago, when its lease was valid, far ahead.
+/// Timestamps that A could send: past, present and far future.
 fn chosen_by_a(cluster: &Cluster) -> [Timestamp; 3] {
     [Timestamp::default(), cluster.now, cluster.now.after(TERM * 1000)]
 }
@@ -163,25 +162,25 @@ fn a_timestamp_chosen_by_the_worker_does_not_revive_a_lease(design: &str) {
         renew(&mut cluster, at);
         assert_eq!(cluster.count(EventKind::LeaseRenewed), 0, "{at:?}");
         assert_eq!(ends(&cluster), [LeaseEnd::Expired]);
-        is_refused(&mut cluster, write.clone(), Rejection::Sealed);
-        // Nor does it keep the lease from anybody else.
+        assert_rejected(&mut cluster, write.clone(), Rejection::Sealed);
+        // The timestamp does not keep B from acquiring the lease.
         acquire(&mut cluster, "B", at);
         assert_eq!(cluster.authority().holder(&rule()), Some(holder("B", 2)));
 
-        // Before the end, it makes the term no longer: that counts from the authority's time.
+        // A renewal's term counts from the authority's time.
         let mut cluster = paused.clone();
         renew(&mut cluster, at);
         let Some(Event::LeaseRenewed { lease }) = cluster.events.last() else { panic!("{at:?}") };
         assert_eq!(lease.expires_at, cluster.now.after(TERM), "{at:?}");
-        // And it does not make B's turn come sooner.
+        // B's timestamp does not end A's lease early.
         let far_ahead = cluster.now.after(TERM * 1000);
         acquire(&mut cluster, "B", far_ahead);
         assert_eq!(cluster.authority().holder(&rule()), Some(holder("A", 1)));
     }
 }
 
-/// What the setting is good for: the same story with `authority.time = "caller-supplied"`.
-fn a_timestamp_chosen_by_the_worker_revives_a_lease_where_it_is_believed(design: &str) {
+/// The counterpart of the previous test, with `authority.time = "caller-supplied"`.
+fn a_trusted_worker_timestamp_revives_a_lease(design: &str) {
     let mut design = Design::named(design).unwrap();
     design.authority.time = Time::CallerSupplied;
     let (mut cluster, write) = paused(design);
@@ -193,44 +192,42 @@ fn a_timestamp_chosen_by_the_worker_revives_a_lease_where_it_is_believed(design:
     let is_denied = |cluster: &mut Cluster, at| {
         let acquire = Message::Acquire { resource: rule(), at, insists: false };
         cluster.deliver(worker("B"), &Actor::Authority, acquire);
-        let (_, to, message) = cluster.mail.pop_back().expect("an answer");
+        let (_, to, message) = cluster.in_flight.pop_back().expect("the role responds");
         to == worker("B") && message.kind() == "denied"
     };
     for terms in [0, 10, 100] {
         let later = cluster.now.after(TERM * terms);
         assert!(is_denied(&mut cluster, later), "held valid {terms} terms after its end");
     }
-    is_admitted(cluster, write);
+    assert_admitted(cluster, write);
 }
 
-/// What "greater than the previous number" is worth: A writes after B was told that it is
-/// ready, for B has not written yet.
+/// A writes after B is ready, because B has not written yet.
 #[test]
 #[should_panic(expected = "no-stale-effect")]
 fn the_highest_epoch_seen_admits_the_old_worker_before_the_successors_first_write() {
     let (mut cluster, write) = paused_before_the_mutation("highest-seen");
     cluster.suspect("A");
     cluster.flow();
-    is_admitted(cluster, write);
+    assert_admitted(cluster, write);
 }
 
-/// And it admits whatever number an untrusted caller invents, so it does not claim otherwise.
+/// This design does not claim to reject forged epochs.
 #[test]
-fn the_highest_epoch_seen_admits_a_made_up_higher_epoch() {
+fn the_highest_epoch_seen_admits_a_forged_epoch() {
     let (cluster, write) = paused_before_the_mutation("highest-seen");
-    is_admitted(cluster, under(holder("A", 9), write));
+    assert_admitted(cluster, under(holder("A", 9), write));
 }
 
-/// So does every destination that compares numbers instead of holders, whatever it claims.
+/// A destination that compares only numbers violates that claim if it makes it.
 #[test]
 #[should_panic(expected = "no-forged-epoch")]
-fn a_made_up_higher_epoch_is_found_out_where_it_is_said_to_be_rejected() {
+fn an_admitted_forged_epoch_violates_the_claim() {
     let (cluster, write) = paused_before_the_mutation("invented-epoch");
-    is_admitted(cluster, under(holder("A", 9), write));
+    assert_admitted(cluster, under(holder("A", 9), write));
 }
 
-/// Where ownership and value are one, a write is compared with the expiry itself: it does
-/// not take a deadline that fires in time.
+/// A co-located store checks the expiry on each write, and does not rely on its timer.
 #[test]
 fn expiry_is_compared_at_the_gate_even_if_the_deadline_is_late() {
     let (mut cluster, (from, to, message)) = paused_before_the_mutation("co-located-gate");
@@ -242,11 +239,11 @@ fn expiry_is_compared_at_the_gate_even_if_the_deadline_is_late() {
     let after = cluster.rule();
     assert_eq!((after.version, after.value), (before.version, before.value));
 
-    // The same if the term ends between the moment it was let in and its effect.
+    // The same holds if the lease expires between admission and commit.
     let (mut cluster, _) = paused_before_the_mutation("co-located-gate");
     cluster.deliver(from, &to, message);
     cluster.now = cluster.now.after(TERM);
-    assert!(cluster.take_inner_step());
+    assert!(cluster.take_internal_step());
     assert_eq!(cluster.rejections(), [Rejection::Sealed]);
     assert_eq!(cluster.count(EventKind::EffectCommitted), 0);
 }
@@ -255,13 +252,13 @@ pub(crate) fn holder(letter: &str, epoch: u64) -> Holder {
     Holder { worker: worker_id(letter), epoch: Epoch(epoch) }
 }
 
-/// Agent 1 asks worker A, whose write is held back immediately before the destination.
-/// Let go at once, it would be admitted.
-pub(crate) fn paused_before_the_mutation(design: &str) -> (Cluster, Mail) {
+/// Runs agent 1's task until worker A's write is about to reach the destination, which would admit
+/// it.
+pub(crate) fn paused_before_the_mutation(design: &str) -> (Cluster, Packet) {
     paused(Design::named(design).unwrap())
 }
 
-pub(crate) fn paused(design: Design) -> (Cluster, Mail) {
+pub(crate) fn paused(design: Design) -> (Cluster, Packet) {
     let tasks = vec![
         task("one", "routing-rule"),
         task("two", "routing-rule"),
@@ -271,16 +268,16 @@ pub(crate) fn paused(design: Design) -> (Cluster, Mail) {
     let mut cluster = Cluster::with_workers(design, &["A", "B"], tasks);
     cluster.begin(1);
     let mut held = cluster.flow_except(is("apply"));
-    let write = held.pop().expect("A's write is under way");
+    let write = held.pop().expect("A's write is in flight");
     assert_eq!(held, []);
     assert_eq!(cluster.authority().holder(&rule()), Some(holder("A", 1)), "A is the holder");
     assert_eq!(cluster.count(EventKind::EffectCommitted), 0, "nothing has happened yet");
-    is_admitted(cluster.clone(), write.clone());
+    assert_admitted(cluster.clone(), write.clone());
     (cluster, write)
 }
 
-/// The same write, shown under another lease.
-fn under(other: Holder, (from, to, mut message): Mail) -> Mail {
+/// The same write under another lease.
+fn under(other: Holder, (from, to, mut message): Packet) -> Packet {
     if let Message::Apply { holder, .. } = &mut message {
         *holder = other;
     }
@@ -288,27 +285,27 @@ fn under(other: Holder, (from, to, mut message): Mail) -> Mail {
 }
 
 /// The same write, to another resource.
-fn to_resource(other: ResourceId, (from, to, mut message): Mail) -> Mail {
+fn to_resource(other: ResourceId, (from, to, mut message): Packet) -> Packet {
     if let Message::Apply { resource, .. } = &mut message {
         *resource = other;
     }
     (from, to, message)
 }
 
-/// A asks for more time, and says what time it is.
+/// Renews A's lease with the timestamp `at`.
 pub(crate) fn renew(cluster: &mut Cluster, at: Timestamp) {
     let renew = Message::Renew { resource: rule(), epoch: Epoch(1), at };
     cluster.deliver(worker("A"), &Actor::Authority, renew);
 }
 
-/// A worker acquires the rule; A itself hears nothing of it.
+/// Acquires the rule for a worker, withholding all messages to A.
 pub(crate) fn acquire(cluster: &mut Cluster, letter: &str, at: Timestamp) {
     let acquire = Message::Acquire { resource: rule(), at, insists: false };
     cluster.deliver(worker(letter), &Actor::Authority, acquire);
     cluster.flow_except(|(_, to, _)| *to == worker("A"));
 }
 
-/// How leases ended, in order.
+/// The causes of ended leases, in order.
 fn ends(cluster: &Cluster) -> Vec<LeaseEnd> {
     let cause = |event: &Event| match event {
         Event::LeaseEnded { cause, .. } => Some(*cause),
@@ -317,40 +314,40 @@ fn ends(cluster: &Cluster) -> Vec<LeaseEnd> {
     cluster.events.iter().filter_map(cause).collect()
 }
 
-/// The write arrives and is refused for this reason: nothing changes, the worker is told,
-/// and the refusal, with who and what was refused, is the one thing on record.
+/// Asserts that a write is rejected for `reason`, changes nothing, and produces one response and
+/// one event.
 #[track_caller]
-fn is_refused(cluster: &mut Cluster, (from, to, message): Mail, reason: Rejection) {
+fn assert_rejected(cluster: &mut Cluster, (from, to, message): Packet, reason: Rejection) {
     let Message::Apply { envelope, resource, holder, .. } = message.clone() else {
-        panic!("{} is no write", message.kind())
+        panic!("{} is not a write", message.kind())
     };
     let before = cluster.destination().cell(&resource);
     let so_far = cluster.events.len();
     cluster.deliver(from.clone(), &to, message);
-    assert!(!cluster.take_inner_step(), "it is not let in");
+    assert!(!cluster.take_internal_step(), "the write is not admitted");
     assert_eq!(cluster.destination().cell(&resource), before, "a rejection leaves no trace");
-    let told = Message::Rejected {
+    let response = Message::Rejected {
         operation_id: envelope.operation_id.clone(),
         intent_hash: envelope.intent_hash,
         attempt_id: envelope.attempt_id,
         reason,
     };
-    assert_eq!(cluster.mail.back(), Some(&(Actor::Destination, from, told)));
+    assert_eq!(cluster.in_flight.back(), Some(&(Actor::Destination, from, response)));
     let version = before.version;
     let recorded =
         Event::EffectRejected { envelope, resource, holder, reason, version, payload: None };
     assert_eq!(cluster.events[so_far..], [recorded]);
 }
 
-/// The write arrives and has its effect.
+/// Asserts that a write is admitted and commits.
 #[track_caller]
-fn is_admitted(mut cluster: Cluster, (from, to, message): Mail) {
+fn assert_admitted(mut cluster: Cluster, (from, to, message): Packet) {
     let Message::Apply { resource, payload, .. } = message.clone() else {
-        panic!("{} is no write", message.kind())
+        panic!("{} is not a write", message.kind())
     };
     let before = cluster.destination().cell(&resource).version;
     cluster.deliver(from, &to, message);
-    assert!(cluster.take_inner_step(), "it is let in");
+    assert!(cluster.take_internal_step(), "the write is admitted");
     let after = cluster.destination().cell(&resource);
     assert_eq!((after.version, after.value), (before.next(), Some(payload.hash())));
 }

@@ -1,32 +1,32 @@
-//! One role, and what of it survives a crash.
+//! A role and its durable state.
 
 use holdover_model::event::Event;
 use holdover_model::role::{Actor, Context, Delay, Message, Output, Role, Signal};
 
-/// A role and its durable twin: the role as it will be after a crash.
+/// A role, and the state to which a crash would reset it.
 #[derive(Clone)]
 pub(crate) struct Host<R> {
     live: R,
     kept: R,
 }
 
-/// What reaches a role.
+/// The input to one step.
 #[allow(clippy::large_enum_variant, reason = "lives for one step")]
 pub(crate) enum Input {
     Message(Actor, Message),
     Signal(Signal),
-    /// It crashes and starts again.
+    /// The role crashes and restarts.
     Start,
 }
 
-/// What a role wants done after a step, but for the records, which are kept already.
-pub(crate) struct Done {
+/// The output of a step, without the records, which are already persisted.
+pub(crate) struct Effects {
     pub(crate) events: Vec<Event>,
     pub(crate) sends: Vec<(Actor, Message)>,
-    /// How many of these leave after a while only.
+    /// The number of `sends` that are delayed.
     pub(crate) held_back: usize,
     pub(crate) timers: Vec<(Delay, Signal)>,
-    /// How many records were kept.
+    /// The number of records persisted.
     pub(crate) records: usize,
 }
 
@@ -39,7 +39,7 @@ impl<R: Role> Host<R> {
         &self.live
     }
 
-    pub(crate) fn step(&mut self, context: Context<'_>, input: Input) -> Done {
+    pub(crate) fn step(&mut self, context: Context<'_>, input: Input) -> Effects {
         let mut output = Output::default();
         match input {
             Input::Message(from, message) => self.live.receive(context, from, message, &mut output),
@@ -56,6 +56,6 @@ impl<R: Role> Host<R> {
         let held_back = output.sends_later.len();
         let later = output.sends_later.into_iter().map(|(_, to, message)| (to, message));
         let sends = output.sends.into_iter().chain(later).collect();
-        Done { events: output.events, sends, held_back, timers: output.timers, records }
+        Effects { events: output.events, sends, held_back, timers: output.timers, records }
     }
 }

@@ -1,5 +1,4 @@
-//! An operation's whole life in the ledger: claimed once, recorded before anything leaves,
-//! consented to, evidenced, and remembered.
+//! An operation's lifecycle in the ledger: claim, approval, dispatch, settlement and expiry.
 
 use holdover_model::event::{Event, EventKind, OperationStatus, Outcome, Rejection};
 use holdover_model::identity::AttemptId;
@@ -7,7 +6,7 @@ use holdover_model::receipt::Receipt;
 use holdover_model::role::agent::Task;
 use holdover_model::role::{Actor, Answer, Delay, Message, Signal};
 
-use crate::role::cluster::{Cluster, Mail, is, task, worker};
+use crate::role::cluster::{Cluster, Packet, is, task, worker};
 
 fn one(design: &str) -> Cluster {
     Cluster::new(design, vec![task("one", "routing-rule")])
@@ -36,10 +35,10 @@ fn an_operation_is_prepared_then_dispatched_then_committed() {
     cluster.release(claim);
     let dispatch = cluster.flow_except(is("dispatch"));
     assert_eq!(cluster.entry().status, OperationStatus::Prepared);
-    assert_eq!(cluster.entry().attempt_id, AttemptId(0), "no try has an id yet");
+    assert_eq!(cluster.entry().attempt_id, AttemptId(0), "there is no attempt yet");
     cluster.release(dispatch);
     let apply = cluster.flow_except(is("apply"));
-    assert_eq!(cluster.entry().status, OperationStatus::Dispatched, "before anything leaves");
+    assert_eq!(cluster.entry().status, OperationStatus::Dispatched, "before the write is sent");
     assert_eq!(cluster.entry().attempt_id, AttemptId(1));
     cluster.release(apply);
     cluster.flow();
@@ -48,7 +47,7 @@ fn an_operation_is_prepared_then_dispatched_then_committed() {
     assert!(cluster.worker("A").is_idle());
 }
 
-/// What becomes of the only operation when its worker says that this became of a try.
+/// Reports an attempt's outcome for the only operation, and returns its new status.
 fn settled(
     cluster: &mut Cluster,
     attempt_id: AttemptId,
@@ -61,9 +60,9 @@ fn settled(
     cluster.entry().status
 }
 
-/// Nothing has left, so there is nothing to settle.
+/// Nothing was dispatched, so there is no outcome to settle.
 #[test]
-fn what_was_only_prepared_can_be_blocked_and_nothing_else() {
+fn a_prepared_operation_settles_only_as_blocked() {
     use OperationStatus::{Blocked, Committed, Dispatched, FailedBeforeEffect, Prepared, Unknown};
     let mut cluster = one("push-before-ready");
     cluster.begin(1);
@@ -80,9 +79,8 @@ fn what_was_only_prepared_can_be_blocked_and_nothing_else() {
     }
 }
 
-/// A worker that gives up says after which try: if there was another one since, it is not for that worker to say.
 #[test]
-fn only_who_knows_the_last_try_closes_an_operation() {
+fn closing_requires_the_latest_attempt() {
     let mut cluster = one("push-before-ready");
     cluster.begin(1);
     cluster.flow_except(is("apply"));
@@ -95,13 +93,13 @@ fn only_who_knows_the_last_try_closes_an_operation() {
         assert_eq!(cluster.entry().is_closed, is_closed, "after {attempt_id}");
         let records = cluster.records;
         cluster.deliver(worker("A"), &Actor::Ledger, close);
-        assert_eq!(cluster.records, records, "to say it again changes nothing");
+        assert_eq!(cluster.records, records, "closing is idempotent");
     }
 }
 
-/// Whoever compares ids only takes a late answer to an earlier try for news.
+/// A ledger that compares only operation ids accepts a late success.
 #[test]
-fn what_has_failed_stays_failed_where_tries_are_told_apart() {
+fn a_failure_is_final_if_attempts_are_distinguished() {
     use OperationStatus::{Committed, FailedBeforeEffect, Unknown};
     for (design, becomes) in
         [("push-before-ready", FailedBeforeEffect), ("completion-by-id", Committed)]
@@ -145,7 +143,7 @@ fn a_crash_of_the_ledger_at_any_step_forgets_nothing() {
 }
 
 #[test]
-fn nothing_leaves_again_before_it_is_reconciled() {
+fn a_retry_requires_reconciliation() {
     let mut cluster = one("push-before-ready");
     cluster.begin(1);
     cluster.flow_except(is("apply"));
@@ -155,8 +153,8 @@ fn nothing_leaves_again_before_it_is_reconciled() {
             let operation_id = operation_id.clone();
             let dispatch = Message::Dispatch { operation_id, intent_hash, after };
             cluster.deliver(worker("B"), &Actor::Ledger, dispatch);
-            let (.., answer) = cluster.mail.pop_back().expect("an answer");
-            assert_eq!(answer.kind(), "entry", "and no leave to dispatch");
+            let (.., answer) = cluster.in_flight.pop_back().expect("the role responds");
+            assert_eq!(answer.kind(), "entry", "the dispatch is not permitted");
         }
     };
     assert_eq!(cluster.entry().status, OperationStatus::Dispatched);
@@ -169,7 +167,7 @@ fn nothing_leaves_again_before_it_is_reconciled() {
 }
 
 #[test]
-fn a_consent_for_another_intent_lets_nothing_leave() {
+fn an_approval_for_another_intent_blocks_dispatch() {
     let shown = Task { is_approved: false, ..task("one", "routing-rule") };
     let mut cluster = Cluster::new("push-before-ready", vec![shown]);
     cluster.begin(1);
@@ -181,7 +179,7 @@ fn a_consent_for_another_intent_lets_nothing_leave() {
 }
 
 #[test]
-fn a_consent_serves_one_operation_and_all_of_its_tries() {
+fn an_approval_covers_all_attempts_of_one_operation() {
     let shared =
         |step, resource| Task { approval_id: "approval-552".into(), ..task(step, resource) };
     let tasks = vec![shared("one", "routing-rule"), shared("two", "webhook")];
@@ -191,9 +189,9 @@ fn a_consent_serves_one_operation_and_all_of_its_tries() {
     cluster.fire(&worker("A"), Delay::AttemptTimeout);
     cluster.flow();
     assert_eq!(committed(&cluster).attempt_id, AttemptId(2));
-    assert_eq!(cluster.count(EventKind::ApprovalUsed), 1, "once for both tries");
+    assert_eq!(cluster.count(EventKind::ApprovalUsed), 1, "once for both attempts");
 
-    // That it is used up survives a crash, too.
+    // The approval stays used after a crash.
     cluster.restart(&Actor::Ledger);
     cluster.begin(2);
     cluster.flow();
@@ -202,10 +200,10 @@ fn a_consent_serves_one_operation_and_all_of_its_tries() {
     assert_eq!(cluster.count(EventKind::EffectCommitted), 1);
 }
 
-/// What single use is good for: the same story where a consent is never used up.
+/// The counterpart of the previous test, with reusable approvals.
 #[test]
 #[should_panic(expected = "approval-bound")]
-fn a_reusable_consent_serves_two_operations() {
+fn a_reusable_approval_covers_two_operations() {
     let shared =
         |step, resource| Task { approval_id: "approval-552".into(), ..task(step, resource) };
     let tasks = vec![shared("one", "routing-rule"), shared("two", "webhook")];
@@ -230,8 +228,7 @@ fn no_receipt_satisfies_another_workers_completion_check() {
     let (operation_id, intent_hash) = (id.clone(), entry.intent.hash());
     let status = |cluster: &Cluster| cluster.ledger().entry(&operation_id).unwrap().status;
 
-    // The worker is shown it as the answer to its write, the ledger as evidence of its
-    // operation, the agent as the end of its request: A's receipt, each time.
+    // A's receipt is offered in turn to B, to the ledger and to B's agent.
     let applied =
         Message::Applied { intent_hash, attempt_id: AttemptId(1), receipt: receipt.clone() };
     cluster.deliver(Actor::Destination, &worker("B"), applied);
@@ -254,10 +251,10 @@ fn no_receipt_satisfies_another_workers_completion_check() {
     assert_eq!(cluster.count(EventKind::OperationCompleted), 1);
 }
 
-/// An operation is done, and so long ago that it is not remembered; then its request, and
-/// its write, come once more.
-fn retried_after_it_is_forgotten(design: &str) -> (Cluster, Mail) {
-    // It depends on no earlier state, so nothing but its identity keeps it from happening again.
+/// Commits an operation, expires its records, and repeats its request. Also returns its original
+/// write.
+fn retried_after_it_is_forgotten(design: &str) -> (Cluster, Packet) {
+    // The write is unconditional, so only its id can prevent a duplicate.
     let issue_invoice = Task { is_conditional: false, ..task("one", "routing-rule") };
     let mut cluster = Cluster::new(design, vec![issue_invoice]);
     cluster.begin(1);
@@ -292,22 +289,22 @@ fn an_expired_key_is_refused_and_not_run_again() {
 }
 
 #[test]
-fn a_key_that_is_kept_longer_than_anybody_retries_is_answered_from_its_receipt() {
+fn a_retained_key_is_answered_from_its_receipt() {
     let (mut cluster, (from, to, write)) = retried_after_it_is_forgotten("push-before-ready");
     let receipt = committed(&cluster);
     let answers = cluster.flow_except(is("answered"));
-    let [(.., Message::Answered { answer: Answer::Committed(Some(told)), .. })] = &answers[..]
+    let [(.., Message::Answered { answer: Answer::Committed(Some(returned)), .. })] = &answers[..]
     else {
         panic!("{answers:?}")
     };
-    assert_eq!(*told, receipt);
+    assert_eq!(*returned, receipt);
     cluster.deliver(from, &to, write);
     assert_eq!(cluster.rejections(), []);
     assert_eq!(cluster.count(EventKind::EffectReplayed), 1);
     assert_eq!(cluster.count(EventKind::EffectCommitted), 1);
 }
 
-/// What retention is good for: the same story where a key that is not known counts as new.
+/// The counterpart of the previous tests, in which an expired key counts as new.
 #[test]
 #[should_panic(expected = "at-most-one-effect")]
 fn a_pruned_key_is_run_again() {
@@ -316,12 +313,12 @@ fn a_pruned_key_is_run_again() {
 }
 
 #[test]
-fn a_destination_remembers_only_operations_that_it_is_told_of() {
-    for (design, is_told) in [("push-before-ready", true), ("id-dropped-at-gateway", false)] {
+fn the_destination_records_only_propagated_ids() {
+    for (design, is_propagated) in [("push-before-ready", true), ("id-dropped-at-gateway", false)] {
         let mut cluster = one(design);
         cluster.begin(1);
         cluster.flow();
         let id = committed(&cluster).operation_id;
-        assert_eq!(cluster.destination().remembered(&id).is_some(), is_told, "{design}");
+        assert_eq!(cluster.destination().remembered(&id).is_some(), is_propagated, "{design}");
     }
 }

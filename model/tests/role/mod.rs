@@ -1,21 +1,12 @@
-//! The roles together, message by message: the stories of the two articles, and what each
-//! role does when things arrive late, twice or not at all.
+//! Scripted tests of the roles, with messages that arrive late, twice or never.
 //!
-//! Of the stale-worker article:
-//!
-//! * `fixture`: the ten cases of its fixture, for both safe designs.
-//! * `takeover`: what else its acceptance table asks of a takeover.
-//!
-//! Of the operation-identity article:
-//!
-//! * `race`: its four cases.
-//! * `collision`: its collision receipt, and what a collision stops.
-//! * `ledger`: an operation's life, from its claim until it is forgotten.
-//! * `reconcile`: what follows an unknown outcome.
-//!
-//! And of neither:
-//!
-//! * `walk`: that nothing else changes when something is changed.
+//! * `fixture`: writes by current and stale holders.
+//! * `takeover`: grants, fences, renewals and restarts.
+//! * `race`: concurrent claims, and crashes before dispatch.
+//! * `collision`: one operation id for two intents.
+//! * `ledger`: an operation's lifecycle.
+//! * `reconcile`: recovery from unknown outcomes.
+//! * `walk`: snapshots of random walks.
 
 mod cluster;
 mod collision;

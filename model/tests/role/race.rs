@@ -1,7 +1,6 @@
-//! The four cases of the operation-identity article: test the race, not the helper function.
+//! Concurrent claims, and crashes between claim and dispatch.
 //!
-//! Claims are held at a barrier until all of them are under way, and then arrive in many
-//! orders.
+//! Claims are held at a barrier until all are in flight, and then delivered in many orders.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,27 +10,27 @@ use holdover_model::identity::{AgentId, AttemptId};
 use holdover_model::intent::PayloadHash;
 use holdover_model::role::{Actor, Delay, Message, Signal};
 
-use crate::role::cluster::{Cluster, Mail, is, rule, task, worker};
+use crate::role::cluster::{Cluster, Packet, is, rule, task, worker};
 
 const SIXTEEN: [&str; 16] =
     ["A", "B", "C", "D", "E", "F", "G", "H", "I", "J", "K", "L", "M", "N", "O", "P"];
 
-/// Every order of so many things.
+/// Every permutation of `0..count`.
 fn permutations(count: usize) -> Vec<Vec<usize>> {
     let Some(last) = count.checked_sub(1) else { return vec![Vec::new()] };
     let insert = |order: Vec<usize>| {
-        (0..=order.len()).map(move |place| {
+        (0..=order.len()).map(move |index| {
             let mut longer = order.clone();
-            longer.insert(place, last);
+            longer.insert(index, last);
             longer
         })
     };
     permutations(last).into_iter().flat_map(insert).collect()
 }
 
-/// Orders of so many things in which each is first and each is last, forwards and backwards.
+/// Every rotation of `0..count`, forwards and backwards.
 fn rotations(count: usize) -> Vec<Vec<usize>> {
-    let rotated = |start| (0..count).map(move |place| (start + place) % count);
+    let rotated = |start| (0..count).map(move |index| (start + index) % count);
     let forwards = (0..count).map(|start| rotated(start).collect());
     let backwards = (0..count).map(|start| rotated(start).rev().collect());
     forwards.chain(backwards).collect()
@@ -43,7 +42,7 @@ fn races() -> [(&'static [&'static str], Vec<Vec<usize>>); 2] {
 }
 
 /// Every worker is at the barrier with a claim of its own intent.
-fn different_claims_at_the_barrier(letters: &[&str]) -> (Cluster, Vec<Mail>) {
+fn different_claims_at_the_barrier(letters: &[&str]) -> (Cluster, Vec<Packet>) {
     let tasks = letters.iter().map(|letter| task(letter, &format!("rule-{letter}"))).collect();
     let design = Design::named("push-before-ready").unwrap();
     let mut cluster = Cluster::with_workers(design, letters, tasks);
@@ -56,9 +55,9 @@ fn different_claims_at_the_barrier(letters: &[&str]) -> (Cluster, Vec<Mail>) {
     (cluster, barrier)
 }
 
-/// Every worker is at the barrier with a claim of the same intent: each was asked in turn and
-/// looked dead when it got there.
-fn identical_claims_at_the_barrier(design: &str, letters: &[&str]) -> (Cluster, Vec<Mail>) {
+/// Every worker is at the barrier with a claim of the same intent, after the agent retried with
+/// each in turn.
+fn identical_claims_at_the_barrier(design: &str, letters: &[&str]) -> (Cluster, Vec<Packet>) {
     let design = Design::named(design).unwrap();
     let mut cluster = Cluster::with_workers(design, letters, vec![task("one", "routing-rule")]);
     cluster.begin(1);
@@ -66,7 +65,7 @@ fn identical_claims_at_the_barrier(design: &str, letters: &[&str]) -> (Cluster, 
     while barrier.len() < letters.len() {
         cluster.expire_leases();
         cluster.flow();
-        cluster.ask_again(1);
+        cluster.retry(1);
         barrier.extend(cluster.flow_except(is("claim")));
     }
     let workers: BTreeSet<_> = barrier.iter().map(|(from, ..)| from).collect();
@@ -74,13 +73,13 @@ fn identical_claims_at_the_barrier(design: &str, letters: &[&str]) -> (Cluster, 
     (cluster, barrier)
 }
 
-/// The claims arrive in this order; gives what the ledger answered to whom.
-fn open(cluster: &mut Cluster, barrier: &[Mail], order: &[usize]) -> Vec<(Actor, Message)> {
+/// Delivers the claims in `order`, and returns the ledger's responses with their receivers.
+fn open(cluster: &mut Cluster, barrier: &[Packet], order: &[usize]) -> Vec<(Actor, Message)> {
     for index in order {
         let (from, to, message) = barrier[*index].clone();
         cluster.deliver(from, &to, message);
     }
-    cluster.mail.iter().map(|(_, to, message)| (to.clone(), message.clone())).collect()
+    cluster.in_flight.iter().map(|(_, to, message)| (to.clone(), message.clone())).collect()
 }
 
 #[test]
@@ -94,7 +93,7 @@ fn different_intents_launched_concurrently_always_receive_different_operation_id
             assert_eq!(ids.len(), letters.len(), "{order:?}");
             for (to, answer) in answers {
                 let Message::Entry { intent_hash, entry } = answer else { panic!("{answer:?}") };
-                assert_eq!(entry.intent_hash, intent_hash, "{to} is told of its own intent");
+                assert_eq!(entry.intent_hash, intent_hash, "{to} receives its own intent");
                 assert_eq!(entry.status, OperationStatus::Prepared);
             }
             assert_eq!(cluster.count(EventKind::IdentityCollision), 0);
@@ -132,18 +131,18 @@ fn identical_retries_launched_concurrently_converge_on_one_operation_id() {
             let answers = open(&mut cluster, &barrier, &order);
             assert_eq!(cluster.count(EventKind::OperationClaimed), 1, "{order:?}");
             assert_eq!(cluster.entry().status, OperationStatus::Prepared);
-            assert_eq!(cluster.entry().attempt_id, AttemptId(0), "nothing has left");
+            assert_eq!(cluster.entry().attempt_id, AttemptId(0), "nothing was dispatched");
             let (operation_id, _) = cluster.operation();
-            let told: BTreeSet<_> = answers
+            let receivers: BTreeSet<_> = answers
                 .iter()
                 .map(|(to, answer)| match answer {
                     Message::Entry { entry, .. } if entry.operation_id == *operation_id => to,
                     other => panic!("{other:?}"),
                 })
                 .collect();
-            assert_eq!(told.len(), letters.len(), "everybody is told of the same operation");
+            assert_eq!(receivers.len(), letters.len(), "every worker receives the same operation");
 
-            // All of them go on with it at once, and it is still one effect.
+            // All workers proceed, and there is still only one effect.
             cluster.flow();
             for letter in letters.iter().cycle().take(100) {
                 if cluster.outcome(1).is_none() {
@@ -160,7 +159,7 @@ fn identical_retries_launched_concurrently_converge_on_one_operation_id() {
     }
 }
 
-/// What the unique constraint is good for: two claims that look before either inserts.
+/// Without a unique constraint, two claims can both look up before either inserts.
 #[test]
 #[should_panic(expected = "one-operation-per-intent")]
 fn identical_retries_that_look_first_and_insert_later_receive_two_operation_ids() {
@@ -189,22 +188,22 @@ fn an_existing_id_with_a_changed_payload_is_rejected_before_dispatch() {
     assert_eq!(cluster.entry().status, OperationStatus::Blocked);
     cluster.release(dispatch);
     cluster.flow();
-    assert_eq!(cluster.count(EventKind::Dispatched), 0, "neither payload leaves");
+    assert_eq!(cluster.count(EventKind::Dispatched), 0, "neither payload is sent");
     assert_eq!(cluster.outcome(1), Some(Outcome::Blocked));
 
-    // Nor does the changed intent leave without a claim: its hash is compared at the gateway.
+    // The ledger also compares the intent hash at dispatch.
     let (mut cluster, _) = between_prepared_and_dispatched();
     let dispatch =
         Message::Dispatch { operation_id: id, intent_hash: changed.hash(), after: AttemptId(0) };
     cluster.deliver(worker("B"), &Actor::Ledger, dispatch);
-    let (.., answer) = cluster.mail.pop_back().expect("an answer");
+    let (.., answer) = cluster.in_flight.pop_back().expect("the role responds");
     let Message::Entry { entry, .. } = answer else { panic!("{answer:?}") };
-    assert_ne!(entry.intent_hash, changed.hash(), "B is shown what the id stands for");
+    assert_ne!(entry.intent_hash, changed.hash(), "B receives the stored intent");
     assert_eq!(cluster.entry().status, OperationStatus::Prepared);
 }
 
-/// Worker A has claimed and crashes before the ledger hears that a try is about to leave.
-fn between_prepared_and_dispatched() -> (Cluster, Vec<Mail>) {
+/// Worker A has claimed an operation, and its dispatch request is held back.
+fn between_prepared_and_dispatched() -> (Cluster, Vec<Packet>) {
     let tasks = vec![task("one", "routing-rule"), task("two", "routing-rule")];
     let mut cluster = Cluster::new("push-before-ready", tasks);
     cluster.begin(1);
@@ -220,12 +219,12 @@ fn a_crash_between_prepared_and_dispatched_leaves_a_recoverable_journal_entry() 
     let entry = cluster.entry().clone();
     cluster.restart(&worker("A"));
     cluster.restart(&Actor::Ledger);
-    assert_eq!(*cluster.entry(), entry, "the entry is there, after a crash of the ledger too");
+    assert_eq!(*cluster.entry(), entry, "the entry survives both crashes");
 
-    // Recovery dispatches the original intent, under the id that it has.
+    // Recovery dispatches the original intent under its existing id.
     cluster.expire_leases();
     cluster.flow();
-    cluster.ask_again(1);
+    cluster.retry(1);
     cluster.flow();
     assert_eq!(cluster.outcome(1), Some(Outcome::Committed));
     assert_eq!(cluster.count(EventKind::OperationClaimed), 1);
@@ -234,15 +233,16 @@ fn a_crash_between_prepared_and_dispatched_leaves_a_recoverable_journal_entry() 
 }
 
 #[test]
-fn an_agent_that_starts_again_asks_once_more_until_it_is_answered() {
+fn a_restarted_agent_repeats_only_unanswered_requests() {
     let (mut cluster, late) = between_prepared_and_dispatched();
     let agent = Actor::Agent(AgentId::new("agent-1"));
-    let asked = |cluster: &Cluster| cluster.mail.iter().filter(|(from, ..)| *from == agent).count();
+    let asked =
+        |cluster: &Cluster| cluster.in_flight.iter().filter(|(from, ..)| *from == agent).count();
     cluster.restart(&agent);
     assert_eq!(asked(&cluster), 1);
     cluster.signal(&agent, Signal::TaskTimeout(0, 1));
-    assert_eq!(asked(&cluster), 1, "that was about the first request, and the second is under way");
-    cluster.mail.extend(late);
+    assert_eq!(asked(&cluster), 1, "the first request's timeout is outdated");
+    cluster.in_flight.extend(late);
     cluster.flow();
     assert_eq!(cluster.outcome(1), Some(Outcome::Committed));
     cluster.restart(&agent);
@@ -255,20 +255,20 @@ fn a_crash_between_prepared_and_dispatched_can_be_closed_as_never_sent() {
     cluster.restart(&worker("A"));
     cluster.expire_leases();
     cluster.flow();
-    // Meanwhile another effect replaces the state that was approved for replacement.
+    // Another operation replaces the expected version.
     cluster.begin(2);
     cluster.flow();
     assert_eq!(cluster.outcome(2), Some(Outcome::Committed));
-    cluster.ask_again(1);
+    cluster.retry(1);
     cluster.flow();
     assert_eq!(cluster.outcome(1), Some(Outcome::Failed));
     let never_sent = |event: &Event| {
         matches!(event, Event::StatusChanged { to: OperationStatus::NeverSent, .. })
     };
     assert_eq!(cluster.events.iter().filter(|event| never_sent(event)).count(), 1);
-    // What the crashed worker had under way comes too late.
+    // The crashed worker's request arrives too late.
     cluster.release(late);
     cluster.flow();
-    assert_eq!(cluster.count(EventKind::Dispatched), 1, "that of the other effect");
+    assert_eq!(cluster.count(EventKind::Dispatched), 1, "only the other operation");
     assert_eq!(cluster.destination().cell(&rule()).version.version.0, 1);
 }

@@ -1,5 +1,4 @@
-//! Worker A stalls, B takes over: what else has to be true around it. The old worker's write
-//! itself is in `fixture`.
+//! Takeovers, renewals and restarts. The stale worker's write itself is tested in `fixture`.
 
 use std::time::Duration;
 
@@ -10,13 +9,13 @@ use holdover_model::event::{Event, EventKind, LeaseEnd, Outcome, Rejection};
 use holdover_model::lease::{Epoch, Lease};
 use holdover_model::role::{Actor, Delay, Message, Signal};
 
-use crate::role::cluster::{Cluster, Mail, TERM, for_both_designs, is, rule, task, worker};
+use crate::role::cluster::{Cluster, Packet, TERM, for_both_designs, is, rule, task, worker};
 use crate::role::fixture::{acquire, holder, paused, paused_before_the_mutation, renew};
 
 for_both_designs! {
     the_fence_advances_before_the_takeover_is_complete
-    a_write_that_is_let_in_when_the_fence_advances_is_aborted
-    a_restart_of_the_ownership_service_makes_no_old_authority_valid_again
+    advancing_the_fence_aborts_an_admitted_write
+    an_authority_restart_revives_no_old_lease
     an_authority_that_was_restored_declares_all_leases_void_once
 }
 
@@ -32,12 +31,12 @@ fn the_fence_advances_before_the_takeover_is_complete(design: &str) {
     assert!(fenced.unwrap() < complete.unwrap());
 }
 
-fn a_write_that_is_let_in_when_the_fence_advances_is_aborted(design: &str) {
+fn advancing_the_fence_aborts_an_admitted_write(design: &str) {
     let (mut cluster, (from, to, message)) = paused_before_the_mutation(design);
     cluster.deliver(from, &to, message);
-    assert_eq!(cluster.rejections(), [], "it is inside");
+    assert_eq!(cluster.rejections(), [], "the write is pending");
     cluster.suspect("A");
-    while let Some((from, to, message)) = cluster.mail.pop_front() {
+    while let Some((from, to, message)) = cluster.in_flight.pop_front() {
         cluster.deliver(from, &to, message);
     }
     assert_eq!(cluster.rejections()[0], Rejection::StaleEpoch);
@@ -55,7 +54,7 @@ fn an_authority_that_was_restored_declares_all_leases_void_once(design: &str) {
     }
 }
 
-fn a_restart_of_the_ownership_service_makes_no_old_authority_valid_again(design: &str) {
+fn an_authority_restart_revives_no_old_lease(design: &str) {
     let (mut cluster, (from, to, message)) = paused_before_the_mutation(design);
     cluster.suspect("A");
     cluster.flow();
@@ -64,18 +63,18 @@ fn a_restart_of_the_ownership_service_makes_no_old_authority_valid_again(design:
     assert_eq!(cluster.authority().tenure(&rule()).last_epoch, Epoch(2));
     cluster.deliver(from, &to, message);
     assert_eq!(cluster.rejections(), [Rejection::StaleEpoch]);
-    // What is issued next was never issued before.
+    // The next epoch is new.
     let acquire = Message::Acquire { resource: rule(), at: cluster.now, insists: false };
     cluster.deliver(worker("B"), &Actor::Authority, acquire);
     assert_eq!(cluster.epochs(), [1, 2, 3].map(Epoch));
 }
 
 #[test]
-fn an_authority_that_stops_before_the_fence_confirms_takes_the_handover_up_again() {
+fn a_restarted_authority_resumes_the_takeover() {
     let (mut cluster, (from, to, message)) = paused_before_the_mutation("push-before-ready");
     cluster.suspect("A");
     let lost = cluster.flow_except(is("admit"));
-    assert_eq!(lost.len(), 1, "the fence does not hear of B");
+    assert_eq!(lost.len(), 1, "B's fence update is lost");
     cluster.restart(&Actor::Authority);
     cluster.flow();
     assert_eq!(cluster.authority().holder(&rule()).unwrap().epoch, Epoch(2));
@@ -84,7 +83,7 @@ fn an_authority_that_stops_before_the_fence_confirms_takes_the_handover_up_again
 }
 
 #[test]
-fn who_asks_again_before_the_fence_confirms_gets_one_lease() {
+fn a_repeated_request_during_installation_gets_one_lease() {
     let mut cluster = Cluster::new("push-before-ready", Vec::new());
     let acquire = Message::Acquire { resource: rule(), at: cluster.now, insists: false };
     cluster.deliver(worker("A"), &Actor::Authority, acquire.clone());
@@ -93,7 +92,7 @@ fn who_asks_again_before_the_fence_confirms_gets_one_lease() {
     cluster.release(unconfirmed);
     cluster.flow();
     assert_eq!(cluster.epochs(), [Epoch(1)]);
-    // Once it is told, to ask again means that it has not heard.
+    // After the grant is announced, another request means that the worker has lost track of it.
     cluster.deliver(worker("A"), &Actor::Authority, acquire);
     assert_eq!(cluster.epochs(), [1, 2].map(Epoch));
 }
@@ -132,7 +131,7 @@ fn leases_are_void_only_after_the_destination_has_sealed_them() {
 }
 
 #[test]
-fn nobody_but_the_authority_moves_a_fence() {
+fn only_the_authority_advances_a_fence() {
     let mut cluster = Cluster::new("push-before-ready", vec![task("one", "routing-rule")]);
     cluster.begin(1);
     cluster.flow();
@@ -145,12 +144,12 @@ fn nobody_but_the_authority_moves_a_fence() {
 }
 
 #[test]
-fn who_has_begun_does_not_begin_again() {
+fn starting_a_task_is_idempotent() {
     let mut cluster = Cluster::new("push-before-ready", vec![task("one", "routing-rule")]);
     cluster.begin(1);
-    let asked = cluster.mail.len();
+    let asked = cluster.in_flight.len();
     cluster.begin(1);
-    assert_eq!(cluster.mail.len(), asked);
+    assert_eq!(cluster.in_flight.len(), asked);
 }
 
 #[test]
@@ -175,7 +174,7 @@ fn a_release_that_names_another_epoch_changes_nothing() {
 }
 
 #[test]
-fn a_grant_that_is_over_before_it_could_be_used_is_refused() {
+fn a_grant_that_expires_during_installation_is_not_announced() {
     let mut cluster = Cluster::new("push-before-ready", vec![task("one", "routing-rule")]);
     cluster.begin(1);
     let held = cluster.flow_except(is("admitted"));
@@ -200,7 +199,7 @@ fn a_renewal_moves_the_deadline() {
 }
 
 #[test]
-fn a_worker_that_does_not_get_on_renews_from_the_background_only() {
+fn only_background_renewal_continues_without_progress() {
     for (renewal, renewals) in [(Renewal::ProgressCoupled, 1), (Renewal::Background, 2)] {
         let mut design = Design::named("push-before-ready").unwrap();
         design.lease.renewal = renewal;
@@ -213,17 +212,17 @@ fn a_worker_that_does_not_get_on_renews_from_the_background_only() {
     }
 }
 
-/// A is the holder and about to write, where a renewal is compared so.
-fn paused_where(compared: Renew) -> Cluster {
+/// A holds the lease and is about to write, under this renewal policy.
+fn paused_with(compared: Renew) -> Cluster {
     let mut design = Design::named("push-before-ready").unwrap();
     design.authority.renew = compared;
     paused(design).0
 }
 
 #[test]
-fn a_late_renewal_takes_the_resource_back_where_it_is_compared_with_nothing() {
+fn an_unconditional_renewal_takes_the_resource_back() {
     let after = |compared| {
-        let mut cluster = paused_where(compared);
+        let mut cluster = paused_with(compared);
         cluster.suspect("A");
         cluster.flow_except(is("apply"));
         let now = cluster.now;
@@ -236,19 +235,19 @@ fn a_late_renewal_takes_the_resource_back_where_it_is_compared_with_nothing() {
 }
 
 #[test]
-fn a_renewal_that_is_due_for_a_lease_that_is_gone_is_not_sent() {
-    let mut cluster = paused_where(Renew::ByKey);
+fn a_lease_that_is_not_held_is_not_renewed() {
+    let mut cluster = paused_with(Renew::ByKey);
     cluster.signal(&worker("B"), Signal::RenewalDue(rule(), Epoch(1)));
     cluster.flow_except(is("apply"));
     assert_eq!(cluster.count(EventKind::LeaseRenewed), 0);
     assert_eq!(cluster.authority().holder(&rule()), Some(holder("A", 1)));
 }
 
-/// An earlier self of the holder renews: whose name is compared takes that for the holder.
+/// The renewal names the holder's earlier epoch.
 #[test]
-fn a_renewal_by_an_earlier_self_counts_where_only_the_owner_is_compared() {
+fn comparing_only_the_owner_accepts_an_old_renewal() {
     for (compared, renewals) in [(Renew::CompareEpoch, 0), (Renew::CompareOwner, 1)] {
-        let mut cluster = paused_where(compared);
+        let mut cluster = paused_with(compared);
         let now = cluster.now;
         acquire(&mut cluster, "A", now);
         renew(&mut cluster, now);
@@ -257,9 +256,9 @@ fn a_renewal_by_an_earlier_self_counts_where_only_the_owner_is_compared() {
     }
 }
 
-/// What becomes of a lease that comes when nobody waits for it: how often it was renewed, and whether it has ended,
-/// after a while in which its worker had nothing to do.
-fn a_lease_for_nobody(on_late_grant: OnLateGrant) -> (usize, usize) {
+/// Grants a lease that no job awaits. Returns the number of renewals after two timers, and of
+/// leases that ended immediately.
+fn late_grant(on_late_grant: OnLateGrant) -> (usize, usize) {
     let mut design = Design::named("push-before-ready").unwrap();
     design.lease.on_late_grant = on_late_grant;
     let mut cluster = Cluster::with_workers(design, &["A", "B"], vec![task("one", "routing-rule")]);
@@ -275,20 +274,20 @@ fn a_lease_for_nobody(on_late_grant: OnLateGrant) -> (usize, usize) {
 }
 
 #[test]
-fn a_lease_for_nobody_is_kept_for_a_while_given_back_or_renewed_for_ever() {
-    assert_eq!(a_lease_for_nobody(OnLateGrant::Keep), (1, 0), "then it has not got on");
-    assert_eq!(a_lease_for_nobody(OnLateGrant::Release), (0, 1));
-    assert_eq!(a_lease_for_nobody(OnLateGrant::Forget), (2, 0));
+fn a_late_grant_is_kept_released_or_renewed_forever() {
+    assert_eq!(late_grant(OnLateGrant::Keep), (1, 0), "renewal stops without progress");
+    assert_eq!(late_grant(OnLateGrant::Release), (0, 1));
+    assert_eq!(late_grant(OnLateGrant::Forget), (2, 0));
 }
 
-/// A destination that asks the authority about one holder lets in nobody else for the answer.
 #[test]
-fn an_answer_about_one_holder_lets_in_no_other() {
+fn a_confirmation_admits_only_its_holder() {
     let mut cluster = Cluster::new("chubby-live-check", vec![task("one", "routing-rule")]);
     cluster.begin(1);
-    let answer = cluster.flow_except(|mail| is("confirmed")(mail) && mail.1 == Actor::Destination);
+    let answer =
+        cluster.flow_except(|packet| is("confirmed")(packet) && packet.1 == Actor::Destination);
     assert_eq!(answer.len(), 1);
-    // Nor for what anybody but the authority says.
+    // Confirmations for another holder, or from another sender, are ignored.
     for (from, letter, epoch) in
         [(Actor::Authority, "B", 1), (Actor::Authority, "A", 2), (worker("A"), "A", 1)]
     {
@@ -304,12 +303,12 @@ fn an_answer_about_one_holder_lets_in_no_other() {
 }
 
 #[test]
-fn a_takeover_by_a_stale_snapshot_takes_the_resource_from_whoever_has_it() {
+fn a_stale_snapshot_takes_over_a_newer_lease() {
     for (design, last_epoch) in [("push-before-ready", 2), ("stale-controller-cache", 3)] {
         let mut cluster = Cluster::new(design, vec![task("one", "routing-rule")]);
         cluster.begin(1);
         cluster.flow_except(is("apply"));
-        // A gets a newer lease than the one that the supervisor has seen.
+        // A gets a newer lease than the supervisor observed.
         let acquire = Message::Acquire { resource: rule(), at: cluster.now, insists: false };
         cluster.deliver(worker("A"), &Actor::Authority, acquire);
         cluster.flow_except(|(_, to, _)| *to == worker("A"));
@@ -321,40 +320,40 @@ fn a_takeover_by_a_stale_snapshot_takes_the_resource_from_whoever_has_it() {
 }
 
 #[test]
-fn without_a_fence_a_suspicion_passes_nothing_on() {
+fn without_automatic_takeover_a_suspicion_does_nothing() {
     let mut cluster = Cluster::new("no-automatic-takeover", vec![task("one", "routing-rule")]);
     cluster.begin(1);
     let held = cluster.flow_except(is("apply"));
     cluster.suspect("A");
     cluster.flow();
-    assert_eq!(cluster.epochs(), [Epoch(1)], "a person has to decide");
+    assert_eq!(cluster.epochs(), [Epoch(1)], "takeover needs an operator");
     cluster.release(held);
     cluster.flow();
     assert_eq!(cluster.outcome(1), Some(Outcome::Committed), "A was only slow");
 }
 
-/// What is refused has to be let go of, or the job asks about it for ever.
+/// The job must drop the rejected lease, or it would check it forever.
 #[test]
-fn a_job_whose_lease_is_not_current_goes_on_under_the_newer_one() {
+fn a_job_with_a_stale_lease_continues_under_the_newer_one() {
     let mut cluster = Cluster::new("adapter-check", vec![task("one", "routing-rule")]);
     cluster.begin(1);
-    let question = cluster.flow_except(is("confirm"));
+    let request = cluster.flow_except(is("confirm"));
     let acquire = Message::Acquire { resource: rule(), at: cluster.now, insists: false };
     cluster.deliver(worker("A"), &Actor::Authority, acquire);
     cluster.flow();
-    cluster.release(question);
+    cluster.release(request);
     cluster.flow();
     assert_eq!(cluster.outcome(1), Some(Outcome::Committed));
 }
 
-/// Nobody answers who asks about a lease that is gone, so the job begins anew.
+/// The job cannot confirm a lease that it has dropped, so it starts a new attempt.
 #[test]
-fn a_job_whose_lease_is_gone_while_it_asks_about_it_goes_on_under_another() {
+fn a_job_recovers_if_its_lease_expires_during_confirmation() {
     let mut design = Design::named("adapter-check").unwrap();
     design.lease.expiry_judged_by = ExpiryJudgedBy::WorkerClock;
     let mut cluster = Cluster::with_workers(design, &["A"], vec![task("one", "routing-rule")]);
     cluster.begin(1);
-    let _question = cluster.flow_except(is("confirm"));
+    let _request = cluster.flow_except(is("confirm"));
     cluster.expire_leases();
     cluster.flow();
     cluster.fire(&worker("A"), Delay::Resend);
@@ -363,7 +362,7 @@ fn a_job_whose_lease_is_gone_while_it_asks_about_it_goes_on_under_another() {
 }
 
 #[test]
-fn who_keeps_its_proof_renews_after_a_restart() {
+fn a_persisted_lease_is_renewed_after_a_restart() {
     let (mut cluster, _) = paused_before_the_mutation("kept-leader-proof");
     cluster.restart(&worker("A"));
     cluster.fire(&worker("A"), Delay::Renewal);
@@ -372,7 +371,7 @@ fn who_keeps_its_proof_renews_after_a_restart() {
 }
 
 #[test]
-fn what_goes_on_a_second_path_goes_under_the_new_lease() {
+fn a_transport_resend_uses_the_new_lease() {
     let (mut cluster, _) = paused_before_the_mutation("transport-resends");
     let holder = holder("A", 2);
     let lease = Lease {
@@ -382,11 +381,11 @@ fn what_goes_on_a_second_path_goes_under_the_new_lease() {
         expires_at: cluster.now.after(TERM),
     };
     cluster.deliver(Actor::Authority, &worker("A"), Message::Ready { lease });
-    let under = |(.., message): &Mail| match message {
+    let under = |(.., message): &Packet| match message {
         Message::Apply { holder, .. } => Some(holder.clone()),
         _ => None,
     };
-    assert_eq!(cluster.mail.iter().filter_map(under).collect::<Vec<_>>(), [holder]);
+    assert_eq!(cluster.in_flight.iter().filter_map(under).collect::<Vec<_>>(), [holder]);
 }
 
 #[test]

@@ -1,9 +1,9 @@
-//! Random walks of all roles under each named design, and how much happened on them.
+//! Snapshots of random walks under each named design.
 //!
-//! A story asks what it asks, and a search for all that can happen takes its time. So a slip in a role could pass the quick
-//! tests. On a walk everything happens in some order, with crashes, losses and misuse; whatever a role does otherwise
-//! than before changes what comes after it, and so the figures in `walks.txt`. They say nothing of right and wrong, but
-//! for one thing: no safe design breaks a rule.
+//! Scripted tests cover few paths and exhaustive searches are slow, so a bug in a role could pass
+//! the quick tests. The walks include crashes, losses and misuse, and any change in behaviour is
+//! likely to alter the counts in `walks.txt`. The only correctness check is that safe designs
+//! violate no invariant.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write as _};
@@ -20,42 +20,42 @@ use crate::snapshot::snapshot;
 const WALKS: u64 = 27;
 const STEPS: usize = 250;
 
-/// Numbers that look random, and are the same in every version of every library.
-struct Draw(u64);
+/// A linear congruential generator, so that the walks depend on no library version.
+struct Lcg(u64);
 
-impl Draw {
+impl Lcg {
     fn below(&mut self, count: usize) -> usize {
         self.0 = self.0.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(0x1405_7b7e_f767_814f);
-        usize::try_from(self.0 >> 33).expect("it has 31 bits") % count
+        usize::try_from(self.0 >> 33).expect("31 bits fit in usize") % count
     }
 }
 
 fn walk(design: &Design, seed: u64) -> Cluster {
     let tasks = vec![task("one", "routing-rule"), task("two", "routing-rule")];
-    let tries_max = (seed % 2 == 1).then_some(2);
-    let mut cluster =
-        Cluster::giving_up_after(tries_max, design.clone(), &["A", "B"], tasks).enduring();
-    let mut draw = Draw(seed);
+    let attempts_max = (seed % 2 == 1).then_some(2);
+    let mut cluster = Cluster::with_attempt_limit(attempts_max, design.clone(), &["A", "B"], tasks)
+        .tolerating_violations();
+    let mut rng = Lcg(seed);
     cluster.begin(1);
     for step in 0..STEPS {
         if step == STEPS / 8 {
             cluster.begin(2);
         }
-        let action = draw.below(64);
+        let action = rng.below(64);
         match action {
-            0 => trouble(&mut cluster, &mut draw, seed),
+            0 => inject_fault(&mut cluster, &mut rng, seed),
             1 => {
-                let everybody = cluster.everybody();
-                cluster.restart(&everybody[draw.below(everybody.len())]);
+                let actors = cluster.actors();
+                cluster.restart(&actors[rng.below(actors.len())]);
             }
             2 => cluster.expire_leases(),
-            3..=5 => fire(&mut cluster, &mut draw),
-            _ if cluster.mail.is_empty() => fire(&mut cluster, &mut draw),
+            3..=5 => fire(&mut cluster, &mut rng),
+            _ if cluster.in_flight.is_empty() => fire(&mut cluster, &mut rng),
             _ => {
-                let place = draw.below(cluster.mail.len());
+                let index = rng.below(cluster.in_flight.len());
                 let (from, to, message) = match action {
-                    6 => cluster.mail[place].clone(),
-                    _ => cluster.mail.remove(place).expect("it is there"),
+                    6 => cluster.in_flight[index].clone(),
+                    _ => cluster.in_flight.remove(index).expect("the index is in range"),
                 };
                 if action != 7 {
                     cluster.deliver(from, &to, message);
@@ -66,20 +66,20 @@ fn walk(design: &Design, seed: u64) -> Cluster {
     cluster
 }
 
-/// Somebody has waited for long enough.
-fn fire(cluster: &mut Cluster, draw: &mut Draw) {
-    // Whether the term of a lease is over is not for chance to say.
+/// Fires a random timer.
+fn fire(cluster: &mut Cluster, rng: &mut Lcg) {
+    // Lease timers fire only when the clock advances.
     let due: Vec<_> = cluster.armed().filter(|(_, delay, _)| *delay != Delay::LeaseTerm).collect();
     if !due.is_empty() {
-        let (actor, _, signal) = due[draw.below(due.len())].clone();
+        let (actor, _, signal) = due[rng.below(due.len())].clone();
         cluster.signal(&actor, signal);
     }
 }
 
-/// Something that nobody in the system does by itself, of one kind on each walk.
-fn trouble(cluster: &mut Cluster, draw: &mut Draw, seed: u64) {
-    let letter = ["A", "B"][draw.below(2)];
-    let step = ["one", "two"][draw.below(2)];
+/// Injects an external fault. Each walk uses one kind.
+fn inject_fault(cluster: &mut Cluster, rng: &mut Lcg, seed: u64) {
+    let letter = ["A", "B"][rng.below(2)];
+    let step = ["one", "two"][rng.below(2)];
     let claimed = cluster.ledger().entries().next().map(|(id, _)| id.clone());
     let (actor, signal) = match seed % 9 {
         0 => (Actor::Supervisor, Signal::Suspect(worker_id(letter))),
@@ -98,16 +98,16 @@ fn trouble(cluster: &mut Cluster, draw: &mut Draw, seed: u64) {
     cluster.signal(&actor, signal);
 }
 
-/// How often something was broken, and how much was named with it.
+/// The number of violations, and the sizes of their subjects.
 #[derive(Default)]
-struct About {
+struct ViolationCounts {
     times: usize,
     resources: usize,
     operations: usize,
     intents: usize,
 }
 
-impl About {
+impl ViolationCounts {
     fn add(&mut self, subject: &Subject) {
         self.times += 1;
         self.resources += usize::from(subject.resource.is_some());
@@ -116,7 +116,7 @@ impl About {
     }
 }
 
-impl fmt::Display for About {
+impl fmt::Display for ViolationCounts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { times, resources, operations, intents } = self;
         write!(
@@ -126,45 +126,45 @@ impl fmt::Display for About {
     }
 }
 
-/// What the drivers ask the roles in order to leave out what makes no difference, and how often the answer was yes.
+/// Totals of the relevance queries that drivers and reductions use.
 #[derive(Default)]
-struct Asked {
+struct QueryCounts {
     out_of_date: usize,
-    /// Tasks that cannot begin any more.
+    /// Tasks that have already started.
     begun: usize,
     closed: usize,
-    open_tries: usize,
-    closed_tries: usize,
+    open_attempts: usize,
+    closed_attempts: usize,
     inside: usize,
     effects: usize,
     answered: usize,
     incarnations: u32,
-    /// Leases that a worker would disregard now.
+    /// Leases that a worker would now ignore.
     outlived: usize,
 }
 
-impl Asked {
-    fn ask(&mut self, cluster: &Cluster) {
+impl QueryCounts {
+    fn record(&mut self, cluster: &Cluster) {
         for (actor, _, signal) in cluster.armed() {
             if cluster.is_out_of_date(&actor, &signal) {
                 self.out_of_date += 1;
                 let mut after = cluster.clone();
                 after.signal(&actor, signal.clone());
-                assert_eq!(after.mail, cluster.mail, "{actor} answers {signal:?}");
-                assert_eq!(after.events.len(), cluster.events.len(), "{actor} heeds {signal:?}");
+                assert_eq!(after.in_flight, cluster.in_flight, "{actor} sends on {signal:?}");
+                assert_eq!(after.events.len(), cluster.events.len(), "{actor} emits on {signal:?}");
             }
         }
         let (ledger, destination) = (cluster.ledger(), cluster.destination());
         for key in cluster.events.iter().filter_map(Event::intent_hash).collect::<BTreeSet<_>>() {
             self.closed += usize::from(ledger.has_closed(key));
             let open = ledger.first_open_attempt(key, 2);
-            self.open_tries += open.map_or(0, |attempt| 1 + attempt.0 as usize);
+            self.open_attempts += open.map_or(0, |attempt| 1 + attempt.0 as usize);
             self.inside += usize::from(destination.has_inside(key));
             self.answered += cluster.agents().filter(|agent| agent.has_answer(key)).count();
         }
         for (id, entry) in ledger.entries() {
             self.effects += usize::from(destination.has_effect(id));
-            self.closed_tries += usize::from(destination.has_closed(id, entry.attempt_id));
+            self.closed_attempts += usize::from(destination.has_closed(id, entry.attempt_id));
         }
         self.begun +=
             cluster.agents().filter(|agent| agent.is_out_of_date(&Signal::Begin(0))).count();
@@ -178,24 +178,24 @@ impl Asked {
     }
 }
 
-impl fmt::Display for Asked {
+impl fmt::Display for QueryCounts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "timers out of date {}, tasks begun {}, ", self.out_of_date, self.begun)?;
         write!(f, "intents closed {}, ", self.closed)?;
-        write!(f, "open tries {}, closed tries {}, ", self.open_tries, self.closed_tries)?;
+        write!(f, "open tries {}, closed tries {}, ", self.open_attempts, self.closed_attempts)?;
         write!(f, "inside {}, effects {}, ", self.inside, self.effects)?;
         write!(f, "answers {}, incarnations {}, ", self.answered, self.incarnations)?;
         write!(f, "leases outlived {}", self.outlived)
     }
 }
 
-/// What happened on all walks of a design, one kind a word.
-fn told(name: &str) -> String {
-    let design = Design::named(name).expect("it has a name");
-    let (mut events, mut broken) = (BTreeMap::new(), BTreeMap::<_, About>::new());
-    let (mut armed, mut under_way, mut held_back, mut records) = (0, 0, 0, 0);
-    let mut open = About::default();
-    let mut asked = Asked::default();
+/// The snapshot text for one design.
+fn summary(name: &str) -> String {
+    let design = Design::named(name).expect("the design is built in");
+    let (mut events, mut broken) = (BTreeMap::new(), BTreeMap::<_, ViolationCounts>::new());
+    let (mut armed, mut messages, mut held_back, mut records) = (0, 0, 0, 0);
+    let mut open = ViolationCounts::default();
+    let mut queries = QueryCounts::default();
     for seed in 0..WALKS {
         let cluster = walk(&design, seed);
         for event in &cluster.events {
@@ -207,30 +207,30 @@ fn told(name: &str) -> String {
         if let Some(violation) = cluster.unsettled() {
             open.add(&violation.subject);
         }
-        asked.ask(&cluster);
+        queries.record(&cluster);
         armed += cluster.armed().count();
-        under_way += cluster.mail.len();
+        messages += cluster.in_flight.len();
         held_back += cluster.held_back;
         records += cluster.records;
     }
     let kinds: Vec<_> = broken.keys().collect();
     assert!(!design.expect.is_empty() || kinds.is_empty(), "{name} is safe and breaks {kinds:?}");
-    let mut told = format!(
-        "{name}\n  timers {armed}, messages {under_way}, held back {held_back}, records {records}"
+    let mut text = format!(
+        "{name}\n  timers {armed}, messages {messages}, held back {held_back}, records {records}"
     );
     for (event, count) in events {
-        write!(told, ", {event} {count}").expect("it is a text");
+        write!(text, ", {event} {count}").expect("writing to a String cannot fail");
     }
-    write!(told, "\n  {asked}").expect("it is a text");
-    write!(told, "\n  has not settled: {open}").expect("it is a text");
+    write!(text, "\n  {queries}").expect("writing to a String cannot fail");
+    write!(text, "\n  has not settled: {open}").expect("writing to a String cannot fail");
     for (invariant, about) in broken {
-        write!(told, "\n  breaks {invariant}: {about}").expect("it is a text");
+        write!(text, "\n  breaks {invariant}: {about}").expect("writing to a String cannot fail");
     }
-    told
+    text
 }
 
 #[test]
-fn as_much_happens_on_random_walks_as_before() {
-    let told: Vec<_> = NAMED.iter().map(|(name, _)| told(name)).collect();
-    snapshot("role/walks.txt", &(told.join("\n") + "\n"));
+fn random_walks_match_the_snapshot() {
+    let text: Vec<_> = NAMED.iter().map(|(name, _)| summary(name)).collect();
+    snapshot("role/walks.txt", &(text.join("\n") + "\n"));
 }
