@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::fault::Fault;
 
-/// A fault that is on.
+/// A fault that is in effect.
 pub(super) struct Active {
     pub(super) id: u64,
     pub(super) fault: Fault,
@@ -14,36 +14,37 @@ pub(super) struct Active {
     pub(super) since_ns: u64,
 }
 
-/// Why a fault is on.
+/// The origin of a fault.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cause {
-    /// It is the one with this index in the plan.
+    /// The planned fault with this index.
     Plan(usize),
-    /// Code on this host struck by hand.
+    /// Code on this host injected it manually.
     Host(usize),
-    /// It follows from another, or from what a process does itself.
+    /// It results from another fault or from a process's own action.
     Other,
 }
 
-/// What is special about a fault that is on.
+/// State specific to the kind of an active fault.
 pub(super) enum State {
-    /// Nothing.
     Plain,
-    /// It stops a task, which is woken so at the end.
-    Stalls { host: usize, task: Option<Waker> },
-    /// It is between two crashes of a loop.
+    /// A stall, with the waker of the task that it blocks.
+    Stalls {
+        host: usize,
+        task: Option<Waker>,
+    },
+    /// A crash loop whose host is up between two crashes.
     Rests,
 }
 
-/// Faults that have struck and wait for what they can take hold of. (Those that wait for a
-/// packet are kept by the network.)
+/// Injected faults that wait for a task or message. The network keeps those that wait for a packet.
 #[derive(Default)]
 pub(super) struct Waiting {
     pub(super) stalls: Vec<WaitingStall>,
     pub(super) messages: Vec<MessageFault>,
 }
 
-/// A stall that waits for a task to come by.
+/// A stall that waits for a task to reach its failpoint.
 pub(super) struct WaitingStall {
     pub(super) host: usize,
     pub(super) point: String,
@@ -55,7 +56,7 @@ pub(super) struct MessageFault {
     pub(super) from: usize,
     pub(super) to: usize,
     pub(super) kind: String,
-    /// How many of them it strikes.
+    /// The number of messages still to be affected.
     pub(super) left: u32,
     pub(super) delivery: Delivery,
 }

@@ -1,4 +1,4 @@
-//! What a run may use up, and who is to blame when it has.
+//! The step and memory limits of a run, and the host to report when one is exceeded.
 
 use std::mem::size_of;
 
@@ -7,17 +7,17 @@ use super::engine::{Core, Happening};
 use super::record::Record;
 use crate::kernel::packet::Packet;
 
-/// The memory is counted once in so many steps.
+/// The interval between memory measurements.
 const STEPS_BETWEEN_COUNTS: u64 = 1 << 12;
 
-/// A budget that is used up, and the host that used up most of it.
+/// An exceeded limit, and the host that consumed the largest share.
 pub(super) enum Exceeded {
     Steps { host: usize },
     Memory { host: usize },
 }
 
 impl Core {
-    /// Whether the run may go on.
+    /// Returns the exceeded limit, if any.
     pub(super) fn check_budgets(&mut self, config: &WorldConfig) -> Option<Exceeded> {
         if self.steps < self.memory_counted_at.min(config.steps_max) {
             return None;
@@ -37,8 +37,7 @@ impl Core {
         is_too_much.then(|| Exceeded::Memory { host: greatest(memory.into_iter()) })
     }
 
-    /// How many bytes the world keeps because of each host: its events, and the packets that
-    /// it has sent and that have not arrived.
+    /// The bytes that the world retains for each host: its events, and its undelivered packets.
     fn memory(&self) -> Vec<u64> {
         let mut memory: Vec<_> = self.hosts.iter().map(|host| host.record_bytes).collect();
         for what in self.queue.iter() {
@@ -60,7 +59,7 @@ impl Core {
     }
 }
 
-/// How many bytes a record takes, if its event takes so many when it is written down.
+/// The size of a record whose event serializes to `written` bytes.
 pub(super) fn record_bytes(written: usize) -> u64 {
     (size_of::<Record>() + written) as u64
 }
@@ -69,7 +68,7 @@ fn packet_bytes(packet: &Packet) -> u64 {
     (size_of::<Packet>() + packet.data().len()) as u64
 }
 
-/// The first of the hosts with the greatest share.
+/// The index of the first host with the largest share.
 fn greatest(shares: impl Iterator<Item = u64>) -> usize {
     let shares = shares.enumerate();
     shares.max_by_key(|(host, share)| (*share, usize::MAX - host)).map_or(0, |(host, _)| host)

@@ -47,7 +47,7 @@ use crate::fault::{Cut, FOR_EVER_US, Fault, PlannedFault, Trigger};
 #[must_use = "call one of its methods to inject a fault"]
 pub struct ByHand<'a>(Place<'a>);
 
-/// Where the injecting code runs.
+/// The location of the injecting code.
 enum Place<'a> {
     /// In the test, between runs.
     Beside {
@@ -270,8 +270,8 @@ impl ByHand<'_> {
         self.strike(Fault::Kill { host: host.into(), restart_after_us: FOR_EVER_US });
     }
 
-    /// Sends `SIGTERM` to a host's process, and kills it if it is still running after `grace`. A new
-    /// process starts as soon as it has ended, as in a deployment.
+    /// Sends `SIGTERM` to a host's process, and kills it if it is still running after `grace`. A
+    /// new process starts as soon as it has ended, as in a deployment.
     #[track_caller]
     pub fn terminate(self, host: &str, grace: Duration) {
         let grace_us = u64::try_from(grace.as_micros()).unwrap_or(u64::MAX).min(FOR_EVER_US);
@@ -321,7 +321,7 @@ impl ByHand<'_> {
     }
 }
 
-/// Whether it is a partition that keeps one host from hearing another.
+/// Whether `fault` is a partition, other than a hold, that blocks traffic from `from` to `to`.
 fn parts(fault: &Fault, from: &str, to: &str) -> bool {
     match fault {
         Fault::PartitionOneWay { from: sender, to: receiver, cut, .. } => {
@@ -331,7 +331,7 @@ fn parts(fault: &Fault, from: &str, to: &str) -> bool {
     }
 }
 
-/// Whether it holds what one host sends to another.
+/// Whether `fault` holds the packets from `from` to `to`.
 fn holds(fault: &Fault, from: &str, to: &str) -> bool {
     matches!(fault, Fault::PartitionOneWay { from: sender, to: receiver, cut: Cut::Held, .. }
         if (sender.as_str(), receiver.as_str()) == (from, to))
@@ -375,7 +375,7 @@ impl World {
         let core = &mut *self.core.borrow_mut();
         core.now_ns = at_us * 1_000;
         if !matches!(end, RunEnd::Deadline | RunEnd::Idle) {
-            core.broken = Some(end); // The next run is told so.
+            core.broken = Some(end); // The next run returns it.
         }
         Some(at_us)
     }
@@ -435,7 +435,7 @@ impl Core {
         Ok(self.lookup(name)[0])
     }
 
-    /// Whether all of these are hosts.
+    /// Fails if any of `names` is not a host.
     pub(super) fn knows(&self, names: &[&str]) -> Result<(), UnknownHost> {
         for name in names {
             if self.hosts.iter().all(|host| *host.name != **name) {

@@ -1,10 +1,10 @@
-//! Which code has asked for something: what a refusal has to say, and nobody can know who was only called.
+//! Finds the user function that made an unsupported call, for the error message.
 
 use std::backtrace::Backtrace;
 
 use super::context;
 
-/// What stands between a host's own code and the world. Nobody looks for a mistake there.
+/// The crates between host code and the engine, whose frames are skipped.
 const BETWEEN: [&str; 11] = [
     "alloc",
     "core",
@@ -19,9 +19,9 @@ const BETWEEN: [&str; 11] = [
     "tokio",
 ];
 
-/// The function of a host's own code from which this is called, whatever lies between. With its file and line if the
-/// program has debug information. `None` if nothing is known of it: its symbols were stripped, or it has become a part of
-/// its caller.
+/// Returns the innermost function of the host's own code on the stack, with its file and line if
+/// the program has debug information. Returns `None` if its symbols were stripped or it was
+/// inlined.
 ///
 /// ```
 /// mod shop {
@@ -33,29 +33,29 @@ const BETWEEN: [&str; 11] = [
 /// assert!(shop::sell().unwrap().contains("shop::sell"));
 /// ```
 pub fn caller() -> Option<String> {
-    // To find names it reads the program's file, which no host has.
+    // Symbolizing reads the executable, which is not on any simulated disk.
     find(&context::aside(|| Backtrace::force_capture().to_string()))
 }
 
-/// Finds it in a printed backtrace, the only form in which `std` gives one. There each function has a line with its
-/// number and name, and may have a second one with its place.
+/// Parses a printed backtrace, the only form that `std` exposes. Each frame has a line with its
+/// number and name, and optionally a second line with its location.
 fn find(backtrace: &str) -> Option<String> {
     let mut lines = backtrace.lines().map(str::trim_start).peekable();
     while let Some(line) = lines.next() {
         let Some((_, name)) = line.split_once(": ").filter(|_| !line.starts_with("at ")) else {
             continue;
         };
-        // Below it is whoever runs the world.
+        // The remaining frames belong to the test that runs the world.
         if name.contains("holdover_engine::world::World") && name.contains("::run_until") {
             return None;
         }
         if crate_of(name).is_none_or(|name| BETWEEN.contains(&name)) {
             continue;
         }
-        // A closure is known by the function around it.
+        // A closure is reported as its enclosing function.
         let function = name.split("::{").next().unwrap_or(name);
         let place = lines.peek().and_then(|line| line.strip_prefix("at "));
-        // Its column is of no use, and may be missing.
+        // Drop the column, if there is one.
         let place = place.map(|place| place.strip_prefix("./").unwrap_or(place));
         let place = place.map(|place| match place.match_indices(':').nth(1) {
             Some((end, _)) => &place[..end],
@@ -69,7 +69,7 @@ fn find(backtrace: &str) -> Option<String> {
     None
 }
 
-/// The crate of a function; `None` if it is one of C, or of whatever type it is called with.
+/// The crate of a function. Returns `None` for a C function or a method of a generic parameter.
 fn crate_of(function: &str) -> Option<&str> {
     let path = function.trim_start_matches(['<', '&', '*', '(', '[']);
     let path = path.strip_prefix("mut ").or_else(|| path.strip_prefix("dyn ")).unwrap_or(path);

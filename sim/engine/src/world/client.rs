@@ -52,7 +52,7 @@ impl Ended for ExitCode {
 
 impl<E: fmt::Display> Ended for Result<(), E> {
     fn error(self) -> Option<String> {
-        // Errors that have a cause show it so, where they are asked to.
+        // The alternate format includes the causes of errors such as anyhow's.
         self.err().map(|error| format!("{error:#}"))
     }
 }
@@ -67,8 +67,9 @@ const HOST_SUCCEEDS: &str = "host-succeeds";
 impl World {
     /// Adds a [host](Self::host) whose main task returns a `Result`, so that it can use `?`.
     ///
-    /// An error breaks the rule `host-succeeds`. After `Ok`, the tasks that the host spawned keep running.
-    /// With a [restart policy](Self::restart_policy), the process exits instead in both cases.
+    /// An error breaks the rule `host-succeeds`. After `Ok`, the tasks that the host spawned keep
+    /// running. With a [restart policy](Self::restart_policy), the process exits instead in both
+    /// cases.
     ///
     /// # Panics
     ///

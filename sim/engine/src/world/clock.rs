@@ -1,12 +1,10 @@
-//! What time it is on a host, as opposed to in the world.
+//! The clocks of a host, derived from world time.
 //!
-//! A host sees time in two ways: through its runtime's monotonic clock (`Instant`), which is
-//! paused and moved by the engine only, and through its wall clock. Both are derived from
-//! world time here, so this is the one place where a clock can be made to lie.
+//! A host has a monotonic clock (`Instant`), which only the engine advances, and a wall clock. All
+//! clock faults are applied here.
 //!
-//! A drift is in the oscillator that both clocks count, so it shows in both. A step is what
-//! somebody did to the wall clock. All of it is integer arithmetic: converted there and back,
-//! a time is what it was.
+//! Drift affects the oscillator, and so both clocks. A step affects only the wall clock.
+//! Conversions use integer arithmetic, so they round-trip exactly.
 //!
 //! Deadlines use [`MachineClock::monotonic_ns`], which starts at zero and continues across reboots.
 //! Programs see it relative to an origin that differs for each host and boot.
@@ -24,10 +22,10 @@ pub const START_UNIX_NS: u64 = 1_767_225_600_000_000_000;
 #[doc(hidden)]
 pub const START_TIMES_UNIX_S: Range<u64> = 31_536_000..7_258_118_400;
 
-/// A rate is given in millionths.
+/// Rates are in parts per million.
 const MILLION: i64 = 1_000_000;
 
-/// However many drifts are on, a clock goes on: at a tenth of its rate, or at ten times it.
+/// The bounds on combined drift: from a tenth of the true rate to ten times it.
 const DRIFT_PPM: std::ops::RangeInclusive<i64> = -900_000..=9_000_000;
 
 const SECOND_NS: u64 = 1_000_000_000;
@@ -41,15 +39,15 @@ const UPTIME_PER_HOST_NS: u64 = 10_000 * SECOND_NS;
 /// The clocks of a machine. They outlive its crashes.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct MachineClock {
-    /// The world's time when the rate was last changed ...
+    /// The world time of the last rate change.
     since_ns: u64,
-    /// ... and what the oscillator showed then ...
+    /// The oscillator's reading at `since_ns`.
     shown_ns: u64,
-    /// ... and by how many millionths of a nanosecond it was beyond that.
+    /// The fractional part of that reading, in millionths of a nanosecond.
     beyond: i64,
-    /// The sum of all drifts that are on.
+    /// The sum of all active drifts.
     drift_ppm: i64,
-    /// How far the wall clock was stepped.
+    /// The sum of all wall-clock steps.
     stepped_ns: i64,
     /// The total time spent suspended.
     suspended_ns: u64,
@@ -113,19 +111,19 @@ impl MachineClock {
         self.suspended_ns += self.oscillator_ns(now_ns).saturating_sub(self.stops_at_ns);
     }
 
-    /// By how many millionths it is fast; negative if it is slow.
+    /// The effective drift, which is negative for a slow clock.
     fn rate_ppm(&self) -> i64 {
         self.drift_ppm.clamp(*DRIFT_PPM.start(), *DRIFT_PPM.end())
     }
 
-    /// What the monotonic clock has gained on the world since the rate was changed, in
-    /// millionths of a nanosecond.
+    /// The oscillator's gain on world time since the last rate change, in millionths of a
+    /// nanosecond.
     fn gained(&self, now_ns: u64) -> i128 {
         let elapsed_ns = now_ns - self.since_ns;
         i128::from(self.beyond) + i128::from(elapsed_ns) * i128::from(self.rate_ppm())
     }
 
-    /// What the monotonic clock shows at a world time that is not before the last change.
+    /// The monotonic reading at `now_ns`, which must not precede the last rate change.
     pub(super) fn monotonic_ns(&self, now_ns: u64) -> u64 {
         self.oscillator_ns(now_ns) - self.suspended_ns
     }
@@ -139,7 +137,7 @@ impl MachineClock {
         u64::try_from(i128::from(true_ns) + gained_ns).unwrap_or(u64::MAX)
     }
 
-    /// The first world time at which the monotonic clock shows `monotonic_ns` or more.
+    /// The first world time at which the monotonic clock reaches `monotonic_ns`.
     pub(super) fn world_ns(&self, monotonic_ns: u64) -> u64 {
         let oscillator_ns = monotonic_ns.saturating_add(self.suspended_ns);
         let Some(ahead_ns) = oscillator_ns.checked_sub(self.shown_ns) else {
@@ -150,12 +148,12 @@ impl MachineClock {
         }
         let ahead = i128::from(ahead_ns) * i128::from(MILLION) - i128::from(self.beyond);
         let rate = i128::from(MILLION + self.rate_ppm());
-        // Rounded up: one nanosecond before, the clock shows less.
+        // Round up, so that a deadline never fires early.
         let takes_ns = (ahead + rate - 1).div_euclid(rate).max(0);
         self.since_ns.saturating_add(u64::try_from(takes_ns).unwrap_or(u64::MAX))
     }
 
-    /// What the wall clock shows at a world time.
+    /// The wall-clock reading at `now_ns`.
     pub(super) fn wall(&self, start_unix_ns: u64, now_ns: u64) -> Timestamp {
         let unix_ns = start_unix_ns
             .saturating_add(self.oscillator_ns(now_ns))
@@ -163,12 +161,11 @@ impl MachineClock {
         Timestamp { unix_ns }
     }
 
-    /// Sets the wall clock forward, or back.
     pub(super) fn step(&mut self, by_us: i64) {
         self.stepped_ns = self.stepped_ns.saturating_add(by_us.saturating_mul(1_000));
     }
 
-    /// From now on both clocks run faster by this much, or slower.
+    /// Changes the rate of both clocks by `by_ppm`, starting at `now_ns`.
     pub(super) fn drift(&mut self, now_ns: u64, by_ppm: i64) {
         let shown_ns = self.oscillator_ns(now_ns);
         let beyond = self.gained(now_ns).rem_euclid(i128::from(MILLION));
@@ -179,14 +176,14 @@ impl MachineClock {
     }
 }
 
-/// How the clock of a boot's runtime stands to the machine's monotonic clock.
+/// The mapping between a runtime's clock and the machine's monotonic clock.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct BootClock {
-    /// What the runtime's clock showed when it was made ...
+    /// The runtime's clock at its creation.
     started: Instant,
-    /// ... and the machine's then.
+    /// The machine's clock at that moment.
     started_at_ns: u64,
-    /// What the machine's clock showed when the runtime's was moved last.
+    /// The machine's clock when the runtime's was last advanced.
     shown_ns: u64,
 }
 
@@ -195,7 +192,7 @@ impl BootClock {
         Self { started, started_at_ns: monotonic_ns, shown_ns: monotonic_ns }
     }
 
-    /// By how much the runtime's clock must be moved to show `monotonic_ns`.
+    /// Returns how far the runtime's clock must advance to reach `monotonic_ns`.
     pub(super) fn advance_to(&mut self, monotonic_ns: u64) -> Duration {
         // A slow disk moves the runtime's clock ahead, and healing can thaw the host early.
         let behind_ns = monotonic_ns.saturating_sub(self.shown_ns);
@@ -203,7 +200,7 @@ impl BootClock {
         Duration::from_nanos(behind_ns)
     }
 
-    /// What the machine's clock shows when the runtime's shows `instant`.
+    /// Converts an instant of the runtime to the machine's monotonic time.
     pub(super) fn monotonic_ns(&self, instant: Instant) -> u64 {
         let elapsed = instant.saturating_duration_since(self.started).as_nanos();
         self.started_at_ns.saturating_add(u64::try_from(elapsed).unwrap_or(u64::MAX))
@@ -235,7 +232,7 @@ mod tests {
             clock.drift(0, ppm);
             assert_eq!(clock.monotonic_ns(1_000_000_000), shown_ns);
             clock.drift(1_000_000_000, -ppm);
-            // The rate is right again, what was gained or lost stays.
+            // The offset remains after the drift ends.
             assert_eq!(clock.monotonic_ns(2_000_000_000), shown_ns + 1_000_000_000);
         }
     }
@@ -247,11 +244,11 @@ mod tests {
             clock.drift(now_ns, if now_ns % 4 == 0 { 300_000 } else { -300_000 });
         }
         assert_eq!(clock.drift_ppm, 0);
-        // For half of the time it was fast by 300 000 millionths.
+        // It ran 300,000 ppm fast for half of the time.
         assert_eq!(clock.monotonic_ns(1_000_000), 1_150_000);
     }
 
-    /// The two conversions fit together at every time and under every history of drifts.
+    /// `world_ns` inverts `monotonic_ns` under any history of drifts.
     #[test]
     fn a_deadline_comes_at_the_first_moment_at_which_the_clock_shows_it() {
         for seed in 0..300 {

@@ -128,7 +128,7 @@ pub enum RunEnd {
     Panicked {
         /// The host.
         host: String,
-        /// The message, with its place in the source.
+        /// The message and its source location.
         message: String,
     },
 }

@@ -1,8 +1,8 @@
-//! Which host of which world the running code belongs to.
+//! The thread-local world and host of the running code.
 //!
-//! A thread runs one host at a time. For that time, and for that time only, a thread-local
-//! names it; so code under test needs no handle to reach its clock, its points and its
-//! evidence, and worlds on other threads stay apart.
+//! A thread runs one host at a time, and a thread-local identifies it for that time only. Code
+//! under test therefore needs no handle to reach its clock, failpoints and events, and worlds on
+//! different threads are independent.
 
 use std::cell::{Cell, RefCell};
 use std::panic::PanicHookInfo;
@@ -24,16 +24,16 @@ thread_local! {
     /// Keeps the world's subscriber installed on a host's extra thread.
     static LISTENS: RefCell<Option<DefaultGuard>> = const { RefCell::new(None) };
     static CURRENT: RefCell<Current> = const { RefCell::new(None) };
-    /// Whether there is one. It can be asked at any time, also by who is just allocating memory.
+    /// Whether `CURRENT` is set. Safe to read at any time, even from within the allocator.
     static IS_ON_HOST: Cell<bool> = const { Cell::new(false) };
-    /// What its monotonic clock shows, once somebody has asked: a runtime does so all the time, and while a host
-    /// has its turn no time passes, unless it sleeps.
+    /// The cached reading of the host's monotonic clock. A runtime reads it constantly, and it
+    /// changes during a turn only if the host sleeps.
     static SHOWN: Cell<Option<Duration>> = const { Cell::new(None) };
     /// Whether a world on this thread has started and not been dropped yet.
     static WORLD_LIVES: Cell<bool> = const { Cell::new(false) };
-    /// What the world still has to see to.
+    /// Wake-ups that the world has yet to apply.
     static LATER: RefCell<Vec<Later>> = const { RefCell::new(Vec::new()) };
-    /// The first panic inside a host since somebody asked.
+    /// The first panic inside a host since the last [`take_panic`].
     static PANIC: RefCell<Option<Panic>> = const { RefCell::new(None) };
 }
 
@@ -49,7 +49,8 @@ pub(crate) fn with_current<R>(f: impl FnOnce(&mut Core, usize) -> R) -> Option<R
     })
 }
 
-/// The same for questions that can come at any time: `None` also where the world itself is at work.
+/// Like [`with_current`], but safe to call at any time. Also returns `None` while the engine itself
+/// is running.
 pub(super) fn if_free<R>(f: impl FnOnce(&mut Core, usize) -> R) -> Option<R> {
     if !IS_ON_HOST.get() {
         return None;
@@ -63,7 +64,7 @@ pub(super) fn if_free<R>(f: impl FnOnce(&mut Core, usize) -> R) -> Option<R> {
     CURRENT.try_with(ask).ok().flatten()
 }
 
-/// What the monotonic clock of the current host shows; `clock` looks at it.
+/// Returns the current host's monotonic time, and calls `clock` only if it is not cached.
 pub(super) fn shown(clock: impl FnOnce(&mut Core, usize) -> Duration) -> Option<Duration> {
     if !IS_ON_HOST.get() {
         return None;
@@ -76,7 +77,7 @@ pub(super) fn shown(clock: impl FnOnce(&mut Core, usize) -> Duration) -> Option<
     Some(shown)
 }
 
-/// The current host has slept.
+/// Invalidates the cached time after the current host has slept.
 pub(super) fn time_has_passed() {
     SHOWN.set(None);
 }
@@ -86,15 +87,15 @@ pub(crate) fn is_simulated() -> bool {
     CURRENT.try_with(|current| current.borrow().is_some()).unwrap_or(false)
 }
 
-/// Whether the world of the calling code is answering a question.
+/// Whether the engine is handling a call from the current host.
 fn is_at_work() -> bool {
     CURRENT.with_borrow(|current| {
         current.as_ref().is_some_and(|(core, _)| core.try_borrow_mut().is_err())
     })
 }
 
-/// Does something that is not the doing of the calling host: whatever it asks for, the machine answers, and no turn is
-/// given away meanwhile.
+/// Runs `f` outside the current host: its system calls reach the real machine, and the thread keeps
+/// its turn.
 pub(super) fn aside<R>(f: impl FnOnce() -> R) -> R {
     struct Back(Current, bool);
     impl Drop for Back {
@@ -133,20 +134,18 @@ pub fn on_host_flag() -> *const bool {
     IS_ON_HOST.with(Cell::as_ptr)
 }
 
-/// Has the world see to something as soon as it can, if there is one on this thread.
+/// Queues a wake-up for the world on this thread, if there is one.
 pub(super) fn later(what: Later) {
     if IS_ON_HOST.get() || WORLD_LIVES.get() {
-        // Where it fails the thread is about to end, and has nobody to wake any more.
+        // This fails only while the thread exits, when there is nothing left to wake.
         let _ = LATER.try_with(|later| later.borrow_mut().push(what));
     }
 }
 
-/// Whether there is something to see to.
 pub(super) fn has_later() -> bool {
     LATER.with_borrow(|later| !later.is_empty())
 }
 
-/// What there is to see to.
 pub(super) fn take_later() -> Vec<Later> {
     LATER.take()
 }
@@ -163,8 +162,7 @@ fn set_current(current: Current) {
     CURRENT.set(current);
 }
 
-/// Where code runs: in which world, and on which host. It goes with the turn from one thread of the host to
-/// another.
+/// A world and one of its hosts. It is handed from thread to thread together with the turn.
 pub struct Place(Rc<RefCell<Core>>, usize);
 
 impl Place {
@@ -172,7 +170,7 @@ impl Place {
         Self(Rc::clone(core), host)
     }
 
-    /// Where the calling code runs, if it does on a host.
+    /// Returns the location of the calling code, if it runs on a host.
     pub(super) fn current() -> Option<Self> {
         if !IS_ON_HOST.get() {
             return None;
@@ -190,19 +188,20 @@ impl Place {
         (&self.0, self.1)
     }
 
-    /// The calling thread is there from now on.
+    /// Makes this the calling thread's current host.
     pub fn enter(self) {
         listen_on_thread(self.0.borrow().listener.as_ref());
         set_current(Some((self.0, self.1)));
     }
 
-    /// The calling thread is nowhere any more.
+    /// Detaches the calling thread from its host.
     pub fn leave() {
         Self::report();
         set_current(None);
     }
 
-    /// Has the world know of what has happened on the calling thread, which is not its own.
+    /// Passes the calling thread's panic and deferred wake-ups to the world, which runs on another
+    /// thread.
     pub fn report() {
         let (panic, later) = (take_panic(), take_later());
         with_current(|core, _| {
@@ -212,13 +211,13 @@ impl Place {
     }
 }
 
-/// See [`enter`].
+/// The guard returned by [`enter`].
 pub(super) struct Entered;
 
 impl Drop for Entered {
     fn drop(&mut self) {
         set_current(None);
-        // Not one of a task, which would have been caught: nobody else will say it.
+        // tokio catches the panics of tasks. Any other panic would go unreported.
         if std::thread::panicking()
             && let Some(panic) = take_panic()
         {
@@ -227,7 +226,7 @@ impl Drop for Entered {
     }
 }
 
-/// The right to be the world of this thread.
+/// A world's exclusive claim on the current thread.
 pub(super) struct Lives;
 
 impl Lives {
@@ -248,12 +247,11 @@ impl Drop for Lives {
     }
 }
 
-/// Takes note of panics inside hosts.
+/// Installs the hook that records panics inside hosts.
 ///
-/// A panic in a spawned task ends up in a `JoinHandle` that nobody may be waiting for, and
-/// what would be seen of it is a system that hangs. Tokio's stable interface reports it
-/// nowhere else, hence the process-wide hook. It leaves every panic outside of hosts to the
-/// hook that was there before.
+/// A spawned task's panic is stored in a `JoinHandle` that may never be awaited, so the system
+/// would merely appear to hang. Stable tokio reports it nowhere else, hence the process-wide hook.
+/// Panics outside hosts go to the previous hook.
 pub(super) fn watch_panics() {
     static INSTALLED: Once = Once::new();
     INSTALLED.call_once(|| {
@@ -276,7 +274,7 @@ pub(super) fn watch_panics() {
 
 pub(super) fn describe_panic(info: &PanicHookInfo<'_>) -> String {
     let message = own_panic::message(info.payload());
-    // Tokio's own words, and they do not say what to do here.
+    // tokio's messages do not explain the fix in a simulation.
     let hint = if message.contains("IO is disabled") {
         "; this is a real socket: add `.isolated()` to the system, use holdover::net, or add \
          `use holdover_unchanged as _;`"
@@ -295,7 +293,7 @@ pub(super) fn take_panic() -> Option<Panic> {
     PANIC.take()
 }
 
-/// Has the world hear what the calling thread of a host logs, until that ends.
+/// Installs the world's subscriber on the calling thread until the thread exits.
 fn listen_on_thread(listener: Option<&Dispatch>) {
     LISTENS.with_borrow_mut(|listens| {
         if listens.is_none() {

@@ -2,17 +2,18 @@
 
 /// A panic inside a host.
 pub(super) struct Panic {
-    /// What it said, and where.
+    /// The message and its source location.
     pub(super) message: String,
-    /// It was not code on the host, but the world that it asked, or somebody who looks on.
+    /// Whether the engine or an observer panicked, rather than the host's code.
     pub(super) is_of_world: bool,
 }
 
-/// What the world, or whoever runs it, does to threads of hosts while no host can be asked: it calls a waker.
+/// A wake-up that was requested while the engine could not be entered, typically by a waker that
+/// the engine or the test called.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Later {
-    /// Wakes so many at most of those who wait at an address.
+    /// Wakes up to `at_most` threads that wait on a futex address.
     Wake { address: usize, bits: u32, at_most: usize },
-    /// Writes to a counter.
+    /// Writes to an `eventfd`.
     Write { descriptor: i32 },
 }

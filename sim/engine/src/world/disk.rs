@@ -39,9 +39,9 @@ pub(super) struct Disk {
     filesystem: Filesystem,
     /// Whether the host is an external process, whose supervisor mirrors its files here.
     pub(super) is_external: bool,
-    /// The files that were there from the start.
+    /// The files of the initial image.
     delivered: Vec<(String, Vec<u8>)>,
-    /// How many faults make writes and syncs fail.
+    /// The number of faults that fail writes and syncs.
     failing: u32,
     /// The number of faults that make syncs drop dirty pages.
     failing_syncs: u32,
@@ -53,21 +53,21 @@ pub(super) struct Disk {
     latency_ns: u64,
     /// The latency that the calling thread has yet to wait for.
     pub(super) delay_ns: u64,
-    /// By how much the faults that are on slow each call down ...
+    /// The delay that the active `Slow` faults add to each call.
     slowed_ns: u64,
-    /// ... and until when the calls so far block the process.
+    /// The time until which earlier slow calls block the process.
     blocks_until_ns: u64,
-    /// How many faults have filled it up, and how much room they left.
+    /// The number of faults that limit the free space to `free_bytes`.
     fills: u32,
     free_bytes: u64,
-    /// The last write, as long as it is not synced.
+    /// The last write, until it is synced.
     last_write: Option<Write>,
     /// The files when the process died, until it is dropped. Its current poll and its destructors
     /// still run, and must have no effect.
     at_death: Option<Snapshot>,
-    /// What the last failure of the power leaves, until the process is gone.
+    /// A power loss that is applied once the process has been dropped.
     loss: Option<Loss>,
-    /// When backups are taken; `None` if nobody will want any.
+    /// `None` unless the plan restores this disk.
     backups: Option<Backups>,
     restores: u32,
 }
@@ -79,23 +79,23 @@ struct Write {
 }
 
 struct Loss {
-    /// What is left of a write that was under way.
+    /// The surviving prefix of a write that was in progress.
     torn: Option<(Inode, u64, Vec<u8>)>,
     survivors: Survivors,
     left: Left,
 }
 
-/// What is on the disk after a crash.
+/// The contents of the disk after a crash.
 enum Left {
-    /// What was synced.
+    /// The synced state.
     Synced,
-    /// What was synced before this time: the disk is replaced by a backup.
+    /// A backup: the state that was synced before this time.
     Backup { before_ns: u64 },
-    /// What was there from the start: there is no backup that is old enough.
+    /// The initial image, because no backup is old enough.
     Nothing,
 }
 
-/// There is one from when somebody first wanted any, and one at each multiple of `every_ns` after that.
+/// The backup schedule: one at `since_ns`, and one at each later multiple of `every_ns`.
 struct Backups {
     since_ns: u64,
     every_ns: u64,
@@ -128,7 +128,7 @@ impl Disk {
         disk
     }
 
-    /// Puts a file on the disk that is durable and has been there before the host was first switched on.
+    /// Adds a durable file to the initial image.
     pub(super) fn deliver(&mut self, path: &str, content: Vec<u8>) {
         // A manual crash may precede the first boot.
         self.is_cut_off(0);
@@ -137,7 +137,7 @@ impl Disk {
         self.delivered.push((path.into(), content));
     }
 
-    /// Puts on the disk what is there from the start.
+    /// Writes the initial image.
     fn furnish(&mut self, now_ns: u64) {
         self.files.metadata_fault = None;
         self.files.put_folder(b"/tmp", 0o1777, now_ns);
@@ -146,7 +146,7 @@ impl Disk {
         }
     }
 
-    /// Can be restored from backups that are taken now, and from now on whenever so much time has passed.
+    /// Starts taking backups, now and then every `every_ns`.
     pub(super) fn back_up(&mut self, now_ns: u64, every_ns: u64) {
         if self.backups.is_none() {
             self.backups = Some(Backups { since_ns: now_ns, every_ns });
@@ -198,7 +198,7 @@ impl Disk {
         Some((inode, offset, bytes))
     }
 
-    /// Everything is replaced by the newest backup that was taken by then.
+    /// Replaces the disk with the newest backup taken by `taken_by_ns`.
     fn restore(&mut self, taken_by_ns: Option<u64>) {
         self.lose_power(0);
         self.restores += 1;
@@ -237,7 +237,7 @@ impl Disk {
         }
     }
 
-    /// How much of a write gets through, of which so much lies beyond the end of the file.
+    /// Returns how many of `length` bytes can be written, if `growth` of them extend the file.
     fn admit(&mut self, length: usize, growth: u64) -> io::Result<usize> {
         self.is_writable()?;
         if self.fills == 0 || growth == 0 {
@@ -255,7 +255,8 @@ impl Disk {
     fn metadata_fault(&self) -> Option<MetadataFault> {
         if self.at_death.is_some() {
             None
-        // A supervisor asks one question for truncations, which `failing` prevents, and removals.
+        // A supervisor makes the same query for truncations, which `failing` prevents, and
+        // removals.
         } else if self.failing_metadata > 0 || self.is_external && self.failing > 0 {
             Some(MetadataFault::Io)
         } else {

@@ -1,7 +1,7 @@
-//! What each fault does to the world when it strikes, and how it ends.
+//! The effects of faults: how each one begins and ends.
 //!
-//! A new kind of fault is an arm in [`Core::begin`] and one in [`Core::end`]. Faults of one
-//! kind may overlap, so what is on is counted, never just set.
+//! A new kind of fault needs an arm in [`Core::begin`] and one in [`Core::end`]. Faults of one kind
+//! may overlap, so active faults are counted rather than flagged.
 
 mod by_hand;
 mod crash_loop;
@@ -28,8 +28,7 @@ pub(crate) use stall::StallId;
 pub(super) use stop::SIGTERM_ADDRESS;
 pub use stop::{ProcessExit, SigtermHandled};
 
-/// How long a fault is on once it has taken hold; `None` for what happens once and is over,
-/// waits for something, or never ends.
+/// The duration of a fault. `None` if it is instantaneous, waits for a target or never ends.
 fn lasts_us(fault: &Fault) -> Option<u64> {
     match *fault {
         Fault::Freeze { for_us, .. }
@@ -69,19 +68,19 @@ fn lasts_us(fault: &Fault) -> Option<u64> {
 }
 
 impl Core {
-    /// A planned fault strikes.
+    /// Injects a planned fault.
     pub(super) fn strike(&mut self, plan_index: usize) {
-        // What was written before this moment has left.
+        // Data written before the fault must leave first.
         self.flush();
         self.strike_now(plan_index);
     }
 
-    /// The same in the middle of sending, when there is nothing left to flush.
+    /// Like [`strike`](Self::strike), for use during a flush.
     pub(super) fn strike_now(&mut self, plan_index: usize) {
         self.befall(self.plans.planned[plan_index].fault.clone(), Cause::Plan(plan_index));
     }
 
-    /// A fault strikes, of the plan or not.
+    /// Records and applies a fault, planned or not.
     fn befall(&mut self, fault: Fault, cause: Cause) {
         let (plan_index, host) = match cause {
             Cause::Plan(plan_index) => (Some(plan_index), None),
@@ -104,14 +103,14 @@ impl Core {
         }
     }
 
-    /// A fault has taken hold that follows from something else. It ends in its time.
+    /// Registers a derived fault that is already in effect, and schedules its end.
     pub(super) fn holds(&mut self, fault: Fault) {
         if let Some(lasts_us) = lasts_us(&fault) {
             self.put_on(fault, State::Plain, lasts_us);
         }
     }
 
-    /// From now on a fault is on, for so long.
+    /// Registers an active fault that ends after `for_us`.
     fn put_on(&mut self, fault: Fault, state: State, for_us: u64) -> u64 {
         let id = self.put_on_for_good(fault, state, Cause::Other);
         self.ends_after(id, for_us, false);
@@ -131,7 +130,7 @@ impl Core {
         }
     }
 
-    /// From now on a fault is on.
+    /// Registers an active fault without scheduling its end.
     fn put_on_for_good(&mut self, fault: Fault, state: State, cause: Cause) -> u64 {
         let id = self.next_active;
         self.next_active += 1;
@@ -153,7 +152,7 @@ impl Core {
         }
     }
 
-    /// All faults end but those for good, and those that still wait never strike.
+    /// Ends all faults except permanent ones, and cancels those that are still armed.
     pub(super) fn heal(&mut self) {
         if !self.unsent.is_empty() {
             self.flush();
@@ -190,7 +189,7 @@ impl Core {
         }
     }
 
-    /// Tells whether there was anything for the fault to take hold of.
+    /// Applies a fault. Returns `false` if it had no target.
     fn begin(&mut self, fault: &Fault, cause: Cause) -> bool {
         match fault {
             Fault::Freeze { host, .. } => return self.freeze(self.host_of(host)),
@@ -347,7 +346,7 @@ impl Core {
         }
     }
 
-    /// A host never comes back: what begins here is not put on, so that nothing ends it.
+    /// Applies a permanent fault. It is not registered as active, so nothing ends it.
     fn lose_for_good(&mut self, fault: &GoneFault) -> bool {
         let host = self.host_of(fault.host());
         match fault {
@@ -373,11 +372,10 @@ impl Core {
         }
     }
 
-    /// From now on the clocks of a host run faster by this much, or slower.
     fn drift(&mut self, host: &str, by_ppm: i64) {
         let host = self.host_of(host);
         self.hosts[host].clock.drift(self.now_ns, by_ppm);
-        // Its deadlines come earlier now, or later.
+        // The host's deadlines now fall at different world times.
         self.schedule_timers(host);
     }
 
@@ -424,7 +422,7 @@ impl Core {
         self.mark_ready(host);
     }
 
-    /// The power is gone.
+    /// Cuts a host's power.
     fn crash(&mut self, host: usize) {
         self.stop(host);
         self.hosts[host].disk.lose_power(0);
@@ -496,8 +494,8 @@ impl Core {
     fn come_up(&mut self, host: usize) {
         see!(self, host, Up);
         let state = &mut self.hosts[host];
-        // To its peers it was silent, so they have been sending again and again: what they
-        // sent arrives soon, and finds a kernel that knows none of it.
+        // The peers have been retransmitting to a silent host. Their segments now reach a kernel
+        // that no longer knows the connections.
         for (from, packet) in std::mem::take(&mut state.inbox) {
             self.transmit((from, host), packet);
         }
@@ -531,7 +529,7 @@ impl Core {
     }
 }
 
-/// Far beyond any run, and small enough that many of them can be added.
+/// Converts to nanoseconds, capped so that sums of many delays cannot overflow.
 fn extra_ns(extra_us: u64) -> u64 {
     extra_us.saturating_mul(1_000).min(u64::MAX >> 20)
 }

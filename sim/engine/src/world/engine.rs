@@ -28,7 +28,8 @@ use crate::kernel::packet::Packet;
 use crate::kernel::socket::SocketId;
 use crate::random::Seed;
 
-/// What every system has, and what is the same for all who read it there.
+/// The real paths that all hosts can read by default. Every system has them, and reading them is
+/// deterministic.
 const SHARED: [&str; 14] = [
     "/bin",
     "/dev",
@@ -46,7 +47,7 @@ const SHARED: [&str; 14] = [
     "/usr",
 ];
 
-/// Something that will happen at a time.
+/// An entry of the event queue.
 pub(super) enum Happening {
     /// A packet arrives.
     Arrival {
@@ -54,7 +55,7 @@ pub(super) enum Happening {
         to: usize,
         packet: Packet,
     },
-    /// A registered deadline of a host may have come.
+    /// One of a host's deadlines may be due.
     Timers {
         host: usize,
     },
@@ -63,9 +64,9 @@ pub(super) enum Happening {
         host: usize,
         socket: SocketId,
     },
-    /// Hosts with timers that the world cannot see are run.
+    /// Runs the hosts that use plain tokio timers.
     Tick,
-    /// A host that is throttled gets its turn.
+    /// A throttled host gets its turn.
     Turn {
         host: usize,
     },
@@ -87,38 +88,37 @@ pub(super) enum Happening {
     Heal,
 }
 
-/// Looks at every record.
+/// A callback for every record.
 pub(super) type Observer = Box<dyn FnMut(&Record) -> ControlFlow<()>>;
 
-/// See the module.
+/// The state that a world shares with the code on its hosts.
 #[expect(clippy::struct_excessive_bools, reason = "they have nothing to do with each other")]
 pub(crate) struct Core {
     pub(super) seed: Seed,
     pub(super) now_ns: u64,
     pub(super) queue: Queue<Happening>,
     pub(super) hosts: Vec<Host>,
-    /// Of each host that runs, by which it is known whether somebody has woken it. They are side by side because all of
-    /// them are asked after each instant.
+    /// The metrics of each running host's runtime, which show whether it was woken. They are stored
+    /// contiguously because all are checked after each instant.
     pub(super) runtimes: Vec<Option<RuntimeMetrics>>,
     pub(super) network: Network,
-    /// What of the machine on which the world runs can be read from every host.
+    /// The real paths that every host can read.
     pub(super) shared: Vec<Vec<u8>>,
-    /// Its hosts have been run.
     pub(super) has_started: bool,
-    /// Hosts to be run at this instant, in this order.
+    /// The hosts to run at this instant, in order.
     pub(super) ready: VecDeque<usize>,
-    /// The host whose code runs right now.
+    /// The host whose code is running.
     pub(super) running: Option<usize>,
-    /// Hosts whose sockets may have something to send, in the order in which they got it.
+    /// The hosts whose sockets may have packets to send, oldest first.
     pub(super) unsent: VecDeque<usize>,
-    /// Code has run that may have woken other hosts, by what they have in common.
+    /// Whether code has run that may have woken other hosts through shared memory.
     pub(super) has_run: bool,
     pub(super) plans: Plans,
-    /// From when on nobody has struck by hand.
+    /// The earliest time for the next manually injected fault.
     pub(super) first_free_us: u64,
-    /// How often a disk that a plan restores is backed up.
+    /// The backup interval of disks that the plan restores.
     pub(super) backup_every_ns: u64,
-    /// How large the blocks of disks are.
+    /// The disk block size.
     pub(super) block_bytes: u64,
     /// Plans with a lower index were ended by a heal.
     pub(super) healed_plans: usize,
@@ -132,44 +132,45 @@ pub(crate) struct Core {
     pub(super) fired: Vec<FiredFault>,
     /// Crashed hosts whose process still has to be dropped.
     pub(super) crashed: Vec<usize>,
-    /// Hosts that were frozen while they ran, until what they wrote since then is collected.
+    /// The hosts that were frozen in the middle of a poll, until the packets from that poll are
+    /// collected.
     pub(super) cut_off: Vec<usize>,
     pub(super) decoders: Decoders,
     pub(super) records: Vec<Record>,
     pub(super) observers: Vec<Observer>,
     pub(super) watchers: Vec<Watcher>,
-    /// What any of them wants to see.
+    /// The kinds of sights that any watcher wants.
     pub(super) watched: Watches,
     pub(super) taps: Taps,
     pub(super) secrets: Secrets,
     pub(super) start_unix_ns: u64,
     pub(super) guest_settings: super::guest::Settings,
-    /// An observer has seen enough.
+    /// Whether an observer or the last client has stopped the run.
     pub(super) stopped: bool,
-    /// What code on a host says does not hold.
+    /// The first violation that host code reported.
     pub(super) broken: Option<RunEnd>,
-    /// What was said by the first panic on a thread that is not the world's own.
+    /// The first panic on one of a host's extra threads.
     pub(super) panic: Option<Panic>,
-    /// Who hears what is logged on such threads.
+    /// The `tracing` subscriber for those threads.
     pub(super) listener: Option<Dispatch>,
-    /// What was done there to other threads and still has to be seen to.
+    /// The wake-ups from those threads that have yet to be applied.
     pub(super) later: Vec<Later>,
     /// The moment at which the run ends early, for a visit.
     pub(super) halt: super::guest::At,
     pub(super) visit: Option<super::guest::Visit>,
-    /// The run ends when the last client does.
+    /// Whether the run ends with its last client.
     pub(super) ends_with_clients: bool,
     pub(super) digest: RunDigest,
     pub(super) tick_ns: u64,
-    /// There is a next tick.
+    /// Whether a tick is scheduled.
     ticks: bool,
     pub(super) steps: u64,
     pub(super) packets: u64,
     /// Whether any host has evaluated an assertion.
     pub(super) has_assertion: bool,
-    /// At how many steps the memory is counted again.
+    /// The step count at which memory is next measured.
     pub(super) memory_counted_at: u64,
-    /// Kept for its allocation.
+    /// A reusable buffer.
     pub(super) egress: Vec<Packet>,
 }
 
@@ -203,7 +204,7 @@ impl Core {
             crashed: Vec::new(),
             cut_off: Vec::new(),
             decoders: Decoders::default(),
-            records: Vec::with_capacity(128), // Most runs have fewer, and they are large to move.
+            records: Vec::with_capacity(128), // Enough for most runs. Records are costly to move.
             observers: Vec::new(),
             watchers: Vec::new(),
             watched: Watches::NOTHING,
@@ -230,7 +231,7 @@ impl Core {
         }
     }
 
-    /// Its hosts boot.
+    /// Boots the hosts, on the first call.
     pub(super) fn start(&mut self) {
         if !std::mem::replace(&mut self.has_started, true) {
             if interposer::is_active() {
@@ -243,7 +244,7 @@ impl Core {
         }
     }
 
-    /// Begins to run hosts with timers that the world cannot see again and again, if there are any.
+    /// Starts the periodic tick if any host uses plain tokio timers.
     pub(super) fn tick_if_needed(&mut self) {
         let is_needed = !interposer::is_active()
             && self.hosts.iter().any(|host| host.plain_timers && !host.is_off);
@@ -253,7 +254,7 @@ impl Core {
         }
     }
 
-    /// The host of that name. Plans are checked when they are added.
+    /// The index of a host that is known to exist.
     pub(super) fn host_of(&self, name: &str) -> usize {
         self.hosts
             .iter()
@@ -261,14 +262,14 @@ impl Core {
             .expect("the hosts of a plan exist, that was checked when it was added")
     }
 
-    /// Lets the next thing of a batch happen; `false` if there is none.
+    /// Handles the next event of a batch. Returns `false` if there is none.
     pub(super) fn happen(&mut self, batch: Batch) -> bool {
         let Some(what) = self.queue.pop(batch) else { return false };
         self.steps += 1;
         match what {
             Happening::Arrival { from, to, packet } => self.arrive(from, to, packet),
             Happening::Timers { host } => {
-                // Else an earlier deadline has been registered since, and seen to.
+                // Otherwise an earlier deadline has superseded this entry.
                 if self.hosts[host].timers.scheduled_ns == Some(batch.at_ns) {
                     self.hosts[host].timers.scheduled_ns = None;
                     self.timers_due(host);
@@ -297,14 +298,14 @@ impl Core {
         true
     }
 
-    /// The host has something to do: it will be run at this instant, if it can run and need not wait.
+    /// Queues a host to run at this instant, unless it is stopped or throttled.
     pub(super) fn mark_ready(&mut self, host: usize) {
         if self.hosts[host].runs() && !self.waits_for_turn(host) {
             self.let_run(host);
         }
     }
 
-    /// The host will be run at this instant, if it can run.
+    /// Like [`mark_ready`](Self::mark_ready), but ignores throttling.
     pub(super) fn let_run(&mut self, host: usize) {
         let state = &mut self.hosts[host];
         if !state.ready && state.runs() {
@@ -313,7 +314,7 @@ impl Core {
         }
     }
 
-    /// The next host to be run at this instant.
+    /// Takes the next host to run at this instant.
     pub(super) fn next_ready(&mut self) -> Option<usize> {
         while let Some(host) = self.ready.pop_front() {
             self.hosts[host].ready = false;
@@ -324,11 +325,11 @@ impl Core {
         None
     }
 
-    /// Marks the hosts as ready that were woken by other means than the happenings of this
-    /// instant: by what they sent to themselves, or through a channel from another host.
+    /// Queues the hosts that were woken without a scheduled event: by their own packets, or through
+    /// a channel from another host.
     pub(super) fn mark_woken(&mut self) {
         let can_have_threads = interposer::is_active();
-        // Nearly always nobody was, and then this is all that each host costs.
+        // Usually no host was woken, and this check is the only cost per host.
         let depths = self.runtimes.iter().flatten().map(RuntimeMetrics::global_queue_depth);
         if !can_have_threads && depths.sum::<usize>() == 0 {
             return;
@@ -342,8 +343,9 @@ impl Core {
 
     /// Whether a task of a host was woken from outside since the host last ran.
     ///
-    /// What wakes a task from outside of its runtime goes through the runtime's global queue, so its depth tells
-    /// whether running the host could do anything. Most bare acknowledgements wake nobody, and then the run is saved.
+    /// A wake-up from outside a runtime goes through its global queue, so the depth shows whether
+    /// running the host could have any effect. Most bare acknowledgements wake no task, which saves
+    /// a run.
     pub(super) fn was_woken(&self, host: usize) -> bool {
         self.runtimes[host].as_ref().is_some_and(|runtime| runtime.global_queue_depth() > 0)
     }

@@ -13,8 +13,7 @@ use super::sight::{Sight, see};
 use crate::evidence::{Evidence, Unsaid};
 
 impl Core {
-    /// Records events that come true together, and then lets everybody act who waits for one of
-    /// them.
+    /// Records events that happened together, then injects the faults that they trigger.
     pub(super) fn emit(
         &mut self,
         host: usize,
@@ -60,7 +59,7 @@ impl Core {
         self.records.push(record);
     }
 
-    /// Gives the stall that stops the task at the point, if one does.
+    /// Fires the triggers of a failpoint, and returns the stall that blocks the task, if any.
     pub(crate) fn reach_point(&mut self, host: usize, name: &str) -> Option<StallId> {
         if !self.hosts[host].is_down() {
             see!(self, host, Point, name: name);
@@ -76,7 +75,7 @@ impl Core {
         stall
     }
 
-    /// The same for a sync, at which no code can be held.
+    /// Fires the triggers of a sync. Unlike a failpoint, a sync cannot hold its task.
     pub(crate) fn before_sync(&mut self, host: usize) {
         if !self.hosts[host].is_down() {
             see!(self, host, Syncs);
@@ -92,7 +91,7 @@ impl Core {
         }
     }
 
-    /// Whether nothing on the host gets any further for now.
+    /// Whether the calling code must wait, because its host or thread is stopped.
     pub(crate) fn is_halted(&self, host: usize) -> bool {
         !self.hosts[host].runs() || self.is_thread_frozen(host)
     }

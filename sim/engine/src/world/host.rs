@@ -23,39 +23,38 @@ use crate::kernel::packet::Packet;
 use crate::kernel::socket::Sockets;
 use crate::kernel::threads::{Name, Threads};
 
-/// What the world knows about a host.
+/// The engine's state for a host.
 #[expect(clippy::struct_excessive_bools, reason = "they have nothing to do with each other")]
 pub(super) struct Host {
     pub(super) name: Arc<str>,
     pub(super) sockets: Sockets,
-    /// They may have something to send.
+    /// Whether the host is queued in `Core::unsent`.
     pub(super) is_unsent: bool,
-    /// Its code uses tokio's timers directly, so it has to be run again and again.
+    /// Whether its code uses tokio's timers directly, and so must run on every tick.
     pub(super) plain_timers: bool,
     pub(super) disk: Disk,
-    /// What its process has opened by system calls.
+    /// The descriptors that its process has opened.
     pub(super) descriptors: Descriptors,
-    /// The folder in which its process is.
+    /// The working directory.
     pub(super) folder: Inode,
     pub(super) threads: Threads<Arc<dyn Seat>>,
-    /// How many times it was started.
+    /// The number of times that it has started.
     pub(super) boots: u64,
-    /// What tells its process from all that there have been, in any world. Libraries keep lists for all of a real
-    /// process, as `SQLite` does of the files that it has open, and not all of them are ever closed.
+    /// Identifies its process across all worlds. Libraries keep tables per real process, such as
+    /// the open files of `SQLite`, and a crash leaves stale entries in them.
     pub(super) process_number: u64,
-    /// How much its tasks have done.
     pub(super) effort: Effort,
-    /// How much memory its events take.
+    /// The memory used by its events.
     pub(super) record_bytes: u64,
-    /// What it was asked to do, if it is a client.
+    /// The progress of its workload, if it is a client.
     pub(super) client: Option<Workload>,
-    /// It was never switched on.
+    /// Whether it has never been switched on.
     pub(super) is_off: bool,
-    /// Its code has opened a file to write to.
+    /// Whether its code has opened a file for writing.
     pub(super) keeps_files: bool,
-    /// How many crashes are on.
+    /// The number of active crashes.
     pub(super) crashes: u32,
-    /// Its code runs in other processes.
+    /// Whether its code runs in other processes.
     pub(super) is_guest: bool,
     pub(super) lifecycle: Lifecycle,
     pub(super) interrupted_sync: Option<InterruptedSync>,
@@ -63,20 +62,20 @@ pub(super) struct Host {
     pub(super) suspended_from: Option<usize>,
     /// The freezes of single threads or processes, oldest first.
     pub(super) partial_freezes: Vec<PartialFreeze>,
-    /// How many freezes are on.
+    /// The number of active freezes.
     pub(super) frozen: u32,
-    /// How many of them never end, not even with the process that they held.
+    /// The number of permanent freezes, which outlast the process.
     pub(super) frozen_for_good: u32,
-    /// It is in the list of those to be run at this instant.
+    /// Whether the host is queued in `Core::ready`.
     pub(super) ready: bool,
-    /// It was frozen in the middle of a task, and all that its sockets emit next is the
-    /// doing of the rest of that task.
+    /// Whether it was frozen in the middle of a poll. Its sockets' next output then comes from the
+    /// rest of that poll.
     pub(super) cut_off: bool,
-    /// What it wrote while frozen, and to whom.
+    /// The packets that it wrote while frozen, with their receivers.
     pub(super) outbox: VecDeque<(usize, Packet)>,
-    /// What arrived for it while it was down, and from whom.
+    /// The packets that arrived while it was down, with their senders.
     pub(super) inbox: VecDeque<(usize, Packet)>,
-    /// Who waits at a point for the end of a freeze.
+    /// The tasks that wait at a failpoint for the end of a freeze.
     pub(super) thaw_wakers: Vec<Waker>,
     pub(super) timers: Timers,
     pub(super) throttle: Throttle,
@@ -84,7 +83,7 @@ pub(super) struct Host {
     pub(super) polling: ClockPolling,
     /// Whether its code has connected to a loopback address, perhaps expecting a real server there.
     pub(super) has_dialled_loopback: bool,
-    /// Until when its process does nothing, because it said so.
+    /// The world time until which its process is in a blocking sleep.
     pub(super) stands_until_ns: u64,
     /// When the last call that `disk.latency` has delayed returns.
     pub(super) slow_call_ends_ns: u64,
@@ -102,7 +101,7 @@ pub struct HostFacts {
     pub is_client: bool,
     /// Whether it was never switched on.
     pub is_off: bool,
-    /// Whether its code has opened a file to write to.
+    /// Whether its code has opened a file for writing.
     pub keeps_files: bool,
 }
 
@@ -274,18 +273,17 @@ pub(super) enum HeldTraffic {
     Connection(SocketAddr, SocketAddr),
 }
 
-/// Identifies a registered deadline: when by the monotonic clock of its host, and a number
-/// that makes it unique.
+/// Identifies a timer: its deadline on the host's monotonic clock, and a unique number.
 pub(crate) type TimerId = (u64, u64);
 
-/// The deadlines that a host's code has registered, by its monotonic clock.
+/// A host's registered deadlines, in its monotonic time.
 #[derive(Default)]
 pub(super) struct Timers {
     waiting: BTreeMap<TimerId, Waker>,
     next: u64,
-    /// The earliest time of the world at which it will look here anyway.
+    /// The world time of the earliest scheduled check of these timers.
     pub(super) scheduled_ns: Option<u64>,
-    /// Until when its runtime has said that it has nothing to do, by the monotonic clock.
+    /// The monotonic time until which the runtime has parked.
     pub(super) rests_until_ns: Option<u64>,
 }
 
@@ -312,12 +310,12 @@ impl Timers {
         registered.into_iter().chain(self.rests_until_ns).min()
     }
 
-    /// Whether the runtime has something to do by now, as far as it has said so.
+    /// Returns whether the runtime's park timeout has expired, and clears it if so.
     pub(super) fn has_rested(&mut self, monotonic_ns: u64) -> bool {
         self.rests_until_ns.take_if(|until_ns| *until_ns <= monotonic_ns).is_some()
     }
 
-    /// Wakes everybody whose deadline has come, the earliest first.
+    /// Wakes the timers that are due, earliest first.
     pub(super) fn fire(&mut self, monotonic_ns: u64) {
         while let Some(entry) = self.waiting.first_entry() {
             if entry.key().0 > monotonic_ns {
@@ -327,7 +325,7 @@ impl Timers {
         }
     }
 
-    /// Forgets all of them: nobody is left who could wait.
+    /// Drops all timers of a process that has ended.
     pub(super) fn clear(&mut self) {
         self.waiting.clear();
         self.rests_until_ns = None;
@@ -335,13 +333,13 @@ impl Timers {
     }
 }
 
-/// How much the tasks of a host have done, in times that one of them was run.
+/// A host's task poll counts.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Effort {
     pub(super) polls: u64,
-    /// At which instant it ran last ...
+    /// The last instant at which the host ran.
     instant_ns: u64,
-    /// ... and how much of it was done at that instant.
+    /// The number of polls at that instant.
     polls_at_instant: u64,
 }
 
@@ -360,25 +358,25 @@ impl Effort {
     }
 }
 
-/// What keeps the process of a host waiting for its turns.
+/// The CPU throttling of a host.
 #[derive(Default)]
 pub(super) struct Throttle {
-    /// For how long at most, by each fault that is on.
+    /// The maximum wait of each active fault.
     pub(super) by_us: Vec<u64>,
-    /// When it gets the turn for which it waits.
+    /// The time of the pending turn.
     pub(super) turn_ns: Option<u64>,
-    /// Draws how long it waits, once it had to.
+    /// Samples the waits. Created on first use.
     pub(super) random: Option<ChaCha8Rng>,
 }
 
 impl Throttle {
-    /// Nobody waits any more, because the process is gone.
+    /// Cancels the pending turn of a process that has ended.
     pub(super) fn give_up(&mut self) {
         self.turn_ns = None;
     }
 }
 
-/// How far a client has come.
+/// The progress of a client.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Workload {
     Busy,

@@ -57,10 +57,10 @@ impl World {
     }
 
     /// Ends all faults except permanent ones. Frozen hosts resume, crashed hosts restart, and
-    /// faults that have not triggered yet are cancelled. Grace periods and slow disk calls that have
-    /// started run to their end.
+    /// faults that have not triggered yet are cancelled. Grace periods and slow disk calls that
+    /// have started run to their end.
     pub fn heal(&mut self) {
-        // A run may have been stopped in the very moment of a crash.
+        // The run may have stopped at the instant of a crash.
         self.bury_crashed();
         self.core.borrow_mut().heal();
     }
@@ -74,8 +74,9 @@ impl World {
         })
     }
 
-    /// The time of the last fault or start of a process, or of the last retry after a fault, which may
-    /// lie ahead. `None` while a fault is active, armed or planned for a time, or a start is due.
+    /// The time of the last fault or start of a process, or of the last retry after a fault, which
+    /// may lie ahead. `None` while a fault is active, armed or planned for a time, or a start is
+    /// due.
     #[doc(hidden)]
     pub fn undisturbed_since(&self) -> Option<Duration> {
         let core = self.core.borrow();
@@ -109,7 +110,7 @@ impl World {
 }
 
 impl Core {
-    /// Plans a fault, whose hosts are known to be there, and gives its index.
+    /// Plans a fault whose hosts have been checked, and returns its index.
     pub(super) fn plan(&mut self, planned: PlannedFault) -> usize {
         let trigger = planned.trigger.clone();
         let plan_index = self.keep(planned);
@@ -137,7 +138,7 @@ impl Core {
         plans.add(planned, host_of)
     }
 
-    /// Has the disk backed up that a fault restores, if it does.
+    /// Starts backups of the disk that a fault restores, if any.
     pub(super) fn back_up_for(&mut self, fault: &Fault) {
         if let Fault::Disk(DiskFault::Restore { host, .. }) = fault {
             let host = self.host_of(host);

@@ -1,7 +1,7 @@
-//! One direction between two hosts: when what is sent there arrives.
+//! One direction between two hosts: the arrival times of its packets.
 //!
-//! A link keeps its order, because the sockets expect that of TCP segments. Datagrams are
-//! promised nothing: with the faults that are on they are lost, doubled or overtaken.
+//! A link preserves order, which the sockets require of TCP segments. Faults can drop, duplicate
+//! and reorder datagrams.
 
 use std::collections::VecDeque;
 
@@ -13,42 +13,43 @@ use crate::random::between;
 /// One direction between two hosts.
 #[derive(Default)]
 pub(super) struct Link {
-    /// How long its packets travel: a random stream of its own, once one was sent.
+    /// The link's own stream of latencies. Created on first use.
     pub(super) latencies: Option<ChaCha8Rng>,
     last_arrival_ns: u64,
-    /// Until when something that a fault has delayed may be under way.
+    /// The latest arrival of a packet that a fault has delayed.
     delayed_until_ns: u64,
-    /// How many partitions cut it.
+    /// The number of partitions that cut it.
     pub(super) cuts: u32,
-    /// How many of them keep datagrams, too.
+    /// The number of those that also hold datagrams.
     pub(super) holds: u32,
-    /// How much the delays that are on add.
+    /// The sum of the active delays.
     pub(super) extra_ns: u64,
-    /// What waits for the end of a partition.
+    /// The packets that wait for the end of a partition.
     pub(super) held: VecDeque<Packet>,
-    /// To how many bytes in a second the faults that are on slow it down.
+    /// The active bandwidth limits.
     pub(super) bytes_per_s: Vec<u64>,
-    /// Until when earlier packets occupy it.
+    /// The time until which earlier packets occupy it.
     busy_until_ns: u64,
     pub(super) datagrams: DatagramFaults,
-    /// Chooses where segments are split, once one was.
+    /// Samples the offsets at which segments are split. Created on first use.
     pub(super) splits: Option<Box<ChaCha8Rng>>,
 }
 
 impl Link {
-    /// A packet cannot pass for now. It is kept until it can, or lost.
+    /// Holds or drops a packet that a partition blocks.
     pub(super) fn stop(&mut self, packet: Packet) {
         if self.holds > 0 || !packet.can_be_lost() {
             self.held.push_back(packet);
         }
     }
 
-    /// Notes that a packet arrives then because of a fault.
+    /// Records the arrival time of a packet that a fault has delayed.
     pub(super) fn delays_until(&mut self, at_ns: u64) {
         self.delayed_until_ns = self.delayed_until_ns.max(at_ns);
     }
 
-    /// Forgets when what is under way was to arrive. Tells whether a fault has delayed any of it.
+    /// Forgets the arrival times of in-flight packets if a fault has delayed any, and returns
+    /// whether it has.
     pub(super) fn begin_to_hurry(&mut self, now_ns: u64) -> bool {
         let has_delayed = std::mem::take(&mut self.delayed_until_ns) > now_ns;
         if has_delayed {
@@ -58,7 +59,7 @@ impl Link {
         has_delayed
     }
 
-    /// When a packet of this size has left, if it is sent now.
+    /// The time at which a packet that is sent now has been fully transmitted.
     pub(super) fn depart_ns(&mut self, now_ns: u64, bytes: u32) -> u64 {
         let Some(bytes_per_s) = self.bytes_per_s.iter().min() else { return now_ns };
         let takes_ns = u64::from(bytes) * 1_000_000_000 / (*bytes_per_s).max(1);
@@ -66,53 +67,53 @@ impl Link {
         self.busy_until_ns
     }
 
-    /// When a packet that leaves then and travels so long arrives, behind all before it.
+    /// Like [`arrive_ns`](Self::arrive_ns), but preserves the link's order.
     pub(super) fn arrive_in_order_ns(&mut self, depart_ns: u64, latency_ns: u64) -> u64 {
         self.in_order_from(self.arrive_ns(depart_ns, latency_ns))
     }
 
-    /// When what would arrive then arrives behind all before it, and what comes next behind that.
+    /// Like [`in_order_ns`](Self::in_order_ns), and also orders later packets after this one.
     pub(super) fn in_order_from(&mut self, at_ns: u64) -> u64 {
         self.last_arrival_ns = self.last_arrival_ns.max(at_ns);
         self.last_arrival_ns
     }
 
-    /// Whether a fault slows down whatever is sent.
+    /// Whether a delay or a bandwidth limit is active.
     pub(super) fn is_slow(&self) -> bool {
         self.extra_ns > 0 || !self.bytes_per_s.is_empty()
     }
 
-    /// When what would arrive then arrives behind all before it.
+    /// The earliest arrival at or after `at_ns` that overtakes no earlier packet.
     pub(super) fn in_order_ns(&self, at_ns: u64) -> u64 {
         self.last_arrival_ns.max(at_ns)
     }
 
-    /// When it arrives if it may overtake others.
+    /// The arrival time of a packet that may overtake others.
     pub(super) fn arrive_ns(&self, depart_ns: u64, latency_ns: u64) -> u64 {
         depart_ns.saturating_add(latency_ns.saturating_add(self.extra_ns))
     }
 }
 
-/// What is going wrong with the datagrams on a link, each as often as it is on.
+/// The active datagram faults of a link, with one entry per fault.
 #[derive(Default)]
 pub(super) struct DatagramFaults {
-    /// Draws for all of these, once a fault was on.
+    /// Shared by all of these faults. Created on first use.
     pub(super) random: Option<ChaCha8Rng>,
-    /// How many in a hundred are lost.
+    /// The percentages of datagrams dropped.
     pub(super) loss: Vec<u64>,
-    /// How many in a hundred arrive twice.
+    /// The percentages of datagrams duplicated.
     pub(super) duplication: Vec<u64>,
-    /// How many in a hundred take longer, and by how many nanoseconds at most.
+    /// The percentages of datagrams delayed, each with the maximum delay in nanoseconds.
     pub(super) reordering: Vec<(u64, u64)>,
 }
 
-/// What becomes of one datagram.
+/// The effect of the active faults on one datagram.
 #[derive(Clone, Copy, Default)]
 pub(super) struct DatagramFate {
     pub(super) is_lost: bool,
-    /// How long a second copy of it travels, if there is one.
+    /// The latency of its duplicate, if there is one.
     pub(super) copy_ns: Option<u64>,
-    /// How much longer it takes, if it leaves the order.
+    /// The extra delay, if it is reordered.
     pub(super) strays_ns: Option<u64>,
 }
 
@@ -121,7 +122,7 @@ impl DatagramFaults {
         !(self.loss.is_empty() && self.duplication.is_empty() && self.reordering.is_empty())
     }
 
-    /// Draws what becomes of the next datagram.
+    /// Samples the fate of the next datagram.
     pub(super) fn draw(
         &mut self,
         profile: LinkProfile,
@@ -148,7 +149,7 @@ impl DatagramFaults {
     }
 }
 
-/// Takes one of a kind out of what is on.
+/// Removes the entry of a fault that has ended.
 pub(super) fn remove_one<T: PartialEq>(on: &mut Vec<T>, what: &T) {
     let index = on.iter().position(|one| one == what);
     on.remove(index.expect("what ends has begun"));
@@ -165,7 +166,7 @@ pub struct LinkProfile {
 }
 
 impl LinkProfile {
-    /// How long the next packet travels.
+    /// Samples a latency.
     pub(super) fn draw_ns(self, random: &mut ChaCha8Rng) -> u64 {
         between(random, self.latency_us_min, self.latency_us_max).saturating_mul(1_000)
     }

@@ -19,7 +19,7 @@ use super::logged::{self, TARGET};
 use super::{context, request};
 use crate::evidence::EVIDENCE_IS_WHOLE;
 
-/// Has whoever listens on the calling thread hear the same as before, and the world hear what is evidence. Until the
+/// Wraps the calling thread's subscriber so that the world also records logged events, until the
 /// guard is dropped.
 pub(super) fn listen() -> (Dispatch, DefaultGuard) {
     let before = dispatcher::get_default(Clone::clone);
@@ -54,10 +54,10 @@ pub fn heard_by(subscriber: Dispatch) -> Dispatch {
     Dispatch::new(Listener { others: subscriber.into() })
 }
 
-/// The listener where nobody else listens.
+/// The listener for threads without another subscriber.
 fn alone() -> Dispatch {
-    // It is there twice: while `tracing` knows of one only, it asks the thread that comes first to a place in the code
-    // whether anybody wants to hear of it, and on a thread outside of every world nobody does.
+    // Two are registered. With only one subscriber, `tracing` takes a call site's interest from the
+    // first thread that reaches it, and a thread outside any world would disable the site.
     static ALONE: OnceLock<[Dispatch; 2]> = OnceLock::new();
     let new = || Dispatch::new(Listener { others: OnceLock::new() });
     ALONE.get_or_init(|| [new(), new()])[0].clone()
@@ -124,8 +124,8 @@ pub fn is_logging() -> bool {
     IS_LOGGING.get()
 }
 
-/// Whether this place in the code says what has happened. Whatever level others listen to, it has to be the same ones
-/// that do.
+/// Whether a call site logs an event for the rules. This must not depend on the level of other
+/// subscribers.
 fn is_evidence(place: &Metadata<'_>) -> bool {
     place.target() == TARGET
         && place.is_event()
@@ -144,7 +144,7 @@ impl Subscriber for Listener {
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {
-        // Others are asked for theirs, too.
+        // `tracing` combines this with the hints of other subscribers.
         Some(LevelFilter::INFO)
     }
 
@@ -158,7 +158,7 @@ impl Subscriber for Listener {
             if context::is_simulated() || request::is_isolated() {
                 hear(event);
             }
-            // It was not asked whether others want to hear of it.
+            // The call site was enabled regardless of the other subscriber.
             if !self.others.get().is_some_and(|others| others.enabled(place)) {
                 return;
             }
@@ -167,7 +167,7 @@ impl Subscriber for Listener {
     }
 
     fn new_span(&self, span: &Attributes<'_>) -> Id {
-        // Where nobody else listens, none is enabled.
+        // No span is enabled without another subscriber.
         self.forward(|others| others.new_span(span)).unwrap_or_else(|| Id::from_u64(1))
     }
 
@@ -200,7 +200,7 @@ impl Subscriber for Listener {
     }
 }
 
-/// Takes what was logged for evidence; what is none, although it should be, is a finding.
+/// Records a logged event. A malformed one is a finding.
 fn hear(event: &Event<'_>) {
     match logged::read(event) {
         Ok((event, unsaid)) => request::emit(vec![event], unsaid),

@@ -1,5 +1,5 @@
-//! Events of the vocabulary as `tracing` has them: under one target, the event's name as the message, and the fields of
-//! its [flat form](holdover_events::event::line).
+//! Built-in events in `tracing` form: one target, the event's name as the message, and the fields
+//! of its [flat form](holdover_events::event::line).
 
 use std::borrow::Cow;
 use std::fmt;
@@ -11,15 +11,15 @@ use tracing::{Level, Metadata, Value};
 
 use crate::evidence::{Evidence, Unsaid};
 
-/// The target under which code says what has happened.
+/// The target of logged events.
 pub(super) const TARGET: &str = "holdover";
 
-/// Whether it is [`log`] that says so, of what is evidence already.
+/// Whether the call site is [`log`], whose events are already recorded.
 pub(super) fn is_emitted(place: &Metadata<'_>) -> bool {
     place.module_path() == Some(module_path!())
 }
 
-/// Logs an event as code would that knows nothing of this crate.
+/// Logs an event as code without a dependency on this crate would.
 pub(super) fn log(event: &event::Event) {
     if !tracing::enabled!(target: TARGET, Level::INFO) {
         return;
@@ -50,11 +50,12 @@ fn value<'a>(fields: &'a Fields<'_>, name: &str) -> Option<&'a dyn Value> {
     })
 }
 
-/// Reads an event that code has logged, and what it does not say.
+/// Parses a logged event, and returns it with the fields that it omits.
 ///
 /// # Errors
 ///
-/// When it is none, in words: which event, which field, and where in the code.
+/// Fails for a malformed event, with a message that names the event, the field and the source
+/// location.
 pub(super) fn read(logged: &tracing::Event<'_>) -> Result<(Evidence, Option<Unsaid>), String> {
     let mut visitor = Visitor::default();
     logged.record(&mut visitor);
@@ -125,7 +126,7 @@ mod tests {
 
     use super::*;
 
-    /// What was logged, and the fields that it could have had.
+    /// A logged event, and the field names of its call site.
     type Read = (Evidence, Vec<&'static str>);
 
     #[derive(Clone, Default)]
@@ -162,7 +163,8 @@ mod tests {
         with_default(reader.clone(), || crate::emit(event.clone()));
         let (read, mut fields) = reader.0.lock().unwrap().remove(0);
         assert_eq!(read, Evidence::Known(event));
-        // Every field of an event has its place; those before it are of the line.
+        // The call site declares every event field. The excluded names describe the log line
+        // itself.
         let is_of_event = |name: &&&str| {
             !["holdover", "event", "host", "number", "order", "at_ns", "source"].contains(*name)
         };

@@ -41,7 +41,7 @@ pub use super::{
 use crate::random::Seed;
 
 thread_local! {
-    /// The randomness of a thread on which a world lives, but for that of its hosts.
+    /// The randomness for code on a world's thread that runs outside any host.
     static RANDOM: RefCell<Option<ChaCha8Rng>> = const { RefCell::new(None) };
 }
 
@@ -54,14 +54,15 @@ static THREAD_HOOKS: OnceLock<ThreadHooks> = OnceLock::new();
 static LACKS_BACKSTOP: AtomicBool = AtomicBool::new(false);
 static MISSES_SIGTERM_HANDLER: AtomicBool = AtomicBool::new(false);
 
-/// Sets the functions that run on a thread before its first and after its last host code. `prepare` returns whether
-/// the kernel traps the thread's raw system calls.
+/// Sets the functions that run on a thread before its first and after its last host code. `prepare`
+/// returns whether the kernel traps the thread's raw system calls.
 #[doc(hidden)]
 pub fn set_thread_hooks(prepare: fn(Option<Seed>) -> bool, finish: fn()) {
     THREAD_HOOKS.get_or_init(|| ThreadHooks { prepare, finish });
 }
 
-/// Prepares the calling thread for host code. The world's own thread passes a seed for its thread-local generators.
+/// Prepares the calling thread for host code. The world's own thread passes a seed for its
+/// thread-local generators.
 #[doc(hidden)]
 pub fn prepare_thread(seed: Option<Seed>) {
     if THREAD_HOOKS.get().is_some_and(|hooks| !natively(|| (hooks.prepare)(seed))) {
@@ -196,7 +197,7 @@ pub fn fill_random(bytes: &mut [u8]) -> bool {
     of_world.ok().flatten().is_some()
 }
 
-/// From now on the randomness of this thread is that of a world with this seed.
+/// Seeds the calling thread's randomness for a new world.
 pub(super) fn world_begins(seed: Seed) {
     if interposer::is_active() {
         open_what_is_shared();
@@ -204,12 +205,12 @@ pub(super) fn world_begins(seed: Seed) {
     RANDOM.set(Some(seed.stream("machine")));
 }
 
-/// Has tokio open what all runtimes of a process have in common, for signals: by the first of them, and so it
+/// Makes tokio open its process-wide signal descriptors. The first runtime creates them, and they
 /// must not belong to a host.
 fn open_what_is_shared() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
-        // On another thread, because a runtime draws the hash keys of its thread.
+        // On another thread, because creating a runtime consumes its thread's hash keys.
         on_its_own(|| {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
             drop(runtime.expect("a process can open what a runtime needs"));

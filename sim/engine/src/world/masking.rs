@@ -23,7 +23,7 @@ impl World {
         self.core.borrow_mut().secrets.add(name, value);
     }
 
-    /// Returns the secrets, for masking what watchers and taps have seen.
+    /// Returns the secrets, for masking the observations of watchers and taps.
     #[doc(hidden)]
     pub fn secrets(&self) -> Secrets {
         self.core.borrow().secrets.clone()

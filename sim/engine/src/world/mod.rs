@@ -224,7 +224,7 @@ pub struct World {
     masks_trace: bool,
 }
 
-/// What a host runs each time it boots, and what runs there now.
+/// A host's boot function and its current process.
 struct Machine {
     boot: Boot,
     process: Option<Process>,

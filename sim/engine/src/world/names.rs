@@ -10,10 +10,10 @@ use super::{World, nanoseconds};
 use crate::fault::Fault;
 use crate::kernel::packet::{Packet, Payload};
 
-/// Where the name server is.
+/// The address of the name server.
 pub const SERVER: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(192, 168, 255, 255)), 53);
 
-/// How long it takes for an answer.
+/// The latency of the name server.
 const ANSWERS_AFTER_NS: u64 = 500_000;
 
 /// How long a failing lookup takes. Without it, a client that retries at once would never yield.
@@ -89,7 +89,7 @@ impl Core {
         alias.rotated().flat_map(|host| self.hosts[host].sockets.addresses()).copied().collect()
     }
 
-    /// Puts onto each disk what resolvers read.
+    /// Writes `/etc/hosts` and `/etc/resolv.conf` to the disk of each in-process host.
     pub(super) fn publish_names(&mut self) {
         const LOCALHOST: &str = "127.0.0.1 localhost\n::1 localhost\n";
         let line = |host: &Host| format!("{} {}\n", host.sockets.addresses()[0], host.name);
@@ -107,7 +107,7 @@ impl Core {
         }
     }
 
-    /// Has the name server answer a packet that is for it. Says whether it was.
+    /// Responds to a packet if it is a query for the name server, and returns whether it was.
     pub(super) fn is_for_name_server(&mut self, from: usize, packet: &Packet) -> bool {
         if packet.target != SERVER {
             return false;
@@ -117,7 +117,8 @@ impl Core {
         let lookup = |name: &str| {
             let Resolution { delay, addresses } = self.resolve(from, name);
             at_ns = at_ns.saturating_add(nanoseconds(delay));
-            // As in a default container network. glibc would prefer IPv6, on which few servers listen.
+            // As in a default container network. glibc would prefer IPv6, on which few servers
+            // listen.
             let is_offered = |address: &IpAddr| address.is_ipv4() || !self.hosts[from].is_guest;
             addresses.map(|all| all.into_iter().filter(is_offered).collect())
         };
@@ -130,7 +131,8 @@ impl Core {
     }
 }
 
-/// The answer to a question in the format of RFC 1035, section 4; `None` for what is none.
+/// Builds the response to a DNS query (RFC 1035, section 4). Returns `None` if the query is
+/// malformed.
 fn answer(question: &[u8], lookup: impl FnOnce(&str) -> Option<Vec<IpAddr>>) -> Option<Vec<u8>> {
     const HEADER: usize = 12;
     const A: u16 = 1;
@@ -163,14 +165,14 @@ fn answer(question: &[u8], lookup: impl FnOnce(&str) -> Option<Vec<IpAddr>>) -> 
     let addresses: Vec<_> = addresses.collect();
 
     let mut answer = head[..2].to_vec();
-    // It is an answer, to who wanted it looked up, by who does that.
+    // The flags QR, RD and RA.
     let flags = 0x8180 | code;
     for number in [flags, 1, u16::try_from(addresses.len()).ok()?, 0, 0] {
         answer.extend(number.to_be_bytes());
     }
     answer.extend(asked);
     for address in addresses {
-        // The name that was asked for, this kind of answer, on the Internet, not to be kept.
+        // A pointer to the queried name, the type, class IN, a TTL of 0, and the data length.
         for number in [0xc00c, kind, 1, 0, 0, u16::try_from(address.len()).ok()?] {
             answer.extend(number.to_be_bytes());
         }
@@ -185,7 +187,7 @@ mod tests {
 
     use super::*;
 
-    /// As `dig` sends it.
+    /// Builds a query as `dig` does.
     fn question(name: &str, kind: u8) -> Bytes {
         let mut question = vec![7, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
         for label in name.split('.') {

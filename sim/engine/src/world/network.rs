@@ -1,11 +1,12 @@
 //! The network between hosts: when a packet arrives, and which packets are held or lost.
 //!
-//! The sockets of the hosts expect a network that keeps the order of each connection, and
-//! they do not send anything again. Loss of a TCP segment is therefore modelled by its effect: the
-//! segment is late. A partition holds segments until it ends; a datagram is really lost.
+//! The hosts' sockets expect each connection to stay in order, and never retransmit. A lost TCP
+//! segment is therefore modelled by its effect, a delay. A partition holds segments until it ends,
+//! but drops datagrams.
 //!
-//! When a fault ends, what it has delayed travels on as fast as what is sent then. Else a link that was slow for two
-//! seconds would answer questions of then for minutes, and nothing that asks again could ever settle.
+//! When a fault ends, the packets that it delayed continue at the link's current speed. Otherwise a
+//! link that was slow for two seconds could deliver stale responses for minutes, and a client that
+//! retries would never catch up.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -18,20 +19,19 @@ use super::proxy::Proxies;
 use crate::kernel::packet::{Packet, Payload};
 use crate::random::{Seed, between};
 
-/// All links, and what the network remembers of the connections over them.
+/// All links, and the network's state for the connections over them.
 pub(super) struct Network {
     seed: Seed,
     profile: LinkProfile,
     order: Box<dyn Strategy>,
-    /// Of each host, by receiver. Most hosts never talk with most others, so there is a link from the first packet
-    /// on, or the first fault.
+    /// By sender, then receiver. Most pairs of hosts never communicate, so a link is created by its
+    /// first packet or fault.
     links: Vec<BTreeMap<usize, Box<Link>>>,
-    /// Exchanges of which one half will be lost.
+    /// The armed `LoseRequest` and `LoseResponse` faults.
     pub(super) losses: Vec<Loss>,
-    /// Links whose next packet with data will be late, and by how much.
+    /// The armed `Late` faults: sender, receiver and delay.
     pub(super) late: Vec<(usize, usize, u64)>,
-    /// Until when a late segment holds up what follows on its connection, by who sends and
-    /// who receives.
+    /// The time until which a late segment blocks its connection, by source and target.
     held_up: BTreeMap<(SocketAddr, SocketAddr), u64>,
     pub(super) aliases: BTreeMap<String, Alias>,
     pub(super) proxies: Proxies,
@@ -53,19 +53,20 @@ impl Alias {
     }
 }
 
-/// How long a packet takes that does not leave its machine.
+/// The latency of a packet that stays on its machine.
 pub const LOOPBACK_NS: u64 = 20_000;
 
-/// For how long a machine looks for another that is not there (Linux asks three times, once a second).
+/// The time until a missing host is reported unreachable. Linux sends three ARP requests, one per
+/// second.
 pub(super) const NO_ROUTE_NS: u64 = 3_000_000_000;
 
-/// For how long a machine asks another for a connection (Linux does so six times more).
+/// The time until `connect` times out. Linux retransmits the SYN six times.
 pub(super) const NO_ANSWER_NS: u64 = 131_000_000_000;
 
 /// A split segment is cut after its first byte, before its last, and at this many random offsets.
 const RANDOM_SPLITS: usize = 5;
 
-/// Half of an exchange that will be lost.
+/// A request or response that will be dropped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Loss {
     pub(super) client: usize,
@@ -73,23 +74,22 @@ pub(super) struct Loss {
     pub(super) half: Half,
 }
 
-/// Which half of an exchange.
+/// One half of an exchange.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Half {
     Request,
     Response,
 }
 
-/// What becomes of a packet.
+/// The outcome of transmitting a packet.
 pub(super) enum Fate {
     Arrives {
         at_ns: u64,
-        /// When it arrives once more.
+        /// The arrival time of a duplicate.
         again_at_ns: Option<u64>,
     },
-    /// It does not pass for now, and is for its link to [keep](Link::stop).
+    /// A partition blocks it. The caller passes it to [`Link::stop`].
     Stopped,
-    /// It never arrives.
     Lost,
 }
 
@@ -108,13 +108,13 @@ impl Network {
         }
     }
 
-    /// Gives the addresses of the new host.
+    /// Returns the addresses of the new host.
     pub(super) fn add_host(&mut self) -> Vec<IpAddr> {
         self.links.push(BTreeMap::new());
         addresses(self.links.len() - 1)
     }
 
-    /// To which hosts a packet from one of them goes: to one, or to all if it is for many.
+    /// The hosts that receive a packet: at most one, or all for a broadcast or multicast.
     pub(super) fn targets(&self, from: usize, packet: &Packet) -> std::ops::Range<usize> {
         let ip = packet.target.ip();
         if ip.is_loopback() {
@@ -177,7 +177,7 @@ impl Network {
         pieces
     }
 
-    /// Decides what becomes of a packet that is sent on its way.
+    /// Decides the fate of a packet that enters its link.
     pub(super) fn transmit(
         &mut self,
         now_ns: u64,
@@ -226,8 +226,8 @@ impl Network {
         Fate::Arrives { at_ns, again_at_ns }
     }
 
-    /// When a packet arrives that would arrive late, now that its link is faster: like one that is sent now, if not
-    /// sooner. It is asked of all that is under way on the link, in order.
+    /// The new arrival time of a delayed packet on a link that has become faster: no later than if
+    /// it were sent now. Call it for each in-flight packet of the link, in order.
     pub(super) fn sooner_ns(
         &mut self,
         now_ns: u64,
@@ -253,27 +253,28 @@ impl Network {
         at_ns
     }
 
-    /// No connection is held up any more. Tells which links there are, by sender and receiver.
+    /// Unblocks all connections behind late segments. Returns the sender and receiver of every
+    /// link.
     pub(super) fn forget_late(&mut self) -> Vec<(usize, usize)> {
         self.held_up.clear();
         let links = self.links.iter().enumerate();
         links.flat_map(|(from, links)| links.keys().map(move |to| (from, *to))).collect()
     }
 
-    /// What a link that is no longer cut has held back, in order.
+    /// Takes the held packets of a link, in order, unless it is still cut.
     pub(super) fn release(&mut self, from: usize, to: usize) -> VecDeque<Packet> {
         let link = self.link(from, to);
         if link.cuts == 0 { std::mem::take(&mut link.held) } else { VecDeque::new() }
     }
 
-    /// What partitions hold back, each packet with its sender.
+    /// The packets that partitions hold, each with its sender.
     pub(super) fn held(&self) -> impl Iterator<Item = (usize, &Packet)> {
         let links = self.links.iter().enumerate();
         let links = links.flat_map(|(from, links)| links.values().map(move |link| (from, link)));
         links.flat_map(|(from, link)| link.held.iter().map(move |packet| (from, packet)))
     }
 
-    /// Whether this packet is the one that a planned loss was waiting for.
+    /// Consumes the armed loss that matches this packet, and returns whether there was one.
     pub(super) fn take_loss(&mut self, (from, to): (usize, usize), packet: &Packet) -> bool {
         if self.losses.is_empty() || !packet.has_data() {
             return false;
@@ -289,7 +290,7 @@ impl Network {
     }
 }
 
-/// The addresses of a host, of which there can be 65,534: one of each family, both private.
+/// A host's private IPv4 and IPv6 addresses. There are enough for 65,534 hosts.
 fn addresses(host: usize) -> Vec<IpAddr> {
     let number = u16::try_from(host + 1).expect("so many hosts fit into no world");
     let [high, low] = number.to_be_bytes();
@@ -299,7 +300,7 @@ fn addresses(host: usize) -> Vec<IpAddr> {
     ]
 }
 
-/// The host that has this address, if there are so many.
+/// The index of the host that would have this address. The host may not exist.
 fn host_at(address: IpAddr) -> Option<usize> {
     let number = match address {
         IpAddr::V4(address) => match address.octets() {
@@ -314,7 +315,7 @@ fn host_at(address: IpAddr) -> Option<usize> {
     usize::from(number).checked_sub(1)
 }
 
-/// By how much this packet is late, if it is the one that was to be.
+/// Consumes the armed `Late` fault that matches this packet, and returns its delay.
 fn take_late(
     late: &mut Vec<(usize, usize, u64)>,
     (from, to): (usize, usize),
@@ -327,7 +328,7 @@ fn take_late(
     Some(late.remove(index).2)
 }
 
-/// When a segment arrives that would arrive then, if it is late itself or follows one that is.
+/// Postpones a segment's arrival if it is late itself or follows a late one.
 fn hold_up(
     held_up: &mut BTreeMap<(SocketAddr, SocketAddr), u64>,
     connection: (SocketAddr, SocketAddr),

@@ -7,7 +7,8 @@ use super::caller::caller;
 use super::context::natively;
 use crate::kernel::threads::Name;
 
-/// Where abandoned threads were waiting. Their memory is never freed, so the addresses are not reused.
+/// The addresses on which abandoned threads were waiting. Their memory is never freed, so the
+/// addresses are not reused.
 static ADDRESSES: RwLock<BTreeSet<usize>> = RwLock::new(BTreeSet::new());
 static FIRST_WAKER: OnceLock<String> = OnceLock::new();
 

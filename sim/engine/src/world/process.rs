@@ -14,10 +14,10 @@ use super::clock::BootClock;
 use super::interposer;
 use super::pulse::Pulse;
 
-/// Makes the main task of a host.
+/// Creates the main task of a host.
 pub(super) type Boot = Rc<dyn Fn() -> Pin<Box<dyn Future<Output = ()>>>>;
 
-/// What the world needs of a running process without owning it.
+/// The parts of a running process that the core can use without owning its runtime.
 pub(super) struct ProcessView {
     pub(super) clock: BootClock,
     pub(super) idle: Arc<Idle>,
@@ -36,11 +36,11 @@ impl Process {
         let hook = Arc::clone(&idle);
         let mut builder = Builder::new_current_thread();
         builder
-            // Look at the time driver and at the root after every task, so that a fault that
-            // strikes in one task stops the host before the next task runs.
+            // Poll the time driver and the root future after every task, so that a fault in one
+            // task stops the host before the next task runs.
             .event_interval(1);
         if interposer::is_active() {
-            // Its clock is the host's, and it says itself when it has nothing to do, and how long.
+            // The runtime reads the host's clock, and reports its idle time when it parks.
             builder.enable_all();
         } else {
             builder.enable_time().start_paused(true).on_thread_park(move || hook.end_run());
@@ -70,16 +70,15 @@ impl Process {
         }
     }
 
-    /// What can be asked about its runtime.
     pub(super) fn metrics(&self) -> RuntimeMetrics {
         self.metrics.clone()
     }
 
-    /// Moves the clock by `advance`, starts `boot` if there is one, and runs until idle, but
-    /// no more than `polls_max` tasks. Gives how many it ran.
+    /// Advances the clock, spawns `boot` if given, and runs until idle or for `polls_max` polls.
+    /// Returns the number of polls.
     ///
-    /// Tokio tells of its tasks in its unstable interface only. Without it every run counts as
-    /// one task, and one that never becomes idle is for a watchdog to find.
+    /// tokio reports polls only with `tokio_unstable`. Without it each run counts as one poll, and
+    /// only the watchdog can detect a run that never becomes idle.
     pub(super) fn run(
         &self,
         advance: Duration,
@@ -97,7 +96,7 @@ impl Process {
         self.runtime.block_on(async {
             if let Some(boot) = boot {
                 let boot = Rc::clone(boot);
-                // Called inside of the task, so that a panic in it is one of the task.
+                // Called inside the task, so that a panic in `boot` is a task panic.
                 tokio::task::spawn_local(async move { boot().await });
             }
             if has_clock && plain_timers {
@@ -110,23 +109,24 @@ impl Process {
         if cfg!(tokio_unstable) { polls } else { polls.max(1) }
     }
 
-    /// Moves the clock of a runtime that has no timers of its own, so that nobody has to look for them.
+    /// Advances the clock of a runtime without tokio timers, and skips the time driver.
     fn move_clock(&self, advance: Duration) {
         let _context = self.runtime.enter();
-        // Once asked it has done so, and only waits for the timers.
+        // The first poll moves the clock. The rest of the future only waits for timers.
         let moved = pin!(tokio::time::advance(advance));
         let _ = moved.poll(&mut Context::from_waker(Waker::noop()));
     }
 
     /// Drops all tasks. Threads are told to end, but not waited for.
     pub(super) fn end(self) {
-        // The runtime holds the hook, the hook the waker, and the waker the runtime.
+        // Break the cycle: the runtime owns the hook, the hook the waker, and the waker the
+        // runtime.
         self.idle.root.lock().expect("nobody panics while holding it").take();
         self.runtime.shutdown_background();
     }
 
-    /// Whether no task can run, as far as tokio tells, which it does in its unstable interface only. It spares the
-    /// runtime to park, which costs as much as a small task.
+    /// Whether no task is runnable. Only `tokio_unstable` exposes this. It avoids parking the
+    /// runtime, which costs as much as a small task.
     fn is_known_to_be_idle(&self) -> bool {
         #[cfg(tokio_unstable)]
         return !interposer::is_active()
@@ -139,8 +139,8 @@ impl Process {
 
 /// Refuses to start a thread of the runtime's blocking pool.
 ///
-/// Tokio asks for the name of a thread where it is about to be started: in the very task
-/// that wanted it. That makes this the one place where such a thread can be seen coming.
+/// tokio asks for a thread's name just before it spawns the thread, within the task that needs it.
+/// No other hook runs at that point.
 fn refuse_thread() -> String {
     panic!(
         "a task needs a real thread (`spawn_blocking`, `tokio::fs`, `tokio::net::lookup_host`, \
@@ -150,14 +150,13 @@ fn refuse_thread() -> String {
     )
 }
 
-/// How the end of a run until idle is found.
+/// Detects the end of a run until idle.
 ///
-/// A runtime parks when no task can run. It would then move its own clock to the next
-/// timer; the hook keeps it from doing so by waking the root, which ends the run. Timers that
-/// are due have been seen to by then: the time driver is polled when the clock was moved,
-/// and after every task.
+/// A runtime parks when no task is runnable, and would then advance its clock to the next timer.
+/// The park hook prevents that by waking the root future, which ends the run. Due timers have fired
+/// by then, because the time driver is polled after the clock advances and after every task.
 ///
-/// A run that would never be idle is ended when it has taken as many tasks as it may.
+/// A run that never becomes idle ends at its poll limit.
 pub(super) struct Idle {
     over: AtomicBool,
     polls: AtomicU64,
@@ -208,7 +207,7 @@ impl Future for UntilOver<'_> {
             return Poll::Ready(());
         }
         if cfg!(tokio_unstable) && !interposer::is_active() {
-            // It looks again after each task.
+            // Check again after the next task.
             cx.waker().wake_by_ref();
             return Poll::Pending;
         }

@@ -65,7 +65,7 @@ impl Pulse {
         self.beat();
     }
 
-    /// Only the world's own thread calls this, so no addition can get lost.
+    /// Only the world's own thread calls this, so no increment can be lost.
     pub(super) fn beat(&self) {
         self.beats.store(self.beats.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
     }

@@ -1,25 +1,24 @@
-//! What will happen and when, in one total order.
+//! The event queue.
 //!
-//! Two things at the same instant happen in the order in which they were scheduled: that
-//! sequence number is what makes the order total, and with it every run repeatable. Only what
-//! somebody does by hand, who has let the instant pass, comes [last](Last).
+//! Events at the same instant are ordered by a sequence number, which makes the order total and
+//! every run repeatable. Manual faults come [last](Last), because the test injects them after the
+//! instant has passed.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-/// A queue of happenings, ordered by time, then by when they were scheduled.
+/// A queue ordered by time, then by insertion.
 #[derive(Debug)]
 pub(super) struct Queue<T> {
-    /// The earliest first.
     heap: BinaryHeap<Reverse<Entry>>,
-    /// What happens, each at its place. What is ordered is moved again and again, and this can be large.
+    /// The events. They can be large, so the heap moves only their indices.
     things: Vec<Option<T>>,
-    /// Places without a thing.
+    /// The indices of vacant slots.
     free: Vec<usize>,
     next_sequence: u64,
 }
 
-/// When something happens, and at which place it is. No two have the same sequence number.
+/// An event's time, unique sequence number and slot.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct Entry {
     at_ns: u64,
@@ -27,17 +26,17 @@ struct Entry {
     place: usize,
 }
 
-/// What happens when all else of its instant has: first what ends, then what begins.
+/// The order of events that follow all others at their instant: fault ends, then fault starts.
 #[derive(Clone, Copy)]
 pub(super) enum Last {
     Ends = 1,
     Begins = 2,
 }
 
-/// Sequence numbers from here on are of what happens last.
+/// The first sequence number of such events.
 const LAST: u64 = 1 << 62;
 
-/// All that happens before the hosts are run again.
+/// A group of events that are all handled before the hosts run again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Batch {
     pub(super) at_ns: u64,
@@ -53,7 +52,7 @@ impl<T> Queue<T> {
         self.push_from(0, at_ns, what);
     }
 
-    /// The same for what comes last at its instant.
+    /// Like [`push`](Self::push), but after all ordinary events of the instant.
     pub(super) fn push_last(&mut self, at_ns: u64, last: Last, what: T) {
         self.push_from(last as u64 * LAST, at_ns, what);
     }
@@ -69,18 +68,18 @@ impl<T> Queue<T> {
         self.heap.push(Reverse(Entry { at_ns, sequence, place }));
     }
 
-    /// What happens next.
+    /// The next batch.
     pub(super) fn next(&self) -> Option<Batch> {
         let Reverse(Entry { at_ns, sequence, .. }) = *self.heap.peek()?;
         Some(Batch { at_ns, is_last: sequence >= LAST })
     }
 
-    /// Everything that is to happen, in no order.
+    /// All scheduled events, in no particular order.
     pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
         self.things.iter().flatten()
     }
 
-    /// Takes the next thing of this batch.
+    /// Takes the next event of `batch`.
     pub(super) fn pop(&mut self, batch: Batch) -> Option<T> {
         if self.next() != Some(batch) {
             return None;
@@ -94,7 +93,7 @@ impl<T> Queue<T> {
         self.things[place].take()
     }
 
-    /// Takes out all that is to happen and that `is_it` is true of, in order, with when it was to be.
+    /// Removes the matching events, and returns them in order with their times.
     pub(super) fn take(&mut self, is_it: impl Fn(&T) -> bool) -> Vec<(u64, T)> {
         if !self.iter().any(&is_it) {
             return Vec::new();
@@ -104,7 +103,7 @@ impl<T> Queue<T> {
             .into_iter()
             .partition(|Reverse(entry)| self.things[entry.place].as_ref().is_some_and(&is_it));
         self.heap = others.into();
-        // The last is the first in what was sorted.
+        // The sorted entries are latest first.
         let taken = taken.into_iter().rev();
         taken.filter_map(|Reverse(entry)| Some((entry.at_ns, self.take_at(entry.place)?))).collect()
     }

@@ -39,8 +39,8 @@ pub struct FiredFault {
     pub fault: Fault,
 }
 
-/// SHA-256 over everything that can be observed: events, faults and packets, with their
-/// times. Binary, so no formatting change can alter it.
+/// SHA-256 over all events, faults and packets, with their times. The input is binary, so a
+/// formatting change cannot alter it.
 #[derive(Clone)]
 pub(super) struct RunDigest {
     hash: Sha256,
@@ -56,7 +56,7 @@ impl RunDigest {
         Self { hash: Sha256::new(), buffer: Vec::with_capacity(2 * Self::FULL), trace: None }
     }
 
-    /// Gives how many bytes the event takes.
+    /// Returns the event's serialized size.
     pub(super) fn event(&mut self, host: usize, record: &Record) -> usize {
         self.head(b'e', record.at_ns, host, 0);
         let buffer = std::mem::take(&mut self.buffer);

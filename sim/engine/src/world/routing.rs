@@ -42,7 +42,7 @@ impl Core {
         }
     }
 
-    /// The sockets of a host may have something to send.
+    /// Queues a host for the next flush.
     pub(super) fn has_unsent(&mut self, host: usize) {
         if !std::mem::replace(&mut self.hosts[host].is_unsent, true) {
             self.unsent.push_back(host);
@@ -57,7 +57,7 @@ impl Core {
         &mut state.sockets
     }
 
-    /// The sockets of a host may have changed.
+    /// Schedules the packets, timers and wake-ups that result from a change to a host's sockets.
     pub(crate) fn note_sockets(&mut self, host: usize) {
         if self.hosts[host].sockets.has_outgoing() {
             self.has_unsent(host);
@@ -68,7 +68,7 @@ impl Core {
         }
     }
 
-    /// The addresses that a name stands for, the best first; none if it stands for nobody.
+    /// The addresses of a host name, the preferred one first. Empty if the name is unknown.
     pub(crate) fn lookup(&self, name: &str) -> &[IpAddr] {
         const LOCALHOST: &[IpAddr] =
             &[IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V6(Ipv6Addr::LOCALHOST)];
@@ -79,7 +79,7 @@ impl Core {
         host.map_or(&[], |host| host.sockets.addresses())
     }
 
-    /// Sends what the sockets of all hosts have to send.
+    /// Sends the pending packets of all hosts.
     pub(super) fn flush(&mut self) {
         if let Some(host) = self.running {
             self.has_unsent(host);
@@ -100,14 +100,14 @@ impl Core {
         }
     }
 
-    /// A packet leaves its host.
+    /// Routes a packet from its host.
     fn leave(&mut self, from: usize, packet: Packet) {
         if self.is_for_name_server(from, &packet) {
             return;
         }
         let mut targets = self.network.targets(from, &packet);
         let Some(last) = targets.next_back() else {
-            // Nobody answers, until the machine itself gives up.
+            // No host has this address, so the sender's kernel gives up after a timeout.
             if !self.hosts[from].is_down()
                 && let Some(answer) = packet.refusal(Signal::NoRoute)
             {
@@ -140,11 +140,11 @@ impl Core {
         self.dispatch((from, to), packet);
     }
 
-    /// Decides about a packet that is about to leave its host.
+    /// Sends, holds or drops a packet, depending on the state of its sender.
     pub(super) fn dispatch(&mut self, ends: (usize, usize), packet: Packet) {
         let Some(packet) = self.screen(ends, packet) else { return };
         let host = &mut self.hosts[ends.0];
-        // A frozen process sends nothing, but its kernel answers what arrives.
+        // A frozen process sends nothing, but its kernel still responds.
         if host.frozen > 0 && (host.cut_off || packet.is_from_process()) {
             host.outbox.push_back((ends.1, packet));
         } else {
@@ -197,7 +197,7 @@ impl Core {
         spreads_ns.max().filter(|_| packet.is_stream_data())
     }
 
-    /// What a host has sent does not arrive for now. If that lasts, this ends its wait.
+    /// Schedules the timeout of a connection request that is blocked.
     pub(super) fn gives_up(&mut self, host: usize, given_up: Option<Packet>) {
         if let Some(packet) = given_up {
             let at_ns = self.now_ns.saturating_add(NO_ANSWER_NS);

@@ -24,7 +24,7 @@ impl World {
     #[doc(hidden)]
     pub fn wait_for(&mut self, duration: Duration) -> RunEnd {
         let until_ns = self.core.borrow().now_ns.saturating_add(nanoseconds(duration));
-        // A look at a host's timers has no effect unless one is due.
+        // A timer check has no effect unless a timer is due.
         self.core.borrow_mut().queue.push(until_ns, super::engine::Happening::Timers { host: 0 });
         self.run_until_ns(until_ns)
     }
@@ -70,13 +70,13 @@ impl World {
                 batch
             };
             while core.borrow_mut().happen(batch) {
-                // Before anything else happens, such as a restart at the same instant.
+                // Before the next event, which may be a restart at the same instant.
                 self.bury_crashed();
             }
         }
     }
 
-    /// Lets everything happen that can happen without time passing.
+    /// Runs hosts until all are idle at this instant.
     fn settle(&mut self) -> Option<RunEnd> {
         loop {
             self.bury_crashed();
@@ -107,7 +107,7 @@ impl World {
         }
     }
 
-    /// Runs a host until it is idle at this instant; gives an end if that is one of the run.
+    /// Runs a host until it is idle at this instant. Returns `Some` if that ends the run.
     fn run_host(&mut self, host: usize) -> Option<RunEnd> {
         self.pulse.enter(host);
         let machine = &mut self.machines[host];
@@ -134,7 +134,7 @@ impl World {
                 (core.stream_of(host, "select").next_u64(), core.monotonic_ns(host))
             };
             let view = {
-                // Its runtime asks the host what time it is, as the code on it will.
+                // The runtime reads the host's clock when it is created.
                 let _host = context::enter(&self.core, host);
                 let process = Process::start(Arc::clone(&self.pulse), seed.to_le_bytes());
                 machine.process.insert(process).view(monotonic_ns)
@@ -166,11 +166,11 @@ impl World {
         };
         let mut core = self.core.borrow_mut();
         core.running = None;
-        // A host that was run for its timers only, and had none, has done nothing that concerns others.
+        // A run that polled no task cannot have woken another host.
         core.has_run |= polls > 0;
         core.note_sockets(host);
         if core.stopped || polls >= polls_max {
-            // It was interrupted and has more to do if the run goes on.
+            // It was interrupted, and must continue if the run resumes.
             core.let_run(host);
         }
         let now_ns = core.now_ns;
@@ -179,7 +179,7 @@ impl World {
         let panic = context::take_panic().or(core.panic.take());
         let state = &mut core.hosts[host];
         let name = || state.name.to_string();
-        // What a task does after its host has crashed did not happen.
+        // A task's panic after its host has crashed does not count.
         if let Some(panic) = panic.filter(|panic| panic.is_of_world || !state.is_down()) {
             return Some(RunEnd::Panicked { host: name(), message: panic.message });
         }

@@ -111,12 +111,12 @@ pub enum Sight<'a> {
         host: &'a str,
         /// The receiver.
         to: &'a str,
-        /// Whether it is a datagram, and not part of a connection.
+        /// Whether it is a datagram rather than part of a connection.
         is_datagram: bool,
         /// Its data.
         data: &'a Bytes,
     },
-    /// A host is about to sync what it has written.
+    /// A host is about to sync.
     Syncs {
         /// The time.
         at_ns: u64,
@@ -260,7 +260,7 @@ impl Watches {
     }
 }
 
-/// Looks at every sight.
+/// A callback for every sight.
 pub(super) type Watcher = Box<dyn FnMut(&Sight<'_>)>;
 
 /// Reports an observation about a host. Costs nothing without watchers.

@@ -11,7 +11,7 @@ impl World {
         self.run_until_ns(self.next_ns())
     }
 
-    /// When something happens next.
+    /// The time of the next event.
     fn next_ns(&self) -> u64 {
         let core = self.core.borrow();
         let next = if core.has_started { core.queue.next() } else { None };

@@ -24,8 +24,8 @@ impl World {
             self.core.borrow_mut().stop_collecting_events(host);
             // A host can also crash while it is down.
             if let Some(process) = self.machines[host].process.take() {
-                // tokio drops tasks in an order that differs between runs, and after a kill the peers
-                // would see it. So destructors do not get to close the sockets.
+                // tokio drops tasks in an order that differs between runs, and after a kill the
+                // peers would see it. So destructors do not get to close the sockets.
                 let is_killed = self.core.borrow().hosts[host].lifecycle.is_unreaped;
                 let open = is_killed.then(|| self.core.borrow_mut().sockets(host).take());
                 self.drop_process(host, process);
@@ -41,7 +41,7 @@ impl World {
         }
     }
 
-    /// Drops a process where its destructors can do no harm.
+    /// Drops a process within its host's context, so that its destructors' calls stay simulated.
     fn drop_process(&self, host: usize, process: Process) {
         {
             // These keep the runtime's descriptors open, which have to be closed on their host.
@@ -62,7 +62,7 @@ impl World {
 
 impl Drop for World {
     fn drop(&mut self) {
-        // The run is over: what destructors emit is not part of it.
+        // The run is over, so events from destructors must not be observed.
         self.core.borrow_mut().observers.clear();
         self.core.borrow_mut().watchers.clear();
         for host in 0..self.machines.len() {

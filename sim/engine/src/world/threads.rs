@@ -1,11 +1,11 @@
-//! The threads of a host beside that of its runtime.
+//! Scheduling the extra threads of a host.
 //!
-//! They are real ones, but hold still until they are given a turn. The world's own thread runs the runtime of
-//! each host, and when that has nothing to do gives the turn to one thread of the host after the other, until
-//! none can go on at this instant. So at any time one thread of a world runs, and all that is said here of "the
-//! calling thread" is true on each of them.
+//! They are real threads that block until they get a turn. The world's thread runs each host's
+//! runtime. When that is idle, it gives the turn to one of the host's threads after another, until
+//! none is runnable at this instant. Only one thread of a world runs at a time, so "the calling
+//! thread" in this crate can be any of them.
 //!
-//! What makes threads real is in `holdover-unchanged`; without it no host has a second one.
+//! `holdover-unchanged` creates the threads. Without it, every host has only one.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -25,24 +25,23 @@ use super::syscall::is_any_ready;
 use crate::kernel::descriptor::host_of;
 use crate::kernel::threads::{Name, Waited};
 
-/// How many turns a thread has to come to its own end, once its process is over.
+/// The number of turns that a thread gets to exit after its process has ended.
 const LAST_TURNS: u32 = 30;
 
-/// A thread that holds still until it is given a turn.
+/// A handle on a thread that blocks until it gets a turn.
 pub trait Seat: Send + Sync {
-    /// Gives the turn to the thread, at this place, and waits until it gives it back. Says whether there will be
-    /// another: `false` if the thread has ended.
+    /// Runs the thread at `place` until it yields. Returns `false` if it has exited.
     fn take_turn(&self, place: Place) -> bool;
 
-    /// Gives the turn back, and waits for the next one. For the thread itself.
+    /// Yields the turn and waits for the next one. Only the thread itself calls this.
     fn rest(&self);
 
-    /// There will be no turn any more.
+    /// Abandons the thread, which gets no further turn.
     fn leave_behind(&self);
 }
 
-/// Has the threads of a host take turns until none can go on at this instant, but no more than so many. Gives how
-/// many it were.
+/// Runs a host's threads until none is runnable at this instant, for at most `turns_max` turns.
+/// Returns the number of turns.
 pub(super) fn take_turns(
     core: &Rc<RefCell<Core>>,
     host: usize,
@@ -74,7 +73,8 @@ pub(super) fn take_turns(
     turns
 }
 
-/// Waits on the thread of the runtime: the others go on, and when none can, time does for this host.
+/// Blocks the runtime's thread. The other threads run meanwhile, and when none can, the host's
+/// clock advances.
 pub(super) fn wait(core: &Rc<RefCell<Core>>, host: usize) -> Waited {
     loop {
         let next = core.borrow_mut().next_thread(host);
@@ -93,8 +93,8 @@ pub(super) fn wait(core: &Rc<RefCell<Core>>, host: usize) -> Waited {
     }
 }
 
-/// The process of a host is over. Its threads can come to their own end: for them time flies, and nothing that
-/// they do has an effect. Who does not end is left behind.
+/// Lets the threads of a dead process exit. Their timeouts expire at once and their actions have no
+/// effect. A thread that does not exit is abandoned.
 pub(super) fn end(core: &Rc<RefCell<Core>>, host: usize) {
     let mut turns = BTreeMap::new();
     while !core.borrow().hosts[host].threads.is_alone() {
@@ -133,12 +133,12 @@ fn give_turn(core: &Rc<RefCell<Core>>, host: usize, name: Name, seat: &dyn Seat)
 }
 
 impl Core {
-    /// Whether running a host could do anything.
+    /// Whether a host has a woken task or a runnable thread.
     pub(super) fn can_go_on(&mut self, host: usize) -> bool {
         if self.was_woken(host) {
             return true;
         }
-        // Most hosts have no other thread, and this is asked of all of them at each instant.
+        // The fast path: this runs for every host at each instant, and most have one thread.
         if self.hosts[host].threads.is_alone() {
             return false;
         }
@@ -147,7 +147,7 @@ impl Core {
         threads.can_go_on(now_ns, |wanted| is_any_ready(descriptors, sockets, wanted))
     }
 
-    /// Wakes so many at most of those who wait at an address, on whatever host. Gives how many it were.
+    /// Wakes up to `at_most` threads that wait on an address, on any host. Returns their number.
     pub(super) fn wake(&mut self, address: usize, bits: u32, at_most: usize) -> usize {
         let mut woken = 0;
         for host in 0..self.hosts.len() {
@@ -160,10 +160,10 @@ impl Core {
         woken
     }
 
-    /// Sees to what was done to threads while no host could be asked.
+    /// Applies the deferred wake-ups.
     pub(super) fn see_to_threads(&mut self) {
         if self.later.is_empty() && !context::has_later() {
-            return; // Like nearly always, and this is asked all the time.
+            return; // The fast path.
         }
         let mut later = std::mem::take(&mut self.later);
         later.extend(context::take_later());
@@ -174,9 +174,9 @@ impl Core {
                 }
                 Later::Write { descriptor } => {
                     let host = host_of(descriptor);
-                    // The world knows by itself when the runtime of a host was woken.
+                    // The world detects a woken runtime by itself.
                     if self.hosts.get(host).is_some_and(|host| !host.threads.is_alone()) {
-                        // What is closed wakes nobody.
+                        // A closed descriptor has no waiter to wake.
                         let _ = self.write(host, descriptor, &[IoSlice::new(&1_u64.to_ne_bytes())]);
                     }
                 }
@@ -190,7 +190,7 @@ impl Core {
         threads.next(now_ns, |wanted| is_any_ready(descriptors, sockets, wanted))
     }
 
-    /// The time of the world at which the first deadline of a thread of this host comes.
+    /// The world time of the earliest deadline among a host's threads.
     fn next_deadline_ns(&self, host: usize) -> Option<u64> {
         let Host { threads, clock, .. } = &self.hosts[host];
         threads

@@ -14,7 +14,7 @@ use super::tap::Tapped;
 use crate::fault::Fault;
 
 impl Core {
-    /// Wakes `waker` when the host's clock shows `deadline`; `None` if it does already.
+    /// Wakes `waker` when the host's clock reaches `deadline`. Returns `None` if it already has.
     pub(crate) fn register_timer(
         &mut self,
         host: usize,
@@ -34,7 +34,7 @@ impl Core {
         Some(id)
     }
 
-    /// Keeps a registered deadline, with another waker; `false` if it has come.
+    /// Replaces the waker of a timer. Returns `false` if the timer is due.
     pub(crate) fn keep_timer(&mut self, host: usize, id: TimerId, waker: &Waker) -> bool {
         let state = &mut self.hosts[host];
         let waits = id.0 > state.clock.monotonic_ns(self.now_ns);
@@ -66,18 +66,18 @@ impl Core {
         self.hosts[host].clock.boot_time(self.local_ns(host))
     }
 
-    /// The world's time as far as the process of a host has got.
+    /// The world time as a host's process sees it, which is ahead after a blocking sleep.
     pub(super) fn local_ns(&self, host: usize) -> u64 {
         self.now_ns.max(self.hosts[host].stands_until_ns)
     }
 
-    /// The process does nothing for so long.
+    /// Blocks a process for `for_ns`.
     pub(super) fn stand_still(&mut self, host: usize, for_ns: u64) {
         self.stand_still_until(host, self.local_ns(host).saturating_add(for_ns));
     }
 
-    /// The process does nothing until then. What it still does before its next await happens at once, but its
-    /// clocks go on.
+    /// Blocks a process until `until_ns`. Its clocks advance at once, and it freezes at its next
+    /// await.
     pub(super) fn stand_still_until(&mut self, host: usize, until_ns: u64) {
         self.hosts[host].stands_until_ns = until_ns;
         if self.hosts[host].suspended_from.is_some() {
@@ -93,7 +93,7 @@ impl Core {
 
     pub(super) fn timers_due(&mut self, host: usize) {
         if !self.hosts[host].runs() {
-            return; // They are overdue when it runs again.
+            return; // They fire when it runs again.
         }
         let state = &mut self.hosts[host];
         let monotonic_ns = state.clock.monotonic_ns(self.now_ns);
@@ -104,7 +104,7 @@ impl Core {
         self.schedule_timers(host);
     }
 
-    /// The runtime of a host has nothing to do at this instant, and before so much time has passed.
+    /// Parks a host's runtime for up to `at_most`, and ends its turn.
     pub(super) fn rests(&mut self, host: usize, at_most: Option<Duration>) {
         if let Some(timeout) = at_most.filter(|_| !self.hosts[host].is_guest) {
             self.taps
@@ -143,7 +143,7 @@ impl Core {
     pub(super) fn schedule_timers(&mut self, host: usize) {
         let now_ns = self.monotonic_ns(host);
         let Host { timers, threads, clock, .. } = &mut self.hosts[host];
-        // A thread whose deadline has come gets its turn now.
+        // A thread whose deadline has passed runs now, and needs no entry.
         let deadlines = timers.earliest_ns().into_iter().chain(threads.earliest_ns(now_ns));
         let Some(earliest_ns) = deadlines.min() else { return };
         let earliest_ns = clock.world_ns(earliest_ns);

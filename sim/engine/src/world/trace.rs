@@ -81,7 +81,7 @@ impl Moment {
     }
 }
 
-/// How much of a payload is shown around the first difference.
+/// The number of payload bytes shown around the first difference.
 const EXCERPT: usize = 32;
 
 impl fmt::Display for Moment {
@@ -98,7 +98,7 @@ impl fmt::Display for Moment {
     }
 }
 
-/// What is kept of a moment while the run goes on.
+/// The compact form of a [`Moment`] that is stored during the run.
 #[derive(Clone)]
 pub(super) struct Traced {
     pub(super) at_ns: u64,

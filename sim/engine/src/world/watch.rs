@@ -1,4 +1,4 @@
-//! Planned faults that wait for their moment.
+//! The planned faults, and the counting of their triggers.
 
 use std::sync::Arc;
 
@@ -6,18 +6,18 @@ use super::tap::SentPacket;
 use crate::evidence::EventName;
 use crate::fault::{PlannedFault, Trigger};
 
-/// The faults planned for a run, and which of them still wait.
+/// The faults planned for a run, and those whose triggers have yet to fire.
 #[derive(Default)]
 pub(super) struct Plans {
     pub(super) planned: Vec<PlannedFault>,
     armed: Vec<Armed>,
 }
 
-/// A fault that waits for something that the system under test does.
+/// A fault that waits for an action of the system under test.
 struct Armed {
     plan_index: usize,
     moment: Moment,
-    /// How many such moments there will be until it strikes.
+    /// The number of occurrences until the fault is injected.
     left: u64,
     /// Restricts the packets that count.
     filter: Option<PacketFilter>,
@@ -26,7 +26,7 @@ struct Armed {
 /// Receives the data packets of a link, in both directions, and selects some of them.
 pub(super) type PacketFilter = Box<dyn FnMut(&SentPacket) -> bool>;
 
-/// Something that a trigger can wait for.
+/// The action that a trigger counts.
 #[derive(PartialEq, Eq)]
 enum Moment {
     Point { host: usize, name: Arc<str> },
@@ -35,7 +35,7 @@ enum Moment {
 }
 
 impl Plans {
-    /// Adds a fault and gives its index. If it waits for a time, somebody else has to see to that.
+    /// Adds a fault and returns its index. The caller schedules time triggers.
     pub(super) fn add(&mut self, planned: PlannedFault, host_of: impl Fn(&str) -> usize) -> usize {
         let plan_index = self.planned.len();
         let waits_for = match &planned.trigger {
@@ -65,7 +65,7 @@ impl Plans {
         }
     }
 
-    /// Whether somebody strikes it, or could have, who stands beside the world and sees it at rest.
+    /// Whether the fault has the trigger of a manual injection between runs.
     pub(super) fn is_by_hand(&self, plan_index: usize) -> bool {
         matches!(self.planned[plan_index].trigger, Trigger::After { .. })
     }
@@ -77,19 +77,19 @@ impl Plans {
         )
     }
 
-    /// Forgets everything that still waits.
+    /// Cancels all triggers that have not fired.
     pub(super) fn disarm(&mut self) {
         self.armed.clear();
     }
 
-    /// Whose moment it is, now that a host has reached a point.
+    /// Counts a failpoint, and returns the faults that are due.
     pub(super) fn at_point(&mut self, at: usize, reached: &str) -> Vec<usize> {
         self.count(|Armed { moment, .. }| {
             matches!(moment, Moment::Point { host, name } if *host == at && **name == *reached)
         })
     }
 
-    /// Whose moment it is, now that a packet with data is about to leave.
+    /// Counts a data packet that is about to leave, and returns the faults that are due.
     pub(super) fn at_packet(
         &mut self,
         (from, to): (usize, usize),
@@ -103,7 +103,7 @@ impl Plans {
         })
     }
 
-    /// Whose moment it is, now that an event was recorded.
+    /// Counts an event, and returns the faults that are due.
     pub(super) fn at_event(&mut self, at: usize, emitted: &EventName) -> Vec<usize> {
         self.count(|Armed { moment, .. }| {
             matches!(moment, Moment::Event { kind, host }

@@ -82,7 +82,7 @@ impl Core {
         }
     }
 
-    /// A host crashes because its own process says so.
+    /// Crashes a host at its own request.
     pub(in crate::world) fn fail_stop(&mut self, host: usize, restart_after_us: u64) {
         if self.hosts[host].is_down() {
             return; // The rest of a poll in which the host crashed.
@@ -94,15 +94,16 @@ impl Core {
         self.holds(Fault::Crash { host, restart_after_us });
     }
 
-    /// The process of a host that has crashed is gone.
+    /// Resets the working directory and applies the disk's losses, once a dead process has been
+    /// dropped.
     pub(in crate::world) fn forget_process(&mut self, host: usize) {
         self.hosts[host].folder = ROOT;
         self.hosts[host].disk.is_cut_off(self.now_ns);
     }
 
-    // What code on a host does to its files.
+    // File operations of host code.
 
-    /// The files of a host, and what time it is there.
+    /// Returns a host's files, with their clocks and metadata fault up to date.
     pub(in crate::world) fn files(&mut self, host: usize) -> &mut Files {
         self.stop_collecting_events(host);
         let now_ns = self.wall_clock(host).unix_ns;
@@ -112,7 +113,7 @@ impl Core {
         &mut disk.files
     }
 
-    /// Gives how many bytes were written.
+    /// Returns the number of bytes written.
     pub(in crate::world) fn write_file(
         &mut self,
         host: usize,
@@ -151,7 +152,7 @@ impl Core {
         files.set_length(inode, length)
     }
 
-    /// Makes a file durable, or the names in a folder.
+    /// Makes a file's data or a directory's entries durable.
     pub(in crate::world) fn sync_file(&mut self, host: usize, inode: Inode) -> io::Result<()> {
         self.sync_file_range(host, inode, &(0..usize::MAX))
     }
@@ -205,7 +206,7 @@ impl Core {
         Ok(())
     }
 
-    /// Makes a file so long, and is sure that there is room for it.
+    /// Extends a file to `length`, or fails if the space is not available.
     pub(in crate::world) fn allocate_file(
         &mut self,
         host: usize,
@@ -269,7 +270,7 @@ impl Core {
     }
 }
 
-/// Far beyond any run, and small enough that many of them can be added.
+/// Converts to nanoseconds, capped so that sums of many delays cannot overflow.
 fn slowed_ns(by_us: u64) -> u64 {
     by_us.saturating_mul(1_000).min(u64::MAX >> 20)
 }

@@ -1,19 +1,19 @@
-//! Faults that somebody strikes and ends by hand.
+//! Injecting and ending manual faults.
 //!
-//! What lasts until somebody ends it is planned to last for ever. How long it did is written into the plan
-//! at its end, so that the same happens again where nobody lends a hand.
+//! An open-ended fault is planned to last forever. When it is ended, its actual duration is written
+//! to the plan, so that a replay needs no manual step.
 
 use super::{Cause, Core, Happening, Last};
 use crate::fault::{DiskFault, Fault, PlannedFault, Trigger};
 
 impl Core {
-    /// A test strikes that stands beside the world.
+    /// Injects a fault from the test, and adds it to the plan.
     pub(in crate::world) fn strike_beside(&mut self, trigger: Trigger, fault: Fault) {
         let plan_index = self.keep(PlannedFault { trigger, fault });
         self.strike(plan_index);
     }
 
-    /// Code on a host strikes. It will do so again whenever it is run, so that is none of the plan's.
+    /// Injects a fault from host code. A replay runs that code again, so the plan omits the fault.
     pub(in crate::world) fn strike_from(&mut self, host: usize, fault: Fault) {
         if !self.hosts[host].is_down() {
             self.back_up_for(&fault);
@@ -22,7 +22,7 @@ impl Core {
         }
     }
 
-    /// Ends what was planned or struck by hand and is on, where it is meant; tells whether there was any.
+    /// Ends the matching planned or manual faults. Returns whether there were any.
     pub(in crate::world) fn end_by_hand(&mut self, is_meant: &dyn Fn(&Fault) -> bool) -> bool {
         self.flush();
         let can_end = self.active.iter().filter(|active| active.cause != Cause::Other);
@@ -34,7 +34,7 @@ impl Core {
                 let lasted_us = (self.now_ns - since_ns).div_ceil(1_000);
                 self.plans.planned[plan_index].fault.set_length(lasted_us);
             }
-            // Its process has to be gone before a machine boots again.
+            // The old process must be dropped before the machine reboots.
             if self.is_crash(id) {
                 self.queue.push_last(self.now_ns, Last::Ends, Happening::FaultEnds { id });
             } else {
@@ -50,7 +50,7 @@ impl Core {
 }
 
 impl Fault {
-    /// Which host is down until it ends, if it is a crash of whatever kind.
+    /// The host that is down for the fault's duration, if this is any kind of crash.
     pub(in crate::world) fn crashes(&self) -> Option<&str> {
         match self {
             Self::Crash { host, .. }
@@ -64,7 +64,7 @@ impl Fault {
         }
     }
 
-    /// Has it last so long, if it is of those that can be ended by hand.
+    /// Sets the duration, if this kind of fault can be ended manually.
     fn set_length(&mut self, lasts_us: u64) {
         if let Self::Freeze { for_us, .. }
         | Self::Crash { restart_after_us: for_us, .. }

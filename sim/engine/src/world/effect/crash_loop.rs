@@ -1,14 +1,14 @@
-//! A machine that crashes again and again.
+//! Crash loops.
 
 use super::{Core, State};
 use crate::fault::Fault;
 
 impl Core {
-    /// One phase of a crash loop is over: the machine was down, or up in between.
+    /// Starts the next phase of a crash loop, after an uptime or a downtime has ended.
     pub(super) fn go_on_crashing(&mut self, fault: Fault, was_up: bool) {
         let Fault::CrashLoop { host, times, down_us, up_us } = fault else { return };
         if was_up {
-            // What was written before this moment has left.
+            // Data written before the crash must leave first.
             self.flush();
             self.crash(self.host_of(&host));
             let fault = Fault::CrashLoop { host, times, down_us, up_us };

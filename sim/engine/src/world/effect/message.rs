@@ -1,4 +1,4 @@
-//! Messages of a named kind that are lost, or delivered again.
+//! Dropping and redelivering application-level messages.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ impl Core {
         }
     }
 
-    /// What becomes of a message that a host is about to send.
+    /// Decides how to deliver a message that a host is about to send.
     pub(crate) fn delivery(&mut self, from: usize, to: &str, kind: &str) -> Delivery {
         if !self.hosts[from].is_down() {
             see!(self, from, Sends, to: to, kind: kind);

@@ -1,4 +1,4 @@
-//! Partitions into many parts, and connections that are reset.
+//! Partitions, connection resets, and the end of link delays.
 
 use super::{Core, Happening};
 use crate::fault::Cut;
@@ -16,7 +16,7 @@ impl Core {
         let link = self.network.link(from, to);
         link.cuts += 1;
         link.holds += u32::from(cut == Cut::Held);
-        // Nothing comes between a host and itself.
+        // Loopback traffic cannot be cut.
         if cut == Cut::Ahead || from == to {
             return;
         }
@@ -30,7 +30,7 @@ impl Core {
         }
     }
 
-    /// Takes what is under way from one host to another off the network, in order, with when it would have arrived.
+    /// Removes the in-flight packets of a link, and returns them in order with their arrival times.
     fn take_under_way(&mut self, from: usize, to: usize) -> Vec<(u64, Packet)> {
         let is_under_way = |what: &Happening| {
             matches!(what, Happening::Arrival { from: sender, to: receiver, .. }
@@ -45,7 +45,7 @@ impl Core {
             .collect()
     }
 
-    /// What was slow on a link has ended: what that has delayed travels on as fast as the link is now.
+    /// Reschedules the delayed packets of a link at its current speed, after a delay has ended.
     pub(super) fn hurry(&mut self, from: usize, to: usize) {
         if !self.network.link(from, to).begin_to_hurry(self.now_ns) {
             return;
@@ -63,7 +63,6 @@ impl Core {
         }
     }
 
-    /// The end of [`part`](Self::part).
     pub(super) fn join(&mut self, groups: &[Vec<String>]) {
         for (from, to) in self.across(groups) {
             self.rejoin(from, to);
@@ -83,11 +82,11 @@ impl Core {
         pairs
     }
 
-    /// Resets every established connection between two hosts, as a middlebox does that has
-    /// forgotten them.
+    /// Resets every established connection between two hosts, as a middlebox does that has lost its
+    /// state.
     pub(super) fn reset_connections(&mut self, a: usize, b: usize) {
         let mut connections: Vec<_> = self.hosts[a].sockets.open_connections().collect();
-        connections.sort_unstable(); // By address, as they always were: saved plans count on it.
+        connections.sort_unstable(); // Saved plans depend on the order by address.
         for (source, target, connection, is_from_opener) in connections {
             let signal = Signal::Reset;
             let segment = Segment { connection, is_from_opener, signal };
@@ -98,7 +97,7 @@ impl Core {
         }
     }
 
-    /// Both ends of the connection that a packet belongs to are told that there is none.
+    /// Sends a reset to both ends of a packet's connection.
     pub(in crate::world) fn reset_connection(
         &mut self,
         (from, to): (usize, usize),

@@ -1,4 +1,4 @@
-//! Tasks that stop at a named point while their process lives on.
+//! Stalls: blocking one task at a failpoint while its process keeps running.
 
 use std::task::Waker;
 
@@ -15,7 +15,7 @@ impl Core {
         self.waiting.stalls.push(WaitingStall { host, point: point.into(), fault });
     }
 
-    /// The stall that stops a task that has just reached a point, if one does.
+    /// Activates and returns the armed stall for a failpoint that a task has just reached, if any.
     pub(in crate::world) fn stall_at(&mut self, host: usize, point: &str) -> Option<StallId> {
         if self.waiting.stalls.is_empty() || self.hosts[host].is_down() {
             return None;
@@ -31,7 +31,7 @@ impl Core {
         })
     }
 
-    /// Whether a stall still stops its task; if so, it wakes `waker` at its end.
+    /// Whether a stall is still active. If so, `waker` is woken when it ends.
     pub(crate) fn is_stalled(&mut self, id: StallId, waker: &Waker) -> bool {
         let Some(active) = self.active.iter_mut().find(|active| active.id == id) else {
             return false;

@@ -17,7 +17,7 @@ impl Core {
         }
     }
 
-    /// Whether a host that has something to do has to wait for its turn.
+    /// Whether a runnable host is throttled. If so, its next turn is scheduled.
     pub(in crate::world) fn waits_for_turn(&mut self, host: usize) -> bool {
         let throttle = &mut self.hosts[host].throttle;
         if throttle.by_us.is_empty() {
@@ -36,7 +36,7 @@ impl Core {
         true
     }
 
-    /// A host gets the turn for which it has waited, if it still does.
+    /// Runs a throttled host, if its turn is still due at this time.
     pub(in crate::world) fn take_turn(&mut self, host: usize) {
         let throttle = &mut self.hosts[host].throttle;
         if throttle.turn_ns.take_if(|turn_ns| *turn_ns == self.now_ns).is_some() {

@@ -61,17 +61,17 @@ impl fmt::Display for Order {
     }
 }
 
-/// A packet that is sent on its way.
+/// A packet that enters its link.
 #[derive(Clone, Copy)]
 pub(super) struct Sent {
     pub(super) at_ns: u64,
-    /// The places of the two hosts.
+    /// The indices of the two hosts.
     pub(super) from: usize,
     pub(super) to: usize,
 }
 
-/// Draws how long packets travel.
+/// A distribution of packet latencies.
 pub(super) trait Strategy {
-    /// How long this packet travels.
+    /// Samples the latency of a packet.
     fn latency_ns(&mut self, sent: Sent, link: &mut Link, profile: LinkProfile) -> u64;
 }

@@ -1,4 +1,4 @@
-//! Priorities that hold for a whole run, and a few moments at which one falls.
+//! Link priorities that last for a whole run, except for a few demotions.
 //!
 //! Burckhardt, Kothari, Musuvathi and Nagarakatte, *A Randomized Scheduler with Probabilistic
 //! Guarantees of Finding Bugs* (ASPLOS 2010): give every thread a random priority, always run
@@ -7,9 +7,9 @@
 //! Testing of Distributed Systems with Probabilistic Guarantees* (OOPSLA 2018), do this with
 //! chains of messages.
 //!
-//! Here the chains are links. A simulated network cannot hold a message back for as long as there
-//! are others, so a priority is a latency: the lower, the longer. The bound of the papers
-//! does not carry over to that; what does is that one run has few, consistent orders.
+//! Here the chains are links. A simulated network cannot hold a message for as long as others
+//! exist, so a lower priority means a longer latency. The papers' bound does not carry over, but
+//! each run still has few, consistent orders.
 
 use rand_chacha::ChaCha8Rng;
 
@@ -17,21 +17,21 @@ use super::{LinkProfile, Sent, Strategy};
 use crate::random::{Seed, between};
 use crate::world::link::Link;
 
-/// Over how many packets the moments are spread at which a link falls behind: about as many as
-/// the reference system sends in a run until its tasks are done.
+/// The number of packets over which demotions are spread. The reference system sends about this
+/// many to finish its tasks.
 const PACKETS: u64 = 400;
 
-/// What has fallen behind takes longer than the slowest link by one in so many parts for each
-/// that fell before it. Much more would be another fault: waiting times are made for a profile.
+/// Each demotion adds the maximum latency divided by this. A much longer delay would be a fault in
+/// itself, because timeouts are chosen for the latency profile.
 const BEHIND: u64 = 8;
 
 pub(super) struct Priority {
     random: ChaCha8Rng,
     seed: Seed,
     sent: u64,
-    /// Before which packets the link that sends them falls behind, the last one first.
+    /// The packet numbers at which the sending link is demoted, latest first.
     falls: Vec<u64>,
-    /// Links that have fallen behind all that have not, and each other.
+    /// The demoted links, slowest last.
     behind: Vec<(usize, usize)>,
 }
 
@@ -57,10 +57,10 @@ impl Strategy for Priority {
         if let Some(place) = self.behind.iter().position(|behind| *behind == ends) {
             return slowest_ns.saturating_add(slowest_ns / BEHIND * (1 + place as u64));
         }
-        // A link's own stream, whose first draw is its priority for the whole run.
+        // The first value of the link's own stream is its priority for the whole run.
         let stream = || self.seed.stream(&format!("order: priority {ends:?}"));
         let mut of_link = link.latencies.get_or_insert_with(stream).clone();
-        // Not quite constant: two packets of one instant must not arrive at one instant.
+        // Jitter, so that packets sent at one instant do not arrive at one instant.
         profile.draw_ns(&mut of_link).saturating_add(between(&mut self.random, 0, 999))
     }
 }

@@ -1,14 +1,13 @@
-//! Each packet's place among those that race with it.
+//! Sampling each packet's rank among the packets that race with it.
 //!
 //! Yuan, Yang and Gu, *Partial Order Aware Concurrency Sampling* (CAV 2018): random priorities
 //! for events instead of threads, drawn anew for those that raced with the event that was
 //! executed, so that every order of racing events has a fair chance however often other
 //! things happen in between.
 //!
-//! Two packets race if they are on their way to the same host from different ones. What is on its
-//! way cannot be called back here, so the draw is made when a packet is sent: each place among
-//! those that it races with is as likely as the others, as far as its link's order and the
-//! latencies allow.
+//! Two packets race if they are in flight from different hosts to the same one. An in-flight packet
+//! cannot be rescheduled here, so the rank is sampled on sending: uniformly, as far as the link's
+//! order and the latency range allow.
 
 use std::collections::BTreeMap;
 
@@ -20,9 +19,9 @@ use crate::world::link::Link;
 
 pub(super) struct Race {
     random: ChaCha8Rng,
-    /// When packets arrive that are on their way, and from whom, by receiver.
+    /// The arrival time and sender of each in-flight packet, by receiver.
     under_way: BTreeMap<usize, Vec<(u64, usize)>>,
-    /// When those arrive with which a packet races. Kept for its allocation.
+    /// A reusable buffer for the arrival times of a packet's rivals.
     racing: Vec<u64>,
 }
 
@@ -55,7 +54,8 @@ impl Strategy for Race {
             Some(before_ns) => between(random, after_ns, before_ns - 1),
             None => after_ns.max(drawn_ns),
         };
-        // What keeps the link in its order is no latency: a delay that is on would be added to it, too.
+        // The wait for the link's order is not part of the latency, or an active delay would be
+        // added twice.
         let latency_ns = at_ns - sent.at_ns;
         let arrives_ns = link.in_order_ns(link.arrive_ns(sent.at_ns, latency_ns));
         under_way.push((arrives_ns, sent.from));
@@ -67,8 +67,8 @@ impl Strategy for Race {
 mod tests {
     use super::*;
 
-    /// Three packets to one host, sent so far apart that uniform latencies would hardly ever let
-    /// the last overtake the first: every order comes up, none of them rarely.
+    /// Three packets go to one host, so far apart that uniform latencies would rarely let the last
+    /// overtake the first. No order may be rare.
     #[test]
     fn every_order_of_racing_packets_comes_up() {
         let profile = LinkProfile { latency_us_min: 1_000, latency_us_max: 11_000 };

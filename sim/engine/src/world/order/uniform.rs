@@ -1,4 +1,4 @@
-//! Every packet's latency on its own, from a stream of its link's.
+//! Independent latencies, from one random stream per link.
 
 use super::{LinkProfile, Sent, Strategy};
 use crate::random::Seed;

@@ -1,4 +1,4 @@
-//! What can be done with a descriptor, whatever it stands for.
+//! System calls that apply to any kind of descriptor.
 
 use std::io::{self, IoSlice, IoSliceMut};
 
@@ -11,16 +11,16 @@ use crate::world::context;
 use crate::world::deferred::Later;
 use crate::world::engine::Core;
 
-/// `read`, `readv`: how many bytes came.
+/// `read`, `readv`: returns the number of bytes read.
 pub fn read(descriptor: i32, buffers: &mut [IoSliceMut<'_>]) -> Answer<usize> {
     ask(|core, host| core.read(host, descriptor, buffers))
 }
 
-/// `write`, `writev`: how many bytes went. If it is the world that writes, it does so to wake a runtime, and will see
-/// to that.
+/// `write`, `writev`: returns the number of bytes written. A write from within the engine is a
+/// runtime's wake-up, and is deferred.
 pub fn write(descriptor: i32, buffers: &[IoSlice<'_>]) -> Answer<usize> {
     let answer = ask(|core, host| {
-        // Hosts that have a channel in common wake each other's runtimes.
+        // Hosts that share a channel wake each other's runtimes.
         let owner = is_simulated(descriptor).then(|| host_of(descriptor));
         if owner.is_some_and(|owner| owner != host && owner < core.hosts.len()) {
             core.later.push(Later::Write { descriptor });
@@ -34,22 +34,22 @@ pub fn write(descriptor: i32, buffers: &[IoSlice<'_>]) -> Answer<usize> {
     answer
 }
 
-/// `close`. What nothing stands for any more is closed.
+/// `close`. The description is closed with its last descriptor.
 pub fn close(descriptor: i32) -> Answer<()> {
     ask(|core, host| core.close(host, descriptor))
 }
 
-/// `dup` and its kin: another number, the lowest that is free and not below `at_least`.
+/// `dup`, `F_DUPFD`: returns the lowest free descriptor that is not below `at_least`.
 pub fn duplicate(descriptor: i32, at_least: i32) -> Answer<i32> {
     ask(|core, host| core.hosts[host].descriptors.duplicate(descriptor, at_least))
 }
 
-/// Whether calls that would have to wait fail instead (`O_NONBLOCK`).
+/// Returns `O_NONBLOCK`.
 pub fn is_nonblocking(descriptor: i32) -> Answer<bool> {
     ask(|core, host| Ok(core.hosts[host].descriptors.get(descriptor)?.is_nonblocking))
 }
 
-/// From now on calls that would have to wait fail instead, or no longer.
+/// Sets `O_NONBLOCK`.
 pub fn set_nonblocking(descriptor: i32, is_nonblocking: bool) -> Answer<()> {
     ask(|core, host| {
         core.hosts[host].descriptors.get(descriptor)?.is_nonblocking = is_nonblocking;
@@ -57,7 +57,7 @@ pub fn set_nonblocking(descriptor: i32, is_nonblocking: bool) -> Answer<()> {
     })
 }
 
-/// `eventfd`: a counter that can be waited for.
+/// `eventfd`.
 pub fn counter(value: u32, is_nonblocking: bool) -> Answer<i32> {
     ask(|core, host| {
         core.hosts[host].descriptors.insert(Open::Counter(value.into()), is_nonblocking)
@@ -85,8 +85,8 @@ impl Core {
             }
             Open::Random => {
                 for buffer in &mut *buffers {
-                    // SQLite reseeds its global generator from here whenever another host has used it.
-                    // That must not shift the stream of `getrandom`.
+                    // SQLite reseeds its global generator from here whenever another host has used
+                    // it. That must not shift the stream of `getrandom`.
                     self.fill_random(host, "urandom", buffer);
                 }
                 Ok(buffers.iter().map(|buffer| buffer.len()).sum())
@@ -106,7 +106,7 @@ impl Core {
             Open::Counter(value) => {
                 let more = buffers.first().and_then(|buffer| buffer.first_chunk());
                 let more = u64::from_ne_bytes(*more.ok_or_else(|| error(EINVAL))?);
-                // The greatest number is never reached: whoever would go there has to wait.
+                // As on Linux, a write that would reach `u64::MAX` blocks.
                 let sum = value.checked_add(more).filter(|sum| *sum < u64::MAX);
                 *value = sum.ok_or_else(|| error(EAGAIN))?;
                 let place = self.hosts[host].descriptors.index(descriptor)?;
@@ -125,7 +125,7 @@ impl Core {
 
     pub(super) fn close(&mut self, host: usize, descriptor: i32) -> io::Result<()> {
         let Some((place, what)) = self.hosts[host].descriptors.close(descriptor)? else {
-            return Ok(()); // Another number stands for the same.
+            return Ok(()); // Another descriptor still refers to the description.
         };
         for poll in self.hosts[host].descriptors.polls() {
             poll.forget(place);

@@ -1,7 +1,6 @@
-//! What can be done with files, folders and links.
+//! System calls on files, directories and links.
 //!
-//! Where a path is relative, it starts at the folder `from`: a descriptor, or [`HERE`], the folder in which the
-//! process is.
+//! A relative path starts at the directory `from`, which is a descriptor or [`HERE`].
 
 use std::io::{self, IoSlice, IoSliceMut, SeekFrom};
 use std::ops::Range;
@@ -23,26 +22,26 @@ pub use crate::kernel::file::{Memory, Stat, Type};
 use crate::world::engine::Core;
 use crate::world::{context, interposer};
 
-/// See the module.
+/// The working directory (`AT_FDCWD`).
 pub const HERE: i32 = AT_FDCWD;
 
 #[cfg(target_os = "linux")]
 use libc::O_DIRECT;
-/// Elsewhere there is no such flag.
+/// Other platforms lack this flag.
 #[cfg(not(target_os = "linux"))]
 const O_DIRECT: i32 = 0;
 
-/// What others may not do with what a process makes, unless it says so: to write.
+/// The default umask: only the owner may write.
 const UMASK: u32 = 0o022;
 
-/// What is in a folder.
+/// A directory entry.
 #[derive(Clone, Debug)]
 pub struct Entry {
-    /// Its name.
+    /// The name.
     pub name: Vec<u8>,
-    /// The number by which the system knows it.
+    /// The inode number.
     pub inode: u64,
-    /// What it is.
+    /// The file type.
     pub what: Type,
 }
 
@@ -51,7 +50,7 @@ pub fn open(from: i32, path: &[u8], flags: i32, permissions: u32) -> Answer<i32>
     ask(|core, host| core.open(host, from, path, flags, permissions))
 }
 
-/// `pread` and `preadv`: how many bytes came.
+/// `pread`, `preadv`: returns the number of bytes read.
 pub fn read_at(descriptor: i32, buffers: &mut [IoSliceMut<'_>], offset: u64) -> Answer<usize> {
     ask(|core, host| {
         let file = core.seekable(host, descriptor)?;
@@ -59,7 +58,7 @@ pub fn read_at(descriptor: i32, buffers: &mut [IoSliceMut<'_>], offset: u64) -> 
     })
 }
 
-/// `pwrite` and `pwritev`: how many bytes went.
+/// `pwrite`, `pwritev`: returns the number of bytes written.
 pub fn write_at(descriptor: i32, buffers: &[IoSlice<'_>], offset: u64) -> Answer<usize> {
     ask(|core, host| {
         let file = core.seekable(host, descriptor)?;
@@ -67,7 +66,7 @@ pub fn write_at(descriptor: i32, buffers: &[IoSlice<'_>], offset: u64) -> Answer
     })
 }
 
-/// `lseek`: where it is read and written next.
+/// `lseek`: returns the new offset.
 pub fn seek(descriptor: i32, to: SeekFrom) -> Answer<u64> {
     ask(|core, host| {
         let file = core.seekable(host, descriptor)?;
@@ -84,7 +83,7 @@ pub fn seek(descriptor: i32, to: SeekFrom) -> Answer<u64> {
     })
 }
 
-/// `fsync` and `fdatasync`: makes a file durable, or the names in a folder.
+/// `fsync`, `fdatasync`: makes a file's data or a directory's entries durable.
 pub fn sync(descriptor: i32) -> Answer<()> {
     ask(|core, host| {
         let file = core.open_file(host, descriptor)?;
@@ -119,7 +118,7 @@ pub fn stat(descriptor: i32) -> Answer<Stat> {
     })
 }
 
-/// `fstatat`; `follows` says whether what a link leads to is meant.
+/// `fstatat`. A final symbolic link is followed if `follows` is set.
 pub fn stat_at(from: i32, path: &[u8], follows: bool) -> Answer<Stat> {
     ask(|core, host| {
         let inode = core.find(host, from, path, follows)?;
@@ -127,7 +126,7 @@ pub fn stat_at(from: i32, path: &[u8], follows: bool) -> Answer<Stat> {
     })
 }
 
-/// `access`: whether a file is there, and if somebody may run it if that `is_to_run`.
+/// `access`: checks that a file exists and, if `is_to_run` is set, that it is executable.
 pub fn may_use(from: i32, path: &[u8], is_to_run: bool) -> Answer<()> {
     ask(|core, host| {
         let inode = core.find(host, from, path, true)?;
@@ -137,7 +136,7 @@ pub fn may_use(from: i32, path: &[u8], is_to_run: bool) -> Answer<()> {
     })
 }
 
-/// `getdents`: all that is in a folder, in the order of the names.
+/// `getdents`: returns all entries of a directory, sorted by name.
 pub fn entries(descriptor: i32) -> Answer<Vec<Entry>> {
     ask(|core, host| {
         let file = core.open_file(host, descriptor)?;
@@ -167,7 +166,7 @@ pub fn remove_file(from: i32, path: &[u8]) -> Answer<()> {
     })
 }
 
-/// `unlinkat` for an empty folder.
+/// `unlinkat` for an empty directory.
 pub fn remove_folder(from: i32, path: &[u8]) -> Answer<()> {
     ask(|core, host| {
         let from = core.folder(host, from, path)?;
@@ -175,7 +174,7 @@ pub fn remove_folder(from: i32, path: &[u8]) -> Answer<()> {
     })
 }
 
-/// `renameat2`; `is_new` says that nothing may have the new name.
+/// `renameat2`. `is_new` is `RENAME_NOREPLACE`.
 pub fn rename(old: (i32, &[u8]), new: (i32, &[u8]), is_new: bool) -> Answer<()> {
     ask(|core, host| {
         let from = core.folder(host, old.0, old.1)?;
@@ -184,7 +183,7 @@ pub fn rename(old: (i32, &[u8]), new: (i32, &[u8]), is_new: bool) -> Answer<()> 
     })
 }
 
-/// `linkat`: another name for the same file.
+/// `linkat`.
 pub fn link(old: (i32, &[u8]), new: (i32, &[u8]), follows: bool) -> Answer<()> {
     ask(|core, host| {
         let inode = core.find(host, old.0, old.1, follows)?;
@@ -193,7 +192,7 @@ pub fn link(old: (i32, &[u8]), new: (i32, &[u8]), follows: bool) -> Answer<()> {
     })
 }
 
-/// `symlinkat`: a name that leads to another path.
+/// `symlinkat`.
 pub fn make_link(target: &[u8], from: i32, path: &[u8]) -> Answer<()> {
     ask(|core, host| {
         let from = core.folder(host, from, path)?;
@@ -201,7 +200,7 @@ pub fn make_link(target: &[u8], from: i32, path: &[u8]) -> Answer<()> {
     })
 }
 
-/// `readlinkat`: what a link leads to.
+/// `readlinkat`.
 pub fn read_link(from: i32, path: &[u8]) -> Answer<Vec<u8>> {
     ask(|core, host| {
         let from = core.folder(host, from, path)?;
@@ -209,7 +208,7 @@ pub fn read_link(from: i32, path: &[u8]) -> Answer<Vec<u8>> {
     })
 }
 
-/// `realpath`: the same path without links.
+/// `realpath`.
 pub fn real_path(path: &[u8]) -> Answer<Vec<u8>> {
     ask(|core, host| {
         let from = core.folder(host, HERE, path)?;
@@ -233,7 +232,7 @@ pub fn set_permissions_at(from: i32, path: &[u8], permissions: u32) -> Answer<()
     })
 }
 
-/// `futimens`: nanoseconds since 1970; what is `None` stays.
+/// `futimens`, in nanoseconds since 1970. `None` leaves a time unchanged.
 pub fn set_times(
     descriptor: i32,
     accessed_ns: Option<u64>,
@@ -246,7 +245,7 @@ pub fn set_times(
     })
 }
 
-/// `utimensat`: nanoseconds since 1970; what is `None` stays.
+/// `utimensat`, in nanoseconds since 1970. `None` leaves a time unchanged.
 pub fn set_times_at(
     from: i32,
     path: &[u8],
@@ -261,7 +260,7 @@ pub fn set_times_at(
     })
 }
 
-/// `posix_fallocate`: makes sure that there is room for a part of a file.
+/// `posix_fallocate`. `keeps_length` is `FALLOC_FL_KEEP_SIZE`.
 pub fn allocate(descriptor: i32, offset: u64, length: u64, keeps_length: bool) -> Answer<()> {
     ask(|core, host| {
         let file = core.open_file(host, descriptor)?;
@@ -269,7 +268,7 @@ pub fn allocate(descriptor: i32, offset: u64, length: u64, keeps_length: bool) -
             return Err(error(EBADF));
         }
         if keeps_length {
-            return Ok(()); // Room that nobody sees is not counted.
+            return Ok(()); // Space beyond the end of a file is not accounted for.
         }
         let end = offset.checked_add(length).ok_or_else(|| error(EFBIG))?;
         core.allocate_file(host, file.inode, end)
@@ -305,17 +304,17 @@ pub fn current_folder() -> Answer<Vec<u8>> {
     })
 }
 
-/// How it was opened (`O_*`).
+/// Returns the `O_*` flags with which a file was opened.
 pub fn flags(descriptor: i32) -> Answer<i32> {
     ask(|core, host| core.open_file(host, descriptor).map(|file| file.flags))
 }
 
-/// `/dev/urandom`.
+/// Opens `/dev/urandom`.
 pub fn open_random() -> Answer<i32> {
     ask(|core, host| core.hosts[host].descriptors.insert(Open::Random, false))
 }
 
-/// Whether something of the machine on which the world runs can be read from the calling host.
+/// Whether the calling host may read this path on the real machine.
 pub fn is_shared(path: &[u8]) -> bool {
     let is_shared = |core: &mut Core, _host| {
         let climbs = path.split(|byte| *byte == b'/').any(|name| name == b"..");
@@ -328,14 +327,14 @@ pub fn is_shared(path: &[u8]) -> bool {
     context::if_free(is_shared).unwrap_or(true)
 }
 
-/// How something is locked.
+/// A lock mode.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Lock {
-    /// Not at all.
+    /// Unlocked.
     None,
-    /// Others can have it, too.
+    /// A read lock, which others can also hold.
     Shared,
-    /// Nobody else can.
+    /// A write lock, which excludes all others.
     Exclusive,
 }
 
@@ -345,7 +344,7 @@ pub fn lock(descriptor: i32, kind: Lock) -> Answer<()> {
         let file = core.open_file(host, descriptor)?;
         let owner = core.owner(host, descriptor, false)?;
         let locks = &mut core.files(host).file_locks;
-        // As on Linux, what was locked until now is given up first.
+        // As on Linux, the existing lock is released first.
         locks.unlock(file.inode, owner, &(0..u64::MAX));
         match wanted(owner, kind, 0..u64::MAX) {
             Some(wanted) => locks.lock(file.inode, wanted),
@@ -354,7 +353,8 @@ pub fn lock(descriptor: i32, kind: Lock) -> Answer<()> {
     })
 }
 
-/// `fcntl`: locks a part of a file, for the process or for what is open, or fails with `EAGAIN`.
+/// `fcntl`: locks a byte range for the process or for the open file description, or fails with
+/// `EAGAIN`.
 pub fn lock_range(
     descriptor: i32,
     is_of_process: bool,
@@ -373,7 +373,7 @@ pub fn lock_range(
     })
 }
 
-/// What keeps a part of a file from being locked so.
+/// `F_GETLK`: returns a lock that conflicts with the given one, if any.
 pub fn lock_in_the_way(
     descriptor: i32,
     is_of_process: bool,
@@ -397,7 +397,7 @@ fn wanted(owner: Owner, kind: Lock, range: Range<u64>) -> Option<lock::Lock> {
     (kind != Lock::None).then_some(lock::Lock { owner, range, is_exclusive })
 }
 
-/// `mmap`: shows a file in memory, from an offset on. What is written there goes to the file if it `is_shared`.
+/// `mmap`: maps a file from `offset`. Stores reach the file if `is_shared` is set.
 pub fn map(descriptor: i32, offset: usize, is_shared: bool, memory: Box<dyn Memory>) -> Answer<()> {
     ask(|core, host| {
         let file = core.open_file(host, descriptor)?;
@@ -413,7 +413,7 @@ pub fn map(descriptor: i32, offset: usize, is_shared: bool, memory: Box<dyn Memo
     })
 }
 
-/// `munmap`: writes back what was changed in the memory at this address.
+/// `munmap`: writes back and removes the mapping at this address.
 pub fn unmap(address: usize) -> Answer<()> {
     ask(|core, host| {
         core.files(host).unmap(address);
@@ -421,7 +421,7 @@ pub fn unmap(address: usize) -> Answer<()> {
     })
 }
 
-/// `msync`: writes back what was changed in the memory at this address, and makes it durable if that is asked for.
+/// `msync`: writes back the mapping at this address, and syncs its file if `is_durable` is set.
 pub fn sync_mapped(address: usize, is_durable: bool) -> Answer<()> {
     ask(|core, host| {
         let Some(inode) = core.files(host).mapped_at(address) else { return Ok(()) };
@@ -525,7 +525,6 @@ impl Core {
         Ok(if is_of_process { Owner::Process } else { Owner::Description(place) })
     }
 
-    /// What is known of a file, and of its disk.
     fn stat(&mut self, host: usize, inode: Inode) -> Stat {
         let disk = self.hosts[host].process_number;
         let files = self.files(host);
@@ -550,7 +549,7 @@ impl Core {
         opened.inspect_err(|_| state.disk.files.close(inode))
     }
 
-    /// The folder at which a path starts.
+    /// The directory at which `path` starts.
     fn folder(&mut self, host: usize, from: i32, path: &[u8]) -> io::Result<Inode> {
         if from == HERE || path.starts_with(b"/") {
             return Ok(self.hosts[host].folder);
@@ -563,7 +562,7 @@ impl Core {
         self.files(host).find(from, path, follows)
     }
 
-    /// What a number stands for, if that is a file or folder.
+    /// The open file or directory behind a descriptor.
     fn open_file(&mut self, host: usize, descriptor: i32) -> io::Result<OpenFile> {
         match self.hosts[host].descriptors.get(descriptor)?.what {
             Open::File(file) => Ok(file),
@@ -571,7 +570,8 @@ impl Core {
         }
     }
 
-    /// The same for calls that need a place in it, which a socket does not have.
+    /// Like [`open_file`](Self::open_file), but fails with `ESPIPE` for other descriptors, such as
+    /// sockets.
     fn seekable(&mut self, host: usize, descriptor: i32) -> io::Result<OpenFile> {
         self.hosts[host].descriptors.get(descriptor)?;
         self.open_file(host, descriptor).map_err(|_| error(ESPIPE))
@@ -584,7 +584,7 @@ impl Core {
         Ok(())
     }
 
-    /// Reads where the file is, and moves on.
+    /// Reads at the file offset, and advances it.
     pub(super) fn read_on(
         &mut self,
         host: usize,
@@ -597,7 +597,7 @@ impl Core {
         Ok(length)
     }
 
-    /// Writes where the file is, and moves on.
+    /// Writes at the file offset, and advances it.
     pub(super) fn write_on(
         &mut self,
         host: usize,
@@ -635,7 +635,7 @@ impl Core {
         Ok(usize::try_from(offset - start).expect("it came from memory"))
     }
 
-    /// Gives where it was written, and how many bytes.
+    /// Returns the offset and length of the write.
     fn write_pieces(
         &mut self,
         host: usize,
@@ -649,12 +649,12 @@ impl Core {
         if pieces.iter().all(|piece| piece.is_empty()) {
             return Ok((offset, 0));
         }
-        // Whoever appends does so wherever he says that he writes.
+        // As on Linux, `O_APPEND` overrides an explicit offset.
         let appends = file.flags & O_APPEND != 0;
         let end = || self.hosts[host].disk.files.stat(file.inode).length;
         let offset = if appends { end() } else { offset };
         self.keeps_to_blocks(file, offset, pieces.iter().map(|piece| piece.len()))?;
-        // One call is one write, whatever it is made of.
+        // A vectored write counts as a single write.
         let length = match pieces {
             [bytes] => self.write_file(host, file.inode, offset, bytes)?,
             pieces => {
@@ -668,8 +668,8 @@ impl Core {
         Ok((offset, length))
     }
 
-    /// Whoever reads and writes past the cache does so in whole blocks. Where they are in memory is not asked for:
-    /// that is another place in each run.
+    /// `O_DIRECT` requires whole blocks. The alignment of buffers is not checked, because their
+    /// addresses differ between runs.
     fn keeps_to_blocks(
         &self,
         file: OpenFile,
@@ -684,11 +684,11 @@ impl Core {
         Ok(())
     }
 
-    /// Closes what was at this place.
+    /// Releases the locks and the inode of a closed description.
     pub(super) fn close_file(&mut self, host: usize, place: usize, file: OpenFile) {
         let files = &mut self.hosts[host].disk.files;
         files.world_ns = self.now_ns;
-        // Locks of the process go with any of its descriptors.
+        // Closing any descriptor of a file releases the process's locks on it.
         for owner in [Owner::Description(place), Owner::Process] {
             files.file_locks.unlock(file.inode, owner, &(0..u64::MAX));
             files.range_locks.unlock(file.inode, owner, &(0..u64::MAX));

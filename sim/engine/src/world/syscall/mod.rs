@@ -1,9 +1,8 @@
-//! System calls of code on a host, for `holdover-unchanged`, which answers them in the place of libc. Nobody
-//! else needs this: what code on a host imports is [`net`](crate::net), [`fs`](crate::fs) and
-//! [`time`](crate::time).
+//! The system calls of host code, for the crates that intercept them. Code under test imports
+//! [`net`](crate::net), [`fs`](crate::fs) and [`time`](crate::time) instead.
 //!
-//! Each function does what the call of its name does, with Rust's types. It gives `None` where there is no
-//! host, and for what is none of a host's: then the real call has to be made.
+//! Each function implements the corresponding system call with Rust types. It returns `None`
+//! outside a host, and the caller must then make the real call.
 
 mod descriptor;
 pub mod file;
@@ -26,20 +25,20 @@ pub use socket::{
     shutdown, socket, socket_pair, take_error,
 };
 
-/// What a call gives back, if it is answered here.
+/// The result of a call, or `None` if it is not simulated.
 pub type Answer<T> = Option<io::Result<T>>;
 
-/// Whether the calling code runs on a host, and not while its world is at work.
+/// Whether the caller is host code, as opposed to the engine or the test.
 pub fn is_on_host() -> bool {
     context::if_free(|_, _| ()).is_some()
 }
 
-/// Whether a descriptor is that of a host, which its number alone tells.
+/// Whether a descriptor belongs to a host, which its number alone shows.
 pub fn is_simulated(descriptor: i32) -> bool {
     descriptor >= FIRST
 }
 
-/// Has the operating system of the calling host do something.
+/// Makes a call in the kernel of the calling host.
 fn ask<T>(call: impl FnOnce(&mut Core, usize) -> io::Result<T>) -> Answer<T> {
     context::if_free(call)
 }

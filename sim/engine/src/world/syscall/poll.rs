@@ -18,18 +18,18 @@ pub fn poll_instance() -> Answer<i32> {
     ask(|core, host| core.hosts[host].descriptors.insert(Open::Poll(Poll::default()), false))
 }
 
-/// What is done about an interest.
+/// An operation of `epoll_ctl`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Control {
-    /// There is one from now on.
+    /// `EPOLL_CTL_ADD`.
     Add(Event),
-    /// It is another one.
+    /// `EPOLL_CTL_MOD`.
     Change(Event),
-    /// There is none any more.
+    /// `EPOLL_CTL_DEL`.
     Remove,
 }
 
-/// `epoll_ctl`. A descriptor that is none of a host's is taken, and nothing ever happens to it.
+/// `epoll_ctl`. A real descriptor is accepted, but never becomes ready.
 pub fn control_poll(poll: i32, descriptor: i32, control: Control) -> Answer<()> {
     ask(|core, host| {
         let descriptors = &mut core.hosts[host].descriptors;
@@ -42,7 +42,7 @@ pub fn control_poll(poll: i32, descriptor: i32, control: Control) -> Answer<()> 
             return Err(error(ELOOP));
         }
         if let Open::File(_) = descriptors.get(descriptor)?.what {
-            return Err(error(EPERM)); // Nobody ever has to wait for a file.
+            return Err(error(EPERM)); // As on Linux: a file is always ready.
         }
         let is = core.events(host, watched.0);
         let poll = core.hosts[host].descriptors.poll(poll)?;
@@ -54,7 +54,7 @@ pub fn control_poll(poll: i32, descriptor: i32, control: Control) -> Answer<()> 
     })
 }
 
-/// `epoll_wait`, without the waiting: tells what is the case by now, no more than `max`, and gives how many it were.
+/// A non-blocking `epoll_wait`: passes up to `max` events to `tell`, and returns their number.
 pub fn take_events(poll: i32, max: usize, tell: impl FnMut(Event)) -> Answer<usize> {
     if max == 0 {
         return Some(Err(error(EINVAL)));
@@ -64,7 +64,7 @@ pub fn take_events(poll: i32, max: usize, tell: impl FnMut(Event)) -> Answer<usi
         if !asked.has_queued() {
             return Ok(0);
         }
-        // Set aside, because it asks all others.
+        // Moved out, because it queries the other descriptors.
         let mut asked = std::mem::take(asked);
         let told = asked.take(max, |place| core.events(host, place), tell);
         *core.hosts[host].descriptors.poll(poll)? = asked;
@@ -72,7 +72,7 @@ pub fn take_events(poll: i32, max: usize, tell: impl FnMut(Event)) -> Answer<usi
     })
 }
 
-/// What is the case with a descriptor, in the bits of `epoll` and `poll`.
+/// Returns a descriptor's readiness, as `epoll` and `poll` bits.
 pub fn events_of(descriptor: i32) -> Answer<u32> {
     ask(|core, host| {
         let place = core.hosts[host].descriptors.index(descriptor)?;
@@ -86,7 +86,7 @@ impl Core {
         events_at(descriptors, sockets, place)
     }
 
-    /// Something has happened to what is at this place. Whoever waits for that has something to do.
+    /// Propagates a change of a description's readiness to `epoll` instances and waiting threads.
     pub(in crate::world) fn happened(&mut self, host: usize, place: usize) {
         let is = self.events(host, place);
         let mut is_awaited = false;
@@ -94,7 +94,7 @@ impl Core {
             poll.happened(place, is);
             is_awaited |= poll.has_queued();
         }
-        // The thread of its runtime sees it itself, if that is who runs.
+        // A runtime thread that is running sees the change itself.
         let is_busy = self.running == Some(host) && self.hosts[host].threads.is_first();
         if !is_busy && (is_awaited || self.can_go_on(host)) {
             self.mark_ready(host);
@@ -102,7 +102,7 @@ impl Core {
     }
 }
 
-/// What is the case with what is at this place.
+/// The readiness of a description.
 fn events_at(descriptors: &mut Descriptors, sockets: &Sockets, place: usize) -> u32 {
     match descriptors.at(place).map(|description| &description.what) {
         Some(Open::Counter(0)) => events::TO_WRITE,
@@ -113,7 +113,7 @@ fn events_at(descriptors: &mut Descriptors, sockets: &Sockets, place: usize) -> 
     }
 }
 
-/// Whether something is the case that is wanted of one of these descriptors, or that is always told.
+/// Whether any of these descriptors has a requested event, or one that is always reported.
 pub(in crate::world) fn is_any_ready(
     descriptors: &mut Descriptors,
     sockets: &Sockets,
@@ -121,11 +121,11 @@ pub(in crate::world) fn is_any_ready(
 ) -> bool {
     wanted.iter().any(|(descriptor, wanted)| match descriptors.index(*descriptor) {
         Ok(place) => events_at(descriptors, sockets, place) & (wanted | events::ALWAYS) != 0,
-        Err(_) => true, // The call will say that it is closed.
+        Err(_) => true, // The call will report the closed descriptor.
     })
 }
 
-/// Whether an instance of `epoll` has something to tell.
+/// Whether an `epoll` instance may have events to report.
 pub fn has_events(poll: i32) -> Answer<bool> {
     ask(|core, host| -> io::Result<bool> {
         Ok(core.hosts[host].descriptors.poll(poll)?.has_queued())

@@ -1,4 +1,4 @@
-//! Sockets by their descriptors.
+//! System calls on sockets.
 
 use std::io::{self, IoSlice, IoSliceMut};
 use std::net::{IpAddr, SocketAddr};
@@ -17,23 +17,23 @@ use crate::kernel::socket::{Received, SocketId, Sockets};
 use crate::world::engine::Core;
 pub use crate::world::names::Resolution;
 
-/// Where a socket is.
+/// A socket address.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Address {
-    /// On a network.
+    /// An IP address and port.
     Network(SocketAddr),
-    /// At a path of its machine, or at none.
+    /// The path of a Unix socket, which is empty if it is unbound.
     Path(Vec<u8>),
 }
 
-/// What has arrived.
+/// The result of a [`receive`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Arrived {
-    /// How much of it was given.
+    /// The number of bytes copied.
     pub length: usize,
-    /// How long it was.
+    /// The full length of the datagram.
     pub sent_length: usize,
-    /// From whom; over a connection that is known already.
+    /// The sender, or `None` on a stream.
     pub source: Option<Address>,
 }
 
@@ -83,7 +83,8 @@ pub fn connect(descriptor: i32, address: &Address) -> Answer<()> {
     })
 }
 
-/// Ends a blocking `connect` that returned `EINPROGRESS`. Fails with `EINPROGRESS` until the result is known.
+/// Ends a blocking `connect` that returned `EINPROGRESS`. Fails with `EINPROGRESS` until the result
+/// is known.
 pub fn finish_connect(descriptor: i32) -> Answer<()> {
     with(descriptor, |sockets, id| match sockets.finish_connect(id) {
         Err(failure) if failure.raw_os_error() == Some(EALREADY) => Err(error(EINPROGRESS)),
@@ -98,7 +99,7 @@ pub fn disconnect(descriptor: i32) -> Answer<()> {
     with(descriptor, Sockets::disconnect)
 }
 
-/// `accept`: the next connection, and whose it is.
+/// `accept`: returns the next connection and its peer's address.
 pub fn accept(descriptor: i32, is_nonblocking: bool) -> Answer<(i32, Address)> {
     ask(|core, host| {
         let id = core.socket_of(host, descriptor)?;
@@ -154,27 +155,27 @@ pub fn peer_address(descriptor: i32) -> Answer<Address> {
     })
 }
 
-/// What a socket carries, and for which addresses.
+/// Returns a socket's type and address family.
 pub fn kind(descriptor: i32) -> Answer<(Kind, Family)> {
     with(descriptor, |sockets, id| Ok((sockets.kind(id)?, sockets.family(id)?)))
 }
 
-/// Whether it listens.
+/// Whether a socket is listening.
 pub fn is_listening(descriptor: i32) -> Answer<bool> {
     with(descriptor, Sockets::is_listening)
 }
 
-/// `getsockopt` of a number.
+/// `getsockopt` for an integer option.
 pub fn option(descriptor: i32, level: i32, name: i32) -> Answer<i32> {
     with(descriptor, |sockets, id| sockets.option(id, level, name))
 }
 
-/// `setsockopt` of a number.
+/// `setsockopt` for an integer option.
 pub fn set_option(descriptor: i32, level: i32, name: i32, value: i32) -> Answer<()> {
     with(descriptor, |sockets, id| sockets.set_option(id, level, name, value))
 }
 
-/// `SO_ERROR`: why the next call would have failed, as a number; 0 if it would not.
+/// `SO_ERROR`: returns and clears the pending error number, or 0.
 pub fn take_error(descriptor: i32) -> Answer<i32> {
     with(descriptor, |sockets, id| {
         let error = sockets.take_error(id)?;
@@ -182,17 +183,17 @@ pub fn take_error(descriptor: i32) -> Answer<i32> {
     })
 }
 
-/// `SO_LINGER`.
+/// Returns `SO_LINGER`.
 pub fn linger(descriptor: i32) -> Answer<Option<Duration>> {
     with(descriptor, Sockets::linger)
 }
 
-/// `SO_LINGER`.
+/// Sets `SO_LINGER`.
 pub fn set_linger(descriptor: i32, linger: Option<Duration>) -> Answer<()> {
     with(descriptor, |sockets, id| sockets.set_linger(id, linger))
 }
 
-/// `IP_ADD_MEMBERSHIP` and its kin.
+/// Joins or leaves a multicast group, as `IP_ADD_MEMBERSHIP` and related options do.
 pub fn set_member(descriptor: i32, group: IpAddr, is_member: bool) -> Answer<()> {
     with(descriptor, |sockets, id| sockets.set_member(id, group, is_member))
 }
@@ -202,7 +203,7 @@ pub fn readable_bytes(descriptor: i32) -> Answer<usize> {
     with(descriptor, Sockets::readable_bytes)
 }
 
-/// `getaddrinfo`, without the waiting.
+/// A non-blocking `getaddrinfo`.
 pub fn resolve(name: &str) -> Option<Resolution> {
     ask(|core, host| Ok(core.resolve(host, name)))?.ok()
 }

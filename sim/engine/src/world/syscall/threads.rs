@@ -1,4 +1,4 @@
-//! Threads: how they begin, wait and wake.
+//! Starting, blocking and waking a host's threads.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::world::effect::SIGTERM_ADDRESS;
 use crate::world::machine;
 pub use crate::world::threads::{Place, Seat};
 
-/// The calling thread has started another one, which will get turns from now on.
+/// Registers a thread that the caller has spawned, so that it gets turns.
 pub fn begin(name: Name, seat: Arc<dyn Seat>) {
     context::if_free(|core, host| {
         let random = core.stream_of(host, "threads");
@@ -19,18 +19,18 @@ pub fn begin(name: Name, seat: Arc<dyn Seat>) {
     });
 }
 
-/// The calling thread says by which number the machine knows it (`gettid`).
+/// Records the calling thread's real id (`gettid`).
 pub fn introduce(number: i32) {
     ask(|threads| threads.introduce(number));
 }
 
-/// Whether there is a thread of this world, on any host, that has said that the machine knows it by this number.
+/// Whether a thread on any host of this world has [recorded](introduce) this real id.
 pub fn is_of_world(number: i32) -> Option<bool> {
     context::if_free(|core, _| core.hosts.iter().any(|host| host.threads.has(number)))
 }
 
-/// Waits until something comes, or the monotonic clock shows a time; the others go on meanwhile. `None` where there
-/// is no host.
+/// Blocks the calling thread until `awaits` is met or the monotonic clock reaches `until`. Other
+/// threads run meanwhile. Returns `None` outside a host.
 pub fn wait(awaits: Awaits, until: Option<Duration>) -> Option<Waited> {
     let place = At::current()?;
     let (core, host) = place.parts();
@@ -44,7 +44,7 @@ pub fn wait(awaits: Awaits, until: Option<Duration>) -> Option<Waited> {
         context::time_has_passed();
         return Some(waited);
     };
-    // Nothing of the world stays with a thread that has no turn.
+    // A thread without the turn must hold no reference to the world.
     drop(place);
     seat.rest();
     ask(Threads::waited)
@@ -62,7 +62,7 @@ pub fn wait_for_sigterm(until: Option<Duration>) -> Option<Waited> {
     Some(Waited::Came)
 }
 
-/// Sleeps for so long. `false` where there is no host.
+/// Sleeps for `time`. Returns `false` outside a host.
 pub fn sleep(time: Duration) -> bool {
     let until = machine::monotonic().map(|now| now.saturating_add(time));
     until.is_some_and(|until| wait(Awaits::Deadline, Some(until)).is_some())
@@ -73,7 +73,8 @@ pub fn count_clock_read() {
     let pause_ns = context::if_free(|core, host| {
         let now_ns = core.monotonic_ns(host);
         let host = &mut core.hosts[host];
-        // The runtime reads the clock between tasks. Charging for that would hide tasks that are stuck.
+        // The runtime reads the clock between tasks. Charging for that would hide tasks that are
+        // stuck.
         host.polling.count(now_ns, || !host.threads.is_first() || tokio::task::try_id().is_some())
     });
     if let Some(Some(pause_ns)) = pause_ns {
@@ -86,8 +87,9 @@ pub fn missed_wake(address: usize) {
     crate::world::orphans::missed_wake(address);
 }
 
-/// Wakes so many at most of those who [wait](Awaits::Wake) at an address, on all hosts, for they may share memory. Gives
-/// how many it were. `None` where there is no host; if it is the world that wakes, it will see to that.
+/// Wakes up to `at_most` threads that [wait](Awaits::Wake) on an address, and returns their number.
+/// This covers all hosts, because they may share memory. Outside host code it defers the wake-up
+/// and returns `None`.
 pub fn wake(address: usize, bits: u32, at_most: usize) -> Option<usize> {
     let woken = context::if_free(|core, _| core.wake(address, bits, at_most));
     if woken.is_none() {
@@ -96,12 +98,12 @@ pub fn wake(address: usize, bits: u32, at_most: usize) -> Option<usize> {
     woken
 }
 
-/// Whether the host has no other thread than the calling one.
+/// Whether the host has only one thread.
 pub fn is_alone() -> Option<bool> {
     ask(|threads| threads.is_alone())
 }
 
-/// Whether the calling thread is that of the host's own runtime.
+/// Whether the calling thread runs the host's runtime.
 pub fn is_first() -> Option<bool> {
     ask(|threads| threads.is_first())
 }

@@ -4,7 +4,8 @@ use super::state::At;
 use crate::world::engine::Core;
 use crate::world::{RunEnd, nanoseconds};
 
-/// A violation stops the running host at once, and every caller of the world gives up after one.
+/// The result of a halted run. It is a violation because that stops the running host at once, and
+/// ends every caller's loop.
 fn halted() -> RunEnd {
     RunEnd::Broken { host: String::new(), rule: "halted".into(), explanation: String::new() }
 }
@@ -17,8 +18,8 @@ impl Core {
         }
     }
 
-    /// Ends the run if its moment precedes `next_ns`. An entry in the queue would not do: it would let
-    /// time pass in an idle world.
+    /// Ends the run if its moment precedes `next_ns`. An entry in the queue would not do: it would
+    /// let time pass in an idle world.
     pub(in crate::world) fn halt_before(&mut self, next_ns: u64) -> Option<RunEnd> {
         let At::Time(at) = self.halt else { return None };
         (nanoseconds(at) < next_ns).then(|| {

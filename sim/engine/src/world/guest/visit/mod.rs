@@ -18,7 +18,7 @@ use crate::world::syscall::file::defer_delays;
 use crate::world::{RunEnd, World};
 use state::{At, Need, Stance};
 
-/// The longest real wait between two looks at the command.
+/// The longest real wait between two polls of the command.
 const PATIENCE: Duration = Duration::from_millis(50);
 
 /// A guest that can run a command beside its program. Each error is a sentence for the user.
@@ -27,12 +27,12 @@ pub trait Visitable {
     /// Receives the command before the program's first start. It must not change the run.
     fn expect_command(&mut self, words: &[OsString]);
 
-    /// Starts the command. From now on, [`Guest::run`](super::Guest::run) runs it, and runs the program
-    /// only if that is not [paused](Kernel::is_paused).
+    /// Starts the command. From now on, [`Guest::run`](super::Guest::run) runs it, and runs the
+    /// program only if that is not [paused](Kernel::is_paused).
     fn start_command(&mut self, kernel: &Kernel) -> Result<(), String>;
 
-    /// Copies data between the command's standard streams and those of this process. If there is none,
-    /// waits for up to `patience` in real time.
+    /// Copies data between the command's standard streams and those of this process. If there is
+    /// none, waits for up to `patience` in real time.
     fn relay(&mut self, patience: Duration) -> Result<Need, String>;
 }
 
@@ -50,8 +50,8 @@ impl World {
         Ok(())
     }
 
-    /// Runs the [planned](Self::plan_visit) command in a world that has halted, and returns its exit
-    /// status. `announce` receives the stance of each host once the command can start.
+    /// Runs the [planned](Self::plan_visit) command in a world that has halted, and returns its
+    /// exit status. `announce` receives the stance of each host once the command can start.
     ///
     /// # Errors
     ///
@@ -122,7 +122,7 @@ impl World {
         }
     }
 
-    /// The times until the next happening, and until the visited host expects no more responses.
+    /// The times until the next event, and until the visited host expects no more responses.
     fn outlook(&self) -> (Duration, Duration) {
         let core = self.core.borrow();
         let until = |at_ns: u64| Duration::from_nanos(at_ns.saturating_sub(core.now_ns));
@@ -130,7 +130,7 @@ impl World {
         (core.queue.next().map_or(PATIENCE, |batch| until(batch.at_ns)), until(quiet_ns))
     }
 
-    /// Nothing is judged any more, so a server that fails is merely down.
+    /// Advances the world. Rules no longer apply, so a server that fails is merely down.
     fn pass_time(&mut self, duration: Duration) {
         match self.wait_for(duration) {
             RunEnd::Stuck { host } => {

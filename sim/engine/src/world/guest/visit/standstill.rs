@@ -1,7 +1,7 @@
 //! Bringing a world to a standstill, and waking its servers on demand.
 //!
-//! The run never continues, so whatever it would do next is discarded: faults, restarts, and all data
-//! that no process has read yet.
+//! The run never continues, so whatever it would do next is discarded: faults, restarts, and all
+//! data that no process has read yet.
 
 use std::collections::BTreeSet;
 use std::mem;
@@ -22,8 +22,8 @@ const LINK: LinkProfile = LinkProfile { latency_us_min: 50, latency_us_max: 50 }
 const RESPONSE_NS: u64 = 10_000_000;
 
 impl World {
-    /// Pauses every host, and powers on those that are off. Returns the stance of each host that has
-    /// not finished its work or stayed off.
+    /// Pauses every host, and powers on those that are off. Returns the stance of each host that
+    /// has not finished its work or stayed off.
     pub(super) fn stand_still(&mut self, visited: usize) -> Vec<(String, Stance)> {
         (self.config.steps_max, self.config.memory_max_bytes) = (u64::MAX, u64::MAX);
         self.core.borrow_mut().stop_observing();
@@ -60,7 +60,8 @@ impl World {
         stances
     }
 
-    /// Closes the sockets of programs that have failed or are about to exit, so that nobody waits for them.
+    /// Closes the sockets of programs that have failed or are about to exit, so that their peers do
+    /// not wait for them.
     pub(super) fn end_failed_programs(&mut self) {
         for (host, machine) in self.machines.iter().enumerate() {
             let core = &mut *self.core.borrow_mut();
@@ -87,7 +88,7 @@ impl Core {
         for host in &mut self.hosts {
             host.frozen += 1;
         }
-        // A stalled task stays where it is. It keeps no other task from answering.
+        // A stalled task stays stalled. It does not keep other tasks from responding.
         let stalls = self.active.extract_if(.., |one| matches!(one.state, State::Stalls { .. }));
         let stalls = stalls.collect();
         self.flush();

@@ -15,7 +15,7 @@ pub enum At {
     End,
 }
 
-/// What a command needs in order to continue.
+/// The next thing that a command needs in order to continue.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Need {
     /// It has exited with this status.
@@ -30,7 +30,7 @@ pub enum Need {
     Response,
 }
 
-/// What a host does during a visit.
+/// The state of a host during a visit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Stance {
     /// Its processes do not run.
