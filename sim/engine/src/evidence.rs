@@ -147,8 +147,8 @@ impl Evidence {
     ///
     /// # Panics
     ///
-    /// Panics if an isolated host emitted an `E` that is not [registered](crate::world::World::event)
-    /// or does not survive serialization.
+    /// Panics if an isolated host emitted an `E` that is not
+    /// [registered](crate::world::World::event) or does not survive serialization.
     pub fn get<E: 'static>(&self) -> Option<&E> {
         let event: &dyn Any = match self {
             Self::Known(event) => event,
@@ -197,7 +197,8 @@ impl Evidence {
             Self::Own(OwnEvent { kind, event }) => {
                 let mut buffer = buffer;
                 buffer.extend_from_slice(kind.as_str().as_bytes());
-                // What has no length of its own, such as a flattened field, is taken as it is shown.
+                // postcard cannot encode data of unknown length, such as a flattened field. Use the
+                // `Debug` text then.
                 let bytes = postcard::to_stdvec(event.as_data())
                     .unwrap_or_else(|_| format!("{event:?}").into_bytes());
                 buffer.extend((bytes.len() as u64).to_le_bytes());
@@ -364,7 +365,7 @@ impl fmt::Debug for EventName {
 /// The first word of the event's `Debug` output, or else its type name, in kebab case.
 fn kind_of(event: &dyn fmt::Debug, type_name: &str) -> String {
     let mut first = FirstWord(String::new());
-    // It ends with an error as soon as the word does.
+    // The writer fails at the end of the word, which stops the formatting early.
     let _ = write!(first, "{event:?}");
     let FirstWord(word) = first;
     if word.starts_with(char::is_alphabetic) {

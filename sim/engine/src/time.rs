@@ -57,7 +57,7 @@ pub struct Sleep {
 
 #[derive(Debug)]
 enum Timer {
-    /// Registered with the world, once it was polled.
+    /// Registered with the world on the first poll.
     Simulated(Option<TimerId>),
     Tokio(Pin<Box<tokio::time::Sleep>>),
 }

@@ -11,7 +11,7 @@ use super::{Cut, Fault};
 pub struct Microseconds(pub u64);
 
 /// The duration of a fault that lasts until it is ended manually or the world heals.
-pub const FOR_EVER_US: u64 = i64::MAX as u64; // More cannot stand in a saved plan.
+pub const FOR_EVER_US: u64 = i64::MAX as u64; // The largest integer in TOML.
 
 impl fmt::Display for Microseconds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

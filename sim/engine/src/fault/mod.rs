@@ -257,7 +257,7 @@ pub enum Fault {
         for_us: u64,
     },
 
-    // Messages, where the code under test says what they are. See `crate::message`.
+    // Messages that the code under test declares. See `crate::message`.
     /// Silently drops the next [messages](crate::message) of one kind. The connection stays open.
     ///
     /// Kinds that start with `proxy: ` are reserved for [`ProxyFault`].
@@ -287,7 +287,7 @@ pub enum Fault {
     /// A permanent failure.
     Gone(GoneFault),
 
-    // The hash of a saved plan counts the variants, so new ones stand last.
+    // A saved plan's hash includes the variant index, so add new variants at the end.
     /// Starves the process of CPU, like a container over its quota. Whenever it becomes runnable it
     /// waits, then handles everything pending. The kernel keeps running.
     Throttle {
@@ -337,8 +337,8 @@ pub enum Fault {
         unit: ExecutionUnit,
         /// Its position among the host's live threads or processes in creation order, from 1.
         ///
-        /// `None` selects the one that ran last. At [`Trigger::BeforePacket`] that is the sender, and
-        /// its packet is held with it.
+        /// `None` selects the one that ran last. At [`Trigger::BeforePacket`] that is the sender,
+        /// and its packet is held with it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         nth: Option<u32>,
         /// The duration.

@@ -38,7 +38,7 @@ pub fn leads_to(from: FaultKind, to: FaultKind) -> bool {
     from == to || kinds(from).iter().any(|simpler| leads_to(*simpler, to))
 }
 
-/// How many steps a kind is away from the simplest.
+/// The number of steps from a kind to its simplest form.
 pub fn complexity(kind: FaultKind) -> u64 {
     kinds(kind).iter().map(|simpler| 1 + complexity(*simpler)).max().unwrap_or(0)
 }
@@ -147,7 +147,7 @@ pub fn one_step(fault: &Fault) -> Vec<Fault> {
     }
 }
 
-/// The fault with fewer hosts in it, where it has several on a side.
+/// The variants of a partition that involve fewer hosts.
 pub fn with_fewer_hosts(fault: &Fault) -> Vec<Fault> {
     match fault {
         Fault::Partition { a, b, .. } if a.len() + b.len() <= 2 => vec![],

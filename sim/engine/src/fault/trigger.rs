@@ -42,8 +42,8 @@ pub enum Trigger {
     },
     /// When a host reaches a failpoint for the `nth` time.
     ///
-    /// In a plan, a name that starts with `site: ` stands for a request or response that the host is
-    /// about to send, such as `site: request to db: UPDATE jobs`.
+    /// In a plan, a name that starts with `site: ` stands for a request or response that the host
+    /// is about to send, such as `site: request to db: UPDATE jobs`.
     Point {
         /// The host.
         host: String,
@@ -80,7 +80,7 @@ pub enum Trigger {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         host: Option<String>,
     },
-    // The hash of a saved plan counts the variants, so new ones stand last.
+    // A saved plan's hash includes the variant index, so add new variants at the end.
     /// After everything up to and including a time has happened. [Manually
     /// injected](crate::world::World::by_hand) faults are recorded with this trigger.
     After {

@@ -23,7 +23,7 @@ struct Descriptor(i32);
 
 impl Drop for Descriptor {
     fn drop(&mut self) {
-        // Where there is no host any more, nothing is open.
+        // Outside a host, there is nothing to close.
         let _closed = syscall::close(self.0);
     }
 }

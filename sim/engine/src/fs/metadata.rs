@@ -102,7 +102,7 @@ impl Metadata {
     }
 }
 
-/// A time since 1970.
+/// Converts nanoseconds since 1970.
 fn time(ns: u64) -> SystemTime {
     UNIX_EPOCH + Duration::from_nanos(ns)
 }
@@ -141,7 +141,7 @@ numbers! {
 }
 
 fn kind(what: Type) -> u32 {
-    // Linux has them as 32 bits, others as 16.
+    // The constants are `u32` on Linux, and `u16` on some other platforms.
     #[allow(clippy::useless_conversion, reason = "it is one elsewhere")]
     match what {
         Type::File => S_IFREG.into(),
@@ -162,7 +162,7 @@ fn rest(ns: u64) -> i64 {
 /// The type of a directory entry, like [`std::fs::FileType`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct FileType(
-    /// `None` for devices and the like, which are on real machines only.
+    /// `None` for types that only real machines have, such as devices.
     Option<Type>,
 );
 

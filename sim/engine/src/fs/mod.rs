@@ -252,7 +252,7 @@ pub fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
         return std::fs::remove_dir_all(path);
     }
     if symlink_metadata(path)?.is_symlink() {
-        return remove_file(path); // What it leads to stays.
+        return remove_file(path); // The link's target is kept.
     }
     for entry in read_dir(path)? {
         let entry = entry?;

@@ -1,7 +1,8 @@
-//! Descriptors: the numbers by which a process names what it has opened.
+//! A process's descriptor table.
 //!
-//! As in POSIX, several numbers can stand for one *description*, which is what was opened, with its flags;
-//! it is closed with the last of them. The lowest free number is taken, so equal runs have equal numbers.
+//! As in POSIX, several descriptors can refer to one *description*, which holds the open object and
+//! its flags, and is closed with the last of them. The lowest free number is allocated, so equal
+//! runs have equal descriptors.
 
 use std::io;
 
@@ -12,38 +13,40 @@ use super::file::OpenFile;
 use super::poll::Poll;
 use super::socket::SocketId;
 
-/// Linux never gives out a number that is as large. So whoever sees one knows that it is a simulated host's.
+/// The lowest simulated descriptor. Linux never allocates one this large, so the number alone
+/// identifies a simulated descriptor.
 pub(crate) const FIRST: i32 = 1 << 30;
 
-/// How many a host can have. Each has numbers of its own, for what escapes from one host to another.
+/// The descriptor limit of a host. Hosts have disjoint ranges, because a descriptor can escape to
+/// another host.
 const PER_HOST: usize = 1 << 14;
 
-/// To which host a descriptor belongs.
+/// The host that owns a descriptor.
 pub(crate) fn host_of(number: i32) -> usize {
     usize::try_from(number - FIRST).expect("it is a simulated host's") / PER_HOST
 }
 
-/// What a process has opened.
+/// An object that a process has opened.
 #[derive(Debug)]
 pub(crate) enum Open {
-    /// A counter that can be waited for (`eventfd`).
+    /// An `eventfd`.
     Counter(u64),
-    /// Where one waits for others (`epoll`).
+    /// An `epoll` instance.
     Poll(Poll),
     Socket(SocketId),
-    /// A file or folder.
+    /// A file or directory.
     File(OpenFile),
-    /// Where the machine's randomness is read (`/dev/urandom`).
+    /// `/dev/urandom`.
     Random,
 }
 
-/// See the module.
+/// An open object and its flags.
 #[derive(Debug)]
 pub(crate) struct Description {
     pub(crate) what: Open,
-    /// Whether calls that would have to wait fail with `EAGAIN` instead.
+    /// `O_NONBLOCK`.
     pub(crate) is_nonblocking: bool,
-    /// How many numbers stand for it.
+    /// The number of descriptors that refer to it.
     numbers: usize,
 }
 
@@ -51,15 +54,15 @@ pub(crate) struct Description {
 #[derive(Debug)]
 pub(crate) struct Descriptors {
     first: i32,
-    /// Which description each number stands for.
+    /// The index of each descriptor's description.
     numbers: Vec<Option<usize>>,
-    /// No number below this place is free.
+    /// All entries of `numbers` below this index are in use.
     none_free_below: usize,
     descriptions: Vec<Option<Description>>,
 }
 
 impl Descriptors {
-    /// Those of a host, of which there can be 65,536.
+    /// Creates the table of a host. There are ranges for 65,536 hosts.
     pub(crate) fn of(host: usize) -> Self {
         let first = i32::try_from(host * PER_HOST).expect("so many hosts fit into no world");
         Self {
@@ -70,7 +73,7 @@ impl Descriptors {
         }
     }
 
-    /// Gives a number to something that was just opened.
+    /// Allocates a descriptor for a newly opened object.
     pub(crate) fn insert(&mut self, what: Open, is_nonblocking: bool) -> io::Result<i32> {
         let description = Some(Description { what, is_nonblocking, numbers: 0 });
         let index = if let Some(free) = self.descriptions.iter().position(Option::is_none) {
@@ -83,7 +86,7 @@ impl Descriptors {
         self.name(index, 0).inspect_err(|_| self.descriptions[index] = None)
     }
 
-    /// Has another number stand for the same, the lowest that is free and not below `at_least`.
+    /// Duplicates a descriptor to the lowest free number that is not below `at_least`.
     pub(crate) fn duplicate(&mut self, number: i32, at_least: i32) -> io::Result<i32> {
         let index = self.index(number)?;
         self.name(index, usize::try_from(at_least.saturating_sub(self.first)).unwrap_or(0))
@@ -104,19 +107,19 @@ impl Descriptors {
         Ok(self.first + i32::try_from(place).expect("there are not so many"))
     }
 
-    /// Which description a number stands for: its place, which stays the same until it is closed.
+    /// The index of a descriptor's description, which is stable until that is closed.
     pub(crate) fn index(&self, number: i32) -> io::Result<usize> {
         let place = number.checked_sub(self.first).and_then(|place| usize::try_from(place).ok());
         place.and_then(|place| *self.numbers.get(place)?).ok_or_else(|| error(EBADF))
     }
 
-    /// What a number stands for.
+    /// The description of a descriptor.
     pub(crate) fn get(&mut self, number: i32) -> io::Result<&mut Description> {
         let index = self.index(number)?;
         Ok(self.at(index).expect("what has a number is open"))
     }
 
-    /// An instance of `epoll`.
+    /// The `epoll` instance behind a descriptor.
     pub(crate) fn poll(&mut self, number: i32) -> io::Result<&mut Poll> {
         match &mut self.get(number)?.what {
             Open::Poll(poll) => Ok(poll),
@@ -124,7 +127,7 @@ impl Descriptors {
         }
     }
 
-    /// All instances of `epoll`.
+    /// All `epoll` instances.
     pub(crate) fn polls(&mut self) -> impl Iterator<Item = &mut Poll> {
         self.descriptions.iter_mut().flatten().filter_map(|description| {
             match &mut description.what {
@@ -134,12 +137,13 @@ impl Descriptors {
         })
     }
 
-    /// The description at a place, if there is one.
+    /// The description at `index`, if it is open.
     pub(crate) fn at(&mut self, index: usize) -> Option<&mut Description> {
         self.descriptions.get_mut(index)?.as_mut()
     }
 
-    /// Gives a number back. With the last one, what it stood for comes out, and where that was.
+    /// Frees a descriptor. If it was the last of its description, returns that description's index
+    /// and object.
     pub(crate) fn close(&mut self, number: i32) -> io::Result<Option<(usize, Open)>> {
         let index = self.index(number)?;
         let place = usize::try_from(number - self.first).expect("it has an index");

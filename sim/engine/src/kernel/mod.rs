@@ -1,7 +1,7 @@
-//! What the operating system of a simulated machine keeps for its processes: what they have opened, and what
-//! it is.
+//! The kernel state of a simulated machine: descriptors, files, sockets and threads.
 //!
-//! Pure: it knows of no world. Time comes in with a call, and what is to be sent is taken from it.
+//! It is plain data with no reference to the world. The caller passes in the time and collects
+//! outgoing packets.
 
 pub(crate) mod descriptor;
 pub(crate) mod file;
@@ -12,7 +12,7 @@ pub(crate) mod threads;
 
 use std::io;
 
-/// An error as the operating system would report it.
+/// The error for an `errno` value.
 pub(crate) fn error(code: i32) -> io::Error {
     io::Error::from_raw_os_error(code)
 }

@@ -1,10 +1,10 @@
-//! What travels between machines.
+//! The packets that machines exchange.
 
 use std::net::SocketAddr;
 
 use bytes::Bytes;
 
-/// From one socket to another, or to many.
+/// A packet from one socket to another, or to a group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Packet {
     pub(crate) source: SocketAddr,
@@ -12,57 +12,56 @@ pub(crate) struct Packet {
     pub(crate) payload: Payload,
 }
 
-/// What is in a packet.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Payload {
     Datagram(Bytes),
-    /// Nobody takes datagrams where one was sent.
+    /// ICMP port unreachable: no socket receives datagrams at the target.
     Unreachable,
     Segment(Segment),
 }
 
-/// Part of a connection.
+/// A TCP segment.
 ///
-/// The network keeps the order of a connection and loses nothing of it, so there are no sequence numbers and
-/// nothing is sent again: what a real machine would have sent again arrives late.
+/// The network delivers a connection's segments in order and without loss, so there are no sequence
+/// numbers or retransmissions. A segment that a real machine would retransmit arrives late instead.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Segment {
-    /// Which connection between the two sockets: there may have been others before it.
+    /// A serial number that distinguishes successive connections between the same addresses.
     pub(crate) connection: u32,
-    /// Whether it was sent by who opened the connection.
+    /// Whether the sender is the end that opened the connection.
     pub(crate) is_from_opener: bool,
     pub(crate) signal: Signal,
 }
 
-/// What one end of a connection tells the other.
+/// The content of a segment.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Signal {
-    /// A connection is asked for (`SYN`).
+    /// A connection request (`SYN`).
     Open,
-    /// It is there (`SYN` and `ACK`).
+    /// The listener's response (`SYN` and `ACK`).
     Accept,
-    /// Whoever has asked knows it (`ACK`).
+    /// The end of the handshake (`ACK`).
     Confirm,
-    /// Data, and whether they are the last (`FIN`).
+    /// Data, and whether the stream ends with it (`FIN`).
     Data { bytes: Bytes, is_last: bool },
-    /// So many more bytes were read, and as many more can be sent (the window).
+    /// A window update: the receiver has read this many more bytes.
     Read(u32),
-    /// There is no such connection (`RST`).
+    /// A reset (`RST`).
     Reset,
-    /// There is no such machine.
+    /// No machine has the target address.
     NoRoute,
-    /// Nobody has answered for so long that it is given up.
+    /// A connection request has timed out.
     NoAnswer,
 }
 
-/// The headers of a packet, without options.
+/// Header sizes, without options.
 const IP_V4: usize = 20;
 const IP_V6: usize = 40;
 const UDP: usize = 8;
 const TCP: usize = 20;
 
 impl Packet {
-    /// The data of the application in it.
+    /// The application's data.
     pub(crate) fn data(&self) -> &Bytes {
         static NONE: Bytes = Bytes::new();
         match &self.payload {
@@ -72,7 +71,7 @@ impl Packet {
         }
     }
 
-    /// Whether it carries something that an application has written.
+    /// Whether it carries application data. An empty datagram counts.
     pub(crate) fn has_data(&self) -> bool {
         matches!(self.payload, Payload::Datagram(_)) || !self.data().is_empty()
     }
@@ -95,7 +94,8 @@ impl Packet {
         Some(Self { payload: Payload::Segment(Segment { signal, ..*segment }), ..*self })
     }
 
-    /// Whether it follows from something that a process did, not just from what has arrived.
+    /// Whether it results from an action of the process, rather than the kernel's response to a
+    /// packet.
     pub(crate) fn is_from_process(&self) -> bool {
         match &self.payload {
             Payload::Datagram(_) => true,
@@ -106,20 +106,20 @@ impl Packet {
         }
     }
 
-    /// Whether it belongs to no connection, so that it may be lost.
+    /// Whether it is outside any connection, and so may be dropped.
     pub(crate) fn can_be_lost(&self) -> bool {
         !matches!(self.payload, Payload::Segment(_))
     }
 
-    /// How many bytes it takes on the wire.
+    /// The size on the wire.
     pub(crate) fn size_bytes(&self) -> u32 {
         let address = if self.target.is_ipv4() { IP_V4 } else { IP_V6 };
         let head = if self.can_be_lost() { UDP } else { TCP };
         u32::try_from(address + head + self.data().len()).unwrap_or(u32::MAX)
     }
 
-    /// The answer of a machine that knows nothing of the connection of this segment; `None` if there is
-    /// none.
+    /// A response with `signal` to this segment, as from a machine that does not know the
+    /// connection. `None` if this is not a segment.
     pub(crate) fn refusal(&self, signal: Signal) -> Option<Self> {
         let Payload::Segment(segment) = &self.payload else { return None };
         let is_from_opener = !segment.is_from_opener;
@@ -127,14 +127,14 @@ impl Packet {
         Some(Self { source: self.target, target: self.source, payload: Payload::Segment(segment) })
     }
 
-    /// What ends the wait of who asks for a connection with this packet, if it gets no answer.
+    /// The timeout that the sender receives if this is a connection request and gets no response.
     pub(crate) fn given_up(&self) -> Option<Self> {
         let asks = matches!(&self.payload, Payload::Segment(Segment { signal: Signal::Open, .. }));
         if asks { self.refusal(Signal::NoAnswer) } else { None }
     }
 
-    /// A reset of the connection that this segment belongs to, by somebody on the way: what each end gets,
-    /// as if the other had sent it, the receiver's first. `None` if it belongs to none.
+    /// The resets that a middlebox would forge for this segment's connection: first for the
+    /// receiver, then for the sender. `None` if this is not a segment.
     pub(crate) fn resets(&self) -> Option<(Self, Self)> {
         let to_sender = self.refusal(Signal::Reset)?;
         Some((to_sender.refusal(Signal::Reset)?, to_sender))

@@ -1,8 +1,8 @@
-//! Waiting for many descriptors at once, as with `epoll`.
+//! `epoll`.
 //!
-//! Whatever happens to a descriptor puts it into a queue, if somebody is interested in that; who asks gets
-//! what is in the queue and still true. What is *edge-triggered* is told once for each time that something
-//! happened, and all else for as long as it is true.
+//! A change to a watched descriptor puts it in a queue. A wait returns the queued descriptors that
+//! are still ready. An edge-triggered interest is reported once per change, and a level-triggered
+//! one for as long as it is ready.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -12,9 +12,9 @@ use libc::{EEXIST, ENOENT};
 use super::error;
 use super::socket::Ready;
 
-/// What can be the case with a descriptor, in the bits of `epoll` and `poll`.
+/// The event bits of `epoll` and `poll`.
 pub(crate) mod events {
-    /// Told for as long as it is the case, whoever asks.
+    /// Reported even if not requested.
     pub(crate) const ALWAYS: u32 = HAS_FAILED | IS_OVER;
     pub(crate) const TO_READ: u32 = bits(libc::EPOLLIN | libc::EPOLLRDNORM);
     pub(crate) const TO_WRITE: u32 = bits(libc::EPOLLOUT | libc::EPOLLWRNORM);
@@ -23,7 +23,7 @@ pub(crate) mod events {
     pub(crate) const PEER_HAS_ENDED: u32 = bits(libc::EPOLLRDHUP);
     pub(super) const EDGE_TRIGGERED: u32 = bits(libc::EPOLLET);
     pub(super) const ONE_SHOT: u32 = bits(libc::EPOLLONESHOT);
-    /// How it is told, and not what.
+    /// The bits that select a reporting mode rather than an event.
     pub(super) const MANNER: u32 =
         EDGE_TRIGGERED | ONE_SHOT | bits(libc::EPOLLWAKEUP | libc::EPOLLEXCLUSIVE);
 
@@ -33,7 +33,7 @@ pub(crate) mod events {
 }
 
 impl Ready {
-    /// The same as bits.
+    /// Converts to `epoll` bits.
     pub(crate) fn events(self) -> u32 {
         [
             (self.to_read, events::TO_READ),
@@ -48,10 +48,10 @@ impl Ready {
     }
 }
 
-/// A descriptor that somebody is interested in: the place of what it stands for, and its number.
+/// A watched descriptor: the index of its description, and its number.
 pub(crate) type Watched = (usize, i32);
 
-/// An instance of `epoll`.
+/// An `epoll` instance.
 #[derive(Default, Debug)]
 pub(crate) struct Poll {
     interests: BTreeMap<Watched, Interest>,
@@ -65,17 +65,17 @@ struct Interest {
     is_queued: bool,
 }
 
-/// What is told.
+/// An `epoll_event`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Event {
-    /// What is the case, in the bits of `epoll`.
+    /// The event bits.
     pub events: u32,
-    /// What was given with the interest.
+    /// The user data that was registered with the interest.
     pub data: u64,
 }
 
 impl Poll {
-    /// `EPOLL_CTL_ADD`. `is` what is the case right now.
+    /// `EPOLL_CTL_ADD`. `readiness` is the descriptor's current state.
     pub(crate) fn add(
         &mut self,
         watched: Watched,
@@ -116,13 +116,13 @@ impl Poll {
         self.interests.remove(&watched).map(drop).ok_or_else(|| error(ENOENT))
     }
 
-    /// What was at this place is closed.
+    /// Removes the interests in a closed description.
     pub(crate) fn forget(&mut self, place: usize) {
         self.interests.retain(|watched, _| watched.0 != place);
         self.queue.retain(|queued| queued.0 != place);
     }
 
-    /// Something has happened to what is at this place.
+    /// Queues the interests that match a description's new readiness.
     pub(crate) fn happened(&mut self, place: usize, is: u32) {
         let at_place = (place, i32::MIN)..=(place, i32::MAX);
         for (watched, interest) in self.interests.range_mut(at_place) {
@@ -132,12 +132,12 @@ impl Poll {
         }
     }
 
-    /// Whether it may have something to tell.
+    /// Whether it may have events to report.
     pub(crate) fn has_queued(&self) -> bool {
         !self.queue.is_empty()
     }
 
-    /// `epoll_wait`, without the waiting: tells what is the case by now, no more than `max`, and gives how many it were.
+    /// A non-blocking `epoll_wait`: passes up to `max` events to `tell`, and returns their number.
     pub(crate) fn take(
         &mut self,
         max: usize,
@@ -159,7 +159,7 @@ impl Poll {
             told += 1;
             tell(Event { events, data: interest.data });
             if interest.wanted & events::ONE_SHOT != 0 {
-                // Nothing more is told until somebody says again what is wanted.
+                // Disabled until `EPOLL_CTL_MOD` rearms it.
                 interest.wanted &= events::MANNER;
             } else if interest.wanted & events::EDGE_TRIGGERED == 0 {
                 interest.is_queued = true;
@@ -171,7 +171,8 @@ impl Poll {
 }
 
 impl Interest {
-    /// Whether it has to be queued, because this is the case.
+    /// Marks the interest as queued if it has events to report. Returns whether the caller must
+    /// queue it.
     fn note(&mut self, is: u32) -> bool {
         !self.is_queued && self.tells(is) != 0 && {
             self.is_queued = true;
@@ -179,7 +180,7 @@ impl Interest {
         }
     }
 
-    /// What of all that is the case it wants to know.
+    /// The subset of `readiness` to report.
     fn tells(&self, is: u32) -> u32 {
         if self.wanted & !events::MANNER == 0 { 0 } else { is & (self.wanted | events::ALWAYS) }
     }

@@ -1,7 +1,7 @@
-//! The threads of a process: for what each of them waits, and whose turn is next.
+//! The threads of a process: their wait states, and the choice of the next one to run.
 //!
-//! One at a time has the turn, and keeps it until it waits. Who is next among those that can go on is drawn: so
-//! threads meet in another order in each run, and in the same order in each run of a seed.
+//! One thread has the turn, and keeps it until it blocks. The next is sampled from the runnable
+//! ones, so the interleaving depends only on the seed.
 
 use std::collections::BTreeSet;
 
@@ -9,49 +9,48 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::random::choose;
 
-/// How a process names a thread. No two that live have the same name.
+/// Identifies a thread among the live threads of its process.
 pub type Name = usize;
 
-/// The thread on which a process begins. It is there always.
+/// The initial thread of a process, which always exists.
 pub(crate) const MAIN: Name = 0;
 
-/// For what a thread waits, besides its deadline.
+/// The condition that a thread waits for, besides its deadline.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Awaits {
-    /// Its next turn: it has only let the others go first.
+    /// Its next turn, after a yield.
     Turn,
-    /// Nothing: it sleeps until its deadline.
+    /// None: it sleeps until its deadline.
     Deadline,
-    /// That somebody wakes who waits at this address (a *futex*) for one of these bits.
+    /// A futex wake-up with any of these bits.
     Wake {
-        /// A place in the memory that threads share.
+        /// The address of the futex.
         address: usize,
-        /// Each bit is a reason to wake.
+        /// The bit mask, as in `FUTEX_WAIT_BITSET`.
         bits: u32,
     },
-    /// The end of another thread.
+    /// The exit of another thread.
     End(Name),
-    /// That one of these descriptors can be used: each with what is awaited of it, in the bits of `epoll` and
-    /// `poll`.
+    /// The readiness of any of these descriptors, each with its requested `epoll` or `poll` bits.
     Events(Vec<(i32, u32)>),
 }
 
-/// How a wait has ended.
+/// The outcome of a wait.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Waited {
-    /// What was awaited has come.
+    /// The condition was met.
     Came,
-    /// The deadline has.
+    /// The deadline has passed.
     TimedOut,
-    /// It cannot end, because the thread that waits is the one on which all others depend.
+    /// The wait can never end, because all other threads depend on the waiting one.
     CannotEnd,
 }
 
-/// A thread, and what gives it a turn.
+/// A thread, and the handle through which it gets turns.
 #[derive(Debug)]
 struct Thread<S> {
     name: Name,
-    /// By which the machine knows it, once it has said so.
+    /// Its real id, once it has reported that.
     number: Option<i32>,
     seat: Option<S>,
     state: State,
@@ -61,11 +60,11 @@ struct Thread<S> {
 
 #[derive(PartialEq, Eq, Debug)]
 enum State {
-    /// It has the turn, or had it last; and how its last wait has ended.
+    /// It has the turn or had it last. The value is the outcome of its last wait.
     Runs(Waited),
     Waits {
         awaits: Awaits,
-        /// By the monotonic clock.
+        /// The deadline, in monotonic time.
         until_ns: Option<u64>,
     },
 }
@@ -73,13 +72,13 @@ enum State {
 /// All threads of a process.
 #[derive(Debug)]
 pub(crate) struct Threads<S> {
-    /// In the order in which they have begun.
+    /// In creation order.
     all: Vec<Thread<S>>,
     running: Name,
     /// The thread that had the turn most recently.
     last: Name,
     random: Option<ChaCha8Rng>,
-    /// Where any of them has waited to be woken.
+    /// Every futex address on which a thread has waited.
     addresses: BTreeSet<usize>,
 }
 
@@ -103,36 +102,36 @@ impl<S> Default for Threads<S> {
 }
 
 impl<S: Clone> Threads<S> {
-    /// A thread has begun. Its first turn comes when it is its turn.
+    /// Adds a runnable thread.
     pub(crate) fn begin(&mut self, name: Name, seat: S, random: impl FnOnce() -> ChaCha8Rng) {
         self.random.get_or_insert_with(random);
         let state = State::Waits { awaits: Awaits::Turn, until_ns: None };
         self.all.push(Thread { name, number: None, seat: Some(seat), state, frozen_until_ns: 0 });
     }
 
-    /// A thread is not there any more. Says whether it was.
+    /// Removes a thread, and returns whether it existed.
     pub(crate) fn end(&mut self, name: Name) -> bool {
         let before = self.all.len();
         self.all.retain(|thread| thread.name != name);
         self.all.len() < before
     }
 
-    /// Who has the turn says by which number the machine knows it.
+    /// Records the real id of the running thread.
     pub(crate) fn introduce(&mut self, number: i32) {
         self.running_thread().number = Some(number);
     }
 
-    /// Whether the machine knows one of them by this number.
+    /// Whether a thread has this real id.
     pub(crate) fn has(&self, number: i32) -> bool {
         self.all.iter().any(|thread| thread.number == Some(number))
     }
 
-    /// Whether there is no thread but the first.
+    /// Whether the main thread is the only one.
     pub(crate) fn is_alone(&self) -> bool {
         self.all.len() == 1
     }
 
-    /// Whether the first thread has the turn.
+    /// Whether the main thread has the turn.
     pub(crate) fn is_first(&self) -> bool {
         self.running == MAIN
     }
@@ -147,7 +146,7 @@ impl<S: Clone> Threads<S> {
         self.last
     }
 
-    /// Records that the first thread starts a turn without having waited.
+    /// Records that the main thread starts a turn without having waited.
     pub(crate) fn first_runs(&mut self) {
         self.last = MAIN;
     }
@@ -172,12 +171,13 @@ impl<S: Clone> Threads<S> {
             .any(|thread| thread.name == self.running && thread.frozen_until_ns > monotonic_ns)
     }
 
-    /// Whether a thread has waited here before to be woken.
+    /// Whether a thread has ever waited on this futex address.
     pub(crate) fn knows(&self, address: usize) -> bool {
         self.addresses.contains(&address)
     }
 
-    /// Who has the turn gives it away, until something comes, or by the monotonic clock a time. Gives his seat.
+    /// Blocks the running thread until `awaits` is met or the monotonic clock reaches `until_ns`.
+    /// Returns its seat.
     pub(crate) fn wait(&mut self, awaits: Awaits, until_ns: Option<u64>) -> Option<S> {
         if let Awaits::Wake { address, .. } = awaits {
             self.addresses.insert(address);
@@ -187,7 +187,7 @@ impl<S: Clone> Threads<S> {
         thread.seat.clone()
     }
 
-    /// How the last wait has ended of who has the turn.
+    /// The outcome of the running thread's last wait.
     pub(crate) fn waited(&mut self) -> Waited {
         match self.running_thread().state {
             State::Runs(waited) => waited,
@@ -195,7 +195,7 @@ impl<S: Clone> Threads<S> {
         }
     }
 
-    /// Who has the turn goes on though nothing has come, because nothing can.
+    /// Resumes the running thread from a wait that can never end.
     pub(crate) fn give_up(&mut self) {
         self.running_thread().state = State::Runs(Waited::CannotEnd);
     }
@@ -206,7 +206,8 @@ impl<S: Clone> Threads<S> {
         threads.find(|thread| thread.name == running).expect("who runs has not ended")
     }
 
-    /// Wakes so many at most of those who wait at an address for one of these bits. Gives how many it were.
+    /// Wakes up to `at_most` threads that wait on `address` for any of `bits`. Returns their
+    /// number.
     pub(crate) fn wake(&mut self, address: usize, bits: u32, at_most: usize) -> usize {
         let mut woken = 0;
         while woken < at_most && self.knows(address) {
@@ -221,8 +222,8 @@ impl<S: Clone> Threads<S> {
         woken
     }
 
-    /// Gives the turn to one of those that can go on at this time, if there is one; `is_ready` says whether
-    /// one of these descriptors can be used. The first thread has no seat.
+    /// Gives the turn to a random runnable thread, if there is one. `is_ready` checks a set of
+    /// descriptors. The main thread has no seat.
     pub(crate) fn next(
         &mut self,
         monotonic_ns: u64,
@@ -238,7 +239,7 @@ impl<S: Clone> Threads<S> {
         Some((thread.name, thread.seat.clone()))
     }
 
-    /// Whether any of them can go on at this time.
+    /// Whether any thread is runnable at this time.
     pub(crate) fn can_go_on(
         &self,
         monotonic_ns: u64,
@@ -248,12 +249,12 @@ impl<S: Clone> Threads<S> {
         threads.any(|thread| self.end_of(thread, monotonic_ns, &mut is_ready).is_some())
     }
 
-    /// The turn is with the first thread again, which hands it to all others.
+    /// Returns the turn to the main thread, which schedules the others.
     pub(crate) fn is_back(&mut self) {
         self.running = MAIN;
     }
 
-    /// The earliest deadline of any of them that has not come at this time.
+    /// The earliest deadline of any thread after `monotonic_ns`.
     pub(crate) fn earliest_ns(&self, monotonic_ns: u64) -> Option<u64> {
         let deadline = |thread: &Thread<S>| match thread.state {
             _ if thread.frozen_until_ns > monotonic_ns => Some(thread.frozen_until_ns),
@@ -273,12 +274,12 @@ impl<S: Clone> Threads<S> {
         })
     }
 
-    /// What gives turns to those that are left.
+    /// The seats of the remaining threads.
     pub(crate) fn seats(&self) -> impl Iterator<Item = &S> {
         self.all.iter().filter_map(|thread| thread.seat.as_ref())
     }
 
-    /// How the wait of a thread ends at this time, if it does.
+    /// The outcome of a thread's wait, if it ends at this time.
     fn end_of(
         &self,
         thread: &Thread<S>,
@@ -306,7 +307,7 @@ impl<S: Clone> Threads<S> {
         self.draw_index(&meant)
     }
 
-    /// The place of one of those that are there. Nothing is drawn where there is no choice.
+    /// Samples the index of a `Some`. Consumes randomness only if there are several.
     fn draw_index<T>(&mut self, among: &[Option<T>]) -> Option<usize> {
         let there = among.iter().enumerate().filter(|(_, there)| there.is_some());
         let places: Vec<_> = there.map(|(place, _)| place).collect();
@@ -331,7 +332,7 @@ mod tests {
         threads
     }
 
-    /// Who goes on at this time, until nobody can. Each waits for ever then.
+    /// Runs threads until none is runnable at this time. Each then sleeps forever.
     fn turns(threads: &mut Threads<Name>, monotonic_ns: u64) -> Vec<(Name, Waited)> {
         let mut turns = Vec::new();
         while let Some((name, seat)) = threads.next(monotonic_ns, |_| false) {
@@ -385,7 +386,7 @@ mod tests {
         assert_eq!(threads.wake(7, !0, 2), 1);
     }
 
-    /// In every order, and not always in the same.
+    /// Every order occurs, and equal seeds give equal orders.
     #[test]
     fn the_seed_says_whose_turn_it_is() {
         let order = |seed| {

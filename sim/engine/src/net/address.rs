@@ -26,7 +26,7 @@ pub async fn lookup_host(host: impl ToSocketAddrs) -> io::Result<impl Iterator<I
     found.map(Found::into_iter)
 }
 
-/// Tries all addresses in turn, and gives the last error.
+/// Calls `call` on each address until one succeeds. Otherwise returns the last error.
 pub(super) async fn first<R>(
     to: impl ToSocketAddrs,
     mut call: impl AsyncFnMut(SocketAddr) -> io::Result<R>,
@@ -49,7 +49,7 @@ mod sealed {
 
     use smallvec::SmallVec;
 
-    /// Hardly ever more than one.
+    /// There is rarely more than one address.
     pub(super) type Found = SmallVec<[SocketAddr; 1]>;
 
     /// Sealed, so that its methods can change.
@@ -85,7 +85,7 @@ impl Addresses for str {
             let message = format!("invalid socket address `{self}`: expected HOST:PORT");
             io::Error::new(ErrorKind::InvalidInput, message)
         })?;
-        // Also an address of IPv6 without brackets, whose last number is the port then.
+        // This also accepts an IPv6 address without brackets, whose last group is then the port.
         (name, port).addresses(delay)
     }
 }

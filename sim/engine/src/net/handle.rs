@@ -52,7 +52,7 @@ impl Handle {
         direction: Direction,
         mut call: impl FnMut(&mut Sockets, SocketId) -> io::Result<R>,
     ) -> Poll<io::Result<R>> {
-        // Like tokio's own sockets: whoever always finds something has to let others have their turn.
+        // As with tokio's sockets, a task whose socket is always ready must still yield.
         let turn = ready!(coop::poll_proceed(cx));
         let answer = self.ask(|sockets, id| match call(sockets, id) {
             Err(error) if error.kind() == ErrorKind::WouldBlock => {
@@ -70,7 +70,7 @@ impl Handle {
         }
     }
 
-    /// Waits until it is done.
+    /// Retries a kernel call until it no longer blocks.
     pub(super) async fn wait<R>(
         &self,
         direction: Direction,
@@ -79,7 +79,7 @@ impl Handle {
         poll_fn(|cx| self.poll(cx, direction, &mut call)).await
     }
 
-    /// Waits until one of these can be done without waiting, and says which.
+    /// Waits for any of the requested readiness states, and returns those that hold.
     pub(super) async fn ready(&self, interest: Interest) -> io::Result<Ready> {
         poll_fn(|cx| {
             let mut ready = Ready::EMPTY;
@@ -96,7 +96,7 @@ impl Handle {
         .await
     }
 
-    /// Whether something can be done without waiting.
+    /// Polls the readiness of one direction.
     pub(super) fn poll_ready(
         &self,
         cx: &mut Context<'_>,
@@ -155,7 +155,7 @@ impl Handle {
 
 impl Drop for Handle {
     fn drop(&mut self) {
-        // After the end of its world there is nobody to close it for.
+        // Once the world has ended, there is nothing to close.
         context::with_current(|core, _| {
             core.sockets(self.host).close(self.id);
             core.note_sockets(self.host);

@@ -12,7 +12,7 @@ use super::handle::{Handle, options};
 use super::{TcpStream, ToSocketAddrs};
 use crate::kernel::socket::{Direction, Kind, Sockets};
 
-/// How many connections wait to be accepted, as with tokio.
+/// The listen backlog, as in tokio.
 const BACKLOG: usize = 1_024;
 
 /// A simulated [`tokio::net::TcpListener`].

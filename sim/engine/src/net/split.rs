@@ -85,7 +85,7 @@ impl OwnedWriteHalf {
 impl Drop for OwnedWriteHalf {
     fn drop(&mut self) {
         if self.ends_with_it {
-            // It may have ended already.
+            // Writing may already be shut down.
             let _ = self.stream.end_writes();
         }
     }

@@ -62,7 +62,7 @@ impl TcpStream {
     }
 
     pub(super) async fn connect_to(handle: Handle, address: SocketAddr) -> io::Result<Self> {
-        // It says that it is not there yet; whatever else is wrong comes with the answer.
+        // `EINPROGRESS` is expected. A later failure is reported through `SO_ERROR`.
         match handle.ask(|sockets, id| sockets.connect(id, address)) {
             Err(error) if error.raw_os_error() == Some(libc::EINPROGRESS) => {}
             Ok(()) => {}
@@ -319,7 +319,7 @@ impl AsyncWrite for TcpStream {
 
 /// Initialises only `length` bytes: zeroing a whole large buffer would dominate a small read.
 fn room_for<'a>(buffer: &'a mut ReadBuf<'_>, length: usize) -> &'a mut [u8] {
-    // Where nothing has arrived, it still has to be asked for something.
+    // An empty buffer would make the read succeed instead of blocking.
     let length = length.max(1).min(buffer.remaining());
     buffer.initialize_unfilled_to(length)
 }

@@ -1,26 +1,26 @@
-//! What is in a file, and what a crash would leave of it.
+//! The content of a file, and its last synced state.
 //!
-//! The bytes are kept as they are now. Of what was synced last only those pages are kept beside them that have
-//! been written over since. So reading and appending cost what they cost in memory, and a sync or a crash what
-//! was written since the last sync, however long the file is.
+//! The current bytes are stored in full, and the synced state only as the pages that have since
+//! been overwritten. Reads and appends therefore cost the same as in memory. A sync or a crash
+//! costs in proportion to the unsynced data, not the file's size.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 pub(super) const PAGE: usize = 4_096;
 
-/// See the module.
+/// The current bytes of a file, and the undo record that restores its synced state.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Content {
     bytes: Vec<u8>,
     synced: Earlier,
 }
 
-/// How to come back to what was there earlier from what came after it.
+/// An undo record: the difference between an earlier state and the one that followed it.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Earlier {
     length: usize,
-    /// What has changed since then, by the number of the page.
+    /// The earlier content of each changed page, by page number.
     pages: BTreeMap<usize, Box<[u8]>>,
 }
 
@@ -37,7 +37,7 @@ impl Content {
         !self.synced.pages.is_empty() || self.synced.length != self.bytes.len()
     }
 
-    /// Replaces what is there, and goes on beyond the end. Between the end and `offset` come zeros.
+    /// Overwrites or extends the content. A gap before `offset` is filled with zeros.
     pub(super) fn write(&mut self, offset: usize, bytes: &[u8]) {
         let end = offset + bytes.len();
         self.keep(offset..end);
@@ -49,14 +49,14 @@ impl Content {
         }
     }
 
-    /// Cuts off the end, or adds zeros.
+    /// Truncates the content or extends it with zeros.
     pub(super) fn set_length(&mut self, length: usize) {
         self.keep(length..self.bytes.len());
         self.bytes.resize(length, 0);
     }
 
-    /// Keeps what was synced of these bytes, which are about to change. A page that is not kept is still
-    /// there as it was synced.
+    /// Saves the synced pages of a range that is about to change. An unsaved page still has its
+    /// synced content.
     fn keep(&mut self, changed: Range<usize>) {
         let Earlier { length, pages } = &mut self.synced;
         let end = changed.end.min(*length);
@@ -69,8 +69,8 @@ impl Content {
         }
     }
 
-    /// From now on a crash leaves what is there now. Gives what it would have left until now, if that was
-    /// something else.
+    /// Makes the current content durable. Returns the record that undoes this, unless nothing has
+    /// changed.
     pub(super) fn sync(&mut self) -> Option<Earlier> {
         if !self.is_dirty() {
             return None;
@@ -79,14 +79,14 @@ impl Content {
         Some(std::mem::replace(&mut self.synced, synced))
     }
 
-    /// Leaves what was synced.
+    /// Reverts to the synced state.
     pub(super) fn lose_unsynced(&mut self) {
         let synced = std::mem::take(&mut self.synced);
         self.put_back(&synced);
         self.synced.length = self.bytes.len();
     }
 
-    /// Writes what was there earlier, if all that came after it was taken back.
+    /// Applies an undo record. All later ones must have been applied first.
     pub(super) fn put_back(&mut self, earlier: &Earlier) {
         self.set_length(earlier.length);
         for (page, bytes) in &earlier.pages {
@@ -105,7 +105,7 @@ mod tests {
     proptest! {
         #![proptest_config(tries(200))]
 
-        /// Compared with copies of the whole file.
+        /// The model is a copy of the whole file.
         #[test]
         fn it_knows_what_was_synced_and_each_earlier_state(
             steps in prop::collection::vec((0..5_u8, 0..3 * PAGE, 1..2 * PAGE), 1..40),

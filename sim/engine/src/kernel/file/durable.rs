@@ -1,7 +1,8 @@
-//! What is durable: what a crash leaves, and what a backup brings back.
+//! Durability: syncs, crashes and restores from backups.
 //!
-//! The data of a file are durable when the file was synced, a name when its folder was. Both know what a crash
-//! would bring back; what they forget at a sync is just what has to be put back to have a backup from before it.
+//! A file's data is durable once the file is synced, and a name once its directory is. Both keep an
+//! undo record for a crash. The record that a sync discards is exactly the one needed to restore a
+//! backup from before that sync.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -14,7 +15,7 @@ use super::guarantee::Progress;
 use super::node::{Attributes, Kind, Name};
 use super::{Files, Inode, ROOT};
 
-/// What was durable until something was synced.
+/// A sync, and the durable state that it replaced.
 #[derive(Debug)]
 pub(super) struct Synced {
     at_ns: u64,
@@ -30,7 +31,7 @@ enum Was {
 }
 
 impl Files {
-    /// Makes what was written to a file durable, or the names in a folder. The time is that of
+    /// Makes a file's data or a directory's entries durable. `at_ns` is on the clock of
     /// [`go_back`](Self::go_back).
     pub(crate) fn sync(&mut self, inode: Inode, at_ns: u64) {
         self.sync_range(inode, &(0..usize::MAX), at_ns);
@@ -97,13 +98,13 @@ impl Files {
         }
     }
 
-    /// The power fails: nothing is open any more, and what was not synced is lost.
+    /// Closes all files and discards all unsynced changes, as a power loss does.
     pub(crate) fn lose_unsynced(&mut self) {
         self.close_all();
         let changes = std::mem::take(&mut self.journal);
         self.release(changes);
         let all: Vec<_> = self.nodes.keys().copied().collect();
-        // Nothing is forgotten before all names are what they were.
+        // Keep every inode alive until all names are restored.
         for node in self.nodes.values_mut() {
             node.earlier_names += 1;
         }
@@ -125,16 +126,16 @@ impl Files {
         self.forget_earlier(all.into_iter().map(Some));
     }
 
-    /// From now on it can be [gone back](Self::go_back) to what is there.
+    /// Starts to record the history that [`go_back`](Self::go_back) needs.
     pub(crate) fn keep_history(&mut self) {
         self.history.get_or_insert_default();
     }
 
-    /// Everything is again as it was durable just before this time. That is durable at once, and part of the
-    /// history.
+    /// Restores the state that was durable just before `before_ns`. The result is itself durable,
+    /// and part of the history.
     pub(crate) fn go_back(&mut self, before_ns: u64, at_ns: u64) {
         self.lose_unsynced();
-        // What is put back here is held by what put it there.
+        // The history keeps alive the inodes that are rebound here.
         let history = self.history.take().unwrap_or_default();
         for synced in history.iter().rev().take_while(|synced| synced.at_ns >= before_ns) {
             let Some(node) = self.nodes.get_mut(&synced.inode) else { continue };
@@ -155,7 +156,7 @@ impl Files {
         self.sync_all(at_ns);
     }
 
-    /// Puts a durable folder on the disk, and those above it, where there are none yet.
+    /// Creates a durable directory and any missing parents.
     pub(crate) fn put_folder(&mut self, path: &[u8], permissions: u32, at_ns: u64) {
         self.make_folders(path, permissions);
         self.sync_all(at_ns);
@@ -169,7 +170,7 @@ impl Files {
         let _is_there = self.make_folder(ROOT, path, permissions);
     }
 
-    /// Puts a durable file on the disk, with the folders above it.
+    /// Creates a durable file and any missing parents.
     pub(crate) fn put(&mut self, path: &[u8], content: &[u8], at_ns: u64) {
         if let Some(end) = path.iter().rposition(|byte| *byte == b'/').filter(|end| *end > 0) {
             self.make_folders(&path[..end], 0o755);
@@ -181,7 +182,7 @@ impl Files {
         self.sync_all(at_ns);
     }
 
-    /// A crash cannot bring back these names any more.
+    /// Releases inodes whose earlier names a crash can no longer restore.
     pub(super) fn forget_earlier(&mut self, inodes: impl IntoIterator<Item = Option<Inode>>) {
         for inode in inodes.into_iter().flatten() {
             self.node_mut(inode).earlier_names -= 1;
@@ -189,7 +190,7 @@ impl Files {
         }
     }
 
-    /// Forgets what has no name, can get none, and is not open.
+    /// Frees an inode that is not open, has no name and cannot regain one.
     pub(super) fn forget_unused(&mut self, inode: Inode) {
         let node = self.node(inode);
         if inode == ROOT || node.names > 0 || node.earlier_names > 0 || node.opened > 0 {
@@ -214,12 +215,12 @@ mod tests {
     use super::super::tries;
     use super::*;
 
-    /// The same by copying everything, without looking at what it costs.
+    /// A model of the disk that simply copies everything.
     #[derive(Clone, Default)]
     struct Copies {
         files: Vec<Twice<Vec<u8>>>,
         folders: Vec<Twice<BTreeMap<String, Item>>>,
-        /// Folders between which something was moved since they were synced.
+        /// The pairs of directories with an unsynced move between them.
         moved: Vec<[usize; 2]>,
     }
 
@@ -304,7 +305,7 @@ mod tests {
             }
         }
 
-        /// What a crash leaves.
+        /// The tree that a crash leaves.
         fn synced(&self) -> Tree {
             let mut tree = Tree::new();
             let mut folders = vec![(String::new(), 0)];
@@ -424,20 +425,20 @@ mod tests {
                 }
                 backups.push(copies.synced());
             }
-            // The last one first, and from the first one to the last again.
+            // Restore backups in both directions, from the newest to the oldest and back.
             let last = backups.len() as u64;
             for (taken, at_ns) in [last, last / 2 + 1, last / 3 + 1, last / 2 + 1, 1, last].into_iter().zip(last..) {
                 files.go_back(taken, at_ns);
                 prop_assert_eq!(&tree(&files), &backups[usize::try_from(taken).unwrap() - 1]);
             }
-            // Nothing is left of what can never come back.
+            // A wipe leaves nothing behind.
             files.history = None;
             files.wipe(0);
             prop_assert!(tree(&files).is_empty());
         }
     }
 
-    /// What was moved is in one of the two folders, whichever was synced.
+    /// A moved file is in exactly one of the two directories, whichever was synced.
     #[test]
     fn nothing_is_lost_between_two_folders() {
         for synced in ["/old", "/new"] {
@@ -464,7 +465,7 @@ mod tests {
         files.close(file);
         assert!(!files.has(file));
 
-        // A crash brings this one back, until its folder is synced.
+        // A crash restores this name until its directory is synced.
         let file = open(&mut files);
         files.close(file);
         files.sync(ROOT, 0);

@@ -11,7 +11,7 @@ use crate::random::between;
 /// replaced. On ext4, a merge counts as a commit.
 const WEIGHT_MAX: u64 = 256;
 
-/// A change weighs 1, and 1 more for each so many bytes of the file that it removes.
+/// A change weighs 1, plus 1 for each multiple of this size in the file that it removes.
 const BYTES_PER_WEIGHT: u64 = 256 << 10;
 
 /// An atomic change to one or more names. It keeps the inodes that it binds alive.

@@ -1,7 +1,7 @@
-//! Locks on files, which keep nobody from reading and writing, but others from having the same lock.
+//! Advisory file locks, which exclude other locks but not reads or writes.
 //!
-//! There are two kinds that do not know of each other: on a whole file (`flock`), and on ranges of its bytes
-//! (`fcntl`). A lock belongs to whoever has opened the file, or to the process.
+//! There are two independent kinds: on a whole file (`flock`) and on byte ranges (`fcntl`). A lock
+//! belongs to an open file description or to the process.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -12,12 +12,12 @@ use libc::EAGAIN;
 use super::Inode;
 use crate::kernel::error;
 
-/// To whom a lock belongs.
+/// The owner of a lock.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Owner {
-    /// To the process. There is one on each host, so its locks are in nobody's way.
+    /// The process. A host has only one, so these locks never conflict with each other.
     Process,
-    /// To the description at this place.
+    /// The open file description with this index.
     Description(usize),
 }
 
@@ -33,7 +33,7 @@ pub(crate) struct Lock {
 pub(crate) struct Locks(BTreeMap<Inode, Vec<Lock>>);
 
 impl Locks {
-    /// A lock of somebody else that this one cannot be beside.
+    /// Another owner's lock that conflicts with `wanted`.
     pub(crate) fn in_the_way(&self, inode: Inode, wanted: &Lock) -> Option<&Lock> {
         self.0.get(&inode)?.iter().find(|lock| {
             lock.owner != wanted.owner
@@ -43,7 +43,7 @@ impl Locks {
         })
     }
 
-    /// Gives a lock to its owner, in the place of what he has there; `EAGAIN` if another one is in the way.
+    /// Takes a lock, replacing its owner's locks in that range. Fails with `EAGAIN` on a conflict.
     pub(crate) fn lock(&mut self, inode: Inode, wanted: Lock) -> io::Result<()> {
         if self.in_the_way(inode, &wanted).is_some() {
             return Err(error(EAGAIN));
@@ -53,7 +53,7 @@ impl Locks {
         Ok(())
     }
 
-    /// Takes away what somebody has locked there.
+    /// Releases an owner's locks within a range.
     pub(crate) fn unlock(&mut self, inode: Inode, owner: Owner, range: &Range<u64>) {
         let Some(locks) = self.0.get_mut(&inode) else { return };
         let (own, mut left): (Vec<_>, Vec<_>) =

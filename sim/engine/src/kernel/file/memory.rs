@@ -1,7 +1,7 @@
-//! Files that are seen in memory (`mmap`).
+//! Memory-mapped files.
 //!
-//! What a process writes there, nobody sees coming. So whenever the file is looked at or synced, what has
-//! changed in memory is written to it first, and what is written to the file is put into memory at once.
+//! Stores to a mapping cannot be intercepted. Changed pages are therefore written back before each
+//! access to the file and each sync. Writes to the file are copied to its mappings at once.
 
 use std::fmt::Debug;
 use std::ops::Range;
@@ -11,19 +11,19 @@ use super::content::PAGE;
 use super::node::Kind;
 use super::{Files, Inode};
 
-/// Memory in which a part of a file is seen.
+/// The memory of a file mapping.
 pub trait Memory: Debug + Send {
-    /// Where it begins, which nothing else does.
+    /// Returns the start address, which identifies the mapping.
     fn address(&self) -> usize;
-    /// How long it is.
+    /// Returns the length in bytes.
     fn length(&self) -> usize;
-    /// Copies the bytes from its beginning on.
+    /// Fills `bytes` from the start of the memory.
     fn load(&self, bytes: &mut [u8]);
-    /// Replaces bytes from a place on.
+    /// Overwrites the memory at offset `from`.
     fn store(&self, from: usize, bytes: &[u8]);
 }
 
-/// See the module.
+/// A shared mapping of a file, starting at `offset`.
 #[derive(Debug)]
 pub(super) struct Mapping {
     inode: Inode,
@@ -32,7 +32,7 @@ pub(super) struct Mapping {
 }
 
 impl Files {
-    /// Shows a file in memory, from an offset on.
+    /// Maps a file, starting at `offset`.
     pub(crate) fn map(&mut self, inode: Inode, offset: usize, memory: Box<dyn Memory>) {
         self.write_back(inode);
         self.node_mut(inode).evict();
@@ -42,7 +42,7 @@ impl Files {
         self.show(inode, 0..length);
     }
 
-    /// Copies a file into memory, from an offset on.
+    /// Copies a file into a private mapping, starting at `offset`.
     pub(crate) fn copy_to(&mut self, inode: Inode, offset: usize, memory: &dyn Memory) {
         self.write_back(inode);
         let bytes = self.content(inode).map_or(&[][..], |content| content.bytes());
@@ -50,7 +50,7 @@ impl Files {
         memory.store(0, &bytes[..bytes.len().min(memory.length())]);
     }
 
-    /// Writes back what was changed in the memory at this address, and forgets it. Gives the file.
+    /// Writes back and removes the mapping at `address`. Returns its file.
     pub(crate) fn unmap(&mut self, address: usize) -> Option<Inode> {
         let is_it = |mapping: &Mapping| mapping.memory.address() == address;
         let place = self.mappings.iter().position(is_it)?;
@@ -61,7 +61,7 @@ impl Files {
         Some(inode)
     }
 
-    /// Which file is seen at an address.
+    /// The file whose mapping contains `address`.
     pub(crate) fn mapped_at(&self, address: usize) -> Option<Inode> {
         let is_it = |mapping: &&Mapping| {
             let from = mapping.memory.address();
@@ -70,7 +70,7 @@ impl Files {
         self.mappings.iter().find(is_it).map(|mapping| mapping.inode)
     }
 
-    /// Writes to a file what was changed in memory. Nothing that lies beyond its end.
+    /// Writes the changed pages of a file's mappings to the file, up to its end.
     pub(crate) fn write_back(&mut self, inode: Inode) {
         if self.mappings.is_empty() {
             return;
@@ -98,7 +98,7 @@ impl Files {
         }
     }
 
-    /// Puts this part of a file into memory.
+    /// Copies a changed range of a file to its mappings.
     pub(super) fn show(&self, inode: Inode, changed: Range<usize>) {
         for mapping in self.mappings.iter().filter(|mapping| mapping.inode == inode) {
             let end = mapping.offset.saturating_add(mapping.memory.length());
@@ -107,7 +107,7 @@ impl Files {
             if from >= to {
                 continue;
             }
-            // Beyond the end of a file its memory has zeros.
+            // A mapping reads as zeros beyond the end of its file.
             let mut bytes = vec![0; to - from];
             let known = content.bytes().get(from..).unwrap_or_default();
             let length = known.len().min(bytes.len());

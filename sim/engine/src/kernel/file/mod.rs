@@ -1,7 +1,7 @@
-//! The disk of a machine: files, folders, links, and what a crash leaves of them.
+//! A machine's disk: files, directories and links, and their state after a crash.
 //!
-//! A path leads to an *inode*, the number by which Linux knows a file. Whoever has a file open has its inode,
-//! whatever becomes of its names. Permissions are kept and refuse nothing: code on a host is root there.
+//! A path resolves to an inode. An open file keeps its inode, regardless of later changes to its
+//! names. Permissions are stored but not enforced, because host code runs as root.
 
 mod cache;
 mod content;
@@ -40,20 +40,20 @@ use node::{Folder, Kind, Node};
 use path::{AtEnd, Place};
 pub(crate) use stop::Snapshot;
 
-/// No file can be longer, because all of it is in memory: 1 GiB.
+/// The maximum file size, 1 GiB. Files are held in memory.
 const LENGTH_MAX: u64 = 1 << 30;
 
-/// The number of a file, folder or link. None is given twice.
+/// The number of a file, directory or link. Numbers are never reused.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Inode(pub(crate) u64);
 
-/// The folder in which all others are.
+/// The root directory.
 pub(crate) const ROOT: Inode = Inode(2);
 
-/// See the module.
+/// The filesystem of one disk.
 #[derive(Debug)]
 pub(crate) struct Files {
-    /// What time it is, since 1970: the caller says so before each call.
+    /// The wall-clock time, since 1970. The caller sets it before each call.
     pub(crate) now_ns: u64,
     /// The world's time, by which unsynced changes age. The caller sets it likewise.
     pub(crate) world_ns: u64,
@@ -61,13 +61,12 @@ pub(crate) struct Files {
     pub(crate) metadata_fault: Option<MetadataFault>,
     nodes: BTreeMap<Inode, Node>,
     next: Inode,
-    /// Where files are seen in memory.
     mappings: Vec<Mapping>,
-    /// Locks of whole files ...
+    /// The `flock` locks.
     pub(crate) file_locks: Locks,
-    /// ... and those of ranges.
+    /// The `fcntl` locks.
     pub(crate) range_locks: Locks,
-    /// What each sync has changed, if somebody may want to go back.
+    /// The undo record of each sync, if backups are enabled.
     history: Option<Vec<Synced>>,
     /// The number of changes so far.
     changes: u64,
@@ -86,43 +85,43 @@ pub(crate) enum MetadataFault {
     Io,
 }
 
-/// What is known of a file, folder or link. Times are those since 1970.
+/// The metadata of a file, directory or link. Times are in nanoseconds since 1970.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Stat {
     pub(crate) inode: Inode,
-    /// A number that the disk of no other process has, as far as those on hosts are concerned.
+    /// A device number that is unique to the host's process.
     pub disk: u64,
-    /// What it is.
+    /// The file type.
     pub what: Type,
-    /// How many bytes are in it.
+    /// The size in bytes.
     pub length: u64,
-    /// How many names it has.
+    /// The number of hard links.
     pub links: u32,
-    /// Who may do what with it, as for `chmod`.
+    /// The permission bits.
     pub permissions: u32,
-    /// When it was read, if somebody says so: reading alone does not count (`noatime`).
+    /// The access time. Reads do not update it, as with `noatime`.
     pub accessed_ns: u64,
-    /// When it was written to.
+    /// The time of the last write.
     pub modified_ns: u64,
-    /// When it, its names or what is known of it was changed.
+    /// The time of the last change to its content, names or attributes.
     pub changed_ns: u64,
-    /// When it was made.
+    /// The creation time.
     pub created_ns: u64,
 }
 
 impl Stat {
-    /// The number by which the system knows it.
+    /// Returns the inode number.
     pub fn inode(&self) -> u64 {
         self.inode.0
     }
 }
 
-/// What has a name on a disk.
+/// The type of a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Type {
-    /// A file.
+    /// A regular file.
     File,
-    /// A folder.
+    /// A directory.
     Folder,
     /// A symbolic link.
     Link,
@@ -130,23 +129,22 @@ pub enum Type {
     Socket,
 }
 
-/// What a process knows of a file that it has opened.
+/// An open file description.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OpenFile {
     pub(crate) inode: Inode,
-    /// As it was opened (`O_*`).
+    /// The `O_*` flags with which it was opened.
     pub(crate) flags: i32,
-    /// Where it is read and written next.
+    /// The file offset.
     pub(crate) position: u64,
 }
 
-/// Whether flags of `open` are for writing.
+/// Whether the flags of `open` allow writing.
 pub(crate) fn writes(flags: i32) -> bool {
     flags & O_ACCMODE != O_RDONLY
 }
 
 impl Files {
-    /// An empty disk.
     pub(crate) fn new() -> Self {
         let mut root = Node::new(Kind::Folder(Folder::new(ROOT)), 0o755, 0);
         root.names = 1;
@@ -168,28 +166,27 @@ impl Files {
         }
     }
 
-    /// What a path leads to. If that is a link, `follows` says whether it is what is asked for.
+    /// Resolves a path. A final symbolic link is followed if `follows` is set.
     pub(crate) fn find(&self, from: Inode, path: &[u8], follows: bool) -> io::Result<Inode> {
         let at_end = if follows || path.ends_with(b"/") { AtEnd::Follow } else { AtEnd::Stay };
         self.existing(&self.walk(from, path, at_end)?)
     }
 
-    /// Whether it is still there.
+    /// Whether an inode still exists.
     pub(crate) fn has(&self, inode: Inode) -> bool {
         self.nodes.contains_key(&inode)
     }
 
-    /// What is known of it.
     pub(crate) fn stat(&self, inode: Inode) -> Stat {
         self.node(inode).stat(inode)
     }
 
-    /// Reads from `offset` on; gives how many bytes there were.
+    /// Reads at `offset`, and returns the number of bytes read.
     pub(crate) fn read(&self, inode: Inode, offset: u64, buffer: &mut [u8]) -> io::Result<usize> {
         Ok(self.content(inode)?.read(usize::try_from(offset).unwrap_or(usize::MAX), buffer))
     }
 
-    /// Writes all of it from `offset` on.
+    /// Writes all of `bytes` at `offset`.
     pub(crate) fn write(&mut self, inode: Inode, offset: u64, bytes: &[u8]) -> io::Result<()> {
         if bytes.is_empty() {
             return Ok(());
@@ -206,7 +203,7 @@ impl Files {
         Ok(())
     }
 
-    /// Cuts a file off, or adds zeros.
+    /// Truncates a file or extends it with zeros.
     pub(crate) fn set_length(&mut self, inode: Inode, length: u64) -> io::Result<()> {
         let length = within_limits(length, 0)?;
         self.check_metadata(false)?;
@@ -241,7 +238,7 @@ impl Files {
         }
     }
 
-    /// `utimensat`: what is `None` stays.
+    /// `utimensat`. `None` leaves a time unchanged.
     pub(crate) fn set_times(
         &mut self,
         inode: Inode,
@@ -254,12 +251,12 @@ impl Files {
         self.is_changed(inode);
     }
 
-    /// Keeps it as if it were open.
+    /// Keeps an inode alive as if it were open, until [`close`](Self::close).
     pub(crate) fn hold(&mut self, inode: Inode) {
         self.node_mut(inode).opened += 1;
     }
 
-    /// What has no name any more is gone when nobody has it open.
+    /// Releases one reference. An inode without a name is freed on its last close.
     pub(crate) fn close(&mut self, inode: Inode) {
         let node = self.node_mut(inode);
         node.opened -= 1;
@@ -352,13 +349,13 @@ impl Files {
 
 const HELD: &str = "what has a name or is open is there";
 
-/// Where a file would end.
+/// Returns `offset` as an index, or fails with `EFBIG` if the range ends beyond the maximum size.
 fn within_limits(offset: u64, length: u64) -> io::Result<usize> {
     let end = offset.checked_add(length).filter(|end| *end <= LENGTH_MAX);
     end.and_then(|_| usize::try_from(offset).ok()).ok_or_else(|| error(EFBIG))
 }
 
-/// How often a property is tried; a hundred times as often with `HOLDOVER_LONG=1`.
+/// The configuration of a property test. `HOLDOVER_LONG=1` runs a hundred times as many cases.
 #[cfg(test)]
 fn tries(cases: u32) -> proptest::test_runner::Config {
     let is_long = std::env::var_os("HOLDOVER_LONG").is_some();

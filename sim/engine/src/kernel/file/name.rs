@@ -1,4 +1,5 @@
-//! What has a name: it is made, linked, renamed and removed. Errors are Linux's, also where there could be several.
+//! Creating, linking, renaming and removing names. Where several errors apply, the one that Linux
+//! reports is returned.
 
 use std::io;
 use std::rc::Rc;
@@ -14,7 +15,7 @@ use super::{Files, Inode, ROOT, Type, writes};
 use crate::kernel::error;
 
 impl Files {
-    /// Opens what a path leads to, or makes a file there, as `flags` (`O_*`) say. It is there until it is
+    /// Opens or creates a file according to `flags` (`O_*`). Its inode stays alive until it is
     /// [closed](Files::close).
     pub(crate) fn open(
         &mut self,
@@ -74,7 +75,7 @@ impl Files {
         Ok(())
     }
 
-    /// `symlink`: a name that leads to another path, whether there is something or not.
+    /// `symlink`. The target need not exist.
     pub(crate) fn make_link(&mut self, target: &[u8], from: Inode, path: &[u8]) -> io::Result<()> {
         if target.is_empty() {
             return Err(error(ENOENT));
@@ -95,7 +96,7 @@ impl Files {
         self.make(folder, name, Kind::Socket, permissions)
     }
 
-    /// `link`: another name for the same file.
+    /// `link`.
     pub(crate) fn link(&mut self, inode: Inode, from: Inode, path: &[u8]) -> io::Result<()> {
         let (folder, name) = self.vacant(self.walk(from, path, AtEnd::Stay)?, false)?;
         let node = self.node(inode);
@@ -111,7 +112,7 @@ impl Files {
         Ok(())
     }
 
-    /// `unlink`: takes away a name of a file. Whoever has it open still has it.
+    /// `unlink`. An open file remains usable.
     pub(crate) fn remove_file(&mut self, from: Inode, path: &[u8]) -> io::Result<()> {
         let place = self.walk(from, path, AtEnd::Stay)?;
         let inode = place.inode.ok_or_else(|| error(ENOENT))?;
@@ -146,7 +147,7 @@ impl Files {
         Ok(())
     }
 
-    /// `rename`, which replaces what has the new name; `is_new` says that nothing may have it.
+    /// `rename`. An existing target is replaced, unless `is_new` is set.
     pub(crate) fn rename(
         &mut self,
         (from, old): (Inode, &[u8]),
@@ -171,7 +172,7 @@ impl Files {
         }
         if let Some(replaced) = new.inode {
             if replaced == inode {
-                return self.check_metadata(true); // Two names of one file.
+                return self.check_metadata(true); // Both names refer to the same file.
             }
             if self.is_within(old.folder, replaced) {
                 return Err(error(ENOTEMPTY));
@@ -202,7 +203,7 @@ impl Files {
         Ok(())
     }
 
-    /// What a link leads to (`readlink`).
+    /// `readlink`.
     pub(crate) fn read_link(&self, from: Inode, path: &[u8]) -> io::Result<&[u8]> {
         let at_end = if path.ends_with(b"/") { AtEnd::Follow } else { AtEnd::Stay };
         let place = self.walk(from, path, at_end)?;
@@ -212,7 +213,7 @@ impl Files {
         }
     }
 
-    /// What is in a folder, in the order of the names.
+    /// The entries of a directory, sorted by name.
     pub(crate) fn entries(
         &self,
         folder: Inode,
@@ -221,7 +222,7 @@ impl Files {
         Ok(entries.map(|(name, inode)| (&name[..], *inode, self.stat(*inode).what)))
     }
 
-    /// The folder and the name of something new.
+    /// Checks that a new entry can be created, and returns its directory and name.
     pub(super) fn vacant(&self, place: Place, is_folder: bool) -> io::Result<(Inode, Name)> {
         let Last::Name(name) = place.last else { return Err(error(EEXIST)) };
         if place.inode.is_some() {
@@ -246,7 +247,7 @@ impl Files {
         Ok(inode)
     }
 
-    /// Has a name stand for this from now on, or for nothing. What it stood for when it was synced is kept.
+    /// Binds or removes a name, and saves its synced target for a crash.
     pub(super) fn bind(&mut self, folder: Inode, name: Name, inode: Option<Inode>) {
         let now_ns = self.now_ns;
         self.node_mut(folder).is_modified(now_ns);
@@ -280,7 +281,7 @@ impl Files {
         }
     }
 
-    /// Whether a folder is another one, or somewhere in it.
+    /// Whether a directory is `other` or one of its descendants.
     fn is_within(&self, mut folder: Inode, other: Inode) -> bool {
         while folder != other && folder != ROOT {
             let Ok(Folder { parent, .. }) = self.folder(folder) else { return false };
@@ -289,7 +290,7 @@ impl Files {
         folder == other
     }
 
-    /// Nothing can be made in a folder that was removed while somebody was in it.
+    /// Whether a directory was removed while in use. Nothing can be created in it.
     fn is_removed(&self, folder: Inode) -> bool {
         self.node(folder).names == 0
     }

@@ -1,4 +1,4 @@
-//! What a disk knows of one file, folder or link.
+//! The state of one file, directory or link.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -7,22 +7,22 @@ use super::cache::CachedFile;
 use super::guarantee::Stamp;
 use super::{Inode, Stat, Type};
 
-/// A name within a folder.
+/// A name within a directory.
 pub(super) type Name = Box<[u8]>;
 
-/// See the module.
+/// An inode's content, attributes and reference counts.
 #[derive(Clone, Debug)]
 pub(super) struct Node {
     pub(super) kind: Kind,
     pub(super) attributes: Attributes,
-    /// What a crash leaves of them.
+    /// The attributes that a crash leaves.
     pub(super) synced: Attributes,
     pub(super) created_ns: u64,
-    /// How many names it has ...
+    /// The number of its names.
     pub(super) names: u32,
-    /// ... how many it had that a crash or a restore can bring back ...
+    /// The number of earlier names that a crash or a restore can bring back.
     pub(super) earlier_names: u32,
-    /// ... and how often it is open. When nothing is left, it is gone.
+    /// The number of times that it is open. The inode is freed when all three counts are zero.
     pub(super) opened: u32,
     /// The last change to its names, entries or length. On ext4 a sync commits at least this far.
     pub(super) journaled: Stamp,
@@ -38,7 +38,7 @@ pub(super) struct Node {
 pub(super) enum Kind {
     File(Rc<CachedFile>),
     Folder(Folder),
-    /// A symbolic link, with the path to which it leads.
+    /// A symbolic link, with its target.
     Link(Box<[u8]>),
     Socket,
 }
@@ -55,10 +55,10 @@ pub(super) struct Attributes {
 pub(super) struct Folder {
     pub(super) parent: Inode,
     pub(super) entries: BTreeMap<Name, Inode>,
-    /// What the names that have changed since the last sync stood for until then: a crash brings it back.
+    /// The synced target of each name that has changed since the last sync. A crash restores it.
     pub(super) unsynced: BTreeMap<Name, Option<Inode>>,
-    /// The folders from or to which something was moved since. They are synced together, so that what was
-    /// moved is never in both nor in none of them: a journal does the same.
+    /// The directories that share an unsynced move with this one. They are synced together, as in a
+    /// journal, so that a moved entry is always in exactly one of them.
     pub(super) synced_with: Vec<Inode>,
 }
 
@@ -96,7 +96,7 @@ impl Node {
         matches!(self.kind, Kind::Folder(_))
     }
 
-    /// Its content, or that of a folder, is another one now.
+    /// Updates the times after a change to the content or the entries.
     pub(super) fn is_modified(&mut self, now_ns: u64) {
         self.attributes.modified_ns = now_ns;
         self.attributes.changed_ns = now_ns;
@@ -134,7 +134,7 @@ impl Node {
             disk: 0,
             what,
             length: length as u64,
-            // Each folder has a name for itself, in itself.
+            // A directory also has the name `.`.
             links: self.names + u32::from(self.is_folder()),
             permissions,
             accessed_ns,

@@ -1,4 +1,4 @@
-//! Where a path leads to.
+//! Path resolution.
 
 use std::io;
 
@@ -8,23 +8,23 @@ use super::node::{Kind, Name};
 use super::{Files, Inode, ROOT};
 use crate::kernel::error;
 
-/// The longest path, with the zero at its end, and the longest name.
+/// The maximum lengths of a path, including its NUL terminator, and of a name.
 const PATH_MAX: usize = 4_096;
 const NAME_MAX: usize = 255;
-/// How many links a path can lead through.
+/// The maximum number of symbolic links in one resolution.
 const LINKS_MAX: u32 = 40;
 
-/// Where a path leads to, whether there is something or not.
+/// A resolved path, whose last component may not exist.
 pub(super) struct Place {
-    /// The folder in which its last part was looked for.
+    /// The directory in which the last component was looked up.
     pub(super) folder: Inode,
     pub(super) last: Last,
     pub(super) inode: Option<Inode>,
-    /// It ends with a slash, so only a folder can be meant.
+    /// Whether the path ends with a slash, and so must name a directory.
     pub(super) is_folder: bool,
 }
 
-/// The last part of a path.
+/// The last component of a path.
 pub(super) enum Last {
     Name(Name),
     /// `.`
@@ -35,19 +35,19 @@ pub(super) enum Last {
     Root,
 }
 
-/// What to do at the last name of a path.
+/// The treatment of a symbolic link in the last component.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum AtEnd {
-    /// If it is that of a link, the link is meant.
+    /// Do not follow it.
     Stay,
-    /// If it is that of a link, what that leads to is meant.
+    /// Follow it.
     Follow,
-    /// The same, to make a file there, which has no slash after its name.
+    /// Follow it in order to create a file, so a trailing slash is an error.
     FollowToMake,
 }
 
 impl Files {
-    /// Follows a path from a folder.
+    /// Resolves a path, starting at the directory `from`.
     pub(super) fn walk(&self, from: Inode, path: &[u8], at_end: AtEnd) -> io::Result<Place> {
         if path.len() >= PATH_MAX {
             return Err(error(ENAMETOOLONG));
@@ -105,7 +105,7 @@ impl Files {
         Ok(Place { folder: ROOT, last: Last::Root, inode: Some(ROOT), is_folder })
     }
 
-    /// The path of a folder, without links; `None` if it was removed.
+    /// The canonical path of a directory, or `None` if it was removed.
     pub(crate) fn path_of(&self, mut folder: Inode) -> Option<Vec<u8>> {
         let mut names = Vec::new();
         while folder != ROOT {
@@ -118,7 +118,7 @@ impl Files {
         Some([b"/", &names.join(&b'/')[..]].concat())
     }
 
-    /// The path of what a path leads to, without links (`realpath`).
+    /// `realpath`.
     pub(crate) fn real_path(&self, from: Inode, path: &[u8]) -> io::Result<Vec<u8>> {
         let place = self.walk(from, path, AtEnd::Follow)?;
         let inode = self.existing(&place)?;

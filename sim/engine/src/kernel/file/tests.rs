@@ -57,7 +57,7 @@ fn states(filesystem: Filesystem, paths: &[&str], program: impl Fn(&mut Files)) 
 proptest! {
     #![proptest_config(tries(200))]
 
-    /// Compared with copies of the whole file. A step writes, resizes or syncs a page.
+    /// The model is a copy of the whole file. A step writes, resizes or syncs a page.
     #[test]
     fn a_sync_of_a_range_makes_only_its_pages_durable(
         steps in prop::collection::vec((0..4_u8, 0..3 * content::PAGE, 1..2 * content::PAGE), 1..20),

@@ -1,4 +1,4 @@
-//! Who is at which address: binding, free ports, and where a packet comes from.
+//! Binding sockets, allocating ports and selecting source addresses.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -10,7 +10,7 @@ use libc::{
 use super::{Ends, Family, Kind, Socket, SocketId, Sockets, What, canonical, error};
 
 impl Sockets {
-    /// `bind`. Port 0 is any that is free.
+    /// `bind`. Port 0 selects a free port.
     pub(crate) fn bind(&mut self, id: SocketId, address: SocketAddr) -> io::Result<()> {
         let socket = self.get(id)?;
         if socket.local.is_some() {
@@ -99,7 +99,7 @@ impl Sockets {
         Ok(())
     }
 
-    /// Whether an address is one of this machine.
+    /// Whether an address belongs to this machine.
     pub(crate) fn is_own(&self, ip: IpAddr) -> bool {
         ip.is_loopback() || self.addresses.contains(&ip)
     }
@@ -123,7 +123,7 @@ impl Sockets {
         }
     }
 
-    /// The next port that nobody has.
+    /// The next unused ephemeral port.
     fn free_port(&mut self, kind: Kind) -> Option<u16> {
         for _ in Self::FIRST_EPHEMERAL..=u16::MAX {
             let port = self.next_port;
@@ -135,7 +135,7 @@ impl Sockets {
         None
     }
 
-    /// Sees to it that a socket has an address from which `target` can be reached.
+    /// Binds a socket if necessary, and returns its source address for `target`.
     pub(super) fn bind_towards(
         &mut self,
         id: SocketId,
@@ -158,7 +158,7 @@ impl Sockets {
         Ok(SocketAddr::new(source, local.port()))
     }
 
-    /// From which address of this machine another one is reached.
+    /// The local address from which `target` is reached.
     fn source_for(&self, target: IpAddr) -> Option<IpAddr> {
         if self.is_own(target) {
             return Some(target);
@@ -166,7 +166,7 @@ impl Sockets {
         self.addresses.iter().copied().find(|own| own.is_ipv4() == target.is_ipv4())
     }
 
-    /// The sockets that take what is sent to an address, those that name it before those that take all.
+    /// The sockets that receive packets for `target`: exact matches first, then wildcards.
     pub(super) fn bound_to(
         &self,
         kind: Kind,
@@ -197,7 +197,7 @@ impl Socket {
     /// Whether this socket keeps `socket` from its port at the address `ip`.
     fn excludes(&self, socket: &Self, ip: IpAddr) -> bool {
         let Some(theirs) = self.local.map(|local| local.ip()) else { return false };
-        // Where both could be meant, if there is such an address.
+        // The addresses at which the two could overlap.
         let contested: &[IpAddr] = match (theirs.is_unspecified(), ip.is_unspecified()) {
             (true, true) => &[Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()],
             (true, false) => &[ip],
@@ -211,7 +211,7 @@ impl Socket {
         contested.iter().any(meet) && !share
     }
 
-    /// Whether it can have to do with an address of this family.
+    /// Whether the socket supports the family of `ip`.
     fn takes_family(&self, ip: IpAddr) -> bool {
         match self.family {
             Family::Unix => false,
@@ -220,12 +220,12 @@ impl Socket {
         }
     }
 
-    /// Whether it gets what is sent to an address, if it is bound to this one.
+    /// Whether the socket receives packets for `ip` when it is bound to `bound`.
     fn takes_at(&self, bound: IpAddr, ip: IpAddr) -> bool {
         if bound.is_unspecified() { self.takes_family(ip) } else { bound == ip }
     }
 
-    /// An address that was given to it, if it can do with such a one.
+    /// Checks an address's family, and returns its canonical form.
     pub(super) fn admit(&self, address: SocketAddr) -> io::Result<SocketAddr> {
         let is_of_family = address.is_ipv4() == (self.family != Family::V6);
         let address = canonical(address);
@@ -235,7 +235,8 @@ impl Socket {
         Ok(address)
     }
 
-    /// The same for the other end. A socket for datagrams of IPv6 takes addresses of IPv4 there as they are.
+    /// Like [`admit`](Self::admit), for a peer's address. An IPv6 datagram socket also accepts
+    /// plain IPv4 addresses.
     pub(super) fn admit_target(&self, target: SocketAddr) -> io::Result<SocketAddr> {
         let is_mapped_for_it = target.is_ipv4()
             && self.family == Family::V6
@@ -246,7 +247,7 @@ impl Socket {
 }
 
 impl Family {
-    /// The address that stands for none in particular.
+    /// The wildcard address.
     pub(super) fn nobody(self) -> IpAddr {
         match self {
             Self::V4 | Self::Unix => Ipv4Addr::UNSPECIFIED.into(),

@@ -1,4 +1,4 @@
-//! Datagrams: each arrives whole, or not at all.
+//! UDP sockets.
 
 use std::collections::VecDeque;
 use std::io::{self, IoSlice, IoSliceMut};
@@ -11,14 +11,14 @@ use super::buffer::{fill, gather};
 use super::{Direction, Ended, Kind, Ready, Shutdown, Socket, SocketId, Sockets, What, error};
 use crate::kernel::packet::{Packet, Payload};
 
-/// What fits into one packet of IPv4.
+/// The largest payload of a UDP packet over IPv4.
 const LENGTH_MAX: usize = 65_507;
 
-/// What has arrived at a socket.
+/// The state of a UDP socket.
 #[derive(Default, Debug)]
 pub(super) struct Datagrams {
     waiting: VecDeque<(SocketAddr, Bytes)>,
-    /// The groups that it has joined.
+    /// The multicast groups that it has joined.
     groups: Vec<IpAddr>,
     shutdown: Shutdown,
 }
@@ -40,15 +40,15 @@ impl Datagrams {
 /// A datagram that was read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Received {
-    /// How much of it was given.
+    /// The number of bytes copied.
     pub(crate) length: usize,
-    /// How long it was. What there was no room for is lost.
+    /// The full length. Bytes that did not fit are discarded.
     pub(crate) sent_length: usize,
     pub(crate) source: SocketAddr,
 }
 
 impl Sockets {
-    /// `connect`: from now on it sends to this address, and hears of nobody else.
+    /// `connect`: sets the default destination, and the only accepted source.
     pub(super) fn connect_datagrams(&mut self, id: SocketId, target: SocketAddr) -> io::Result<()> {
         let local = self.bind_towards(id, target)?;
         let socket = self.get(id)?;
@@ -67,7 +67,7 @@ impl Sockets {
         result
     }
 
-    /// `sendto`, or `send` to whom it is connected.
+    /// `sendto`, or `send` to the peer.
     pub(crate) fn send_datagram(
         &mut self,
         id: SocketId,
@@ -123,7 +123,7 @@ impl Sockets {
         Ok(Received { length, sent_length, source: socket.shown(source) })
     }
 
-    /// Joins a group, or leaves it.
+    /// Joins or leaves a multicast group.
     pub(crate) fn set_member(
         &mut self,
         id: SocketId,
@@ -161,7 +161,7 @@ impl Sockets {
         }
     }
 
-    /// A socket gets a datagram, if it has room.
+    /// Queues a datagram at a socket, or drops it if the queue is full.
     fn hand_over(&mut self, id: SocketId, source: SocketAddr, bytes: Bytes) {
         let capacity = self.capacity.datagrams;
         let what = self.all.get_mut(id).map(|socket| &mut socket.what);
@@ -184,7 +184,7 @@ impl Sockets {
         best.map(|(id, _)| id)
     }
 
-    /// Those that get what was sent to many.
+    /// The receivers of a broadcast or multicast datagram.
     fn listening_to(&self, target: SocketAddr) -> Vec<SocketId> {
         let listens = |(_, socket): &(SocketId, &Socket)| match &socket.what {
             What::Datagrams(datagrams) => {
@@ -195,8 +195,7 @@ impl Sockets {
         self.bound_to(Kind::Datagram, target).filter(listens).map(|(id, _)| id).collect()
     }
 
-    /// Whether this machine gets what this sender has sent to a group: not if it is its own, and does not
-    /// want to.
+    /// Returns `false` for this machine's own multicast if the sender has disabled looping.
     fn hears(&self, source: SocketAddr, target: SocketAddr) -> bool {
         if !self.is_own(source.ip()) || !target.ip().is_multicast() {
             return true;
@@ -205,7 +204,7 @@ impl Sockets {
         sender.is_none_or(|(_, socket)| socket.options.hears_itself(target.is_ipv4()))
     }
 
-    /// What was sent from here has found nobody. Only who is connected is told.
+    /// Handles an ICMP port unreachable. Only a connected socket gets the error.
     pub(super) fn deliver_unreachable(&mut self, packet: &Packet) {
         let Some(id) = self.taker(packet.source, packet.target) else { return };
         let Some(socket) = self.all.get_mut(id) else { return };

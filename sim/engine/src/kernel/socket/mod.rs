@@ -1,12 +1,12 @@
-//! The sockets of a machine: TCP, UDP, and those of Unix.
+//! A machine's TCP, UDP and Unix sockets.
 //!
-//! Calls never wait. What would have to wait fails with `EAGAIN`, and whoever is interested is told when it is
-//! worth another try: by a [`Waker`], or through the [descriptor](super::descriptor) that stands for the
-//! socket. What is to be sent is [taken](Sockets::take_outgoing) by whoever runs the network.
+//! Calls never block; they fail with `EAGAIN` instead. A waiter is notified when it should retry,
+//! through a [`Waker`] or the socket's [descriptor](super::descriptor). The world
+//! [collects](Sockets::take_outgoing) the outgoing packets.
 //!
-//! Made for this world, where connections keep their order and lose nothing. So there is no retransmission,
-//! no congestion, no `TIME_WAIT`. What remains is what applications see of a connection: the handshake, both
-//! ends of both directions, resets, and a writer that is held back by a reader.
+//! The simulated network delivers each connection in order and without loss, so there is no
+//! retransmission, congestion control or `TIME_WAIT`. The behaviour that applications can see
+//! remains: the handshake, half-closes, resets and flow control.
 //!
 //! * [`timeout`]: giving up on a silent peer.
 //! * [`stream`]: connections. [`datagram`]: messages. [`binding`]: addresses and ports.
@@ -48,27 +48,27 @@ use super::error;
 use super::packet::{Packet, Payload};
 
 new_key_type! {
-    /// Which socket, on its machine. No two have had the same.
+    /// Identifies a socket on its machine. Ids are never reused.
     pub(crate) struct SocketId;
 }
 
-/// What a socket carries.
+/// The type of a socket.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Kind {
-    /// Bytes over a connection: TCP.
+    /// A byte stream, such as TCP.
     Stream,
-    /// Messages, each on its own: UDP.
+    /// Separate messages, such as UDP.
     Datagram,
 }
 
-/// The addresses that a socket can have.
+/// An address family.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Family {
     /// IPv4.
     V4,
-    /// IPv6, and IPv4 as well, unless told otherwise.
+    /// IPv6, which includes IPv4 unless `IPV6_V6ONLY` is set.
     V6,
-    /// Paths, within a machine.
+    /// Unix sockets.
     Unix,
 }
 
@@ -76,15 +76,15 @@ pub enum Family {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Capacity {
-    /// How many bytes can be written to a connection that its other end has not read. The last segment may
-    /// go beyond that.
+    /// The number of bytes that a connection accepts before the peer reads them. The last segment
+    /// may exceed this.
     pub stream_bytes: usize,
-    /// How many datagrams wait for their reader; the next ones are lost.
+    /// The length of a socket's datagram queue. Further datagrams are dropped.
     pub datagrams: usize,
 }
 
 impl Default for Capacity {
-    /// About what Linux has without being told anything.
+    /// Roughly the defaults of Linux.
     fn default() -> Self {
         Self { stream_bytes: 2 << 20, datagrams: 256 }
     }
@@ -96,17 +96,17 @@ pub(crate) struct Sockets {
     capacity: Capacity,
     addresses: Vec<IpAddr>,
     all: SlotMap<SocketId, Socket>,
-    /// Those that have a port for themselves.
+    /// The sockets that are bound to each port.
     bound: BTreeMap<(Kind, u16), SmallVec<[SocketId; 1]>>,
     connections: BTreeMap<Ends, SocketId>,
     /// The names of Unix sockets.
     names: BTreeMap<local::Name, SocketId>,
     next_port: u16,
     next_connection: u32,
-    /// Connections with data, or an end, that have not left.
+    /// The connections with data or a `FIN` to send.
     unsent: Vec<SocketId>,
     outgoing: Vec<Packet>,
-    /// Which descriptors stand for sockets that something has happened to.
+    /// The description indices of sockets whose readiness has changed.
     changed: VecDeque<usize>,
     /// Deadlines that the world has yet to schedule.
     requested_timers: Vec<(u64, SocketId)>,
@@ -114,7 +114,7 @@ pub(crate) struct Sockets {
     has_short_writes: bool,
 }
 
-/// The two ends of a connection. The ports come first: they seldom leave anything to compare.
+/// The two ends of a connection. The ports come first, because they usually decide a comparison.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct Ends {
     own_port: u16,
@@ -132,23 +132,23 @@ impl Ends {
 #[derive(Debug)]
 struct Socket {
     family: Family,
-    /// Its own address, once it has one.
+    /// The local address, once it is bound.
     local: Option<SocketAddr>,
     /// The address that it was bound to explicitly, which outlasts a failed `connect`.
     bound_as: Option<SocketAddr>,
-    /// To whom it is connected.
+    /// The address to which it is connected.
     peer: Option<SocketAddr>,
     options: Options,
     what: What,
-    /// Why the next call fails.
+    /// The pending error, which the next call returns.
     error: Option<i32>,
-    /// The place of the descriptor through which somebody waits for it.
+    /// The index of its description, if it has a descriptor.
     watched_as: Option<usize>,
     readers: Waiting,
     writers: Waiting,
 }
 
-/// Who waits for a socket: hardly ever more than one.
+/// The tasks that wait for a socket. There is rarely more than one.
 type Waiting = SmallVec<[Waker; 1]>;
 
 #[derive(Debug)]
@@ -186,20 +186,20 @@ impl Shutdown {
     }
 }
 
-/// What somebody waits for.
+/// The kind of readiness that a task waits for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Direction {
     Read,
     Write,
 }
 
-/// What can be done with a socket without waiting.
+/// The readiness of a socket.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of `poll`")]
 pub(crate) struct Ready {
-    /// A read gives data or an end; or a connection can be accepted.
+    /// A read would return data or end of file, or a connection can be accepted.
     pub(crate) to_read: bool,
-    /// A write takes data, or gives an error; or a connection is there that was asked for.
+    /// A write would accept data or fail, or a pending connection has been established.
     pub(crate) to_write: bool,
     /// The peer, or a `shutdown`, has ended the incoming direction.
     pub(crate) peer_has_ended: bool,
@@ -209,10 +209,9 @@ pub(crate) struct Ready {
 }
 
 impl Sockets {
-    /// The first port of those that are given to who does not ask for one.
+    /// The start of the ephemeral port range.
     const FIRST_EPHEMERAL: u16 = 49_152;
 
-    /// Those of a machine with these addresses.
     pub(crate) fn new(addresses: Vec<IpAddr>, capacity: Capacity) -> Self {
         Self {
             capacity,
@@ -237,11 +236,12 @@ impl Sockets {
         (self.now_ns, self.has_short_writes) = (now_ns, has_short_writes);
     }
 
-    /// All sockets are gone, and nobody is told: the power is off.
+    /// Drops all sockets without notifying their peers.
     pub(crate) fn lose_power(&mut self) {
         let Self { next_port, next_connection, .. } = *self;
         let addresses = std::mem::take(&mut self.addresses);
-        // Nobody mistakes what comes later for what was before.
+        // Keep the counters and slot versions, so that later ports, connections and ids differ from
+        // earlier ones.
         let mut all = std::mem::take(&mut self.all);
         all.clear();
         *self = Self { all, next_port, next_connection, ..Self::new(addresses, self.capacity) };
@@ -261,7 +261,7 @@ impl Sockets {
         self.all.get_mut(id).ok_or_else(|| error(EBADF))
     }
 
-    /// `close`: the process wants nothing more of it. A connection lives on until its other end knows that.
+    /// `close`. A connection lingers until its peer has closed too.
     pub(crate) fn close(&mut self, id: SocketId) {
         let Some(socket) = self.all.get_mut(id) else { return };
         socket.watched_as = None;
@@ -297,7 +297,7 @@ impl Sockets {
         }
     }
 
-    /// Nothing is left of it.
+    /// Removes a socket, and frees its port and addresses.
     fn remove(&mut self, id: SocketId) {
         self.forget_ends(id);
         self.release_port(id);
@@ -314,7 +314,7 @@ impl Sockets {
         }
     }
 
-    /// The addresses by which others know this machine, the first before all others.
+    /// The machine's addresses, the primary one first.
     pub(crate) fn addresses(&self) -> &[IpAddr] {
         &self.addresses
     }
@@ -331,7 +331,7 @@ impl Sockets {
         Ok(self.get(id)?.is_listening())
     }
 
-    /// `getsockname`: what is not bound has the address of nobody.
+    /// `getsockname`. An unbound socket has the wildcard address.
     pub(crate) fn local_address(&mut self, id: SocketId) -> io::Result<SocketAddr> {
         let socket = self.get(id)?;
         let local = socket.local.unwrap_or_else(|| SocketAddr::new(socket.family.nobody(), 0));
@@ -350,7 +350,6 @@ impl Sockets {
         Ok(socket.shown(peer))
     }
 
-    /// What can be done without waiting.
     pub(crate) fn ready(&self, id: SocketId) -> Ready {
         let Some(socket) = self.all.get(id) else { return Ready::default() };
         let ready = match &socket.what {
@@ -365,7 +364,7 @@ impl Sockets {
         Ready { has_failed: socket.error.is_some(), ..ready }
     }
 
-    /// Wakes somebody when it is worth another try.
+    /// Registers a waker for the socket's next change in `direction`.
     pub(crate) fn wait(&mut self, id: SocketId, direction: Direction, waker: &Waker) {
         let Some(socket) = self.all.get_mut(id) else { return waker.wake_by_ref() };
         let waiting = match direction {
@@ -377,19 +376,19 @@ impl Sockets {
         }
     }
 
-    /// From now on the descriptor at this place is named when something happens to the socket.
+    /// Reports the socket's changes under the description index `place`.
     pub(crate) fn watch(&mut self, id: SocketId, place: usize) {
         if let Some(socket) = self.all.get_mut(id) {
             socket.watched_as = Some(place);
         }
     }
 
-    /// The next descriptor of a socket that something has happened to.
+    /// Takes the description index of the next socket that has changed.
     pub(crate) fn next_changed(&mut self) -> Option<usize> {
         self.changed.pop_front()
     }
 
-    /// Something has happened that somebody may be waiting for.
+    /// Notifies the tasks and the descriptor that wait for a socket.
     fn tell(&mut self, id: SocketId, directions: &[Direction]) {
         let Some(socket) = self.all.get_mut(id) else { return };
         self.changed.extend(socket.watched_as);
@@ -404,7 +403,7 @@ impl Sockets {
         }
     }
 
-    /// A packet arrives that is for this machine.
+    /// Handles an incoming packet.
     pub(crate) fn deliver(&mut self, packet: Packet) {
         match packet.payload {
             Payload::Segment(_) => self.deliver_segment(packet),
@@ -413,18 +412,18 @@ impl Sockets {
         }
     }
 
-    /// Whether there is something to send.
+    /// Whether any packet may be waiting to leave.
     pub(crate) fn has_outgoing(&self) -> bool {
         !(self.outgoing.is_empty() && self.unsent.is_empty())
     }
 
-    /// Takes all that is to be sent, in the order in which it leaves.
+    /// Moves all outgoing packets to `packets`, in order.
     pub(crate) fn take_outgoing(&mut self, packets: &mut Vec<Packet>) {
         let mut unsent = std::mem::take(&mut self.unsent);
         for id in unsent.drain(..) {
             self.send_written(id);
         }
-        self.unsent = unsent; // Nobody writes meanwhile, and it keeps its allocation.
+        self.unsent = unsent; // Still empty, so reuse the allocation.
         packets.append(&mut self.outgoing);
     }
 }
@@ -452,7 +451,8 @@ impl Socket {
         }
     }
 
-    /// An address as it is shown to who has this socket: one of IPv6 knows IPv4 by mapped addresses.
+    /// Converts an internal address to the socket's family. An IPv6 socket sees IPv4 addresses as
+    /// mapped ones.
     fn shown(&self, address: SocketAddr) -> SocketAddr {
         match (self.family, address) {
             (Family::V6, SocketAddr::V4(v4)) => {
@@ -463,7 +463,7 @@ impl Socket {
     }
 }
 
-/// The same address, always in the same form.
+/// Converts an IPv4-mapped address to IPv4.
 fn canonical(address: SocketAddr) -> SocketAddr {
     SocketAddr::new(address.ip().to_canonical(), address.port())
 }

@@ -31,17 +31,18 @@ pub(super) const TCP_USER_TIMEOUT: i32 = 18;
 /// The default size of a buffer other than TCP's, and the largest size that can be requested.
 const BUFFER_BYTES: i32 = 212_992;
 
-/// Not everywhere in the crate `libc`, and the same on all that have it.
+/// The values of the current platform.
 const IP_TTL: i32 = libc::IP_TTL;
 const IP_MULTICAST_LOOP: i32 = libc::IP_MULTICAST_LOOP;
 const IPV6_MULTICAST_LOOP: i32 = libc::IPV6_MULTICAST_LOOP;
 
-/// What was set.
+/// The options that the application has set.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Options {
-    /// Each with its level and name. There are few, and whoever is accepted has those of the listener.
+    /// The integer options, by level and name. There are few, and an accepted socket inherits those
+    /// of its listener.
     numbers: SmallVec<[((i32, i32), i32); 2]>,
-    /// For how long a close waits for what was written (`SO_LINGER`).
+    /// `SO_LINGER`.
     linger: Option<Duration>,
 }
 
@@ -67,12 +68,12 @@ impl Options {
         self.is_on(SOL_SOCKET, SO_BROADCAST)
     }
 
-    /// Whether a close throws away what has not arrived, and resets the connection.
+    /// Whether a close discards undelivered data and resets the connection.
     pub(super) fn ends_at_once(&self) -> bool {
         self.linger == Some(Duration::ZERO)
     }
 
-    /// Whether what it sends to a group comes back to its own machine.
+    /// Whether the socket's multicasts loop back to its own machine.
     pub(super) fn hears_itself(&self, is_v4: bool) -> bool {
         if is_v4 {
             self.is_on(IPPROTO_IP, IP_MULTICAST_LOOP)
@@ -145,7 +146,7 @@ impl Socket {
 }
 
 impl Sockets {
-    /// `setsockopt` of a number.
+    /// `setsockopt` for an integer option.
     pub(crate) fn set_option(
         &mut self,
         id: SocketId,
@@ -169,7 +170,7 @@ impl Sockets {
         Ok(())
     }
 
-    /// `getsockopt` of a number.
+    /// `getsockopt` for an integer option.
     pub(crate) fn option(&mut self, id: SocketId, level: i32, name: i32) -> io::Result<i32> {
         let socket = self.get(id)?;
         if !socket.has_level(level) {
@@ -208,7 +209,7 @@ impl Sockets {
         }
     }
 
-    /// Has a close wait for what was written, which it never does here; with no time, it throws it away.
+    /// Sets `SO_LINGER`. Closing never blocks; with zero, it resets the connection.
     pub(crate) fn set_linger(&mut self, id: SocketId, linger: Option<Duration>) -> io::Result<()> {
         self.get(id)?.options.linger = linger;
         Ok(())
@@ -219,7 +220,7 @@ impl Sockets {
         Ok(self.get(id)?.options.linger)
     }
 
-    /// Why the next call would have failed (`SO_ERROR`), which it then does not.
+    /// Returns and clears the pending error (`SO_ERROR`).
     pub(crate) fn take_error(&mut self, id: SocketId) -> io::Result<Option<io::Error>> {
         Ok(self.get(id)?.error.take().map(error))
     }

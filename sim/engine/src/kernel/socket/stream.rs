@@ -1,4 +1,4 @@
-//! Connections: bytes in both directions, in order, until each direction has ended.
+//! TCP connections.
 
 mod listener;
 mod timer;
@@ -19,7 +19,7 @@ use super::timeout::Timeouts;
 use super::{Capacity, Direction, Ends, Ready, Socket, SocketId, Sockets, What, error};
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 
-/// How many bytes one segment carries over a network, and within a machine.
+/// The maximum segment size over the network, and over loopback.
 const SEGMENT_BYTES: usize = 1_460;
 const LOCAL_SEGMENT_BYTES: usize = 65_483;
 
@@ -31,34 +31,34 @@ pub(super) struct Stream {
     is_opener: bool,
     phase: Phase,
     connect_result: ConnectResult,
-    /// What has arrived and was not read.
+    /// The data that has arrived but has not been read.
     received: VecDeque<Bytes>,
-    /// What was written and has not left.
+    /// The data that has been written but not sent.
     written: Vec<u8>,
-    /// How much was written that the other end has not read, as far as it is known here.
+    /// The number of written bytes that the peer has not reported as read.
     under_way: usize,
-    /// How much was read of which the other end has not been told.
+    /// The number of bytes read since the last window update.
     untold: usize,
-    /// The process wants to read no more, or to write no more.
+    /// Whether the process has shut down each direction.
     reads_ended: bool,
     writes_ended: bool,
-    /// The end has left.
+    /// Whether the `FIN` has been sent.
     end_was_sent: bool,
     peer_has_ended: bool,
-    /// No process has it any more.
+    /// Whether the process has closed the socket.
     is_abandoned: bool,
     timeouts: Timeouts,
 }
 
-/// How far a connection is.
+/// The state of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Phase {
-    /// It was asked for.
+    /// The `SYN` has been sent.
     Opening,
-    /// It was granted, and a listener waits for the confirmation.
+    /// This listener has responded to the `SYN`, and waits for the `ACK`.
     Granted(SocketId),
     Open,
-    /// Nothing comes or goes any more.
+    /// The connection was reset or has timed out.
     Over,
 }
 
@@ -72,14 +72,14 @@ enum ConnectResult {
     Discarded,
 }
 
-/// Which directions of a connection end.
+/// The directions that `shutdown` ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Ended {
-    /// Nothing more is read.
+    /// `SHUT_RD`.
     Reads,
-    /// Nothing more is written.
+    /// `SHUT_WR`.
     Writes,
-    /// Neither.
+    /// `SHUT_RDWR`.
     Both,
 }
 
@@ -146,12 +146,12 @@ impl Stream {
 }
 
 impl Sockets {
-    /// `connect`. A connection is there when the socket can be written to, or an error is.
+    /// A non-blocking `connect`. The attempt has ended once the socket is writable or has an error.
     pub(crate) fn connect(&mut self, id: SocketId, target: SocketAddr) -> io::Result<()> {
         let socket = self.get(id)?;
         let mut target = socket.admit_target(target)?;
         if target.ip().is_unspecified() {
-            // Whoever asks for nobody in particular gets the machine itself.
+            // As on Linux, the wildcard address means this machine.
             let is_v4 = target.is_ipv4();
             target.set_ip(if is_v4 {
                 Ipv4Addr::LOCALHOST.into()
@@ -229,7 +229,7 @@ impl Sockets {
         }
     }
 
-    /// How many bytes a connection has received that were not read.
+    /// The number of unread bytes of a connection.
     pub(crate) fn received(&self, id: SocketId) -> usize {
         match self.all.get(id).map(|socket| &socket.what) {
             Some(What::Stream(stream)) => stream.received.iter().map(Bytes::len).sum(),
@@ -237,7 +237,7 @@ impl Sockets {
         }
     }
 
-    /// `read`, `recv`: as much as there is, and room for. Nothing is the end.
+    /// `read`, `recv`. Returns 0 at the end of the stream.
     pub(crate) fn receive(
         &mut self,
         id: SocketId,
@@ -268,7 +268,7 @@ impl Sockets {
         }
         take(&mut stream.received, length);
         stream.untold += length;
-        // Seldom enough to cost nothing, and often enough that who writes need not stop.
+        // Updates are rare enough to be cheap, and frequent enough not to stall the writer.
         if stream.is_open() && !stream.peer_has_ended && stream.untold >= capacity.div_ceil(4) {
             let told = u32::try_from(std::mem::take(&mut stream.untold)).unwrap_or(u32::MAX);
             self.signal(id, Signal::Read(told));
@@ -276,7 +276,7 @@ impl Sockets {
         Ok(length)
     }
 
-    /// `write`, `send`: as much as there is room for.
+    /// `write`, `send`: accepts as much as fits in the window.
     pub(crate) fn send(&mut self, id: SocketId, buffers: &[IoSlice<'_>]) -> io::Result<usize> {
         let capacity = self.capacity.stream_bytes;
         let Self { now_ns, has_short_writes, .. } = *self;
@@ -289,14 +289,14 @@ impl Sockets {
             return Err(error(EPIPE));
         }
         let wanted: usize = buffers.iter().map(|buffer| buffer.len()).sum();
-        // As long as there is any room, there is some for a whole segment.
+        // Any free space is rounded up to a whole segment.
         let room = capacity.saturating_sub(stream.under_way).next_multiple_of(SEGMENT_BYTES);
         if !stream.is_open() || room == 0 && wanted > 0 {
             return Err(error(EAGAIN));
         }
         let length = room.min(if has_short_writes { wanted.div_ceil(2) } else { wanted });
         if stream.written.is_empty() {
-            // What leaves with the first write has no more room than it needs, and so is not copied.
+            // An exact capacity lets the buffer become `Bytes` without a copy.
             stream.written.reserve_exact(length);
         }
         let mut left = length;
@@ -371,7 +371,8 @@ impl Sockets {
         self.has_written(id);
     }
 
-    /// The connections with other machines, as (own end, other end, which, whether it was opened here).
+    /// The open connections: local address, peer address, serial number, and whether this end is
+    /// the opener.
     pub(crate) fn open_connections(
         &self,
     ) -> impl Iterator<Item = (SocketAddr, SocketAddr, u32, bool)> + '_ {
@@ -406,7 +407,7 @@ impl Sockets {
         })
     }
 
-    /// How many open connections its processes have.
+    /// The number of connections that the process has open.
     pub(crate) fn connection_count(&self) -> usize {
         let is_had = |socket: &&Socket| match &socket.what {
             What::Stream(stream) => stream.is_open() && !stream.is_abandoned,
@@ -416,14 +417,14 @@ impl Sockets {
         self.all.values().filter(is_had).count()
     }
 
-    /// Something was written, or ended, and leaves when what is to be sent is taken.
+    /// Queues a socket whose data or `FIN` leaves with the next outgoing packets.
     fn has_written(&mut self, id: SocketId) {
         if !self.unsent.contains(&id) {
             self.unsent.push(id);
         }
     }
 
-    /// What was written leaves.
+    /// Turns the written data into segments.
     pub(super) fn send_written(&mut self, id: SocketId) {
         let Some(socket) = self.all.get_mut(id) else { return };
         let Some(target) = socket.peer else { return };
@@ -437,7 +438,7 @@ impl Sockets {
             SEGMENT_BYTES
         };
         let ends = stream.writes_ended && !stream.end_was_sent;
-        // With the last of the data, if there are any.
+        // The `FIN` travels with the last data, if there is any.
         let is_told = !stream.written.is_empty();
         let mut written = Bytes::from(std::mem::take(&mut stream.written));
         stream.end_was_sent |= ends;
@@ -455,7 +456,7 @@ impl Sockets {
         }
     }
 
-    /// Sends something over a connection.
+    /// Sends a segment on a socket's connection.
     fn signal(&mut self, id: SocketId, signal: Signal) {
         let Some(socket) = self.all.get_mut(id) else { return };
         let (Some(source), Some(target), What::Stream(stream)) =
@@ -481,7 +482,7 @@ impl Sockets {
         match (known, &segment.signal) {
             (Some((id, true)), _) => self.hear(id, packet),
             (Some((id, false)), Signal::Open) => {
-                // Its opener knows nothing any more of the one that was there before.
+                // The opener has forgotten the earlier connection between these addresses.
                 self.supersede(id);
                 self.grant(packet);
             }
@@ -491,7 +492,7 @@ impl Sockets {
         }
     }
 
-    /// Something arrives over a connection.
+    /// Handles a segment of an existing connection.
     fn hear(&mut self, id: SocketId, packet: Packet) {
         let Some(Socket { what: What::Stream(stream), .. }) = self.all.get_mut(id) else { return };
         let refuses_data = stream.is_abandoned || stream.reads_ended && stream.writes_ended;
@@ -535,12 +536,12 @@ impl Sockets {
             (Phase::Opening, Signal::NoAnswer) => self.fail(id, ETIMEDOUT),
             (_, Signal::Reset) if stream.peer_has_ended => self.fail(id, EPIPE),
             (_, Signal::Reset) => self.fail(id, ECONNRESET),
-            // A copy, or something that has crossed with an end.
+            // A duplicate, or a segment that crossed with a close.
             _ => {}
         }
     }
 
-    /// A connection is over, and not as it should be.
+    /// Aborts a connection with the error `code`.
     fn fail(&mut self, id: SocketId, code: i32) {
         let Some(socket) = self.all.get_mut(id) else { return };
         let What::Stream(stream) = &mut socket.what else { return };

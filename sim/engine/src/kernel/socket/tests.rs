@@ -1,4 +1,4 @@
-//! Sockets of two machines, with nothing between them but a wire.
+//! The sockets of two directly connected machines.
 
 use std::io::{IoSlice, IoSliceMut};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -39,7 +39,7 @@ impl Machines {
         }
     }
 
-    /// A listener of the second machine.
+    /// Opens a listener on the second machine.
     fn listener(&mut self, backlog: usize) -> SocketId {
         let [_, server] = &mut self.0;
         let listener = server.open(Kind::Stream, Family::V4);
@@ -48,7 +48,7 @@ impl Machines {
         listener
     }
 
-    /// Somebody of the first machine who asks for a connection with the second.
+    /// Starts a connection from the first machine to the second.
     fn connect(&mut self) -> SocketId {
         let [client, _] = &mut self.0;
         let socket = client.open(Kind::Stream, Family::V4);
@@ -57,7 +57,7 @@ impl Machines {
     }
 }
 
-/// An address of one of the machines, or of none in particular.
+/// An address of one of the machines, or the wildcard address for 0.
 fn at(machine: u8, port: u16) -> SocketAddr {
     let ip = if machine == 0 { Ipv4Addr::UNSPECIFIED } else { Ipv4Addr::new(10, 0, 0, machine) };
     (ip, port).into()
@@ -88,7 +88,7 @@ fn whoever_finds_no_room_is_let_in_when_there_is() {
     machines.0[1].accept(listener).unwrap();
     machines.settle();
     assert_eq!(waiting.map(|id| is_there(&machines, id)), [true, true, false]);
-    // Whoever leaves the queue makes room, too.
+    // Closing the listener resets or refuses the remaining clients.
     machines.0[1].close(listener);
     machines.settle();
     assert_eq!(code(receive(&mut machines.0[0], waiting[1])), Some(ECONNRESET));
@@ -114,7 +114,7 @@ fn a_machine_that_has_lost_its_power_knows_of_no_connection() {
     assert!(send(&mut machines.0[0], client, b"").is_err(), "its sockets are gone");
 }
 
-/// Ports are given out again, so the ends of a new connection can be those of an old one.
+/// Ports are reused, so a new connection can have the addresses of an old one.
 #[test]
 fn a_new_connection_between_the_same_ends_is_not_the_old_one() {
     let mut machines = machines();
