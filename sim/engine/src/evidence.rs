@@ -35,10 +35,7 @@ use transfer::{Encoded, Transferred};
 
 /// An event of the built-in schema or of a user-defined type.
 #[derive(Clone)]
-#[expect(
-    clippy::large_enum_variant,
-    reason = "nearly all events of a system are of one of the two"
-)]
+#[expect(clippy::large_enum_variant, reason = "a system mostly emits only one of the variants")]
 pub enum Evidence {
     /// A built-in event.
     Known(Event),
@@ -119,7 +116,7 @@ impl Evidence {
         if let Some(known) = slot.downcast_mut::<Option<Event>>().and_then(Option::take) {
             return Self::Known(known);
         }
-        let event = event.expect("only an event of the vocabulary is taken out");
+        let event = event.expect("only a built-in event is taken");
         let kind = EventName(kind_of(&event, std::any::type_name::<E>()).into());
         Self::Own(OwnEvent { kind, event: Arc::new(event) })
     }
@@ -192,8 +189,9 @@ impl Evidence {
     /// Appends the event's digest input to `buffer`.
     pub(crate) fn write(&self, buffer: Vec<u8>) -> Vec<u8> {
         match self {
-            Self::Known(event) => postcard::to_extend(event, buffer)
-                .expect("an event is plain data, which postcard can write"),
+            Self::Known(event) => {
+                postcard::to_extend(event, buffer).expect("built-in events serialize")
+            }
             Self::Own(OwnEvent { kind, event }) => {
                 let mut buffer = buffer;
                 buffer.extend_from_slice(kind.as_str().as_bytes());
@@ -413,7 +411,7 @@ mod tests {
     }
 
     #[test]
-    fn an_event_is_called_what_its_type_or_variant_is() {
+    fn an_event_is_named_after_its_type_or_variant() {
         let kind = |evidence: Evidence| evidence.kind().as_str().to_owned();
         assert_eq!(kind(Evidence::new(Payment::Accepted { cents: 1 })), "accepted");
         assert_eq!(kind(Evidence::new(Payment::CardDeclined)), "card-declined");
@@ -428,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn events_are_equal_and_digested_alike_if_they_say_the_same() {
+    fn equal_events_have_equal_digest_input() {
         let of = |cents| Evidence::new(Payment::Accepted { cents });
         assert_eq!(of(1), of(1));
         assert_ne!(of(1), of(2));

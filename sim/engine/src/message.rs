@@ -29,7 +29,7 @@
 //! # let fault = Fault::Redeliver { from, to, kind, after_us: 1_000_000 };
 //! # world.plan(PlannedFault { trigger: Trigger::At { at_us: 0 }, fault })?;
 //! # assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
-//! assert_eq!(world.records().len(), 2); // In a run whose plan has the job handed out twice.
+//! assert_eq!(world.records().len(), 2); // The plan redelivers the job.
 //! # Ok::<(), holdover::world::UnknownHost>(())
 //! ```
 

@@ -30,7 +30,7 @@ use std::future::Future;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-use crate::time::ready_in_turn;
+use crate::time::ready_cooperatively;
 use crate::world::{StallId, context, request};
 
 /// Marks a failpoint, for example `point("before-effect").await`.
@@ -62,7 +62,7 @@ impl Future for Point<'_> {
             // The supervisor does not resume a frozen thread, so only a stall is left to wait for.
             return match self.stall {
                 Some(stall) => request::poll_stall(stall, cx),
-                None => ready_in_turn(cx),
+                None => ready_cooperatively(cx),
             };
         }
         context::with_current(|core, host| {
@@ -72,7 +72,7 @@ impl Future for Point<'_> {
             } else if self.stall.is_some_and(|id| core.is_stalled(id, cx.waker())) {
                 Poll::Pending
             } else {
-                ready_in_turn(cx)
+                ready_cooperatively(cx)
             }
         })
         .unwrap_or(Poll::Ready(()))

@@ -58,7 +58,7 @@ pub fn between(rng: &mut ChaCha8Rng, min: u64, max: u64) -> u64 {
 pub fn choose<'a, T>(rng: &mut ChaCha8Rng, among: &'a [T]) -> &'a T {
     let last = among.len().checked_sub(1).expect("there is something to choose from");
     let index = between(rng, 0, last as u64);
-    &among[usize::try_from(index).expect("it is at most the length of a slice")]
+    &among[usize::try_from(index).expect("the index is within the slice")]
 }
 
 #[cfg(test)]

@@ -84,13 +84,13 @@ impl Future for Sleep {
                 id.is_some()
             }),
         };
-        if waits == Some(true) { Poll::Pending } else { ready_in_turn(cx) }
+        if waits == Some(true) { Poll::Pending } else { ready_cooperatively(cx) }
     }
 }
 
 /// Ready, subject to tokio's cooperative budget. Otherwise a task that only awaits ready futures
 /// would never yield, and the engine could not detect the livelock.
-pub(crate) fn ready_in_turn(cx: &mut Context<'_>) -> Poll<()> {
+pub(crate) fn ready_cooperatively(cx: &mut Context<'_>) -> Poll<()> {
     coop::poll_proceed(cx).map(|turn| turn.made_progress())
 }
 
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_timeout_is_an_error_of_input_and_output_as_it_is_with_tokio() {
+    fn elapsed_converts_to_a_timed_out_io_error() {
         assert_eq!(io::Error::from(Elapsed).kind(), io::ErrorKind::TimedOut);
     }
 }

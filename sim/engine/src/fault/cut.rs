@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// How a [one-way partition](super::Fault::PartitionOneWay) treats packets.
+/// The treatment of packets in a [one-way partition](super::Fault::PartitionOneWay).
 ///
 /// ```
 /// use holdover::fault::{Cut, Fault};
@@ -32,7 +32,7 @@ pub enum Cut {
 
 impl Cut {
     /// Saved plans omit the default.
-    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks so")]
+    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
     pub(super) fn is_ahead(&self) -> bool {
         *self == Self::Ahead
     }

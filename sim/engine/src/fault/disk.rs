@@ -23,7 +23,7 @@ use super::describe::Microseconds;
 /// world.client("shop", || async {
 ///     sleep(Duration::from_secs(1)).await;
 ///     assert!(fs::write("/orders", "anna").is_err());
-///     assert_eq!(fs::read("/orders")?, b"an"); // A write can be done in part.
+///     assert_eq!(fs::read("/orders")?, b"an"); // The write was short.
 ///     std::io::Result::Ok(())
 /// });
 /// let fault = DiskFault::Fill { host: "shop".into(), free_bytes: 2, for_us: 5_000_000 };
@@ -95,7 +95,7 @@ pub enum DiskFault {
         host: String,
         /// The minimum age of the backup.
         age_us: u64,
-        /// How long the restore takes.
+        /// The duration of the restore.
         restart_after_us: u64,
     },
     /// Cuts the power and reboots later. Some unsynced changes survive, as the host's

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 /// world.client("anna", || sleep(Duration::from_secs(5)));
 /// let fault = Fault::Gone(GoneFault::Freeze { host: "anna".into() });
 /// world.plan(PlannedFault { trigger: Trigger::At { at_us: 1_000_000 }, fault })?;
-/// world.heal_at(Duration::from_secs(2)); // That does not bring her back.
+/// world.heal_at(Duration::from_secs(2)); // Healing does not end the fault.
 /// assert_ne!(world.run_until_clients_end(Duration::from_secs(10)), RunEnd::Stopped);
 /// assert_eq!(world.busy_clients(), ["anna"]);
 /// # Ok::<(), holdover::world::UnknownHost>(())

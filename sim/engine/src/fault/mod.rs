@@ -26,7 +26,7 @@
 //! #     }
 //! # });
 //!
-//! // The shop crashes just before it answers Anna for the first time.
+//! // The shop crashes just before its first response to Anna.
 //! let trigger = Trigger::BeforePacket { from: "shop".into(), to: "anna".into(), nth: 1 };
 //! let fault = Fault::Crash { host: "shop".into(), restart_after_us: 500_000 };
 //! world.plan(PlannedFault { trigger, fault })?;
@@ -416,7 +416,7 @@ pub enum Fault {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct PlannedFault {
-    /// When to inject the fault.
+    /// The moment of the injection.
     pub trigger: Trigger,
     /// The fault to inject.
     pub fault: Fault,
@@ -484,7 +484,7 @@ impl Fault {
             Self::PartitionGroups { groups, .. } => groups
                 .iter()
                 .enumerate()
-                .any(|(place, group)| groups[place + 1..].iter().any(|later| across(group, later))),
+                .any(|(index, group)| groups[index + 1..].iter().any(|later| across(group, later))),
             Self::Gone(GoneFault::CutOff { host }) => pair.contains(&host.as_str()),
             _ => false,
         }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::describe::Microseconds;
 use crate::evidence::EventName;
 
-/// When to inject a planned fault. Counts start at 1.
+/// The moment at which a planned fault is injected. Counts start at 1.
 ///
 /// ```
 /// use holdover::fault::{Fault, PlannedFault, Trigger};
@@ -29,7 +29,7 @@ use crate::evidence::EventName;
 /// let fault = Fault::Freeze { host: "anna".into(), for_us: 5_000_000 };
 /// world.plan(PlannedFault { trigger, fault })?;
 /// # assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
-/// assert_eq!(world.faults_fired()[0].at_ns, 1_000_000_000); // Whenever the second order is.
+/// assert_eq!(world.faults_fired()[0].at_ns, 1_000_000_000); // The time of the second order.
 /// # Ok::<(), holdover::world::UnknownHost>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -40,7 +40,7 @@ pub enum Trigger {
         /// The time.
         at_us: u64,
     },
-    /// When a host reaches a failpoint for the `nth` time.
+    /// At a host's `nth` arrival at a failpoint.
     ///
     /// In a plan, a name that starts with `site: ` stands for a request or response that the host
     /// is about to send, such as `site: request to db: UPDATE jobs`.

@@ -12,29 +12,29 @@ use crate::kernel::file::{Stat, Type};
 
 /// Metadata of a file, directory or symbolic link, like [`std::fs::Metadata`].
 #[derive(Clone, Debug)]
-pub struct Metadata(Known);
+pub struct Metadata(Source);
 
 #[derive(Clone, Debug)]
-enum Known {
+enum Source {
     Simulated(Stat),
     Real(std::fs::Metadata),
 }
 
 impl Metadata {
     pub(super) fn simulated(stat: Stat) -> Self {
-        Self(Known::Simulated(stat))
+        Self(Source::Simulated(stat))
     }
 
     pub(super) fn real(metadata: std::fs::Metadata) -> Self {
-        Self(Known::Real(metadata))
+        Self(Source::Real(metadata))
     }
 
     /// Returns the size in bytes.
-    #[expect(clippy::len_without_is_empty, reason = "it is `std::fs::Metadata`'s")]
+    #[expect(clippy::len_without_is_empty, reason = "matches `std::fs::Metadata`")]
     pub fn len(&self) -> u64 {
         match &self.0 {
-            Known::Simulated(stat) => stat.length,
-            Known::Real(real) => real.len(),
+            Source::Simulated(stat) => stat.length,
+            Source::Real(real) => real.len(),
         }
     }
 
@@ -55,8 +55,8 @@ impl Metadata {
     /// Returns the file type.
     pub fn file_type(&self) -> FileType {
         match &self.0 {
-            Known::Simulated(stat) => FileType(Some(stat.what)),
-            Known::Real(real) => FileType::real(real.file_type()),
+            Source::Simulated(stat) => FileType(Some(stat.what)),
+            Source::Real(real) => FileType::real(real.file_type()),
         }
     }
 
@@ -72,8 +72,8 @@ impl Metadata {
     /// Fails on platforms that do not record it.
     pub fn modified(&self) -> io::Result<SystemTime> {
         match &self.0 {
-            Known::Simulated(stat) => Ok(time(stat.modified_ns)),
-            Known::Real(real) => real.modified(),
+            Source::Simulated(stat) => Ok(time(stat.modified_ns)),
+            Source::Real(real) => real.modified(),
         }
     }
 
@@ -84,8 +84,8 @@ impl Metadata {
     /// Fails on platforms that do not record it.
     pub fn accessed(&self) -> io::Result<SystemTime> {
         match &self.0 {
-            Known::Simulated(stat) => Ok(time(stat.accessed_ns)),
-            Known::Real(real) => real.accessed(),
+            Source::Simulated(stat) => Ok(time(stat.accessed_ns)),
+            Source::Real(real) => real.accessed(),
         }
     }
 
@@ -96,8 +96,8 @@ impl Metadata {
     /// Fails on platforms that do not record it.
     pub fn created(&self) -> io::Result<SystemTime> {
         match &self.0 {
-            Known::Simulated(stat) => Ok(time(stat.created_ns)),
-            Known::Real(real) => real.created(),
+            Source::Simulated(stat) => Ok(time(stat.created_ns)),
+            Source::Real(real) => real.created(),
         }
     }
 }
@@ -113,8 +113,8 @@ macro_rules! numbers {
         impl MetadataExt for Metadata {
             $(fn $name(&self) -> $type {
                 match &self.0 {
-                    Known::Simulated(stat) => $simulated(stat),
-                    Known::Real(real) => real.$name(),
+                    Source::Simulated(stat) => $simulated(stat),
+                    Source::Real(real) => real.$name(),
                 }
             })+
         }
@@ -142,7 +142,7 @@ numbers! {
 
 fn kind(what: Type) -> u32 {
     // The constants are `u32` on Linux, and `u16` on some other platforms.
-    #[allow(clippy::useless_conversion, reason = "it is one elsewhere")]
+    #[allow(clippy::useless_conversion, reason = "needed on other platforms")]
     match what {
         Type::File => S_IFREG.into(),
         Type::Folder => S_IFDIR.into(),
@@ -178,7 +178,7 @@ impl FileType {
             (what.is_symlink(), Type::Link),
             (what.is_socket(), Type::Socket),
         ];
-        Self(known.into_iter().find(|(is_it, _)| *is_it).map(|(_, what)| what))
+        Self(known.into_iter().find(|(is_match, _)| *is_match).map(|(_, what)| what))
     }
 
     /// Returns `true` for a regular file.

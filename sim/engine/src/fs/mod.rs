@@ -60,7 +60,7 @@ pub use options::OpenOptions;
 /// # let mut world = World::new(Seed(1), Default::default());
 ///
 /// world.client("store", || async {
-///     assert!(!fs::exists("/journal")); // Not at the second start either.
+///     assert!(!fs::exists("/journal")); // Also after the reboot.
 ///     fs::write("/journal", "paid 7")?;
 ///     fs::sync_dir("/")
 /// });
@@ -77,10 +77,10 @@ pub use crate::world::WRITE;
 /// Waits for a slow disk and converts a system call's result.
 ///
 /// An observer has no host, so its calls fail.
-fn on_host<T>(answer: Answer<T>) -> io::Result<T> {
+fn on_host<T>(result: Answer<T>) -> io::Result<T> {
     call::serve_delay();
     let none = "simulated files are accessible only to code on their host, not to observers";
-    answer.unwrap_or_else(|| Err(io::Error::other(none)))
+    result.unwrap_or_else(|| Err(io::Error::other(none)))
 }
 
 /// Converts a path for a system call.
@@ -303,20 +303,20 @@ pub fn exists(path: impl AsRef<Path>) -> bool {
 ///
 /// Fails if the directory does not exist.
 pub fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
-    let folder = path.as_ref();
+    let directory = path.as_ref();
     if !is_simulated() {
-        let entries = std::fs::read_dir(folder)?.map(|entry| {
+        let entries = std::fs::read_dir(directory)?.map(|entry| {
             let entry = entry?;
             let what = FileType::real(entry.file_type()?);
-            Ok(DirEntry::new(folder, entry.file_name(), what))
+            Ok(DirEntry::new(directory, entry.file_name(), what))
         });
         return entries.collect::<io::Result<_>>().map(ReadDir::new);
     }
-    let opened = on_host(call::open(HERE, bytes(folder)?, O_RDONLY | O_DIRECTORY, 0))?;
+    let opened = on_host(call::open(HERE, bytes(directory)?, O_RDONLY | O_DIRECTORY, 0))?;
     let entries = on_host(call::entries(opened));
     on_host(crate::world::syscall::close(opened))?;
     let entry = |entry: call::Entry| {
-        DirEntry::new(folder, OsString::from_vec(entry.name), FileType::simulated(entry.what))
+        DirEntry::new(directory, OsString::from_vec(entry.name), FileType::simulated(entry.what))
     };
     Ok(ReadDir::new(entries?.into_iter().map(entry).collect()))
 }

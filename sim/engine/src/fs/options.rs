@@ -12,7 +12,7 @@ use crate::world::syscall::file as call;
 
 /// Options for opening a file, like [`std::fs::OpenOptions`].
 #[derive(Clone, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "they are those of `std::fs::OpenOptions`")]
+#[expect(clippy::struct_excessive_bools, reason = "matches `std::fs::OpenOptions`")]
 pub struct OpenOptions {
     real: std::fs::OpenOptions,
     reads: bool,

@@ -23,7 +23,7 @@ const PER_HOST: usize = 1 << 14;
 
 /// The host that owns a descriptor.
 pub(crate) fn host_of(number: i32) -> usize {
-    usize::try_from(number - FIRST).expect("it is a simulated host's") / PER_HOST
+    usize::try_from(number - FIRST).expect("the descriptor is simulated") / PER_HOST
 }
 
 /// An object that a process has opened.
@@ -43,7 +43,7 @@ pub(crate) enum Open {
 /// An open object and its flags.
 #[derive(Debug)]
 pub(crate) struct Description {
-    pub(crate) what: Open,
+    pub(crate) object: Open,
     /// `O_NONBLOCK`.
     pub(crate) is_nonblocking: bool,
     /// The number of descriptors that refer to it.
@@ -64,7 +64,7 @@ pub(crate) struct Descriptors {
 impl Descriptors {
     /// Creates the table of a host. There are ranges for 65,536 hosts.
     pub(crate) fn of(host: usize) -> Self {
-        let first = i32::try_from(host * PER_HOST).expect("so many hosts fit into no world");
+        let first = i32::try_from(host * PER_HOST).expect("the world has too many hosts");
         Self {
             first: FIRST + first,
             numbers: Vec::new(),
@@ -74,8 +74,8 @@ impl Descriptors {
     }
 
     /// Allocates a descriptor for a newly opened object.
-    pub(crate) fn insert(&mut self, what: Open, is_nonblocking: bool) -> io::Result<i32> {
-        let description = Some(Description { what, is_nonblocking, numbers: 0 });
+    pub(crate) fn insert(&mut self, object: Open, is_nonblocking: bool) -> io::Result<i32> {
+        let description = Some(Description { object, is_nonblocking, numbers: 0 });
         let index = if let Some(free) = self.descriptions.iter().position(Option::is_none) {
             self.descriptions[free] = description;
             free
@@ -94,34 +94,34 @@ impl Descriptors {
 
     fn name(&mut self, index: usize, at_least: usize) -> io::Result<i32> {
         let from = at_least.max(self.none_free_below);
-        let is_free = |place: &usize| !matches!(self.numbers.get(*place), Some(Some(_)));
-        let place = (from..PER_HOST).find(is_free).ok_or_else(|| error(EMFILE))?;
-        if place >= self.numbers.len() {
-            self.numbers.resize(place + 1, None);
+        let is_free = |slot: &usize| !matches!(self.numbers.get(*slot), Some(Some(_)));
+        let slot = (from..PER_HOST).find(is_free).ok_or_else(|| error(EMFILE))?;
+        if slot >= self.numbers.len() {
+            self.numbers.resize(slot + 1, None);
         }
-        self.numbers[place] = Some(index);
+        self.numbers[slot] = Some(index);
         if from == self.none_free_below {
-            self.none_free_below = place + 1;
+            self.none_free_below = slot + 1;
         }
-        self.descriptions[index].as_mut().expect("it is named").numbers += 1;
-        Ok(self.first + i32::try_from(place).expect("there are not so many"))
+        self.descriptions[index].as_mut().expect("the description is open").numbers += 1;
+        Ok(self.first + i32::try_from(slot).expect("the slot is below `PER_HOST`"))
     }
 
     /// The index of a descriptor's description, which is stable until that is closed.
     pub(crate) fn index(&self, number: i32) -> io::Result<usize> {
-        let place = number.checked_sub(self.first).and_then(|place| usize::try_from(place).ok());
-        place.and_then(|place| *self.numbers.get(place)?).ok_or_else(|| error(EBADF))
+        let slot = number.checked_sub(self.first).and_then(|slot| usize::try_from(slot).ok());
+        slot.and_then(|slot| *self.numbers.get(slot)?).ok_or_else(|| error(EBADF))
     }
 
     /// The description of a descriptor.
     pub(crate) fn get(&mut self, number: i32) -> io::Result<&mut Description> {
         let index = self.index(number)?;
-        Ok(self.at(index).expect("what has a number is open"))
+        Ok(self.at(index).expect("a descriptor's description is open"))
     }
 
     /// The `epoll` instance behind a descriptor.
     pub(crate) fn poll(&mut self, number: i32) -> io::Result<&mut Poll> {
-        match &mut self.get(number)?.what {
+        match &mut self.get(number)?.object {
             Open::Poll(poll) => Ok(poll),
             _ => Err(error(EINVAL)),
         }
@@ -130,7 +130,7 @@ impl Descriptors {
     /// All `epoll` instances.
     pub(crate) fn polls(&mut self) -> impl Iterator<Item = &mut Poll> {
         self.descriptions.iter_mut().flatten().filter_map(|description| {
-            match &mut description.what {
+            match &mut description.object {
                 Open::Poll(poll) => Some(poll),
                 _ => None,
             }
@@ -146,15 +146,16 @@ impl Descriptors {
     /// and object.
     pub(crate) fn close(&mut self, number: i32) -> io::Result<Option<(usize, Open)>> {
         let index = self.index(number)?;
-        let place = usize::try_from(number - self.first).expect("it has an index");
-        self.numbers[place] = None;
-        self.none_free_below = self.none_free_below.min(place);
-        let description = self.descriptions[index].as_mut().expect("what has a number is open");
+        let slot = usize::try_from(number - self.first).expect("an open descriptor is in range");
+        self.numbers[slot] = None;
+        self.none_free_below = self.none_free_below.min(slot);
+        let description =
+            self.descriptions[index].as_mut().expect("a descriptor's description is open");
         description.numbers -= 1;
         if description.numbers > 0 {
             return Ok(None);
         }
-        Ok(self.descriptions[index].take().map(|description| (index, description.what)))
+        Ok(self.descriptions[index].take().map(|description| (index, description.object)))
     }
 }
 
@@ -163,15 +164,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_lowest_free_number_is_taken_and_the_last_one_closes() {
+    fn the_lowest_number_is_allocated_and_the_last_duplicate_closes() {
         let mut descriptors = Descriptors::of(3);
         let one = descriptors.insert(Open::Counter(1), false).unwrap();
         let two = descriptors.insert(Open::Counter(2), false).unwrap();
         assert_eq!((one, two), (FIRST + 3 * 16_384, one + 1));
 
         let same = descriptors.duplicate(one, 0).unwrap();
-        descriptors.get(same).unwrap().what = Open::Counter(9);
-        assert!(descriptors.close(one).unwrap().is_none(), "another number stands for it");
+        descriptors.get(same).unwrap().object = Open::Counter(9);
+        assert!(descriptors.close(one).unwrap().is_none(), "a duplicate is still open");
         assert_eq!(descriptors.get(one).unwrap_err().raw_os_error(), Some(EBADF));
         assert!(matches!(descriptors.close(same), Ok(Some((0, Open::Counter(9))))));
 
@@ -180,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_an_end_to_them() {
+    fn a_full_table_fails_with_emfile() {
         let mut descriptors = Descriptors::of(0);
         let one = descriptors.insert(Open::Counter(0), false).unwrap();
         for _ in 1..PER_HOST {

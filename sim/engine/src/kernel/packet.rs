@@ -128,9 +128,10 @@ impl Packet {
     }
 
     /// The timeout that the sender receives if this is a connection request and gets no response.
-    pub(crate) fn given_up(&self) -> Option<Self> {
-        let asks = matches!(&self.payload, Payload::Segment(Segment { signal: Signal::Open, .. }));
-        if asks { self.refusal(Signal::NoAnswer) } else { None }
+    pub(crate) fn connect_timeout(&self) -> Option<Self> {
+        let is_syn =
+            matches!(&self.payload, Payload::Segment(Segment { signal: Signal::Open, .. }));
+        if is_syn { self.refusal(Signal::NoAnswer) } else { None }
     }
 
     /// The resets that a middlebox would forge for this segment's connection: first for the

@@ -15,16 +15,16 @@ use super::socket::Ready;
 /// The event bits of `epoll` and `poll`.
 pub(crate) mod events {
     /// Reported even if not requested.
-    pub(crate) const ALWAYS: u32 = HAS_FAILED | IS_OVER;
-    pub(crate) const TO_READ: u32 = bits(libc::EPOLLIN | libc::EPOLLRDNORM);
-    pub(crate) const TO_WRITE: u32 = bits(libc::EPOLLOUT | libc::EPOLLWRNORM);
-    pub(crate) const HAS_FAILED: u32 = bits(libc::EPOLLERR);
-    pub(crate) const IS_OVER: u32 = bits(libc::EPOLLHUP);
-    pub(crate) const PEER_HAS_ENDED: u32 = bits(libc::EPOLLRDHUP);
+    pub(crate) const ALWAYS: u32 = ERROR | HANGUP;
+    pub(crate) const READABLE: u32 = bits(libc::EPOLLIN | libc::EPOLLRDNORM);
+    pub(crate) const WRITABLE: u32 = bits(libc::EPOLLOUT | libc::EPOLLWRNORM);
+    pub(crate) const ERROR: u32 = bits(libc::EPOLLERR);
+    pub(crate) const HANGUP: u32 = bits(libc::EPOLLHUP);
+    pub(crate) const READ_HANGUP: u32 = bits(libc::EPOLLRDHUP);
     pub(super) const EDGE_TRIGGERED: u32 = bits(libc::EPOLLET);
     pub(super) const ONE_SHOT: u32 = bits(libc::EPOLLONESHOT);
     /// The bits that select a reporting mode rather than an event.
-    pub(super) const MANNER: u32 =
+    pub(super) const MODE: u32 =
         EDGE_TRIGGERED | ONE_SHOT | bits(libc::EPOLLWAKEUP | libc::EPOLLEXCLUSIVE);
 
     const fn bits(flags: i32) -> u32 {
@@ -36,14 +36,14 @@ impl Ready {
     /// Converts to `epoll` bits.
     pub(crate) fn events(self) -> u32 {
         [
-            (self.to_read, events::TO_READ),
-            (self.to_write, events::TO_WRITE),
-            (self.peer_has_ended, events::PEER_HAS_ENDED),
-            (self.is_over, events::IS_OVER),
-            (self.has_failed, events::HAS_FAILED),
+            (self.is_readable, events::READABLE),
+            (self.is_writable, events::WRITABLE),
+            (self.peer_has_ended, events::READ_HANGUP),
+            (self.is_over, events::HANGUP),
+            (self.has_failed, events::ERROR),
         ]
         .iter()
-        .filter(|(is, _)| *is)
+        .filter(|(readiness, _)| *readiness)
         .fold(0, |bits, (_, more)| bits | more)
     }
 }
@@ -81,13 +81,13 @@ impl Poll {
         watched: Watched,
         wanted: u32,
         data: u64,
-        is: u32,
+        readiness: u32,
     ) -> io::Result<()> {
         if self.interests.contains_key(&watched) {
             return Err(error(EEXIST));
         }
         let mut interest = Interest { wanted, data, is_queued: false };
-        if interest.note(is) {
+        if interest.note(readiness) {
             self.queue.push_back(watched);
         }
         self.interests.insert(watched, interest);
@@ -100,11 +100,11 @@ impl Poll {
         watched: Watched,
         wanted: u32,
         data: u64,
-        is: u32,
+        readiness: u32,
     ) -> io::Result<()> {
         let interest = self.interests.get_mut(&watched).ok_or_else(|| error(ENOENT))?;
         (interest.wanted, interest.data) = (wanted, data);
-        if interest.note(is) {
+        if interest.note(readiness) {
             self.queue.push_back(watched);
         }
         Ok(())
@@ -117,16 +117,16 @@ impl Poll {
     }
 
     /// Removes the interests in a closed description.
-    pub(crate) fn forget(&mut self, place: usize) {
-        self.interests.retain(|watched, _| watched.0 != place);
-        self.queue.retain(|queued| queued.0 != place);
+    pub(crate) fn forget(&mut self, index: usize) {
+        self.interests.retain(|watched, _| watched.0 != index);
+        self.queue.retain(|queued| queued.0 != index);
     }
 
     /// Queues the interests that match a description's new readiness.
-    pub(crate) fn happened(&mut self, place: usize, is: u32) {
-        let at_place = (place, i32::MIN)..=(place, i32::MAX);
-        for (watched, interest) in self.interests.range_mut(at_place) {
-            if interest.note(is) {
+    pub(crate) fn readiness_changed(&mut self, index: usize, readiness: u32) {
+        let of_description = (index, i32::MIN)..=(index, i32::MAX);
+        for (watched, interest) in self.interests.range_mut(of_description) {
+            if interest.note(readiness) {
                 self.queue.push_back(*watched);
             }
         }
@@ -137,117 +137,121 @@ impl Poll {
         !self.queue.is_empty()
     }
 
-    /// A non-blocking `epoll_wait`: passes up to `max` events to `tell`, and returns their number.
+    /// A non-blocking `epoll_wait`: passes up to `max` events to `report`, and returns their number.
     pub(crate) fn take(
         &mut self,
         max: usize,
-        mut is: impl FnMut(usize) -> u32,
-        mut tell: impl FnMut(Event),
+        mut readiness: impl FnMut(usize) -> u32,
+        mut report: impl FnMut(Event),
     ) -> usize {
-        let mut told = 0;
+        let mut reported = 0;
         for _ in 0..self.queue.len() {
-            if told == max {
+            if reported == max {
                 break;
             }
             let Some(watched) = self.queue.pop_front() else { break };
             let Some(interest) = self.interests.get_mut(&watched) else { continue };
             interest.is_queued = false;
-            let events = interest.tells(is(watched.0));
+            let events = interest.reportable(readiness(watched.0));
             if events == 0 {
                 continue;
             }
-            told += 1;
-            tell(Event { events, data: interest.data });
+            reported += 1;
+            report(Event { events, data: interest.data });
             if interest.wanted & events::ONE_SHOT != 0 {
                 // Disabled until `EPOLL_CTL_MOD` rearms it.
-                interest.wanted &= events::MANNER;
+                interest.wanted &= events::MODE;
             } else if interest.wanted & events::EDGE_TRIGGERED == 0 {
                 interest.is_queued = true;
                 self.queue.push_back(watched);
             }
         }
-        told
+        reported
     }
 }
 
 impl Interest {
     /// Marks the interest as queued if it has events to report. Returns whether the caller must
     /// queue it.
-    fn note(&mut self, is: u32) -> bool {
-        !self.is_queued && self.tells(is) != 0 && {
+    fn note(&mut self, readiness: u32) -> bool {
+        !self.is_queued && self.reportable(readiness) != 0 && {
             self.is_queued = true;
             true
         }
     }
 
     /// The subset of `readiness` to report.
-    fn tells(&self, is: u32) -> u32 {
-        if self.wanted & !events::MANNER == 0 { 0 } else { is & (self.wanted | events::ALWAYS) }
+    fn reportable(&self, readiness: u32) -> u32 {
+        if self.wanted & !events::MODE == 0 {
+            0
+        } else {
+            readiness & (self.wanted | events::ALWAYS)
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::events::{EDGE_TRIGGERED, ONE_SHOT, TO_READ, TO_WRITE};
+    use super::events::{EDGE_TRIGGERED, ONE_SHOT, READABLE, WRITABLE};
     use super::*;
 
     const AT: Watched = (3, 7);
 
-    fn poll(manner: u32) -> Poll {
+    fn poll(mode: u32) -> Poll {
         let mut poll = Poll::default();
-        poll.add(AT, TO_READ | manner, 42, 0).unwrap();
+        poll.add(AT, READABLE | mode, 42, 0).unwrap();
         poll
     }
 
-    fn take(poll: &mut Poll, is: impl FnMut(usize) -> u32) -> Vec<Event> {
-        let mut told = Vec::new();
-        assert_eq!(poll.take(8, is, |event| told.push(event)), told.len());
-        told
+    fn take(poll: &mut Poll, readiness: impl FnMut(usize) -> u32) -> Vec<Event> {
+        let mut reported = Vec::new();
+        assert_eq!(poll.take(8, readiness, |event| reported.push(event)), reported.len());
+        reported
     }
 
     #[test]
-    fn what_is_the_case_is_told_again_and_again() {
+    fn level_triggered_events_repeat_while_ready() {
         let mut poll = poll(0);
-        assert_eq!(take(&mut poll, |_| TO_READ), [], "nothing has happened");
-        poll.happened(3, TO_WRITE);
-        assert!(!poll.has_queued(), "nobody wants to know that");
-        poll.happened(3, TO_READ);
+        assert_eq!(take(&mut poll, |_| READABLE), [], "nothing has happened");
+        poll.readiness_changed(3, WRITABLE);
+        assert!(!poll.has_queued(), "the event was not requested");
+        poll.readiness_changed(3, READABLE);
         for _ in 0..2 {
-            assert_eq!(take(&mut poll, |_| TO_READ), [Event { events: TO_READ, data: 42 }]);
+            assert_eq!(take(&mut poll, |_| READABLE), [Event { events: READABLE, data: 42 }]);
         }
-        assert_eq!(take(&mut poll, |_| 0), [], "it is over");
+        assert_eq!(take(&mut poll, |_| 0), [], "it is no longer ready");
         assert!(!poll.has_queued());
     }
 
     #[test]
-    fn an_edge_is_told_once_for_each_time_that_something_happens() {
+    fn edge_triggered_events_are_reported_once_per_change() {
         let mut poll = poll(EDGE_TRIGGERED);
         for _ in 0..2 {
-            poll.happened(3, TO_READ);
-            assert_eq!(take(&mut poll, |_| TO_READ).len(), 1);
-            assert_eq!(take(&mut poll, |_| TO_READ).len(), 0);
+            poll.readiness_changed(3, READABLE);
+            assert_eq!(take(&mut poll, |_| READABLE).len(), 1);
+            assert_eq!(take(&mut poll, |_| READABLE).len(), 0);
         }
     }
 
     #[test]
-    fn one_shot_is_one_until_it_is_wanted_again() {
+    fn one_shot_is_disabled_until_rearmed() {
         let mut poll = poll(ONE_SHOT);
-        poll.happened(3, TO_READ);
-        assert_eq!(take(&mut poll, |_| TO_READ).len(), 1);
-        poll.happened(3, TO_READ);
-        assert_eq!(take(&mut poll, |_| TO_READ).len(), 0);
-        poll.change(AT, TO_READ | ONE_SHOT, 43, TO_READ).unwrap();
-        assert_eq!(take(&mut poll, |_| TO_READ), [Event { events: TO_READ, data: 43 }]);
+        poll.readiness_changed(3, READABLE);
+        assert_eq!(take(&mut poll, |_| READABLE).len(), 1);
+        poll.readiness_changed(3, READABLE);
+        assert_eq!(take(&mut poll, |_| READABLE).len(), 0);
+        poll.change(AT, READABLE | ONE_SHOT, 43, READABLE).unwrap();
+        assert_eq!(take(&mut poll, |_| READABLE), [Event { events: READABLE, data: 43 }]);
     }
 
     #[test]
-    fn what_is_closed_is_forgotten() {
+    fn closing_removes_the_interest() {
         let mut poll = poll(0);
-        poll.happened(3, TO_READ);
+        poll.readiness_changed(3, READABLE);
         poll.forget(3);
-        assert_eq!(take(&mut poll, |_| TO_READ), []);
-        assert!(poll.add(AT, TO_READ, 1, 0).is_ok());
-        assert!(poll.add(AT, TO_READ, 1, 0).is_err());
+        assert_eq!(take(&mut poll, |_| READABLE), []);
+        assert!(poll.add(AT, READABLE, 1, 0).is_ok());
+        assert!(poll.add(AT, READABLE, 1, 0).is_err());
         assert!(poll.remove(AT).is_ok());
         assert!(poll.remove(AT).is_err());
     }

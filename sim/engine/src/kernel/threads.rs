@@ -132,7 +132,7 @@ impl<S: Clone> Threads<S> {
     }
 
     /// Whether the main thread has the turn.
-    pub(crate) fn is_first(&self) -> bool {
+    pub(crate) fn is_main_running(&self) -> bool {
         self.running == MAIN
     }
 
@@ -147,7 +147,7 @@ impl<S: Clone> Threads<S> {
     }
 
     /// Records that the main thread starts a turn without having waited.
-    pub(crate) fn first_runs(&mut self) {
+    pub(crate) fn start_main_turn(&mut self) {
         self.last = MAIN;
     }
 
@@ -191,19 +191,19 @@ impl<S: Clone> Threads<S> {
     pub(crate) fn waited(&mut self) -> Waited {
         match self.running_thread().state {
             State::Runs(waited) => waited,
-            State::Waits { .. } => unreachable!("who has the turn does not wait"),
+            State::Waits { .. } => unreachable!("the running thread is not waiting"),
         }
     }
 
     /// Resumes the running thread from a wait that can never end.
-    pub(crate) fn give_up(&mut self) {
+    pub(crate) fn abandon_wait(&mut self) {
         self.running_thread().state = State::Runs(Waited::CannotEnd);
     }
 
     fn running_thread(&mut self) -> &mut Thread<S> {
         let running = self.running;
         let mut threads = self.all.iter_mut();
-        threads.find(|thread| thread.name == running).expect("who runs has not ended")
+        threads.find(|thread| thread.name == running).expect("the running thread exists")
     }
 
     /// Wakes up to `at_most` threads that wait on `address` for any of `bits`. Returns their
@@ -240,7 +240,7 @@ impl<S: Clone> Threads<S> {
     }
 
     /// Whether any thread is runnable at this time.
-    pub(crate) fn can_go_on(
+    pub(crate) fn is_runnable(
         &self,
         monotonic_ns: u64,
         mut is_ready: impl FnMut(&[(i32, u32)]) -> bool,
@@ -250,7 +250,7 @@ impl<S: Clone> Threads<S> {
     }
 
     /// Returns the turn to the main thread, which schedules the others.
-    pub(crate) fn is_back(&mut self) {
+    pub(crate) fn return_to_main(&mut self) {
         self.running = MAIN;
     }
 
@@ -290,30 +290,31 @@ impl<S: Clone> Threads<S> {
         if thread.frozen_until_ns > monotonic_ns {
             return None;
         }
-        let has_come = match awaits {
+        let is_met = match awaits {
             Awaits::Turn => true,
             Awaits::Deadline | Awaits::Wake { .. } => false,
             Awaits::End(name) => self.all.iter().all(|other| other.name != *name),
             Awaits::Events(wanted) => is_ready(wanted),
         };
-        if has_come {
+        if is_met {
             return Some(Waited::Came);
         }
         until_ns.filter(|until_ns| *until_ns <= monotonic_ns).map(|_| Waited::TimedOut)
     }
 
-    fn draw(&mut self, is_meant: impl Fn(&Thread<S>) -> bool) -> Option<usize> {
-        let meant: Vec<_> = self.all.iter().map(|thread| is_meant(thread).then_some(())).collect();
-        self.draw_index(&meant)
+    fn draw(&mut self, is_selected: impl Fn(&Thread<S>) -> bool) -> Option<usize> {
+        let selected: Vec<_> =
+            self.all.iter().map(|thread| is_selected(thread).then_some(())).collect();
+        self.draw_index(&selected)
     }
 
     /// Samples the index of a `Some`. Consumes randomness only if there are several.
     fn draw_index<T>(&mut self, among: &[Option<T>]) -> Option<usize> {
-        let there = among.iter().enumerate().filter(|(_, there)| there.is_some());
-        let places: Vec<_> = there.map(|(place, _)| place).collect();
-        match (&places[..], &mut self.random) {
+        let candidates = among.iter().enumerate().filter(|(_, candidates)| candidates.is_some());
+        let indices: Vec<_> = candidates.map(|(index, _)| index).collect();
+        match (&indices[..], &mut self.random) {
             ([], _) => None,
-            ([_, _, ..], Some(random)) => Some(*choose(random, &places)),
+            ([_, _, ..], Some(random)) => Some(*choose(random, &indices)),
             ([first, ..], _) => Some(*first),
         }
     }
@@ -339,14 +340,14 @@ mod tests {
             assert_eq!(seat, Some(name));
             turns.push((name, threads.waited()));
             threads.wait(Awaits::Deadline, None);
-            threads.is_back();
+            threads.return_to_main();
         }
         turns.sort_by_key(|(name, _)| *name);
         turns
     }
 
     #[test]
-    fn each_goes_on_when_that_has_come_for_which_it_waits() {
+    fn each_thread_resumes_when_its_condition_is_met() {
         let mut threads = of(&[1, 2, 3, 4]);
         let at_seven = |bits| Awaits::Wake { address: 7, bits };
         let awaited = [
@@ -360,14 +361,14 @@ mod tests {
             let (awaits, until_ns) = awaited[name - 1].clone();
             assert_eq!(threads.wait(awaits, until_ns), Some(name));
         }
-        threads.is_back();
+        threads.return_to_main();
         assert_eq!((threads.earliest_ns(0), threads.earliest_ns(10)), (Some(10), Some(50)));
         assert!(threads.knows(7));
-        assert!(!threads.can_go_on(9, |_| false));
-        assert!(threads.can_go_on(9, |wanted| wanted == [(9, 1)]));
+        assert!(!threads.is_runnable(9, |_| false));
+        assert!(threads.is_runnable(9, |wanted| wanted == [(9, 1)]));
         assert_eq!(turns(&mut threads, 10), [(4, Waited::TimedOut)]);
 
-        assert_eq!(threads.wake(8, !0, 9), 0, "nobody waits there");
+        assert_eq!(threads.wake(8, !0, 9), 0, "no thread waits on this address");
         assert_eq!(threads.wake(7, 2, 9), 1, "the other one waits for another bit");
         assert_eq!(turns(&mut threads, 49), [(2, Waited::Came)]);
         threads.end(2);
@@ -375,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_are_woken_than_is_asked_for() {
+    fn wake_respects_its_limit() {
         let mut threads = of(&[1, 2, 3]);
         for _ in 0..3 {
             threads.next(0, |_| false).unwrap();
@@ -388,7 +389,7 @@ mod tests {
 
     /// Every order occurs, and equal seeds give equal orders.
     #[test]
-    fn the_seed_says_whose_turn_it_is() {
+    fn the_seed_determines_the_schedule() {
         let order = |seed| {
             let mut threads = Threads::default();
             for name in 1..=3 {

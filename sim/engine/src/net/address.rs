@@ -27,7 +27,7 @@ pub async fn lookup_host(host: impl ToSocketAddrs) -> io::Result<impl Iterator<I
 }
 
 /// Calls `call` on each address until one succeeds. Otherwise returns the last error.
-pub(super) async fn first<R>(
+pub(super) async fn try_each<R>(
     to: impl ToSocketAddrs,
     mut call: impl AsyncFnMut(SocketAddr) -> io::Result<R>,
 ) -> io::Result<R> {

@@ -24,7 +24,7 @@ impl Handle {
     pub(super) fn open(kind: Kind, like: SocketAddr) -> io::Result<Self> {
         let family = if like.is_ipv4() { Family::V4 } else { Family::V6 };
         context::with_current(|core, host| Self { host, id: core.sockets(host).open(kind, family) })
-            .ok_or_else(nowhere)
+            .ok_or_else(outside_host_error)
     }
 
     /// Wraps a socket that the kernel has just created on the same host.
@@ -33,16 +33,16 @@ impl Handle {
     }
 
     /// Makes a kernel call that cannot block.
-    pub(super) fn ask<R>(
+    pub(super) fn with_socket<R>(
         &self,
         call: impl FnOnce(&mut Sockets, SocketId) -> io::Result<R>,
     ) -> io::Result<R> {
-        let answer = context::with_current(|core, _| {
-            let answer = call(core.sockets(self.host), self.id);
+        let result = context::with_current(|core, _| {
+            let result = call(core.sockets(self.host), self.id);
             core.note_sockets(self.host);
-            answer
+            result
         });
-        answer.ok_or_else(nowhere)?
+        result.ok_or_else(outside_host_error)?
     }
 
     /// Polls a kernel call that can block.
@@ -54,17 +54,17 @@ impl Handle {
     ) -> Poll<io::Result<R>> {
         // As with tokio's sockets, a task whose socket is always ready must still yield.
         let turn = ready!(coop::poll_proceed(cx));
-        let answer = self.ask(|sockets, id| match call(sockets, id) {
+        let result = self.with_socket(|sockets, id| match call(sockets, id) {
             Err(error) if error.kind() == ErrorKind::WouldBlock => {
                 sockets.wait(id, direction, cx.waker());
                 Ok(None)
             }
-            answer => answer.map(Some),
+            result => result.map(Some),
         });
-        match answer.transpose() {
-            Some(answer) => {
+        match result.transpose() {
+            Some(result) => {
                 turn.made_progress();
-                Poll::Ready(answer)
+                Poll::Ready(result)
             }
             None => Poll::Pending,
         }
@@ -103,18 +103,18 @@ impl Handle {
         direction: Direction,
     ) -> Poll<io::Result<Ready>> {
         self.poll(cx, direction, |sockets, id| {
-            let is = sockets.ready(id);
+            let readiness = sockets.ready(id);
             let mut ready = Ready::EMPTY;
             match direction {
-                Direction::Read if is.to_read || is.has_failed => {
+                Direction::Read if readiness.is_readable || readiness.has_failed => {
                     ready |= Ready::READABLE;
-                    if is.peer_has_ended {
+                    if readiness.peer_has_ended {
                         ready |= Ready::READ_CLOSED;
                     }
                 }
-                Direction::Write if is.to_write => {
+                Direction::Write if readiness.is_writable => {
                     ready |= Ready::WRITABLE;
-                    if is.is_over {
+                    if readiness.is_over {
                         ready |= Ready::WRITE_CLOSED;
                     }
                 }
@@ -125,31 +125,31 @@ impl Handle {
     }
 
     pub(super) fn local_address(&self) -> io::Result<SocketAddr> {
-        self.ask(Sockets::local_address)
+        self.with_socket(Sockets::local_address)
     }
 
     pub(super) fn peer_address(&self) -> io::Result<SocketAddr> {
-        self.ask(Sockets::peer_address)
+        self.with_socket(Sockets::peer_address)
     }
 
     pub(super) fn take_error(&self) -> io::Result<Option<io::Error>> {
-        self.ask(Sockets::take_error)
+        self.with_socket(Sockets::take_error)
     }
 
     pub(super) fn option(&self, level: i32, name: i32) -> io::Result<i32> {
-        self.ask(|sockets, id| sockets.option(id, level, name))
+        self.with_socket(|sockets, id| sockets.option(id, level, name))
     }
 
     pub(super) fn set_option(&self, level: i32, name: i32, value: i32) -> io::Result<()> {
-        self.ask(|sockets, id| sockets.set_option(id, level, name, value))
+        self.with_socket(|sockets, id| sockets.set_option(id, level, name, value))
     }
 
     pub(super) fn linger(&self) -> io::Result<Option<Duration>> {
-        self.ask(Sockets::linger)
+        self.with_socket(Sockets::linger)
     }
 
     pub(super) fn set_linger(&self, linger: Option<Duration>) -> io::Result<()> {
-        self.ask(|sockets, id| sockets.set_linger(id, linger))
+        self.with_socket(|sockets, id| sockets.set_linger(id, linger))
     }
 }
 
@@ -164,7 +164,7 @@ impl Drop for Handle {
 }
 
 /// The error for use outside a simulated host.
-fn nowhere() -> io::Error {
+fn outside_host_error() -> io::Error {
     request::refuse_if_isolated("`holdover::net`", "`tokio::net`");
     let message = "holdover::net works only on a simulated host; use tokio::net elsewhere";
     io::Error::new(ErrorKind::Unsupported, message)

@@ -7,7 +7,7 @@ use std::task::{Context, Poll, ready};
 
 use libc::{IP_TTL, IPPROTO_IP, SO_REUSEADDR, SOL_SOCKET};
 
-use super::address::first;
+use super::address::try_each;
 use super::handle::{Handle, options};
 use super::{TcpStream, ToSocketAddrs};
 use crate::kernel::socket::{Direction, Kind, Sockets};
@@ -26,17 +26,17 @@ impl TcpListener {
     ///
     /// Fails if the port is in use or the address is not local.
     pub async fn bind(address: impl ToSocketAddrs) -> io::Result<Self> {
-        first(address, async |address| {
+        try_each(address, async |address| {
             let handle = Handle::open(Kind::Stream, address)?;
             handle.set_option(SOL_SOCKET, SO_REUSEADDR, 1)?;
-            handle.ask(|sockets, id| sockets.bind(id, address))?;
+            handle.with_socket(|sockets, id| sockets.bind(id, address))?;
             Self::listen(handle, BACKLOG)
         })
         .await
     }
 
     pub(super) fn listen(handle: Handle, backlog: usize) -> io::Result<Self> {
-        handle.ask(|sockets, id| sockets.listen(id, backlog))?;
+        handle.with_socket(|sockets, id| sockets.listen(id, backlog))?;
         Ok(Self(handle))
     }
 

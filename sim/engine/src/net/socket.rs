@@ -64,7 +64,7 @@ impl TcpSocket {
     ///
     /// Fails if the port is in use or the address is not local.
     pub fn bind(&self, address: SocketAddr) -> io::Result<()> {
-        self.0.ask(|sockets, id| sockets.bind(id, address))
+        self.0.with_socket(|sockets, id| sockets.bind(id, address))
     }
 
     /// Connects to `address`.

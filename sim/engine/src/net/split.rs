@@ -58,7 +58,7 @@ impl OwnedReadHalf {
             return Err(ReuniteError(self, other));
         }
         other.forget();
-        Ok(Arc::into_inner(self.0).expect("nobody has a third half"))
+        Ok(Arc::into_inner(self.0).expect("a stream has only two halves"))
     }
 }
 

@@ -11,7 +11,7 @@ use libc::{IP_TTL, IPPROTO_IP, IPPROTO_TCP, TCP_NODELAY};
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf, Ready};
 
 use super::ToSocketAddrs;
-use super::address::first;
+use super::address::try_each;
 use super::handle::{Handle, options};
 use crate::kernel::socket::{Direction, Ended, Kind};
 
@@ -55,7 +55,7 @@ impl TcpStream {
     ///
     /// Returns the last error if none does.
     pub async fn connect(address: impl ToSocketAddrs) -> io::Result<Self> {
-        first(address, async |address| {
+        try_each(address, async |address| {
             Self::connect_to(Handle::open(Kind::Stream, address)?, address).await
         })
         .await
@@ -63,7 +63,7 @@ impl TcpStream {
 
     pub(super) async fn connect_to(handle: Handle, address: SocketAddr) -> io::Result<Self> {
         // `EINPROGRESS` is expected. A later failure is reported through `SO_ERROR`.
-        match handle.ask(|sockets, id| sockets.connect(id, address)) {
+        match handle.with_socket(|sockets, id| sockets.connect(id, address)) {
             Err(error) if error.raw_os_error() == Some(libc::EINPROGRESS) => {}
             Ok(()) => {}
             Err(error) => return Err(error),
@@ -193,7 +193,7 @@ impl TcpStream {
     ///
     /// See [`try_read`](Self::try_read).
     pub fn try_read_vectored(&self, buffers: &mut [IoSliceMut<'_>]) -> io::Result<usize> {
-        self.0.ask(|sockets, id| sockets.receive(id, buffers, false))
+        self.0.with_socket(|sockets, id| sockets.receive(id, buffers, false))
     }
 
     /// Appends available data to `buffer` without waiting.
@@ -223,7 +223,7 @@ impl TcpStream {
     ///
     /// See [`try_write`](Self::try_write).
     pub fn try_write_vectored(&self, buffers: &[IoSlice<'_>]) -> io::Result<usize> {
-        self.0.ask(|sockets, id| sockets.send(id, buffers))
+        self.0.with_socket(|sockets, id| sockets.send(id, buffers))
     }
 
     /// Returns `SO_LINGER`.
@@ -273,7 +273,7 @@ impl TcpStream {
     }
 
     pub(super) fn end_writes(&self) -> io::Result<()> {
-        self.0.ask(|sockets, id| sockets.end(id, Ended::Writes))
+        self.0.with_socket(|sockets, id| sockets.end(id, Ended::Writes))
     }
 }
 

@@ -11,7 +11,7 @@ use libc::{
 use tokio::io::{Interest, ReadBuf, Ready};
 
 use super::ToSocketAddrs;
-use super::address::{first, lookup_host};
+use super::address::{lookup_host, try_each};
 use super::handle::{Handle, options};
 use crate::kernel::socket::{Direction, Kind, Received, SocketId, Sockets};
 
@@ -38,12 +38,11 @@ pub struct UdpSocket(Handle);
 
 fn receive(
     buffer: &mut [u8],
-    takes_nothing: bool,
+    peek: bool,
 ) -> impl FnMut(&mut Sockets, SocketId) -> io::Result<(usize, SocketAddr)> {
     move |sockets, id| {
         let buffers = &mut [IoSliceMut::new(buffer)];
-        let Received { length, source, .. } =
-            sockets.receive_datagram(id, buffers, takes_nothing)?;
+        let Received { length, source, .. } = sockets.receive_datagram(id, buffers, peek)?;
         Ok((length, source))
     }
 }
@@ -55,9 +54,9 @@ impl UdpSocket {
     ///
     /// Fails if the port is in use or the address is not local.
     pub async fn bind(address: impl ToSocketAddrs) -> io::Result<Self> {
-        first(address, async |address| {
+        try_each(address, async |address| {
             let handle = Handle::open(Kind::Datagram, address)?;
-            handle.ask(|sockets, id| sockets.bind(id, address))?;
+            handle.with_socket(|sockets, id| sockets.bind(id, address))?;
             Ok(Self(handle))
         })
         .await
@@ -91,7 +90,10 @@ impl UdpSocket {
     ///
     /// Fails if the host is unknown.
     pub async fn connect(&self, address: impl ToSocketAddrs) -> io::Result<()> {
-        first(address, async |address| self.0.ask(|sockets, id| sockets.connect(id, address))).await
+        try_each(address, async |address| {
+            self.0.with_socket(|sockets, id| sockets.connect(id, address))
+        })
+        .await
     }
 
     /// Sends a datagram to the connected peer.
@@ -213,7 +215,7 @@ impl UdpSocket {
     ///
     /// See [`send`](Self::send).
     pub fn try_send(&self, buffer: &[u8]) -> io::Result<usize> {
-        self.0.ask(|sockets, id| send(sockets, id, buffer, None))
+        self.0.with_socket(|sockets, id| send(sockets, id, buffer, None))
     }
 
     /// Sends a datagram to `target` without waiting.
@@ -222,7 +224,7 @@ impl UdpSocket {
     ///
     /// See [`send_to`](Self::send_to).
     pub fn try_send_to(&self, buffer: &[u8], target: SocketAddr) -> io::Result<usize> {
-        self.0.ask(|sockets, id| send(sockets, id, buffer, Some(target)))
+        self.0.with_socket(|sockets, id| send(sockets, id, buffer, Some(target)))
     }
 
     /// Receives a datagram without waiting.
@@ -240,7 +242,7 @@ impl UdpSocket {
     ///
     /// Returns `WouldBlock` if none is available.
     pub fn try_recv_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
-        self.0.ask(receive(buffer, false))
+        self.0.with_socket(receive(buffer, false))
     }
 
     /// Joins a multicast group. Hosts have one network, so the interface is ignored.
@@ -280,7 +282,7 @@ impl UdpSocket {
     }
 
     fn set_member(&self, group: IpAddr, is_member: bool) -> io::Result<()> {
-        self.0.ask(|sockets, id| sockets.set_member(id, group, is_member))
+        self.0.with_socket(|sockets, id| sockets.set_member(id, group, is_member))
     }
 
     /// Returns and clears the pending error (`SO_ERROR`).

@@ -29,12 +29,12 @@ pub(super) enum Cause {
 pub(super) enum State {
     Plain,
     /// A stall, with the waker of the task that it blocks.
-    Stalls {
+    Stall {
         host: usize,
         task: Option<Waker>,
     },
     /// A crash loop whose host is up between two crashes.
-    Rests,
+    BetweenCrashes,
 }
 
 /// Injected faults that wait for a task or message. The network keeps those that wait for a packet.
@@ -61,7 +61,7 @@ pub(super) struct MessageFault {
     pub(super) delivery: Delivery,
 }
 
-/// How the sender must deliver a [message](crate::message).
+/// The way in which the sender must deliver a [message](crate::message).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 #[must_use = "the sender must act on the delivery"]
 pub enum Delivery {

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use super::engine::{Core, Happening};
+use super::engine::{Core, ScheduledEvent};
 use super::host::Host;
 use super::{RestartPolicy, World, nanoseconds};
 
@@ -66,7 +66,7 @@ impl Core {
             let start_ns = earliest_ns.checked_next_multiple_of(step_ns).unwrap_or(u64::MAX);
             lifecycle.start_ns = Some(start_ns);
             if start_ns > now_ns {
-                self.queue.push(start_ns, Happening::Start { host });
+                self.queue.push(start_ns, ScheduledEvent::Start { host });
             }
         }
         lifecycle.start_ns.take_if(|start_ns| *start_ns == now_ns).is_some()
@@ -75,7 +75,7 @@ impl Core {
     /// Starts a program that still waits for this time. A throttle has already delayed it.
     pub(super) fn start_aligned(&mut self, host: usize) {
         if self.hosts[host].lifecycle.start_ns == Some(self.now_ns) {
-            self.let_run(host);
+            self.mark_ready_unthrottled(host);
             // A frozen host is aligned again when it thaws.
             let state = &mut self.hosts[host];
             state.lifecycle.start_ns = state.lifecycle.start_ns.filter(|_| state.ready);

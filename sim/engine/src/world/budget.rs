@@ -3,7 +3,7 @@
 use std::mem::size_of;
 
 use super::WorldConfig;
-use super::engine::{Core, Happening};
+use super::engine::{Core, ScheduledEvent};
 use super::record::Record;
 use crate::kernel::packet::Packet;
 
@@ -22,26 +22,26 @@ impl Core {
         if self.steps < self.memory_counted_at.min(config.steps_max) {
             return None;
         }
-        self.count(config)
+        self.measure(config)
     }
 
     #[cold]
-    fn count(&mut self, config: &WorldConfig) -> Option<Exceeded> {
+    fn measure(&mut self, config: &WorldConfig) -> Option<Exceeded> {
         if self.steps >= config.steps_max {
-            let host = greatest(self.hosts.iter().map(|host| host.effort.polls));
+            let host = largest_share(self.hosts.iter().map(|host| host.poll_counts.polls));
             return Some(Exceeded::Steps { host });
         }
         self.memory_counted_at = self.steps + STEPS_BETWEEN_COUNTS;
         let memory = self.memory();
-        let is_too_much = memory.iter().sum::<u64>() > config.memory_max_bytes;
-        is_too_much.then(|| Exceeded::Memory { host: greatest(memory.into_iter()) })
+        let is_exceeded = memory.iter().sum::<u64>() > config.memory_max_bytes;
+        is_exceeded.then(|| Exceeded::Memory { host: largest_share(memory.into_iter()) })
     }
 
     /// The bytes that the world retains for each host: its events, and its undelivered packets.
     fn memory(&self) -> Vec<u64> {
         let mut memory: Vec<_> = self.hosts.iter().map(|host| host.record_bytes).collect();
-        for what in self.queue.iter() {
-            if let Happening::Arrival { from, packet, .. } = what {
+        for event in self.queue.iter() {
+            if let ScheduledEvent::Arrival { from, packet, .. } = event {
                 memory[*from] += packet_bytes(packet);
             }
         }
@@ -69,7 +69,7 @@ fn packet_bytes(packet: &Packet) -> u64 {
 }
 
 /// The index of the first host with the largest share.
-fn greatest(shares: impl Iterator<Item = u64>) -> usize {
+fn largest_share(shares: impl Iterator<Item = u64>) -> usize {
     let shares = shares.enumerate();
     shares.max_by_key(|(host, share)| (*share, usize::MAX - host)).map_or(0, |(host, _)| host)
 }

@@ -45,16 +45,16 @@ use crate::fault::{Cut, FOR_EVER_US, Fault, PlannedFault, Trigger};
 /// assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
 /// ```
 #[must_use = "call one of its methods to inject a fault"]
-pub struct ByHand<'a>(Place<'a>);
+pub struct ByHand<'a>(Origin<'a>);
 
 /// The location of the injecting code.
-enum Place<'a> {
+enum Origin<'a> {
     /// In the test, between runs.
-    Beside {
+    Test {
         core: &'a RefCell<Core>,
-        moment: Trigger,
+        trigger: Trigger,
     },
-    OnHost,
+    Host,
 }
 
 /// Injects faults from code on a host. They are part of that code and are not recorded in the plan.
@@ -77,7 +77,7 @@ enum Place<'a> {
 ///
 /// The methods panic outside a simulation.
 pub fn by_hand() -> ByHand<'static> {
-    ByHand(Place::OnHost)
+    ByHand(Origin::Host)
 }
 
 /// Returns a host's address, for code on any host.
@@ -119,7 +119,7 @@ pub fn lookup(name: &str) -> IpAddr {
 #[track_caller]
 pub fn connections(name: &str) -> usize {
     let count = on_host(|core, _| {
-        core.knows(&[name])?;
+        core.check_hosts(&[name])?;
         Ok::<_, UnknownHost>(core.hosts[core.host_of(name)].sockets.connection_count())
     });
     count.unwrap_or_else(|unknown| panic!("{unknown}"))
@@ -154,17 +154,17 @@ impl ByHand<'_> {
     /// ```
     #[track_caller]
     pub fn strike(self, fault: Fault) {
-        self.strike_now(fault);
+        self.inject(fault);
     }
 
     #[track_caller]
-    fn strike_now(&self, fault: Fault) {
-        self.knows(&fault.hosts());
+    fn inject(&self, fault: Fault) {
+        self.check_hosts(&fault.hosts());
         match &self.0 {
-            Place::Beside { core, moment } => {
-                core.borrow_mut().strike_beside(moment.clone(), fault);
+            Origin::Test { core, trigger } => {
+                core.borrow_mut().inject_from_test(trigger.clone(), fault);
             }
-            Place::OnHost => on_host(|core, host| core.strike_from(host, fault)),
+            Origin::Host => on_host(|core, host| core.inject_from_host(host, fault)),
         }
     }
 
@@ -209,13 +209,13 @@ impl ByHand<'_> {
     /// Ends every partition between two hosts. A partition of groups ends entirely.
     #[track_caller]
     pub fn repair(self, a: &str, b: &str) {
-        self.end(&[a, b], &|fault| parts(fault, a, b) || parts(fault, b, a));
+        self.end(&[a, b], &|fault| is_partition(fault, a, b) || is_partition(fault, b, a));
     }
 
     /// Ends every partition that blocks traffic from `from` to `to`.
     #[track_caller]
     pub fn repair_one_way(self, from: &str, to: &str) {
-        self.end(&[from, to], &|fault| parts(fault, from, to));
+        self.end(&[from, to], &|fault| is_partition(fault, from, to));
     }
 
     /// Holds all packets between two hosts, including those in flight, until
@@ -234,13 +234,13 @@ impl ByHand<'_> {
     /// Delivers the [held](Self::hold) packets between two hosts, in order.
     #[track_caller]
     pub fn release(self, a: &str, b: &str) {
-        self.end(&[a, b], &|fault| holds(fault, a, b) || holds(fault, b, a));
+        self.end(&[a, b], &|fault| is_hold(fault, a, b) || is_hold(fault, b, a));
     }
 
     /// Like [`release`](Self::release), in one direction.
     #[track_caller]
     pub fn release_one_way(self, from: &str, to: &str) {
-        self.end(&[from, to], &|fault| holds(fault, from, to));
+        self.end(&[from, to], &|fault| is_hold(fault, from, to));
     }
 
     /// Pauses a host's process, as `SIGSTOP` does.
@@ -297,32 +297,32 @@ impl ByHand<'_> {
     fn cut(&self, links: &[(&str, &str)], cut: Cut) {
         for &(from, to) in links {
             let (from, to) = (from.into(), to.into());
-            self.strike_now(Fault::PartitionOneWay { from, to, for_us: FOR_EVER_US, cut });
+            self.inject(Fault::PartitionOneWay { from, to, for_us: FOR_EVER_US, cut });
         }
     }
 
     /// Ends the matching active faults, and returns whether there were any.
     #[track_caller]
-    fn end(&self, hosts: &[&str], is_meant: &dyn Fn(&Fault) -> bool) -> bool {
-        self.knows(hosts);
+    fn end(&self, hosts: &[&str], is_selected: &dyn Fn(&Fault) -> bool) -> bool {
+        self.check_hosts(hosts);
         match &self.0 {
-            Place::Beside { core, .. } => core.borrow_mut().end_by_hand(is_meant),
-            Place::OnHost => on_host(|core, _| core.end_by_hand(is_meant)),
+            Origin::Test { core, .. } => core.borrow_mut().end_by_hand(is_selected),
+            Origin::Host => on_host(|core, _| core.end_by_hand(is_selected)),
         }
     }
 
     #[track_caller]
-    fn knows(&self, hosts: &[&str]) {
+    fn check_hosts(&self, hosts: &[&str]) {
         let known = match &self.0 {
-            Place::Beside { core, .. } => core.borrow().knows(hosts),
-            Place::OnHost => on_host(|core, _| core.knows(hosts)),
+            Origin::Test { core, .. } => core.borrow().check_hosts(hosts),
+            Origin::Host => on_host(|core, _| core.check_hosts(hosts)),
         };
         known.unwrap_or_else(|unknown| panic!("{unknown}"));
     }
 }
 
 /// Whether `fault` is a partition, other than a hold, that blocks traffic from `from` to `to`.
-fn parts(fault: &Fault, from: &str, to: &str) -> bool {
+fn is_partition(fault: &Fault, from: &str, to: &str) -> bool {
     match fault {
         Fault::PartitionOneWay { from: sender, to: receiver, cut, .. } => {
             *cut != Cut::Held && (sender.as_str(), receiver.as_str()) == (from, to)
@@ -332,7 +332,7 @@ fn parts(fault: &Fault, from: &str, to: &str) -> bool {
 }
 
 /// Whether `fault` holds the packets from `from` to `to`.
-fn holds(fault: &Fault, from: &str, to: &str) -> bool {
+fn is_hold(fault: &Fault, from: &str, to: &str) -> bool {
     matches!(fault, Fault::PartitionOneWay { from: sender, to: receiver, cut: Cut::Held, .. }
         if (sender.as_str(), receiver.as_str()) == (from, to))
 }
@@ -357,18 +357,18 @@ impl World {
     /// assert_eq!(world.records().len(), 6);
     /// ```
     pub fn by_hand(&mut self) -> ByHand<'_> {
-        let moment = Trigger::After { at_us: self.rest() };
-        ByHand(Place::Beside { core: &self.core, moment })
+        let trigger = Trigger::After { at_us: self.advance_to_free_microsecond() };
+        ByHand(Origin::Test { core: &self.core, trigger })
     }
 
     /// Advances to a whole microsecond without an earlier manual fault. Returns `None` before the
     /// first run.
-    fn rest(&mut self) -> Option<u64> {
+    fn advance_to_free_microsecond(&mut self) -> Option<u64> {
         let at_us = {
             let core = &mut *self.core.borrow_mut();
             let now_ns = core.has_started.then_some(core.now_ns)?;
-            let at_us = now_ns.div_ceil(1_000).max(core.first_free_us);
-            core.first_free_us = at_us + 1;
+            let at_us = now_ns.div_ceil(1_000).max(core.next_manual_us);
+            core.next_manual_us = at_us + 1;
             at_us
         };
         let end = self.run_until_ns(at_us * 1_000);
@@ -431,12 +431,12 @@ impl World {
 
 impl Core {
     fn address_of(&self, name: &str) -> Result<IpAddr, UnknownHost> {
-        self.knows(&[name])?;
+        self.check_hosts(&[name])?;
         Ok(self.lookup(name)[0])
     }
 
     /// Fails if any of `names` is not a host.
-    pub(super) fn knows(&self, names: &[&str]) -> Result<(), UnknownHost> {
+    pub(super) fn check_hosts(&self, names: &[&str]) -> Result<(), UnknownHost> {
         for name in names {
             if self.hosts.iter().all(|host| *host.name != **name) {
                 let known: Vec<_> = self.hosts.iter().map(|host| &*host.name).collect();

@@ -5,7 +5,7 @@ use std::backtrace::Backtrace;
 use super::context;
 
 /// The crates between host code and the engine, whose frames are skipped.
-const BETWEEN: [&str; 11] = [
+const SKIPPED_CRATES: [&str; 11] = [
     "alloc",
     "core",
     "holdover_engine",
@@ -49,20 +49,20 @@ fn find(backtrace: &str) -> Option<String> {
         if name.contains("holdover_engine::world::World") && name.contains("::run_until") {
             return None;
         }
-        if crate_of(name).is_none_or(|name| BETWEEN.contains(&name)) {
+        if crate_of(name).is_none_or(|name| SKIPPED_CRATES.contains(&name)) {
             continue;
         }
         // A closure is reported as its enclosing function.
         let function = name.split("::{").next().unwrap_or(name);
-        let place = lines.peek().and_then(|line| line.strip_prefix("at "));
+        let location = lines.peek().and_then(|line| line.strip_prefix("at "));
         // Drop the column, if there is one.
-        let place = place.map(|place| place.strip_prefix("./").unwrap_or(place));
-        let place = place.map(|place| match place.match_indices(':').nth(1) {
-            Some((end, _)) => &place[..end],
-            None => place,
+        let location = location.map(|location| location.strip_prefix("./").unwrap_or(location));
+        let location = location.map(|location| match location.match_indices(':').nth(1) {
+            Some((end, _)) => &location[..end],
+            None => location,
         });
-        return Some(match place {
-            Some(place) => format!("{function} ({place})"),
+        return Some(match location {
+            Some(location) => format!("{function} ({location})"),
             None => function.to_owned(),
         });
     }
@@ -91,7 +91,7 @@ mod tests {
    5: shop::main";
 
     #[test]
-    fn a_caller_is_the_first_who_is_not_in_between() {
+    fn the_caller_is_the_first_frame_outside_skipped_crates() {
         assert_eq!(find(BACKTRACE).unwrap(), "shop::receipt::print (src/receipt.rs:12)");
         let without_lines: Vec<_> =
             BACKTRACE.lines().filter(|line| !line.contains("  at ")).collect();

@@ -17,7 +17,7 @@ use super::{HostOptions, RunEnd, World, nanoseconds, request};
 /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
 /// # let mut world = World::new(Seed(1), WorldConfig::default());
 /// # use holdover::world::Ended;
-/// struct Rung(u32); // How often.
+/// struct Rung(u32); // The number of rings.
 /// impl Ended for Rung {
 ///     fn error(self) -> Option<String> {
 ///         (self.0 < 3).then(|| format!("the bell was rung {} times instead of 3", self.0))
@@ -138,7 +138,7 @@ impl World {
             }
         });
         let core = &mut *self.core.borrow_mut();
-        core.hosts.last_mut().expect("it was just added").client = Some(Workload::Busy);
+        core.hosts.last_mut().expect("the host was just added").client = Some(Workload::Busy);
     }
 
     /// Adds a client that is [off](Self::host_off) and has nothing to do until it is switched on.
@@ -149,7 +149,7 @@ impl World {
         F::Output: Ended,
     {
         self.client(name, work);
-        self.is_off_at_first();
+        self.start_switched_off();
     }
 
     /// Returns the names of the clients that have not finished.
@@ -241,7 +241,7 @@ impl Core {
         if self.hosts[host].has_dialled_loopback {
             explanation += "; note that localhost is the simulated host: servers on the real machine are unreachable";
         }
-        self.is_broken(host, rule, explanation);
+        self.report_violation(host, rule, explanation);
     }
 
     pub(super) fn has_busy_client(&self) -> bool {
@@ -249,8 +249,8 @@ impl Core {
     }
 
     /// Records a violation. Only the first one is kept.
-    pub(super) fn is_broken(&mut self, host: usize, rule: &str, explanation: String) {
-        if self.is_heard(host) {
+    pub(super) fn report_violation(&mut self, host: usize, rule: &str, explanation: String) {
+        if self.accepts_violation(host) {
             let (name, rule) = (self.hosts[host].name.to_string(), rule.to_owned());
             self.broken = Some(RunEnd::Broken { host: name, rule, explanation });
             self.interrupt(host);
@@ -258,7 +258,7 @@ impl Core {
     }
 
     /// Whether a violation on this host would be recorded.
-    pub(super) fn is_heard(&self, host: usize) -> bool {
+    pub(super) fn accepts_violation(&self, host: usize) -> bool {
         !self.hosts[host].is_down() && !self.stopped && self.broken.is_none()
     }
 }

@@ -42,9 +42,9 @@ pub(super) struct MachineClock {
     /// The world time of the last rate change.
     since_ns: u64,
     /// The oscillator's reading at `since_ns`.
-    shown_ns: u64,
+    reading_ns: u64,
     /// The fractional part of that reading, in millionths of a nanosecond.
-    beyond: i64,
+    fraction: i64,
     /// The sum of all active drifts.
     drift_ppm: i64,
     /// The sum of all wall-clock steps.
@@ -102,11 +102,11 @@ impl MachineClock {
     }
 
     /// Marks the last world time that the process can have observed before a suspension.
-    pub(super) fn runs_until(&mut self, now_ns: u64) {
+    pub(super) fn mark_suspension(&mut self, now_ns: u64) {
         self.stops_at_ns = self.oscillator_ns(now_ns);
     }
 
-    /// Removes the time since [`runs_until`](Self::runs_until) from the monotonic clock.
+    /// Removes the time since [`mark_suspension`](Self::mark_suspension) from the monotonic clock.
     pub(super) fn resume(&mut self, now_ns: u64) {
         self.suspended_ns += self.oscillator_ns(now_ns).saturating_sub(self.stops_at_ns);
     }
@@ -118,9 +118,9 @@ impl MachineClock {
 
     /// The oscillator's gain on world time since the last rate change, in millionths of a
     /// nanosecond.
-    fn gained(&self, now_ns: u64) -> i128 {
+    fn gain(&self, now_ns: u64) -> i128 {
         let elapsed_ns = now_ns - self.since_ns;
-        i128::from(self.beyond) + i128::from(elapsed_ns) * i128::from(self.rate_ppm())
+        i128::from(self.fraction) + i128::from(elapsed_ns) * i128::from(self.rate_ppm())
     }
 
     /// The monotonic reading at `now_ns`, which must not precede the last rate change.
@@ -129,24 +129,24 @@ impl MachineClock {
     }
 
     fn oscillator_ns(&self, now_ns: u64) -> u64 {
-        let true_ns = self.shown_ns + (now_ns - self.since_ns);
+        let true_ns = self.reading_ns + (now_ns - self.since_ns);
         if self.drift_ppm == 0 {
             return true_ns;
         }
-        let gained_ns = self.gained(now_ns).div_euclid(i128::from(MILLION));
+        let gained_ns = self.gain(now_ns).div_euclid(i128::from(MILLION));
         u64::try_from(i128::from(true_ns) + gained_ns).unwrap_or(u64::MAX)
     }
 
     /// The first world time at which the monotonic clock reaches `monotonic_ns`.
     pub(super) fn world_ns(&self, monotonic_ns: u64) -> u64 {
         let oscillator_ns = monotonic_ns.saturating_add(self.suspended_ns);
-        let Some(ahead_ns) = oscillator_ns.checked_sub(self.shown_ns) else {
+        let Some(ahead_ns) = oscillator_ns.checked_sub(self.reading_ns) else {
             return self.since_ns;
         };
         if self.drift_ppm == 0 {
             return self.since_ns.saturating_add(ahead_ns);
         }
-        let ahead = i128::from(ahead_ns) * i128::from(MILLION) - i128::from(self.beyond);
+        let ahead = i128::from(ahead_ns) * i128::from(MILLION) - i128::from(self.fraction);
         let rate = i128::from(MILLION + self.rate_ppm());
         // Round up, so that a deadline never fires early.
         let takes_ns = (ahead + rate - 1).div_euclid(rate).max(0);
@@ -167,10 +167,10 @@ impl MachineClock {
 
     /// Changes the rate of both clocks by `by_ppm`, starting at `now_ns`.
     pub(super) fn drift(&mut self, now_ns: u64, by_ppm: i64) {
-        let shown_ns = self.oscillator_ns(now_ns);
-        let beyond = self.gained(now_ns).rem_euclid(i128::from(MILLION));
-        self.beyond = i64::try_from(beyond).expect("it is below a million");
-        self.shown_ns = shown_ns;
+        let reading_ns = self.oscillator_ns(now_ns);
+        let fraction = self.gain(now_ns).rem_euclid(i128::from(MILLION));
+        self.fraction = i64::try_from(fraction).expect("the remainder is below a million");
+        self.reading_ns = reading_ns;
         self.since_ns = now_ns;
         self.drift_ppm = self.drift_ppm.saturating_add(by_ppm);
     }
@@ -184,19 +184,19 @@ pub(super) struct BootClock {
     /// The machine's clock at that moment.
     started_at_ns: u64,
     /// The machine's clock when the runtime's was last advanced.
-    shown_ns: u64,
+    reading_ns: u64,
 }
 
 impl BootClock {
     pub(super) fn new(started: Instant, monotonic_ns: u64) -> Self {
-        Self { started, started_at_ns: monotonic_ns, shown_ns: monotonic_ns }
+        Self { started, started_at_ns: monotonic_ns, reading_ns: monotonic_ns }
     }
 
     /// Returns how far the runtime's clock must advance to reach `monotonic_ns`.
     pub(super) fn advance_to(&mut self, monotonic_ns: u64) -> Duration {
         // A slow disk moves the runtime's clock ahead, and healing can thaw the host early.
-        let behind_ns = monotonic_ns.saturating_sub(self.shown_ns);
-        self.shown_ns += behind_ns;
+        let behind_ns = monotonic_ns.saturating_sub(self.reading_ns);
+        self.reading_ns += behind_ns;
         Duration::from_nanos(behind_ns)
     }
 
@@ -218,7 +218,7 @@ mod tests {
     use crate::random::{Seed, between};
 
     #[test]
-    fn a_clock_that_is_left_alone_shows_the_worlds_time() {
+    fn a_clock_without_faults_matches_world_time() {
         let clock = MachineClock::default();
         assert_eq!(clock.monotonic_ns(1_234_567), 1_234_567);
         assert_eq!(clock.world_ns(1_234_567), 1_234_567);
@@ -226,19 +226,19 @@ mod tests {
     }
 
     #[test]
-    fn a_fast_clock_gains_and_a_slow_one_loses_its_millionths() {
-        for (ppm, shown_ns) in [(200, 1_000_200_000), (-200, 999_800_000)] {
+    fn drift_accumulates_an_offset() {
+        for (ppm, reading_ns) in [(200, 1_000_200_000), (-200, 999_800_000)] {
             let mut clock = MachineClock::default();
             clock.drift(0, ppm);
-            assert_eq!(clock.monotonic_ns(1_000_000_000), shown_ns);
+            assert_eq!(clock.monotonic_ns(1_000_000_000), reading_ns);
             clock.drift(1_000_000_000, -ppm);
             // The offset remains after the drift ends.
-            assert_eq!(clock.monotonic_ns(2_000_000_000), shown_ns + 1_000_000_000);
+            assert_eq!(clock.monotonic_ns(2_000_000_000), reading_ns + 1_000_000_000);
         }
     }
 
     #[test]
-    fn however_often_the_rate_changes_no_time_is_lost() {
+    fn rate_changes_accumulate_no_rounding_error() {
         let mut clock = MachineClock::default();
         for now_ns in (0..1_000_000).step_by(2) {
             clock.drift(now_ns, if now_ns % 4 == 0 { 300_000 } else { -300_000 });
@@ -250,7 +250,7 @@ mod tests {
 
     /// `world_ns` inverts `monotonic_ns` under any history of drifts.
     #[test]
-    fn a_deadline_comes_at_the_first_moment_at_which_the_clock_shows_it() {
+    fn a_deadline_fires_as_soon_as_the_clock_reaches_it() {
         for seed in 0..300 {
             let mut random = Seed(seed).stream("clock");
             let mut draw = |min, max| between(&mut random, min, max);

@@ -26,8 +26,8 @@ pub struct WorldConfig {
     pub capacity: Capacity,
     /// The strategy for ordering racing packets.
     pub order: Order,
-    /// How often hosts with plain timers are run. Such timers can be late by this much, in addition
-    /// to tokio's rounding to milliseconds.
+    /// The interval at which hosts with plain timers are run. Such timers can be late by this much,
+    /// in addition to tokio's rounding to milliseconds.
     pub timer_resolution_us: u64,
     /// The backup interval of disks that the plan restores.
     pub backup_every_us: u64,
@@ -76,7 +76,7 @@ impl Default for HostOptions {
     }
 }
 
-/// Why a run ended.
+/// The reason why a run ended.
 ///
 /// ```
 /// # use std::time::Duration;

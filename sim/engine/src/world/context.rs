@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use tracing::dispatcher::{self, DefaultGuard, Dispatch};
 
-use super::deferred::{Later, Panic};
+use super::deferred::{Deferred, Panic};
 pub(crate) use super::engine::Core;
 use super::own_panic;
 
@@ -22,17 +22,17 @@ type Current = Option<(Rc<RefCell<Core>>, usize)>;
 
 thread_local! {
     /// Keeps the world's subscriber installed on a host's extra thread.
-    static LISTENS: RefCell<Option<DefaultGuard>> = const { RefCell::new(None) };
+    static SUBSCRIBER_GUARD: RefCell<Option<DefaultGuard>> = const { RefCell::new(None) };
     static CURRENT: RefCell<Current> = const { RefCell::new(None) };
     /// Whether `CURRENT` is set. Safe to read at any time, even from within the allocator.
     static IS_ON_HOST: Cell<bool> = const { Cell::new(false) };
     /// The cached reading of the host's monotonic clock. A runtime reads it constantly, and it
     /// changes during a turn only if the host sleeps.
-    static SHOWN: Cell<Option<Duration>> = const { Cell::new(None) };
+    static CACHED_UPTIME: Cell<Option<Duration>> = const { Cell::new(None) };
     /// Whether a world on this thread has started and not been dropped yet.
-    static WORLD_LIVES: Cell<bool> = const { Cell::new(false) };
+    static HAS_WORLD: Cell<bool> = const { Cell::new(false) };
     /// Wake-ups that the world has yet to apply.
-    static LATER: RefCell<Vec<Later>> = const { RefCell::new(Vec::new()) };
+    static DEFERRED: RefCell<Vec<Deferred>> = const { RefCell::new(Vec::new()) };
     /// The first panic inside a host since the last [`take_panic`].
     static PANIC: RefCell<Option<Panic>> = const { RefCell::new(None) };
 }
@@ -51,35 +51,35 @@ pub(crate) fn with_current<R>(f: impl FnOnce(&mut Core, usize) -> R) -> Option<R
 
 /// Like [`with_current`], but safe to call at any time. Also returns `None` while the engine itself
 /// is running.
-pub(super) fn if_free<R>(f: impl FnOnce(&mut Core, usize) -> R) -> Option<R> {
+pub(super) fn try_with_current<R>(f: impl FnOnce(&mut Core, usize) -> R) -> Option<R> {
     if !IS_ON_HOST.get() {
         return None;
     }
-    let ask = |current: &RefCell<Current>| {
+    let call = |current: &RefCell<Current>| {
         let current = current.try_borrow().ok()?;
         let (core, host) = current.as_ref()?;
         let mut core = core.try_borrow_mut().ok()?;
         Some(f(&mut core, *host))
     };
-    CURRENT.try_with(ask).ok().flatten()
+    CURRENT.try_with(call).ok().flatten()
 }
 
 /// Returns the current host's monotonic time, and calls `clock` only if it is not cached.
-pub(super) fn shown(clock: impl FnOnce(&mut Core, usize) -> Duration) -> Option<Duration> {
+pub(super) fn cached_uptime(clock: impl FnOnce(&mut Core, usize) -> Duration) -> Option<Duration> {
     if !IS_ON_HOST.get() {
         return None;
     }
-    if let Some(shown) = SHOWN.get() {
-        return Some(shown);
+    if let Some(uptime) = CACHED_UPTIME.get() {
+        return Some(uptime);
     }
-    let shown = if_free(clock)?;
-    SHOWN.set(Some(shown));
-    Some(shown)
+    let uptime = try_with_current(clock)?;
+    CACHED_UPTIME.set(Some(uptime));
+    Some(uptime)
 }
 
 /// Invalidates the cached time after the current host has slept.
-pub(super) fn time_has_passed() {
-    SHOWN.set(None);
+pub(super) fn invalidate_cached_uptime() {
+    CACHED_UPTIME.set(None);
 }
 
 /// Whether the calling code runs on a simulated host.
@@ -88,7 +88,7 @@ pub(crate) fn is_simulated() -> bool {
 }
 
 /// Whether the engine is handling a call from the current host.
-fn is_at_work() -> bool {
+fn is_in_engine() -> bool {
     CURRENT.with_borrow(|current| {
         current.as_ref().is_some_and(|(core, _)| core.try_borrow_mut().is_err())
     })
@@ -97,8 +97,8 @@ fn is_at_work() -> bool {
 /// Runs `f` outside the current host: its system calls reach the real machine, and the thread keeps
 /// its turn.
 pub(super) fn aside<R>(f: impl FnOnce() -> R) -> R {
-    struct Back(Current, bool);
-    impl Drop for Back {
+    struct Restore(Current, bool);
+    impl Drop for Restore {
         fn drop(&mut self) {
             if self.0.is_some() {
                 set_current(self.0.take());
@@ -107,8 +107,8 @@ pub(super) fn aside<R>(f: impl FnOnce() -> R) -> R {
         }
     }
     let current = |current: &RefCell<Current>| current.try_borrow_mut().ok()?.take();
-    let back = Back(CURRENT.try_with(current).ok().flatten(), IS_ON_HOST.get());
-    if back.0.is_some() {
+    let restore = Restore(CURRENT.try_with(current).ok().flatten(), IS_ON_HOST.get());
+    if restore.0.is_some() {
         IS_ON_HOST.set(false);
     }
     f()
@@ -135,30 +135,30 @@ pub fn on_host_flag() -> *const bool {
 }
 
 /// Queues a wake-up for the world on this thread, if there is one.
-pub(super) fn later(what: Later) {
-    if IS_ON_HOST.get() || WORLD_LIVES.get() {
+pub(super) fn defer(wake_up: Deferred) {
+    if IS_ON_HOST.get() || HAS_WORLD.get() {
         // This fails only while the thread exits, when there is nothing left to wake.
-        let _ = LATER.try_with(|later| later.borrow_mut().push(what));
+        let _ = DEFERRED.try_with(|deferred| deferred.borrow_mut().push(wake_up));
     }
 }
 
-pub(super) fn has_later() -> bool {
-    LATER.with_borrow(|later| !later.is_empty())
+pub(super) fn has_deferred() -> bool {
+    DEFERRED.with_borrow(|deferred| !deferred.is_empty())
 }
 
-pub(super) fn take_later() -> Vec<Later> {
-    LATER.take()
+pub(super) fn take_deferred() -> Vec<Deferred> {
+    DEFERRED.take()
 }
 
 /// Makes a host the current one until the guard is dropped.
-pub(super) fn enter(core: &Rc<RefCell<Core>>, host: usize) -> Entered {
+pub(super) fn enter(core: &Rc<RefCell<Core>>, host: usize) -> HostGuard {
     set_current(Some((Rc::clone(core), host)));
-    Entered
+    HostGuard
 }
 
 fn set_current(current: Current) {
     IS_ON_HOST.set(current.is_some());
-    SHOWN.set(None);
+    CACHED_UPTIME.set(None);
     CURRENT.set(current);
 }
 
@@ -203,18 +203,18 @@ impl Place {
     /// Passes the calling thread's panic and deferred wake-ups to the world, which runs on another
     /// thread.
     pub fn report() {
-        let (panic, later) = (take_panic(), take_later());
+        let (panic, deferred) = (take_panic(), take_deferred());
         with_current(|core, _| {
             core.panic = core.panic.take().or(panic);
-            core.later.extend(later);
+            core.deferred.extend(deferred);
         });
     }
 }
 
 /// The guard returned by [`enter`].
-pub(super) struct Entered;
+pub(super) struct HostGuard;
 
-impl Drop for Entered {
+impl Drop for HostGuard {
     fn drop(&mut self) {
         set_current(None);
         // tokio catches the panics of tasks. Any other panic would go unreported.
@@ -227,12 +227,12 @@ impl Drop for Entered {
 }
 
 /// A world's exclusive claim on the current thread.
-pub(super) struct Lives;
+pub(super) struct ThreadClaim;
 
-impl Lives {
+impl ThreadClaim {
     pub(super) fn claim() -> Self {
         assert!(
-            !WORLD_LIVES.replace(true),
+            !HAS_WORLD.replace(true),
             "another holdover world has started on this thread and still exists: \
              drop it first, or run each world on a thread of its own",
         );
@@ -240,10 +240,10 @@ impl Lives {
     }
 }
 
-impl Drop for Lives {
+impl Drop for ThreadClaim {
     fn drop(&mut self) {
-        take_later();
-        WORLD_LIVES.set(false);
+        take_deferred();
+        HAS_WORLD.set(false);
     }
 }
 
@@ -262,11 +262,11 @@ pub(super) fn watch_panics() {
             if !is_simulated() {
                 return previous(info);
             }
-            let is_of_world = is_at_work();
-            if is_of_world && own_panic::is_in_kernel(info) {
+            let is_in_engine = is_in_engine();
+            if is_in_engine && own_panic::is_in_kernel(info) {
                 message = own_panic::explain(&message);
             }
-            let panic = Panic { message, is_of_world };
+            let panic = Panic { message, is_in_engine };
             PANIC.with_borrow_mut(|first| _ = first.get_or_insert(panic));
         }));
     });
@@ -295,9 +295,9 @@ pub(super) fn take_panic() -> Option<Panic> {
 
 /// Installs the world's subscriber on the calling thread until the thread exits.
 fn listen_on_thread(listener: Option<&Dispatch>) {
-    LISTENS.with_borrow_mut(|listens| {
-        if listens.is_none() {
-            *listens = listener.map(dispatcher::set_default);
+    SUBSCRIBER_GUARD.with_borrow_mut(|guard| {
+        if guard.is_none() {
+            *guard = listener.map(dispatcher::set_default);
         }
     });
 }

@@ -19,7 +19,7 @@ pub const SYNC: &str = "sync";
 /// # let mut world = World::new(Seed(1), WorldConfig::default());
 /// # use holdover::{fault::{Fault, PlannedFault, Trigger}, fs};
 /// world.host("bell", || async {
-///     emit(fs::exists("/rung")); // Whether it remembers.
+///     emit(fs::exists("/rung")); // Whether the file has survived.
 ///     fs::write("/rung", "once").unwrap();
 ///     fs::sync_dir("/").unwrap();
 ///     fs::write("/rung", "twice").unwrap();
@@ -40,7 +40,7 @@ pub(super) struct Disk {
     /// Whether the host is an external process, whose supervisor mirrors its files here.
     pub(super) is_external: bool,
     /// The files of the initial image.
-    delivered: Vec<(String, Vec<u8>)>,
+    image: Vec<(String, Vec<u8>)>,
     /// The number of faults that fail writes and syncs.
     failing: u32,
     /// The number of faults that make syncs drop dirty pages.
@@ -82,17 +82,17 @@ struct Loss {
     /// The surviving prefix of a write that was in progress.
     torn: Option<(Inode, u64, Vec<u8>)>,
     survivors: Survivors,
-    left: Left,
+    after_crash: AfterCrash,
 }
 
 /// The contents of the disk after a crash.
-enum Left {
+enum AfterCrash {
     /// The synced state.
     Synced,
     /// A backup: the state that was synced before this time.
     Backup { before_ns: u64 },
     /// The initial image, because no backup is old enough.
-    Nothing,
+    Image,
 }
 
 /// The backup schedule: one at `since_ns`, and one at each later multiple of `every_ns`.
@@ -107,7 +107,7 @@ impl Disk {
             files: Files::new(),
             filesystem: Filesystem::default(),
             is_external: false,
-            delivered: Vec::new(),
+            image: Vec::new(),
             failing: 0,
             failing_syncs: 0,
             failing_metadata: 0,
@@ -124,24 +124,24 @@ impl Disk {
             backups: None,
             restores: 0,
         };
-        disk.furnish(0);
+        disk.write_image(0);
         disk
     }
 
     /// Adds a durable file to the initial image.
-    pub(super) fn deliver(&mut self, path: &str, content: Vec<u8>) {
+    pub(super) fn add_to_image(&mut self, path: &str, content: Vec<u8>) {
         // A manual crash may precede the first boot.
-        self.is_cut_off(0);
+        self.apply_losses(0);
         self.files.metadata_fault = None;
         self.files.put(path.as_bytes(), &content, 0);
-        self.delivered.push((path.into(), content));
+        self.image.push((path.into(), content));
     }
 
     /// Writes the initial image.
-    fn furnish(&mut self, now_ns: u64) {
+    fn write_image(&mut self, now_ns: u64) {
         self.files.metadata_fault = None;
-        self.files.put_folder(b"/tmp", 0o1777, now_ns);
-        for (path, content) in &self.delivered {
+        self.files.put_directory(b"/tmp", 0o1777, now_ns);
+        for (path, content) in &self.image {
             self.files.put(path.as_bytes(), content, now_ns);
         }
     }
@@ -167,12 +167,16 @@ impl Disk {
     /// Loses all changes that the filesystem may lose, except for a prefix of the last write.
     pub(super) fn lose_power(&mut self, kept_bytes: u64) {
         let torn = self.last_write.take().and_then(|write| self.tear(&write, kept_bytes));
-        self.loss.get_or_insert(Loss { torn, survivors: Survivors::Nothing, left: Left::Synced });
+        self.loss.get_or_insert(Loss {
+            torn,
+            survivors: Survivors::Nothing,
+            after_crash: AfterCrash::Synced,
+        });
         self.process_killed();
     }
 
     fn lose_power_keeping(&mut self, survivors: Survivors) {
-        self.loss.get_or_insert(Loss { torn: None, survivors, left: Left::Synced });
+        self.loss.get_or_insert(Loss { torn: None, survivors, after_crash: AfterCrash::Synced });
         self.lose_power(0);
     }
 
@@ -202,24 +206,24 @@ impl Disk {
     fn restore(&mut self, taken_by_ns: Option<u64>) {
         self.lose_power(0);
         self.restores += 1;
-        let left = match (&self.backups, taken_by_ns) {
+        let after_crash = match (&self.backups, taken_by_ns) {
             (Some(Backups { since_ns, every_ns }), Some(by_ns)) if by_ns >= *since_ns => {
-                Left::Backup { before_ns: (by_ns / every_ns * every_ns).max(*since_ns) }
+                AfterCrash::Backup { before_ns: (by_ns / every_ns * every_ns).max(*since_ns) }
             }
-            _ => Left::Nothing,
+            _ => AfterCrash::Image,
         };
         if let Some(loss) = &mut self.loss {
-            loss.left = left;
+            loss.after_crash = after_crash;
         }
     }
 
     /// Applies a kill or a power loss, once the dead process has been dropped.
-    pub(super) fn is_cut_off(&mut self, now_ns: u64) {
+    pub(super) fn apply_losses(&mut self, now_ns: u64) {
         self.files.world_ns = now_ns;
         if let Some(snapshot) = self.at_death.take() {
             self.files.roll_back(snapshot);
         }
-        let Some(Loss { torn, survivors, left }) = self.loss.take() else { return };
+        let Some(Loss { torn, survivors, after_crash }) = self.loss.take() else { return };
         self.files.lose_power(self.filesystem, survivors, now_ns);
         if let Some((inode, offset, bytes)) = torn
             && self.files.has(inode)
@@ -227,19 +231,19 @@ impl Disk {
         {
             self.files.sync(inode, now_ns);
         }
-        match left {
-            Left::Synced => {}
-            Left::Backup { before_ns } => self.files.go_back(before_ns, now_ns),
-            Left::Nothing => {
+        match after_crash {
+            AfterCrash::Synced => {}
+            AfterCrash::Backup { before_ns } => self.files.restore_backup(before_ns, now_ns),
+            AfterCrash::Image => {
                 self.files.wipe(now_ns);
-                self.furnish(now_ns);
+                self.write_image(now_ns);
             }
         }
     }
 
     /// Returns how many of `length` bytes can be written, if `growth` of them extend the file.
     fn admit(&mut self, length: usize, growth: u64) -> io::Result<usize> {
-        self.is_writable()?;
+        self.check_writable()?;
         if self.fills == 0 || growth == 0 {
             return Ok(length);
         }
@@ -264,7 +268,7 @@ impl Disk {
         }
     }
 
-    fn is_writable(&self) -> io::Result<()> {
+    fn check_writable(&self) -> io::Result<()> {
         if self.failing > 0 { Err(error(EIO)) } else { Ok(()) }
     }
 }

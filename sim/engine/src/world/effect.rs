@@ -15,7 +15,7 @@ mod suspend;
 mod throttle;
 
 use super::active::{Active, Cause, State, Waiting};
-use super::engine::{Core, Happening};
+use super::engine::{Core, ScheduledEvent};
 use super::host::{Sigterm, Workload};
 use super::link::remove_one;
 use super::network::{Half, Loss};
@@ -69,19 +69,19 @@ fn lasts_us(fault: &Fault) -> Option<u64> {
 
 impl Core {
     /// Injects a planned fault.
-    pub(super) fn strike(&mut self, plan_index: usize) {
+    pub(super) fn inject(&mut self, plan_index: usize) {
         // Data written before the fault must leave first.
         self.flush();
-        self.strike_now(plan_index);
+        self.inject_unflushed(plan_index);
     }
 
-    /// Like [`strike`](Self::strike), for use during a flush.
-    pub(super) fn strike_now(&mut self, plan_index: usize) {
-        self.befall(self.plans.planned[plan_index].fault.clone(), Cause::Plan(plan_index));
+    /// Like [`inject`](Self::inject), for use during a flush.
+    pub(super) fn inject_unflushed(&mut self, plan_index: usize) {
+        self.apply_fault(self.plans.planned[plan_index].fault.clone(), Cause::Plan(plan_index));
     }
 
     /// Records and applies a fault, planned or not.
-    fn befall(&mut self, fault: Fault, cause: Cause) {
+    fn apply_fault(&mut self, fault: Fault, cause: Cause) {
         let (plan_index, host) = match cause {
             Cause::Plan(plan_index) => (Some(plan_index), None),
             Cause::Host(host) => (None, Some(host)),
@@ -96,58 +96,58 @@ impl Core {
         if self.begin(&fault, cause) {
             self.see(&Sight::Struck { at_ns: self.now_ns, fault: &fault });
             if let Some(lasts_us) = lasts_us(&fault) {
-                let is_last = plan_index.is_some_and(|index| self.plans.is_by_hand(index));
-                let id = self.put_on_for_good(fault, State::Plain, cause);
-                self.ends_after(id, lasts_us, is_last);
+                let is_manual = plan_index.is_some_and(|index| self.plans.is_by_hand(index));
+                let id = self.activate(fault, State::Plain, cause);
+                self.schedule_end(id, lasts_us, is_manual);
             }
         }
     }
 
     /// Registers a derived fault that is already in effect, and schedules its end.
-    pub(super) fn holds(&mut self, fault: Fault) {
+    pub(super) fn activate_derived(&mut self, fault: Fault) {
         if let Some(lasts_us) = lasts_us(&fault) {
-            self.put_on(fault, State::Plain, lasts_us);
+            self.activate_for(fault, State::Plain, lasts_us);
         }
     }
 
     /// Registers an active fault that ends after `for_us`.
-    fn put_on(&mut self, fault: Fault, state: State, for_us: u64) -> u64 {
-        let id = self.put_on_for_good(fault, state, Cause::Other);
-        self.ends_after(id, for_us, false);
+    fn activate_for(&mut self, fault: Fault, state: State, for_us: u64) -> u64 {
+        let id = self.activate(fault, state, Cause::Other);
+        self.schedule_end(id, for_us, false);
         id
     }
 
-    fn ends_after(&mut self, id: u64, for_us: u64, is_last: bool) {
+    fn schedule_end(&mut self, id: u64, for_us: u64, is_manual: bool) {
         if for_us == FOR_EVER_US {
             return;
         }
         let ends_ns = self.now_ns.saturating_add(for_us.saturating_mul(1_000));
-        let happening = Happening::FaultEnds { id };
-        if is_last {
-            self.queue.push_last(ends_ns, Last::Ends, happening);
+        let event = ScheduledEvent::FaultEnds { id };
+        if is_manual {
+            self.queue.push_last(ends_ns, Last::Ends, event);
         } else {
-            self.queue.push(ends_ns, happening);
+            self.queue.push(ends_ns, event);
         }
     }
 
     /// Registers an active fault without scheduling its end.
-    fn put_on_for_good(&mut self, fault: Fault, state: State, cause: Cause) -> u64 {
+    fn activate(&mut self, fault: Fault, state: State, cause: Cause) -> u64 {
         let id = self.next_active;
         self.next_active += 1;
         self.active.push(Active { id, fault, state, cause, since_ns: self.now_ns });
         id
     }
 
-    pub(super) fn fault_ends(&mut self, id: u64) {
+    pub(super) fn end_fault(&mut self, id: u64) {
         if let Some(index) = self.active.iter().position(|active| active.id == id) {
             let active = self.active.remove(index);
             let retry_ns = self.now_ns.saturating_add(self.now_ns - active.since_ns);
             self.retried_by_ns = self.retried_by_ns.max(retry_ns);
-            let was_resting = matches!(active.state, State::Rests);
+            let was_up = matches!(active.state, State::BetweenCrashes);
             self.end(&active);
             self.see(&Sight::Ended { at_ns: self.now_ns, fault: &active.fault });
             if let Fault::CrashLoop { .. } = active.fault {
-                self.go_on_crashing(active.fault, was_resting);
+                self.continue_crash_loop(active.fault, was_up);
             }
         }
     }
@@ -166,15 +166,15 @@ impl Core {
         self.waiting = Waiting::default();
         self.heal_terminations();
         let active = std::mem::take(&mut self.active).into_iter();
-        let (kept, over): (Vec<_>, Vec<_>) =
+        let (kept, ended): (Vec<_>, Vec<_>) =
             active.partition(|active| self.outlasts_healing(active));
         self.active = kept;
-        for active in over {
+        for active in ended {
             self.end(&active);
             self.see(&Sight::Ended { at_ns: self.now_ns, fault: &active.fault });
         }
         for (from, to) in self.network.forget_late() {
-            self.hurry(from, to);
+            self.reschedule_delayed(from, to);
         }
     }
 
@@ -226,7 +226,7 @@ impl Core {
                 }
             }
             Fault::ClockDrift { host, ppm, .. } => self.drift(host, i64::from(*ppm)),
-            Fault::PartitionGroups { groups, .. } => self.part(groups),
+            Fault::PartitionGroups { groups, .. } => self.partition_groups(groups),
             Fault::Late { from, to, extra_us } => {
                 let (from, to) = (self.host_of(from), self.host_of(to));
                 self.network.late.push((from, to, extra_ns(*extra_us)));
@@ -242,15 +242,15 @@ impl Core {
                 self.link_between(from, to).datagrams.duplication.push(*percent);
             }
             Fault::ReorderDatagrams { from, to, percent, extra_us, .. } => {
-                let how = (*percent, extra_ns(*extra_us));
-                self.link_between(from, to).datagrams.reordering.push(how);
+                let reordering = (*percent, extra_ns(*extra_us));
+                self.link_between(from, to).datagrams.reordering.push(reordering);
             }
             Fault::LoseMessage { .. } | Fault::Redeliver { .. } => match fault.check_proxy() {
                 Ok(Some(proxy)) => self.begin_proxy(&proxy, cause),
                 Ok(None) => self.await_message(fault),
                 Err(problem) => self.reject_proxy(fault, problem),
             },
-            Fault::Gone(fault) => return self.lose_for_good(fault),
+            Fault::Gone(fault) => return self.begin_permanent(fault),
             Fault::Throttle { host, by_us, .. } => self.throttle(self.host_of(host), *by_us),
             Fault::Kill { host, .. } => return self.kill(self.host_of(host)),
             Fault::Terminate { host, grace_us, restart_after_us } => {
@@ -292,20 +292,20 @@ impl Core {
             Fault::Delay { from, to, extra_us, .. } => {
                 let (from, to) = (self.host_of(from), self.host_of(to));
                 self.network.link(from, to).extra_ns -= extra_ns(*extra_us);
-                self.hurry(from, to);
+                self.reschedule_delayed(from, to);
             }
             Fault::Disk(fault) => self.end_disk(fault),
             Fault::Stall { .. } => self.end_stall(&active.state),
             Fault::CrashLoop { host, .. } => {
-                if !matches!(active.state, State::Rests) {
+                if !matches!(active.state, State::BetweenCrashes) {
                     self.restart(self.host_of(host));
                 }
             }
             Fault::ClockDrift { host, ppm, .. } => self.drift(host, -i64::from(*ppm)),
-            Fault::PartitionGroups { groups, .. } => self.join(groups),
+            Fault::PartitionGroups { groups, .. } => self.rejoin_groups(groups),
             Fault::SlowLink { from, to, bytes_per_s, .. } => {
                 remove_one(&mut self.link_between(from, to).bytes_per_s, bytes_per_s);
-                self.hurry(self.host_of(from), self.host_of(to));
+                self.reschedule_delayed(self.host_of(from), self.host_of(to));
             }
             Fault::LoseDatagrams { from, to, percent, .. } => {
                 remove_one(&mut self.link_between(from, to).datagrams.loss, percent);
@@ -314,9 +314,9 @@ impl Core {
                 remove_one(&mut self.link_between(from, to).datagrams.duplication, percent);
             }
             Fault::ReorderDatagrams { from, to, percent, extra_us, .. } => {
-                let how = (*percent, extra_ns(*extra_us));
-                remove_one(&mut self.link_between(from, to).datagrams.reordering, &how);
-                self.hurry(self.host_of(from), self.host_of(to));
+                let reordering = (*percent, extra_ns(*extra_us));
+                remove_one(&mut self.link_between(from, to).datagrams.reordering, &reordering);
+                self.reschedule_delayed(self.host_of(from), self.host_of(to));
             }
             Fault::Throttle { host, by_us, .. } => {
                 self.end_throttle(self.host_of(host), *by_us);
@@ -347,14 +347,14 @@ impl Core {
     }
 
     /// Applies a permanent fault. It is not registered as active, so nothing ends it.
-    fn lose_for_good(&mut self, fault: &GoneFault) -> bool {
+    fn begin_permanent(&mut self, fault: &GoneFault) -> bool {
         let host = self.host_of(fault.host());
         match fault {
             GoneFault::Crash { .. } => self.crash(host),
             GoneFault::Freeze { .. } => {
-                let is_there = self.freeze(host);
-                self.hosts[host].frozen_for_good += u32::from(is_there);
-                return is_there;
+                let has_process = self.freeze(host);
+                self.hosts[host].permanent_freezes += u32::from(has_process);
+                return has_process;
             }
             GoneFault::CutOff { .. } => self.isolate(host),
             GoneFault::Stall { host, point } => {
@@ -416,7 +416,7 @@ impl Core {
             self.dispatch((host, to), packet);
         }
         if self.hosts[host].lifecycle.exit_at_thaw.is_some() {
-            self.queue.push(self.now_ns, Happening::Supervise { host });
+            self.queue.push(self.now_ns, ScheduledEvent::Supervise { host });
         }
         self.timers_due(host);
         self.mark_ready(host);
@@ -466,13 +466,13 @@ impl Core {
         if std::mem::take(&mut state.lifecycle.start_ns).is_none() && !state.is_down() {
             state.lifecycle.stopped_ns = self.now_ns;
         }
-        state.frozen = state.frozen_for_good;
+        state.frozen = state.permanent_freezes;
         state.lifecycle.sigterm = Sigterm::default();
         state.lifecycle.exit_at_thaw = None;
         state.slow_call_ends_ns = 0;
         state.thaw_wakers.clear();
         state.timers.clear();
-        state.throttle.give_up();
+        state.throttle.cancel_turn();
         let mut unsent: Vec<_> = state.outbox.drain(..).collect();
         for freeze in state.partial_freezes.drain(..) {
             for name in freeze.threads {

@@ -14,7 +14,7 @@ use tokio::runtime::RuntimeMetrics;
 use tracing::Dispatch;
 
 use super::active::{Active, Waiting};
-use super::deferred::{Later, Panic};
+use super::deferred::{Deferred, Panic};
 use super::host::Host;
 use super::network::Network;
 use super::queue::{Batch, Queue};
@@ -30,7 +30,7 @@ use crate::random::Seed;
 
 /// The real paths that all hosts can read by default. Every system has them, and reading them is
 /// deterministic.
-const SHARED: [&str; 14] = [
+const SHARED_PATHS: [&str; 14] = [
     "/bin",
     "/dev",
     "/etc/ca-certificates",
@@ -48,7 +48,7 @@ const SHARED: [&str; 14] = [
 ];
 
 /// An entry of the event queue.
-pub(super) enum Happening {
+pub(super) enum ScheduledEvent {
     /// A packet arrives.
     Arrival {
         from: usize,
@@ -92,18 +92,18 @@ pub(super) enum Happening {
 pub(super) type Observer = Box<dyn FnMut(&Record) -> ControlFlow<()>>;
 
 /// The state that a world shares with the code on its hosts.
-#[expect(clippy::struct_excessive_bools, reason = "they have nothing to do with each other")]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(crate) struct Core {
     pub(super) seed: Seed,
     pub(super) now_ns: u64,
-    pub(super) queue: Queue<Happening>,
+    pub(super) queue: Queue<ScheduledEvent>,
     pub(super) hosts: Vec<Host>,
     /// The metrics of each running host's runtime, which show whether it was woken. They are stored
     /// contiguously because all are checked after each instant.
     pub(super) runtimes: Vec<Option<RuntimeMetrics>>,
     pub(super) network: Network,
     /// The real paths that every host can read.
-    pub(super) shared: Vec<Vec<u8>>,
+    pub(super) shared_paths: Vec<Vec<u8>>,
     pub(super) has_started: bool,
     /// The hosts to run at this instant, in order.
     pub(super) ready: VecDeque<usize>,
@@ -115,7 +115,7 @@ pub(crate) struct Core {
     pub(super) has_run: bool,
     pub(super) plans: Plans,
     /// The earliest time for the next manually injected fault.
-    pub(super) first_free_us: u64,
+    pub(super) next_manual_us: u64,
     /// The backup interval of disks that the plan restores.
     pub(super) backup_every_ns: u64,
     /// The disk block size.
@@ -154,7 +154,7 @@ pub(crate) struct Core {
     /// The `tracing` subscriber for those threads.
     pub(super) listener: Option<Dispatch>,
     /// The wake-ups from those threads that have yet to be applied.
-    pub(super) later: Vec<Later>,
+    pub(super) deferred: Vec<Deferred>,
     /// The moment at which the run ends early, for a visit.
     pub(super) halt: super::guest::At,
     pub(super) visit: Option<super::guest::Visit>,
@@ -184,14 +184,14 @@ impl Core {
             hosts: Vec::new(),
             runtimes: Vec::new(),
             network: Network::new(seed, config.link, config.order),
-            shared: SHARED.map(|path| path.as_bytes().to_vec()).into(),
+            shared_paths: SHARED_PATHS.map(|path| path.as_bytes().to_vec()).into(),
             has_started: false,
             ready: VecDeque::new(),
             running: None,
             unsent: VecDeque::new(),
             has_run: false,
             plans: Plans::default(),
-            first_free_us: 0,
+            next_manual_us: 0,
             backup_every_ns: in_ns(config.backup_every_us),
             block_bytes: config.block_bytes,
             healed_plans: 0,
@@ -216,7 +216,7 @@ impl Core {
             broken: None,
             panic: None,
             listener: None,
-            later: Vec::new(),
+            deferred: Vec::new(),
             halt: super::guest::At::End,
             visit: None,
             ends_with_clients: false,
@@ -250,7 +250,7 @@ impl Core {
             && self.hosts.iter().any(|host| host.plain_timers && !host.is_off);
         if is_needed && self.has_started && !self.ticks {
             self.ticks = true;
-            self.queue.push(self.now_ns + self.tick_ns, Happening::Tick);
+            self.queue.push(self.now_ns + self.tick_ns, ScheduledEvent::Tick);
         }
     }
 
@@ -259,56 +259,56 @@ impl Core {
         self.hosts
             .iter()
             .position(|host| *host.name == *name)
-            .expect("the hosts of a plan exist, that was checked when it was added")
+            .expect("the host name has been checked")
     }
 
     /// Handles the next event of a batch. Returns `false` if there is none.
-    pub(super) fn happen(&mut self, batch: Batch) -> bool {
-        let Some(what) = self.queue.pop(batch) else { return false };
+    pub(super) fn handle_next_event(&mut self, batch: Batch) -> bool {
+        let Some(event) = self.queue.pop(batch) else { return false };
         self.steps += 1;
-        match what {
-            Happening::Arrival { from, to, packet } => self.arrive(from, to, packet),
-            Happening::Timers { host } => {
+        match event {
+            ScheduledEvent::Arrival { from, to, packet } => self.arrive(from, to, packet),
+            ScheduledEvent::Timers { host } => {
                 // Otherwise an earlier deadline has superseded this entry.
                 if self.hosts[host].timers.scheduled_ns == Some(batch.at_ns) {
                     self.hosts[host].timers.scheduled_ns = None;
                     self.timers_due(host);
                 }
             }
-            Happening::SocketTimer { host, socket } => self.socket_timer(host, socket),
-            Happening::Tick => {
+            ScheduledEvent::SocketTimer { host, socket } => self.socket_timer(host, socket),
+            ScheduledEvent::Tick => {
                 for host in 0..self.hosts.len() {
                     if self.hosts[host].plain_timers {
                         self.mark_ready(host);
                     }
                 }
-                self.queue.push(self.now_ns + self.tick_ns, Happening::Tick);
+                self.queue.push(self.now_ns + self.tick_ns, ScheduledEvent::Tick);
             }
-            Happening::Supervise { host } => self.supervise(host),
-            Happening::Start { host } => self.start_aligned(host),
-            Happening::Turn { host } => self.take_turn(host),
-            Happening::Planned { plan_index } => {
+            ScheduledEvent::Supervise { host } => self.supervise(host),
+            ScheduledEvent::Start { host } => self.start_aligned(host),
+            ScheduledEvent::Turn { host } => self.take_turn(host),
+            ScheduledEvent::Planned { plan_index } => {
                 if plan_index >= self.healed_plans {
-                    self.strike(plan_index);
+                    self.inject(plan_index);
                 }
             }
-            Happening::FaultEnds { id } => self.fault_ends(id),
-            Happening::Heal => self.heal(),
+            ScheduledEvent::FaultEnds { id } => self.end_fault(id),
+            ScheduledEvent::Heal => self.heal(),
         }
         true
     }
 
     /// Queues a host to run at this instant, unless it is stopped or throttled.
     pub(super) fn mark_ready(&mut self, host: usize) {
-        if self.hosts[host].runs() && !self.waits_for_turn(host) {
-            self.let_run(host);
+        if self.hosts[host].can_run() && !self.waits_for_turn(host) {
+            self.mark_ready_unthrottled(host);
         }
     }
 
     /// Like [`mark_ready`](Self::mark_ready), but ignores throttling.
-    pub(super) fn let_run(&mut self, host: usize) {
+    pub(super) fn mark_ready_unthrottled(&mut self, host: usize) {
         let state = &mut self.hosts[host];
-        if !state.ready && state.runs() {
+        if !state.ready && state.can_run() {
             state.ready = true;
             self.ready.push_back(host);
         }
@@ -318,7 +318,7 @@ impl Core {
     pub(super) fn next_ready(&mut self) -> Option<usize> {
         while let Some(host) = self.ready.pop_front() {
             self.hosts[host].ready = false;
-            if self.hosts[host].runs() {
+            if self.hosts[host].can_run() {
                 return Some(host);
             }
         }
@@ -335,7 +335,7 @@ impl Core {
             return;
         }
         for host in 0..self.hosts.len() {
-            if self.was_woken(host) || can_have_threads && self.can_go_on(host) {
+            if self.was_woken(host) || can_have_threads && self.is_runnable(host) {
                 self.mark_ready(host);
             }
         }
@@ -375,7 +375,7 @@ impl Core {
     /// Gives the turn to a host's runtime, and returns how far its clock has to advance.
     pub(super) fn enter_runtime(&mut self, host: usize) -> Duration {
         let state = &mut self.hosts[host];
-        state.threads.first_runs();
+        state.threads.start_main_turn();
         let process = state.process.as_mut().expect("only started processes are run");
         process.clock.advance_to(state.clock.monotonic_ns(self.now_ns))
     }

@@ -33,10 +33,10 @@ impl Core {
         for event in events {
             self.record(host, event, unsaid.cloned());
         }
-        for place in first..self.records.len() {
-            let kind = self.records[place].event.kind();
+        for index in first..self.records.len() {
+            let kind = self.records[index].event.kind();
             for plan_index in self.plans.at_event(host, &kind) {
-                self.strike(plan_index);
+                self.inject(plan_index);
             }
         }
     }
@@ -65,10 +65,10 @@ impl Core {
             see!(self, host, Point, name: name);
         }
         for plan_index in self.plans.at_point(host, name) {
-            self.strike(plan_index);
+            self.inject(plan_index);
         }
         let stall = self.stall_at(host, name);
-        let is_frozen = !self.hosts[host].runs() && !self.hosts[host].is_down();
+        let is_frozen = !self.hosts[host].can_run() && !self.hosts[host].is_down();
         if is_frozen || stall.is_some() {
             see!(self, host, Held, point: name, is_alone: !is_frozen);
         }
@@ -81,7 +81,7 @@ impl Core {
             see!(self, host, Syncs);
         }
         for plan_index in self.plans.at_point(host, SYNC) {
-            self.strike(plan_index);
+            self.inject(plan_index);
         }
     }
 
@@ -93,7 +93,7 @@ impl Core {
 
     /// Whether the calling code must wait, because its host or thread is stopped.
     pub(crate) fn is_halted(&self, host: usize) -> bool {
-        !self.hosts[host].runs() || self.is_thread_frozen(host)
+        !self.hosts[host].can_run() || self.is_thread_frozen(host)
     }
 
     pub(crate) fn wake_at_thaw(&mut self, host: usize, waker: &Waker) {

@@ -24,7 +24,7 @@ use crate::kernel::socket::Sockets;
 use crate::kernel::threads::{Name, Threads};
 
 /// The engine's state for a host.
-#[expect(clippy::struct_excessive_bools, reason = "they have nothing to do with each other")]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(super) struct Host {
     pub(super) name: Arc<str>,
     pub(super) sockets: Sockets,
@@ -36,14 +36,14 @@ pub(super) struct Host {
     /// The descriptors that its process has opened.
     pub(super) descriptors: Descriptors,
     /// The working directory.
-    pub(super) folder: Inode,
+    pub(super) working_directory: Inode,
     pub(super) threads: Threads<Arc<dyn Seat>>,
     /// The number of times that it has started.
     pub(super) boots: u64,
     /// Identifies its process across all worlds. Libraries keep tables per real process, such as
     /// the open files of `SQLite`, and a crash leaves stale entries in them.
     pub(super) process_number: u64,
-    pub(super) effort: Effort,
+    pub(super) poll_counts: PollCounts,
     /// The memory used by its events.
     pub(super) record_bytes: u64,
     /// The progress of its workload, if it is a client.
@@ -65,7 +65,7 @@ pub(super) struct Host {
     /// The number of active freezes.
     pub(super) frozen: u32,
     /// The number of permanent freezes, which outlast the process.
-    pub(super) frozen_for_good: u32,
+    pub(super) permanent_freezes: u32,
     /// Whether the host is queued in `Core::ready`.
     pub(super) ready: bool,
     /// Whether it was frozen in the middle of a poll. Its sockets' next output then comes from the
@@ -84,8 +84,8 @@ pub(super) struct Host {
     /// Whether its code has connected to a loopback address, perhaps expecting a real server there.
     pub(super) has_dialled_loopback: bool,
     /// The world time until which its process is in a blocking sleep.
-    pub(super) stands_until_ns: u64,
-    /// When the last call that `disk.latency` has delayed returns.
+    pub(super) blocked_until_ns: u64,
+    /// The end of the last call that `disk.latency` has delayed.
     pub(super) slow_call_ends_ns: u64,
     /// The operating system's random streams for this boot, by label.
     pub(super) random: BTreeMap<&'static str, Box<ChaCha8Rng>>,
@@ -114,11 +114,11 @@ impl Host {
             plain_timers,
             disk: Disk::new(),
             descriptors: Descriptors::of(index),
-            folder: ROOT,
+            working_directory: ROOT,
             threads: Threads::default(),
             boots: 0,
             process_number: 0,
-            effort: Effort::default(),
+            poll_counts: PollCounts::default(),
             record_bytes: 0,
             client: None,
             is_off: false,
@@ -130,7 +130,7 @@ impl Host {
             suspended_from: None,
             partial_freezes: Vec::new(),
             frozen: 0,
-            frozen_for_good: 0,
+            permanent_freezes: 0,
             ready: false,
             cut_off: false,
             outbox: VecDeque::new(),
@@ -141,7 +141,7 @@ impl Host {
             clock: MachineClock::of(index),
             polling: ClockPolling::default(),
             has_dialled_loopback: false,
-            stands_until_ns: 0,
+            blocked_until_ns: 0,
             slow_call_ends_ns: 0,
             random: BTreeMap::new(),
             process: None,
@@ -158,7 +158,7 @@ impl Host {
     }
 
     /// Records the start of a process.
-    pub(super) fn boots(&mut self, now_ns: u64) {
+    pub(super) fn record_boot(&mut self, now_ns: u64) {
         static PROCESSES: AtomicU64 = AtomicU64::new(0);
         self.boots += 1;
         self.lifecycle.started_ns = now_ns;
@@ -181,14 +181,14 @@ impl Host {
     }
 
     /// Whether its code may run.
-    pub(super) fn runs(&self) -> bool {
+    pub(super) fn can_run(&self) -> bool {
         !self.is_down() && self.frozen == 0 && self.lifecycle.exit_at_thaw.is_none()
     }
 }
 
 /// The state of a host's process, as its supervisor sees it.
 #[derive(Default)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(super) struct Lifecycle {
     /// The hosts that must be ready before its first start.
     pub(super) awaits: Vec<String>,
@@ -211,7 +211,7 @@ pub(super) struct Lifecycle {
     pub(super) stopped_ns: u64,
     /// The aligned time for which a program's start waits.
     pub(super) start_ns: Option<u64>,
-    /// When the policy restarts the process.
+    /// The time at which the policy restarts the process.
     pub(super) restart_ns: Option<u64>,
     /// The delay of the policy's previous restart.
     pub(super) restart_delay: Duration,
@@ -284,7 +284,7 @@ pub(super) struct Timers {
     /// The world time of the earliest scheduled check of these timers.
     pub(super) scheduled_ns: Option<u64>,
     /// The monotonic time until which the runtime has parked.
-    pub(super) rests_until_ns: Option<u64>,
+    pub(super) parked_until_ns: Option<u64>,
 }
 
 impl Timers {
@@ -295,7 +295,7 @@ impl Timers {
         id
     }
 
-    pub(super) fn rewake(&mut self, id: TimerId, waker: &Waker) {
+    pub(super) fn replace_waker(&mut self, id: TimerId, waker: &Waker) {
         if let Some(known) = self.waiting.get_mut(&id) {
             known.clone_from(waker);
         }
@@ -307,12 +307,12 @@ impl Timers {
 
     pub(super) fn earliest_ns(&self) -> Option<u64> {
         let registered = self.waiting.first_key_value().map(|((monotonic_ns, _), _)| *monotonic_ns);
-        registered.into_iter().chain(self.rests_until_ns).min()
+        registered.into_iter().chain(self.parked_until_ns).min()
     }
 
     /// Returns whether the runtime's park timeout has expired, and clears it if so.
-    pub(super) fn has_rested(&mut self, monotonic_ns: u64) -> bool {
-        self.rests_until_ns.take_if(|until_ns| *until_ns <= monotonic_ns).is_some()
+    pub(super) fn take_park_timeout(&mut self, monotonic_ns: u64) -> bool {
+        self.parked_until_ns.take_if(|until_ns| *until_ns <= monotonic_ns).is_some()
     }
 
     /// Wakes the timers that are due, earliest first.
@@ -328,14 +328,14 @@ impl Timers {
     /// Drops all timers of a process that has ended.
     pub(super) fn clear(&mut self) {
         self.waiting.clear();
-        self.rests_until_ns = None;
+        self.parked_until_ns = None;
         self.scheduled_ns = None;
     }
 }
 
 /// A host's task poll counts.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Effort {
+pub(super) struct PollCounts {
     pub(super) polls: u64,
     /// The last instant at which the host ran.
     instant_ns: u64,
@@ -343,7 +343,7 @@ pub(super) struct Effort {
     polls_at_instant: u64,
 }
 
-impl Effort {
+impl PollCounts {
     pub(super) fn add(&mut self, now_ns: u64, polls: u64) {
         if self.instant_ns != now_ns {
             self.instant_ns = now_ns;
@@ -371,7 +371,7 @@ pub(super) struct Throttle {
 
 impl Throttle {
     /// Cancels the pending turn of a process that has ended.
-    pub(super) fn give_up(&mut self) {
+    pub(super) fn cancel_turn(&mut self) {
         self.turn_ns = None;
     }
 }

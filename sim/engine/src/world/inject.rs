@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::engine::{Core, Happening};
+use super::engine::{Core, ScheduledEvent};
 use super::queue::Last;
 use super::{SentPacket, UnknownHost, World, nanoseconds};
 use crate::fault::{DiskFault, Fault, PlannedFault, Trigger};
@@ -53,7 +53,7 @@ impl World {
     #[doc(hidden)]
     pub fn knows_hosts_of(&self, planned: &PlannedFault) -> Result<(), UnknownHost> {
         let hosts = [planned.trigger.hosts(), planned.fault.hosts()].concat();
-        self.core.borrow().knows(&hosts)
+        self.core.borrow().check_hosts(&hosts)
     }
 
     /// Ends all faults except permanent ones. Frozen hosts resume, crashed hosts restart, and
@@ -61,7 +61,7 @@ impl World {
     /// have started run to their end.
     pub fn heal(&mut self) {
         // The run may have stopped at the instant of a crash.
-        self.bury_crashed();
+        self.drop_crashed();
         self.core.borrow_mut().heal();
     }
 
@@ -85,10 +85,12 @@ impl World {
             && core.network.proxies.armed.is_empty()
             && core.waiting.stalls.is_empty()
             && core.waiting.messages.is_empty());
-        let is_scheduled = core.queue.iter().any(|happening| {
+        let is_scheduled = core.queue.iter().any(|event| {
             matches!(
-                happening,
-                Happening::Planned { .. } | Happening::Supervise { .. } | Happening::Start { .. }
+                event,
+                ScheduledEvent::Planned { .. }
+                    | ScheduledEvent::Supervise { .. }
+                    | ScheduledEvent::Start { .. }
             )
         });
         let has_lost_host = core.fired.iter().any(|fired| fired.fault.takes_away().is_some());
@@ -105,7 +107,7 @@ impl World {
     /// Schedules [`heal`](Self::heal) for a time since the start.
     pub fn heal_at(&mut self, at: Duration) {
         let core = &mut *self.core.borrow_mut();
-        core.queue.push(nanoseconds(at).max(core.now_ns), Happening::Heal);
+        core.queue.push(nanoseconds(at).max(core.now_ns), ScheduledEvent::Heal);
     }
 }
 
@@ -113,14 +115,14 @@ impl Core {
     /// Plans a fault whose hosts have been checked, and returns its index.
     pub(super) fn plan(&mut self, planned: PlannedFault) -> usize {
         let trigger = planned.trigger.clone();
-        let plan_index = self.keep(planned);
+        let plan_index = self.add_to_plan(planned);
         let in_ns = |at_us: u64| at_us.saturating_mul(1_000).max(self.now_ns);
-        let happening = Happening::Planned { plan_index };
+        let event = ScheduledEvent::Planned { plan_index };
         match trigger {
-            Trigger::At { at_us } => self.queue.push(in_ns(at_us), happening),
-            Trigger::After { at_us: None } if !self.has_started => self.strike(plan_index),
+            Trigger::At { at_us } => self.queue.push(in_ns(at_us), event),
+            Trigger::After { at_us: None } if !self.has_started => self.inject(plan_index),
             Trigger::After { at_us } => {
-                self.queue.push_last(in_ns(at_us.unwrap_or(0)), Last::Begins, happening);
+                self.queue.push_last(in_ns(at_us.unwrap_or(0)), Last::Begins, event);
             }
             Trigger::Point { .. } | Trigger::BeforePacket { .. } | Trigger::Event { .. } => {}
         }
@@ -128,7 +130,7 @@ impl Core {
     }
 
     /// Adds a fault to the plan, and sets up the backups or the proxy that it needs.
-    pub(super) fn keep(&mut self, planned: PlannedFault) -> usize {
+    pub(super) fn add_to_plan(&mut self, planned: PlannedFault) -> usize {
         self.back_up_for(&planned.fault);
         self.install_proxy_for(&planned.fault);
         let Self { hosts, plans, .. } = self;

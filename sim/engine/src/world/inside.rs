@@ -82,7 +82,7 @@ pub fn note_assertion() {
     // An isolated host pays a system call for each request, and has its own copy of this flag.
     static IS_NOTED: AtomicBool = AtomicBool::new(false);
     if !request::is_isolated() {
-        context::if_free(|core, _| core.has_assertion = true);
+        context::try_with_current(|core, _| core.has_assertion = true);
     } else if !IS_NOTED.swap(true, Ordering::Relaxed) {
         request::note_assertion();
     }
@@ -131,7 +131,7 @@ pub fn host_name() -> Option<Arc<str>> {
 /// The current time and host, for log collectors. `None` while the engine itself runs.
 #[doc(hidden)]
 pub fn witness() -> Option<(u64, Arc<str>)> {
-    context::if_free(|core, host| (core.now_ns, core.hosts[host].name.clone()))
+    context::try_with_current(|core, host| (core.now_ns, core.hosts[host].name.clone()))
 }
 
 /// Returns this host's random stream for `label`, which differs after each restart.
@@ -179,7 +179,7 @@ pub fn restores() -> u32 {
 /// let shop = holdover::system("shop", |world| {
 ///     world.client("buyer", || async {
 ///         if holdover::world::since_start() == Some(Duration::ZERO) {
-///             // Nothing after this happens in this process.
+///             // This call never returns.
 ///             holdover::world::fail_stop(Duration::from_secs(2)).await;
 ///         }
 ///         holdover::emit("back again");

@@ -50,7 +50,7 @@ impl Link {
 
     /// Forgets the arrival times of in-flight packets if a fault has delayed any, and returns
     /// whether it has.
-    pub(super) fn begin_to_hurry(&mut self, now_ns: u64) -> bool {
+    pub(super) fn reset_delayed_arrivals(&mut self, now_ns: u64) -> bool {
         let has_delayed = std::mem::take(&mut self.delayed_until_ns) > now_ns;
         if has_delayed {
             self.last_arrival_ns = now_ns;
@@ -114,11 +114,11 @@ pub(super) struct DatagramFate {
     /// The latency of its duplicate, if there is one.
     pub(super) copy_ns: Option<u64>,
     /// The extra delay, if it is reordered.
-    pub(super) strays_ns: Option<u64>,
+    pub(super) reorder_ns: Option<u64>,
 }
 
 impl DatagramFaults {
-    pub(super) fn are_on(&self) -> bool {
+    pub(super) fn is_active(&self) -> bool {
         !(self.loss.is_empty() && self.duplication.is_empty() && self.reordering.is_empty())
     }
 
@@ -141,8 +141,8 @@ impl DatagramFaults {
         }
         for (percent, extra_ns) in &self.reordering {
             if is_hit(random, *percent) {
-                let strays_ns = fate.strays_ns.unwrap_or(0);
-                fate.strays_ns = Some(strays_ns.saturating_add(between(random, 1, *extra_ns)));
+                let reorder_ns = fate.reorder_ns.unwrap_or(0);
+                fate.reorder_ns = Some(reorder_ns.saturating_add(between(random, 1, *extra_ns)));
             }
         }
         fate
@@ -150,9 +150,9 @@ impl DatagramFaults {
 }
 
 /// Removes the entry of a fault that has ended.
-pub(super) fn remove_one<T: PartialEq>(on: &mut Vec<T>, what: &T) {
-    let index = on.iter().position(|one| one == what);
-    on.remove(index.expect("what ends has begun"));
+pub(super) fn remove_one<T: PartialEq>(entries: &mut Vec<T>, ended: &T) {
+    let index = entries.iter().position(|entry| entry == ended);
+    entries.remove(index.expect("a fault that ends is active"));
 }
 
 /// The range of packet latencies.

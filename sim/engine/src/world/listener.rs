@@ -22,8 +22,8 @@ use crate::evidence::EVIDENCE_IS_WHOLE;
 /// Wraps the calling thread's subscriber so that the world also records logged events, until the
 /// guard is dropped.
 pub(super) fn listen() -> (Dispatch, DefaultGuard) {
-    let before = dispatcher::get_default(Clone::clone);
-    let listener = if before.is::<NoSubscriber>() { alone() } else { heard_by(before) };
+    let previous = dispatcher::get_default(Clone::clone);
+    let listener = if previous.is::<NoSubscriber>() { standalone() } else { heard_by(previous) };
     let guard = dispatcher::set_default(&listener);
     (listener, guard)
 }
@@ -51,16 +51,16 @@ pub fn heard_by(subscriber: Dispatch) -> Dispatch {
     if subscriber.is::<Listener>() {
         return subscriber;
     }
-    Dispatch::new(Listener { others: subscriber.into() })
+    Dispatch::new(Listener { inner: subscriber.into() })
 }
 
 /// The listener for threads without another subscriber.
-fn alone() -> Dispatch {
+fn standalone() -> Dispatch {
     // Two are registered. With only one subscriber, `tracing` takes a call site's interest from the
     // first thread that reaches it, and a thread outside any world would disable the site.
-    static ALONE: OnceLock<[Dispatch; 2]> = OnceLock::new();
-    let new = || Dispatch::new(Listener { others: OnceLock::new() });
-    ALONE.get_or_init(|| [new(), new()])[0].clone()
+    static STANDALONE: OnceLock<[Dispatch; 2]> = OnceLock::new();
+    let new = || Dispatch::new(Listener { inner: OnceLock::new() });
+    STANDALONE.get_or_init(|| [new(), new()])[0].clone()
 }
 
 /// Set only in the process of an isolated host.
@@ -71,26 +71,26 @@ static REPLACE_GLOBAL: OnceLock<fn(Dispatch) -> Option<Dispatch>> = OnceLock::ne
 /// The host may install a global subscriber, so the listener wraps that only at the first event.
 /// `tracing` announces each new call site to every subscriber that exists, installed or not.
 pub(super) fn listen_globally(replace: fn(Dispatch) -> Option<Dispatch>) {
-    alone();
+    standalone();
     REPLACE_GLOBAL.get_or_init(|| replace);
 }
 
-fn wrap_global_subscriber(place: &Metadata<'_>) {
+fn wrap_global_subscriber(metadata: &Metadata<'_>) {
     static SEEN: Mutex<Vec<Identifier>> = Mutex::new(Vec::new());
     let Some(replace) = REPLACE_GLOBAL.get() else { return };
     // Call sites are announced again whenever a subscriber is created.
     let mut seen = SEEN.lock().unwrap_or_else(PoisonError::into_inner);
-    if seen.contains(&place.callsite()) {
+    if seen.contains(&metadata.callsite()) {
         return;
     }
-    seen.push(place.callsite());
-    if let Some(listener) = alone().downcast_ref::<Listener>() {
-        listener.others.get_or_init(|| replace(alone()).unwrap_or_else(Dispatch::none));
+    seen.push(metadata.callsite());
+    if let Some(listener) = standalone().downcast_ref::<Listener>() {
+        listener.inner.get_or_init(|| replace(standalone()).unwrap_or_else(Dispatch::none));
     }
     if !dispatcher::get_default(Dispatch::is::<Listener>) {
         let explanation = format!(
             "a scoped `tracing` subscriber hides the {} from the rules; wrap it in `holdover::world::heard_by`",
-            place.name()
+            metadata.name()
         );
         request::broken(EVIDENCE_IS_WHOLE, explanation);
     }
@@ -101,7 +101,7 @@ thread_local! {
 }
 
 struct Listener {
-    others: OnceLock<Dispatch>,
+    inner: OnceLock<Dispatch>,
 }
 
 impl Listener {
@@ -113,9 +113,9 @@ impl Listener {
                 IS_LOGGING.set(self.0);
             }
         }
-        let others = self.others.get()?;
+        let inner = self.inner.get()?;
         let _restore = Restore(IS_LOGGING.replace(true));
-        Some(call(others))
+        Some(call(inner))
     }
 }
 
@@ -126,21 +126,21 @@ pub fn is_logging() -> bool {
 
 /// Whether a call site logs an event for the rules. This must not depend on the level of other
 /// subscribers.
-fn is_evidence(place: &Metadata<'_>) -> bool {
-    place.target() == TARGET
-        && place.is_event()
-        && *place.level() <= LevelFilter::INFO
-        && !logged::is_emitted(place)
+fn is_evidence(metadata: &Metadata<'_>) -> bool {
+    metadata.target() == TARGET
+        && metadata.is_event()
+        && *metadata.level() <= LevelFilter::INFO
+        && !logged::is_emitted(metadata)
 }
 
 impl Subscriber for Listener {
-    fn register_callsite(&self, place: &'static Metadata<'static>) -> Interest {
-        if is_evidence(place) {
-            wrap_global_subscriber(place);
+    fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
+        if is_evidence(metadata) {
+            wrap_global_subscriber(metadata);
         }
-        let others =
-            self.others.get().map_or(Interest::never(), |others| others.register_callsite(place));
-        if is_evidence(place) { Interest::always() } else { others }
+        let inner =
+            self.inner.get().map_or(Interest::never(), |inner| inner.register_callsite(metadata));
+        if is_evidence(metadata) { Interest::always() } else { inner }
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {
@@ -148,60 +148,60 @@ impl Subscriber for Listener {
         Some(LevelFilter::INFO)
     }
 
-    fn enabled(&self, place: &Metadata<'_>) -> bool {
-        is_evidence(place) || self.others.get().is_some_and(|others| others.enabled(place))
+    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
+        is_evidence(metadata) || self.inner.get().is_some_and(|inner| inner.enabled(metadata))
     }
 
     fn event(&self, event: &Event<'_>) {
-        let place = event.metadata();
-        if is_evidence(place) {
+        let metadata = event.metadata();
+        if is_evidence(metadata) {
             if context::is_simulated() || request::is_isolated() {
-                hear(event);
+                record_event(event);
             }
             // The call site was enabled regardless of the other subscriber.
-            if !self.others.get().is_some_and(|others| others.enabled(place)) {
+            if !self.inner.get().is_some_and(|inner| inner.enabled(metadata)) {
                 return;
             }
         }
-        self.forward(|others| others.event(event));
+        self.forward(|inner| inner.event(event));
     }
 
     fn new_span(&self, span: &Attributes<'_>) -> Id {
         // No span is enabled without another subscriber.
-        self.forward(|others| others.new_span(span)).unwrap_or_else(|| Id::from_u64(1))
+        self.forward(|inner| inner.new_span(span)).unwrap_or_else(|| Id::from_u64(1))
     }
 
     fn record(&self, span: &Id, values: &Record<'_>) {
-        self.forward(|others| others.record(span, values));
+        self.forward(|inner| inner.record(span, values));
     }
 
     fn record_follows_from(&self, span: &Id, follows: &Id) {
-        self.forward(|others| others.record_follows_from(span, follows));
+        self.forward(|inner| inner.record_follows_from(span, follows));
     }
 
     fn enter(&self, span: &Id) {
-        self.forward(|others| others.enter(span));
+        self.forward(|inner| inner.enter(span));
     }
 
     fn exit(&self, span: &Id) {
-        self.forward(|others| others.exit(span));
+        self.forward(|inner| inner.exit(span));
     }
 
     fn clone_span(&self, span: &Id) -> Id {
-        self.others.get().map_or_else(|| span.clone(), |others| others.clone_span(span))
+        self.inner.get().map_or_else(|| span.clone(), |inner| inner.clone_span(span))
     }
 
     fn try_close(&self, span: Id) -> bool {
-        self.forward(|others| others.try_close(span)) == Some(true)
+        self.forward(|inner| inner.try_close(span)) == Some(true)
     }
 
     fn current_span(&self) -> Current {
-        self.others.get().map_or_else(Current::none, Dispatch::current_span)
+        self.inner.get().map_or_else(Current::none, Dispatch::current_span)
     }
 }
 
 /// Records a logged event. A malformed one is a finding.
-fn hear(event: &Event<'_>) {
+fn record_event(event: &Event<'_>) {
     match logged::read(event) {
         Ok((event, unsaid)) => request::emit(vec![event], unsaid),
         Err(problem) => _ = request::broken(EVIDENCE_IS_WHOLE, problem),

@@ -15,8 +15,8 @@ use crate::evidence::{Evidence, Unsaid};
 pub(super) const TARGET: &str = "holdover";
 
 /// Whether the call site is [`log`], whose events are already recorded.
-pub(super) fn is_emitted(place: &Metadata<'_>) -> bool {
-    place.module_path() == Some(module_path!())
+pub(super) fn is_emitted(metadata: &Metadata<'_>) -> bool {
+    metadata.module_path() == Some(module_path!())
 }
 
 /// Logs an event as code without a dependency on this crate would.
@@ -63,10 +63,10 @@ pub(super) fn read(logged: &tracing::Event<'_>) -> Result<(Evidence, Option<Unsa
     if let Some(name) = message.filter(|_| fields.get(line::Field::Event).is_none()) {
         fields.set(line::Field::Event, name);
     }
-    let place = logged.metadata();
-    let source = match (place.file(), place.line()) {
+    let metadata = logged.metadata();
+    let source = match (metadata.file(), metadata.line()) {
         (Some(file), Some(line)) => format!("{file}:{line}"),
-        _ => place.module_path().unwrap_or("an unknown place").to_owned(),
+        _ => metadata.module_path().unwrap_or("an unknown place").to_owned(),
     };
     match fields.read() {
         Ok(line::Read { event, lacks }) => {
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_emitted_outside_of_a_simulation_can_be_read_from_a_log() {
+    fn an_event_emitted_outside_a_simulation_is_logged() {
         let holder = holdover_events::lease::Holder {
             worker: "B".into(),
             epoch: holdover_events::lease::Epoch(42),

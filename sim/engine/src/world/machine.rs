@@ -102,7 +102,7 @@ pub fn process_id() -> Option<i32> {
     /// Above Linux's limit of 2^22, so it never names a real process.
     const FIRST: u64 = 5_000_000;
     const PER_HOST: u64 = 10_000;
-    let id = context::if_free(|core, host| {
+    let id = context::try_with_current(|core, host| {
         FIRST + PER_HOST * host as u64 + core.hosts[host].boots % PER_HOST
     })?;
     i32::try_from(id).ok()
@@ -111,37 +111,37 @@ pub fn process_id() -> Option<i32> {
 /// Returns the calling host's monotonic time. Its origin differs between hosts and between reboots,
 /// and it stops while the machine is suspended.
 pub fn monotonic() -> Option<Duration> {
-    context::shown(|core, host| core.uptime(host))
+    context::cached_uptime(|core, host| core.uptime(host))
 }
 
 /// Like [`monotonic`], but includes the time spent suspended, as `CLOCK_BOOTTIME` does.
 pub fn boot_time() -> Option<Duration> {
-    context::if_free(|core, host| core.boot_time(host))
+    context::try_with_current(|core, host| core.boot_time(host))
 }
 
 /// Returns the calling host's wall-clock time since the Unix epoch.
 pub fn wall() -> Option<Duration> {
-    context::if_free(|core, host| Duration::from_nanos(core.wall_clock(host).unix_ns))
+    context::try_with_current(|core, host| Duration::from_nanos(core.wall_clock(host).unix_ns))
 }
 
 /// Blocks the calling host's process for `time`. Its clocks advance immediately, and it pauses at
 /// its next `await`. Returns `false` outside a host.
 pub fn stand_still(time: Duration) -> bool {
-    context::time_has_passed();
-    context::if_free(|core, host| core.stand_still(host, nanoseconds(time))).is_some()
+    context::invalidate_cached_uptime();
+    context::try_with_current(|core, host| core.block_process(host, nanoseconds(time))).is_some()
 }
 
 /// Ends the turn of a runtime that has nothing to do for `at_most`, or indefinitely. Returns
 /// `false` unless the calling thread runs a host's runtime.
 pub fn rest(at_most: Option<Duration>) -> bool {
-    let rests = |core: &mut context::Core, host: usize| {
-        let is_first = core.hosts[host].threads.is_first();
-        if is_first {
-            core.rests(host, at_most);
+    let park = |core: &mut context::Core, host: usize| {
+        let is_main = core.hosts[host].threads.is_main_running();
+        if is_main {
+            core.park_runtime(host, at_most);
         }
-        is_first
+        is_main
     };
-    context::if_free(rests) == Some(true)
+    context::try_with_current(park) == Some(true)
 }
 
 /// Fails the run because `what` is not simulated, naming the calling function and suggesting
@@ -155,16 +155,22 @@ pub fn rest(at_most: Option<Duration>) -> bool {
 /// });
 /// let outcome = printer.sweep().runs(1).run();
 /// assert!(outcome.failures[0].finding.explanation().contains("uses a printer"));
-/// assert!(!refuse("a printer", "paper"), "here there may be one");
+/// assert!(!refuse("a printer", "paper"), "nothing is refused outside a host");
 /// ```
 pub fn refuse(what: &str, instead: &str) -> bool {
     request::refuse_if_isolated(what, instead);
-    let Some(is_heard) = context::if_free(|core, host| core.is_heard(host)) else { return false };
-    if is_heard {
+    let Some(accepts_violation) =
+        context::try_with_current(|core, host| core.accepts_violation(host))
+    else {
+        return false;
+    };
+    if accepts_violation {
         let by = caller().map(|caller| format!("; called from {caller}")).unwrap_or_default();
         let explanation =
             format!("the code uses {what}, which is not simulated; use {instead}{by}");
-        context::if_free(|core, host| core.is_broken(host, "all-is-simulated", explanation));
+        context::try_with_current(|core, host| {
+            core.report_violation(host, "all-is-simulated", explanation);
+        });
     }
     true
 }
@@ -188,7 +194,7 @@ pub fn aside<R>(f: impl FnOnce() -> R) -> R {
 
 /// Fills `bytes` from the seed of this thread's world. Returns `false` if there is no world.
 pub fn fill_random(bytes: &mut [u8]) -> bool {
-    if context::if_free(|core, host| core.fill_random(host, "machine", bytes)).is_some() {
+    if context::try_with_current(|core, host| core.fill_random(host, "machine", bytes)).is_some() {
         return true;
     }
     let of_world = RANDOM.try_with(|random| {
@@ -198,27 +204,27 @@ pub fn fill_random(bytes: &mut [u8]) -> bool {
 }
 
 /// Seeds the calling thread's randomness for a new world.
-pub(super) fn world_begins(seed: Seed) {
+pub(super) fn seed_thread(seed: Seed) {
     if interposer::is_active() {
-        open_what_is_shared();
+        open_tokio_globals();
     }
     RANDOM.set(Some(seed.stream("machine")));
 }
 
 /// Makes tokio open its process-wide signal descriptors. The first runtime creates them, and they
 /// must not belong to a host.
-fn open_what_is_shared() {
+fn open_tokio_globals() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
         // On another thread, because creating a runtime consumes its thread's hash keys.
         on_its_own(|| {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-            drop(runtime.expect("a process can open what a runtime needs"));
+            drop(runtime.expect("the process can create a runtime"));
         });
     });
 }
 
-pub(super) fn world_ends() {
+pub(super) fn unseed_thread() {
     RANDOM.set(None);
 }
 

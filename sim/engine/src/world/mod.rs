@@ -145,7 +145,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::random::Seed;
-use context::Lives;
+use context::ThreadClaim;
 use engine::Core;
 use process::{Boot, Process};
 
@@ -219,7 +219,7 @@ pub struct World {
     machines: Vec<Machine>,
     pulse: Arc<Pulse>,
     core: Rc<RefCell<Core>>,
-    lives: Option<Lives>,
+    thread_claim: Option<ThreadClaim>,
     isolator: Option<isolation::Isolator>,
     masks_trace: bool,
 }
@@ -245,14 +245,14 @@ impl World {
             "the smallest latency, {latency_us_min} us, exceeds the largest, {latency_us_max} us",
         );
         context::watch_panics();
-        machine::world_begins(seed);
+        machine::seed_thread(seed);
         let core = Core::new(seed, &config);
         Self {
             config,
             machines: Vec::new(),
             pulse: Arc::default(),
             core: Rc::new(RefCell::new(core)),
-            lives: None,
+            thread_claim: None,
             isolator: None,
             masks_trace: true,
         }

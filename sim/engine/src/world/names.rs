@@ -14,10 +14,10 @@ use crate::kernel::packet::{Packet, Payload};
 pub const SERVER: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(192, 168, 255, 255)), 53);
 
 /// The latency of the name server.
-const ANSWERS_AFTER_NS: u64 = 500_000;
+const SERVER_LATENCY_NS: u64 = 500_000;
 
-/// How long a failing lookup takes. Without it, a client that retries at once would never yield.
-const FAILS_AFTER: Duration = Duration::from_millis(10);
+/// The duration of a failed lookup. Without it, a client that retries at once would never yield.
+const FAILURE_DELAY: Duration = Duration::from_millis(10);
 
 /// Response codes (RFC 1035, 4.1.1).
 const SERVER_FAILURE: u16 = 2;
@@ -27,7 +27,7 @@ const NO_SUCH_NAME: u16 = 3;
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Resolution {
-    /// How long the caller must wait for the result.
+    /// The time that the caller must wait for the result.
     pub delay: Duration,
     /// The IPv4 and IPv6 address of each host with the name. Empty if the name does not exist, and
     /// `None` for a temporary failure.
@@ -49,7 +49,7 @@ impl World {
         assert!(core.lookup(name).is_empty(), "alias `{name}` is already the name of a host");
         let mut targets = Vec::new();
         for host in hosts {
-            if let Err(unknown) = core.knows(&[host.as_ref()]) {
+            if let Err(unknown) = core.check_hosts(&[host.as_ref()]) {
                 panic!("alias `{name}`: {unknown}");
             }
             targets.push(core.host_of(host.as_ref()));
@@ -76,7 +76,7 @@ impl Core {
             }
         }
         if fails {
-            return Resolution { delay: delay.saturating_add(FAILS_AFTER), addresses: None };
+            return Resolution { delay: delay.saturating_add(FAILURE_DELAY), addresses: None };
         }
         Resolution { delay, addresses: Some(self.addresses_of(name)) }
     }
@@ -102,18 +102,18 @@ impl Core {
                     if **name == *host.name)
             });
             let listed = if has_dns_fault { &line(host) } else { &all };
-            host.disk.deliver("/etc/hosts", [LOCALHOST, listed].concat().into_bytes());
-            host.disk.deliver("/etc/resolv.conf", server.clone().into_bytes());
+            host.disk.add_to_image("/etc/hosts", [LOCALHOST, listed].concat().into_bytes());
+            host.disk.add_to_image("/etc/resolv.conf", server.clone().into_bytes());
         }
     }
 
     /// Responds to a packet if it is a query for the name server, and returns whether it was.
-    pub(super) fn is_for_name_server(&mut self, from: usize, packet: &Packet) -> bool {
+    pub(super) fn serve_dns_query(&mut self, from: usize, packet: &Packet) -> bool {
         if packet.target != SERVER {
             return false;
         }
-        let Payload::Datagram(question) = &packet.payload else { return false };
-        let mut at_ns = self.now_ns.saturating_add(ANSWERS_AFTER_NS);
+        let Payload::Datagram(query) = &packet.payload else { return false };
+        let mut at_ns = self.now_ns.saturating_add(SERVER_LATENCY_NS);
         let lookup = |name: &str| {
             let Resolution { delay, addresses } = self.resolve(from, name);
             at_ns = at_ns.saturating_add(nanoseconds(delay));
@@ -122,10 +122,10 @@ impl Core {
             let is_offered = |address: &IpAddr| address.is_ipv4() || !self.hosts[from].is_guest;
             addresses.map(|all| all.into_iter().filter(is_offered).collect())
         };
-        if let Some(answer) = answer(question, lookup) {
-            let payload = Payload::Datagram(answer.into());
-            let answer = Packet { source: SERVER, target: packet.source, payload };
-            self.arrives(at_ns, (from, from), answer);
+        if let Some(response) = response(query, lookup) {
+            let payload = Payload::Datagram(response.into());
+            let response = Packet { source: SERVER, target: packet.source, payload };
+            self.schedule_arrival(at_ns, (from, from), response);
         }
         true
     }
@@ -133,11 +133,11 @@ impl Core {
 
 /// Builds the response to a DNS query (RFC 1035, section 4). Returns `None` if the query is
 /// malformed.
-fn answer(question: &[u8], lookup: impl FnOnce(&str) -> Option<Vec<IpAddr>>) -> Option<Vec<u8>> {
+fn response(query: &[u8], lookup: impl FnOnce(&str) -> Option<Vec<IpAddr>>) -> Option<Vec<u8>> {
     const HEADER: usize = 12;
     const A: u16 = 1;
     const AAAA: u16 = 28;
-    let (head, mut rest) = question.split_at_checked(HEADER)?;
+    let (head, mut rest) = query.split_at_checked(HEADER)?;
     let mut labels = Vec::new();
     loop {
         let (length, after) = rest.split_first()?;
@@ -150,7 +150,7 @@ fn answer(question: &[u8], lookup: impl FnOnce(&str) -> Option<Vec<IpAddr>>) -> 
         rest = after;
     }
     let kind = u16::from_be_bytes(*rest.first_chunk()?);
-    let asked = question.get(HEADER..question.len() - rest.len() + 4)?;
+    let question = query.get(HEADER..query.len() - rest.len() + 4)?;
     let addresses = lookup(&labels.join("."));
     let code = match addresses.as_deref() {
         None => SERVER_FAILURE,
@@ -164,21 +164,21 @@ fn answer(question: &[u8], lookup: impl FnOnce(&str) -> Option<Vec<IpAddr>>) -> 
     });
     let addresses: Vec<_> = addresses.collect();
 
-    let mut answer = head[..2].to_vec();
+    let mut response = head[..2].to_vec();
     // The flags QR, RD and RA.
     let flags = 0x8180 | code;
     for number in [flags, 1, u16::try_from(addresses.len()).ok()?, 0, 0] {
-        answer.extend(number.to_be_bytes());
+        response.extend(number.to_be_bytes());
     }
-    answer.extend(asked);
+    response.extend(question);
     for address in addresses {
         // A pointer to the queried name, the type, class IN, a TTL of 0, and the data length.
         for number in [0xc00c, kind, 1, 0, 0, u16::try_from(address.len()).ok()?] {
-            answer.extend(number.to_be_bytes());
+            response.extend(number.to_be_bytes());
         }
-        answer.extend(address);
+        response.extend(address);
     }
-    Some(answer)
+    Some(response)
 }
 
 #[cfg(test)]
@@ -188,41 +188,41 @@ mod tests {
     use super::*;
 
     /// Builds a query as `dig` does.
-    fn question(name: &str, kind: u8) -> Bytes {
-        let mut question = vec![7, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
+    fn query(name: &str, kind: u8) -> Bytes {
+        let mut query = vec![7, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
         for label in name.split('.') {
-            question.push(label.len().try_into().unwrap());
-            question.extend(label.as_bytes());
+            query.push(label.len().try_into().unwrap());
+            query.extend(label.as_bytes());
         }
-        question.extend([0, 0, kind, 0, 1]);
-        question.into()
+        query.extend([0, 0, kind, 0, 1]);
+        query.into()
     }
 
     #[test]
-    fn a_name_has_its_addresses_and_nobody_has_another() {
+    fn responses_carry_addresses_or_an_error_code() {
         let lookup = |name: &str| match name {
             "shop.example" => Some(vec!["10.0.0.1".parse().unwrap(), "fd00::1".parse().unwrap()]),
             _ => Some(Vec::new()),
         };
-        let asked = question("shop.example", 1);
-        let known = answer(&asked, lookup).unwrap();
+        let question = query("shop.example", 1);
+        let known = response(&question, lookup).unwrap();
         let mut expected = vec![7, 7, 0x81, 0x80, 0, 1, 0, 1, 0, 0, 0, 0];
-        expected.extend(&asked[12..]);
+        expected.extend(&question[12..]);
         expected.extend([0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 0, 0, 4, 10, 0, 0, 1]);
         assert_eq!(known, expected);
-        let v6 = answer(&question("shop.example", 28), lookup).unwrap();
+        let v6 = response(&query("shop.example", 28), lookup).unwrap();
         assert_eq!(v6[v6.len() - 16..], [0xfd, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
-        let nobody = answer(&question("shop", 1), lookup).unwrap();
-        assert_eq!((nobody[3] & 0xf, nobody[7]), (3, 0));
-        let failed = answer(&asked, |_| None).unwrap();
+        let unknown = response(&query("shop", 1), lookup).unwrap();
+        assert_eq!((unknown[3] & 0xf, unknown[7]), (3, 0));
+        let failed = response(&question, |_| None).unwrap();
         assert_eq!((failed[3] & 0xf, failed[7]), (2, 0));
     }
 
     #[test]
-    fn what_is_no_question_has_no_answer() {
-        let whole = question("shop", 1);
+    fn a_truncated_query_gets_no_response() {
+        let whole = query("shop", 1);
         for length in 0..whole.len() {
-            assert_eq!(answer(&whole.slice(..length), |_| None), None, "{length} bytes");
+            assert_eq!(response(&whole.slice(..length), |_| None), None, "{length} bytes");
         }
     }
 }

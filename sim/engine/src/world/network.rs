@@ -168,8 +168,8 @@ impl Network {
         let gap_ns = (last_ns - at_ns) / offsets.len() as u64;
         let (mut pieces, mut start) = (Vec::new(), 0);
         for (index, end) in (0..).zip(offsets) {
-            let piece =
-                packet.split_to(usize::try_from(end - start).expect("it is below a length"));
+            let piece = packet
+                .split_to(usize::try_from(end - start).expect("the piece is within the segment"));
             pieces.extend(piece.map(|piece| (at_ns + index * gap_ns, piece)));
             start = end;
         }
@@ -193,7 +193,7 @@ impl Network {
         if link.cuts > 0 {
             return Fate::Stopped;
         }
-        let fate = if can_be_lost && link.datagrams.are_on() {
+        let fate = if can_be_lost && link.datagrams.is_active() {
             link.datagrams.draw(*profile, || seed.stream(&format!("datagrams {from} -> {to}")))
         } else {
             DatagramFate::default()
@@ -205,9 +205,9 @@ impl Network {
         let latency_ns = order.latency_ns(sent, link, *profile);
         let depart_ns = link.depart_ns(now_ns, packet.size_bytes());
         let again_at_ns = fate.copy_ns.map(|copy_ns| link.arrive_ns(depart_ns, copy_ns));
-        let strays_ns = take_late(late, (from, to), packet).or(fate.strays_ns);
-        let mut is_delayed = link.is_slow() || strays_ns.is_some();
-        let at_ns = match strays_ns {
+        let reorder_ns = take_late(late, (from, to), packet).or(fate.reorder_ns);
+        let mut is_delayed = link.is_slow() || reorder_ns.is_some();
+        let at_ns = match reorder_ns {
             Some(extra_ns) if can_be_lost => {
                 link.arrive_ns(depart_ns, latency_ns.saturating_add(extra_ns))
             }
@@ -228,7 +228,7 @@ impl Network {
 
     /// The new arrival time of a delayed packet on a link that has become faster: no later than if
     /// it were sent now. Call it for each in-flight packet of the link, in order.
-    pub(super) fn sooner_ns(
+    pub(super) fn rescheduled_ns(
         &mut self,
         now_ns: u64,
         (from, to): (usize, usize),
@@ -292,7 +292,7 @@ impl Network {
 
 /// A host's private IPv4 and IPv6 addresses. There are enough for 65,534 hosts.
 fn addresses(host: usize) -> Vec<IpAddr> {
-    let number = u16::try_from(host + 1).expect("so many hosts fit into no world");
+    let number = u16::try_from(host + 1).expect("the world has too many hosts");
     let [high, low] = number.to_be_bytes();
     vec![
         Ipv4Addr::new(192, 168, high, low).into(),
@@ -354,7 +354,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_address_leads_to_its_host_and_no_other_to_any() {
+    fn only_assigned_addresses_map_to_hosts() {
         for host in [0, 1, 254, 255, 256, 65_533] {
             for address in addresses(host) {
                 assert_eq!(host_at(address), Some(host), "{address}");

@@ -50,14 +50,14 @@ impl Process {
         {
             let count = Arc::clone(&idle);
             builder
-                .on_before_task_poll(move |_| count.task_is_polled())
+                .on_before_task_poll(move |_| count.count_poll())
                 .rng_seed(tokio::runtime::RngSeed::from_bytes(&select_seed));
         }
         #[cfg(not(tokio_unstable))]
         let _ = select_seed;
         let runtime = builder
             .build_local(LocalOptions::default())
-            .expect("a runtime without I/O needs nothing that could be missing");
+            .expect("the host's runtime can be created");
         let metrics = runtime.metrics();
         Self { runtime, metrics, idle }
     }
@@ -103,7 +103,7 @@ impl Process {
                 // This yields to the time driver, which wakes the tasks of due timers.
                 tokio::time::advance(advance).await;
             }
-            UntilOver(self).await;
+            UntilIdle(self).await;
         });
         let polls = self.idle.polls.load(Ordering::Relaxed);
         if cfg!(tokio_unstable) { polls } else { polls.max(1) }
@@ -121,7 +121,7 @@ impl Process {
     pub(super) fn end(self) {
         // Break the cycle: the runtime owns the hook, the hook the waker, and the waker the
         // runtime.
-        self.idle.root.lock().expect("nobody panics while holding it").take();
+        self.idle.root.lock().expect("the lock is never poisoned").take();
         self.runtime.shutdown_background();
     }
 
@@ -177,7 +177,7 @@ impl Idle {
     }
 
     #[cfg(tokio_unstable)]
-    fn task_is_polled(&self) {
+    fn count_poll(&self) {
         self.pulse.beat();
         let polls = self.polls.load(Ordering::Relaxed) + 1;
         self.polls.store(polls, Ordering::Relaxed);
@@ -189,15 +189,15 @@ impl Idle {
     /// Ends the run before the next task is polled, if there is one.
     pub(super) fn end_run(&self) {
         self.over.store(true, Ordering::Relaxed);
-        if let Some(root) = &*self.root.lock().expect("nobody panics while holding it") {
+        if let Some(root) = &*self.root.lock().expect("the lock is never poisoned") {
             root.wake_by_ref();
         }
     }
 }
 
-struct UntilOver<'a>(&'a Process);
+struct UntilIdle<'a>(&'a Process);
 
-impl Future for UntilOver<'_> {
+impl Future for UntilIdle<'_> {
     type Output = ();
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
@@ -211,7 +211,7 @@ impl Future for UntilOver<'_> {
             cx.waker().wake_by_ref();
             return Poll::Pending;
         }
-        let mut root = idle.root.lock().expect("nobody panics while holding it");
+        let mut root = idle.root.lock().expect("the lock is never poisoned");
         if root.is_none() {
             *root = Some(cx.waker().clone());
         }

@@ -39,7 +39,7 @@ impl Pulse {
         if let Some(other) = self.followed() {
             return other.host();
         }
-        let hosts = self.hosts.lock().expect("nobody panics while holding it");
+        let hosts = self.hosts.lock().expect("the lock is never poisoned");
         if self.beats() == 0 { None } else { hosts.get(self.host.load(Ordering::Relaxed)).cloned() }
     }
 
@@ -57,7 +57,7 @@ impl Pulse {
     }
 
     pub(super) fn add_host(&self, name: Arc<str>) {
-        self.hosts.lock().expect("nobody panics while holding it").push(name);
+        self.hosts.lock().expect("the lock is never poisoned").push(name);
     }
 
     pub(super) fn enter(&self, host: usize) {

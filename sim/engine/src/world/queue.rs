@@ -12,7 +12,7 @@ use std::collections::BinaryHeap;
 pub(super) struct Queue<T> {
     heap: BinaryHeap<Reverse<Entry>>,
     /// The events. They can be large, so the heap moves only their indices.
-    things: Vec<Option<T>>,
+    slots: Vec<Option<T>>,
     /// The indices of vacant slots.
     free: Vec<usize>,
     next_sequence: u64,
@@ -23,7 +23,7 @@ pub(super) struct Queue<T> {
 struct Entry {
     at_ns: u64,
     sequence: u64,
-    place: usize,
+    slot: usize,
 }
 
 /// The order of events that follow all others at their instant: fault ends, then fault starts.
@@ -45,27 +45,27 @@ pub(super) struct Batch {
 
 impl<T> Queue<T> {
     pub(super) fn new() -> Self {
-        Self { heap: BinaryHeap::new(), things: Vec::new(), free: Vec::new(), next_sequence: 0 }
+        Self { heap: BinaryHeap::new(), slots: Vec::new(), free: Vec::new(), next_sequence: 0 }
     }
 
-    pub(super) fn push(&mut self, at_ns: u64, what: T) {
-        self.push_from(0, at_ns, what);
+    pub(super) fn push(&mut self, at_ns: u64, event: T) {
+        self.push_from(0, at_ns, event);
     }
 
     /// Like [`push`](Self::push), but after all ordinary events of the instant.
-    pub(super) fn push_last(&mut self, at_ns: u64, last: Last, what: T) {
-        self.push_from(last as u64 * LAST, at_ns, what);
+    pub(super) fn push_last(&mut self, at_ns: u64, last: Last, event: T) {
+        self.push_from(last as u64 * LAST, at_ns, event);
     }
 
-    fn push_from(&mut self, first_sequence: u64, at_ns: u64, what: T) {
+    fn push_from(&mut self, first_sequence: u64, at_ns: u64, event: T) {
         let sequence = first_sequence + self.next_sequence;
         self.next_sequence += 1;
-        let place = self.free.pop().unwrap_or_else(|| {
-            self.things.push(None);
-            self.things.len() - 1
+        let slot = self.free.pop().unwrap_or_else(|| {
+            self.slots.push(None);
+            self.slots.len() - 1
         });
-        self.things[place] = Some(what);
-        self.heap.push(Reverse(Entry { at_ns, sequence, place }));
+        self.slots[slot] = Some(event);
+        self.heap.push(Reverse(Entry { at_ns, sequence, slot }));
     }
 
     /// The next batch.
@@ -76,7 +76,7 @@ impl<T> Queue<T> {
 
     /// All scheduled events, in no particular order.
     pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
-        self.things.iter().flatten()
+        self.slots.iter().flatten()
     }
 
     /// Takes the next event of `batch`.
@@ -85,27 +85,27 @@ impl<T> Queue<T> {
             return None;
         }
         let Reverse(entry) = self.heap.pop()?;
-        self.take_at(entry.place)
+        self.take_at(entry.slot)
     }
 
-    fn take_at(&mut self, place: usize) -> Option<T> {
-        self.free.push(place);
-        self.things[place].take()
+    fn take_at(&mut self, slot: usize) -> Option<T> {
+        self.free.push(slot);
+        self.slots[slot].take()
     }
 
     /// Removes the matching events, and returns them in order with their times.
-    pub(super) fn take(&mut self, is_it: impl Fn(&T) -> bool) -> Vec<(u64, T)> {
-        if !self.iter().any(&is_it) {
+    pub(super) fn take(&mut self, is_match: impl Fn(&T) -> bool) -> Vec<(u64, T)> {
+        if !self.iter().any(&is_match) {
             return Vec::new();
         }
         let entries = std::mem::take(&mut self.heap).into_sorted_vec();
         let (taken, others): (Vec<_>, Vec<_>) = entries
             .into_iter()
-            .partition(|Reverse(entry)| self.things[entry.place].as_ref().is_some_and(&is_it));
+            .partition(|Reverse(entry)| self.slots[entry.slot].as_ref().is_some_and(&is_match));
         self.heap = others.into();
         // The sorted entries are latest first.
         let taken = taken.into_iter().rev();
-        taken.filter_map(|Reverse(entry)| Some((entry.at_ns, self.take_at(entry.place)?))).collect()
+        taken.filter_map(|Reverse(entry)| Some((entry.at_ns, self.take_at(entry.slot)?))).collect()
     }
 }
 
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_taken_out_comes_in_order_and_the_rest_stays() {
+    fn take_returns_matches_in_order_and_keeps_the_rest() {
         let mut queue = Queue::new();
         for (at_ns, number) in [(5, 4), (1, 1), (3, 2), (3, 3), (9, 6), (7, 5)] {
             queue.push(at_ns, number);

@@ -21,7 +21,7 @@ impl World {
     /// Panics if host `name` is unknown.
     pub fn start_after(&mut self, name: &str, dependency: &str) {
         let core = &mut *self.core.borrow_mut();
-        core.knows(&[name]).unwrap_or_else(|unknown| panic!("{unknown}"));
+        core.check_hosts(&[name]).unwrap_or_else(|unknown| panic!("{unknown}"));
         let host = core.host_of(name);
         core.hosts[host].lifecycle.awaits.push(dependency.into());
     }
@@ -49,7 +49,7 @@ impl Core {
             return true;
         }
         if let Err(problem) = self.check_dependencies(host) {
-            self.is_broken(host, "host-starts", problem);
+            self.report_violation(host, "host-starts", problem);
             return false;
         }
         let mut awaits = std::mem::take(&mut self.hosts[host].lifecycle.awaits);
@@ -63,7 +63,7 @@ impl Core {
         while let Some(state) = reached.get(visited).map(|next| &self.hosts[*next]) {
             visited += 1;
             for name in &state.lifecycle.awaits {
-                self.knows(&[name])
+                self.check_hosts(&[name])
                     .map_err(|unknown| format!("`{}` cannot start: {unknown}", state.name))?;
                 match self.host_of(name) {
                     other if other == host => {

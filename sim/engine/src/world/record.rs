@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 
-use super::trace::{Kept, Moment, Traced};
+use super::trace::{Moment, Traced, TracedContent};
 use crate::evidence::{Evidence, Unsaid};
 use crate::fault::Fault;
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
@@ -13,7 +13,7 @@ use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 /// An event, with its host and time.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Record {
-    /// When, in nanoseconds of simulated time since the start of the run.
+    /// The simulated time, in nanoseconds since the start of the run.
     pub at_ns: u64,
     /// The index among the run's records.
     pub sequence: u64,
@@ -29,7 +29,7 @@ pub struct Record {
 /// An injected fault.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct FiredFault {
-    /// When, in nanoseconds of simulated time since the start of the run.
+    /// The simulated time, in nanoseconds since the start of the run.
     pub at_ns: u64,
     /// The number of events before it.
     pub after_events: u64,
@@ -63,14 +63,14 @@ impl RunDigest {
         let before = buffer.len();
         self.buffer = record.event.write(buffer);
         let written = self.buffer.len() - before;
-        self.trace(record.at_ns, Some(host), || Kept::Event(record.event.clone()));
+        self.trace(record.at_ns, Some(host), || TracedContent::Event(record.event.clone()));
         self.flush_if_full();
         written
     }
 
     pub(super) fn fault(&mut self, host: Option<usize>, fired: &FiredFault) {
         self.head(b'f', fired.at_ns, fired.plan_index.unwrap_or(usize::MAX), 0);
-        self.trace(fired.at_ns, host, || Kept::Fault(fired.fault.clone()));
+        self.trace(fired.at_ns, host, || TracedContent::Fault(fired.fault.clone()));
         self.flush_if_full();
     }
 
@@ -99,7 +99,7 @@ impl RunDigest {
         self.buffer.extend_from_slice(&(payload.len() as u64).to_le_bytes());
         self.buffer.extend_from_slice(payload);
         self.flush_if_full();
-        self.trace(at_ns, Some(from), || Kept::Packet { to, packet: packet.clone() });
+        self.trace(at_ns, Some(from), || TracedContent::Packet { to, packet: packet.clone() });
     }
 
     pub(super) fn record_trace(&mut self) {
@@ -110,7 +110,7 @@ impl RunDigest {
         self.trace.iter().flatten().map(|traced| traced.moment(&name)).collect()
     }
 
-    fn trace(&mut self, at_ns: u64, host: Option<usize>, what: impl FnOnce() -> Kept) {
+    fn trace(&mut self, at_ns: u64, host: Option<usize>, what: impl FnOnce() -> TracedContent) {
         if let Some(trace) = &mut self.trace {
             trace.push(Traced { at_ns, host, what: what() });
         }

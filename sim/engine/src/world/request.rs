@@ -45,7 +45,7 @@ requests! { |core, host|
     fn delivery(to: &str, kind: &str) -> Delivery { core.delivery(host, to, kind) }
     fn reach_point(name: &str) -> Option<StallId> { core.reach_point(host, name) }
     fn fail_stop(restart_after_us: u64) -> () { core.fail_stop(host, restart_after_us) }
-    fn broken(rule: &str, explanation: String) -> () { core.is_broken(host, rule, explanation) }
+    fn broken(rule: &str, explanation: String) -> () { core.report_violation(host, rule, explanation) }
     fn note_assertion() -> () { core.has_assertion = true }
     fn host_fails(error: &str) -> () { core.host_fails(host, error) }
     fn client_returns(error: Option<String>) -> () { core.client_returns(host, error) }

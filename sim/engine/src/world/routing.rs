@@ -4,7 +4,7 @@ mod retransmission;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use super::engine::{Core, Happening};
+use super::engine::{Core, ScheduledEvent};
 use super::network::{Fate, NO_ANSWER_NS, NO_ROUTE_NS};
 use super::sight::{SightKind, Watches, see};
 use super::tap::{SentPacket, Tapped};
@@ -20,11 +20,11 @@ impl Core {
         }
         let host = &mut self.hosts[to];
         if !host.has_power() {
-            let given_up = packet.given_up();
+            let connect_timeout = packet.connect_timeout();
             if !packet.can_be_lost() {
                 host.inbox.push_back((from, packet));
             }
-            return self.gives_up(from, given_up);
+            return self.schedule_connect_timeout(from, connect_timeout);
         }
         if !self.taps.arrivals.is_empty() && from != to {
             let names = [&self.hosts[from].name, &self.hosts[to].name];
@@ -37,13 +37,13 @@ impl Core {
     /// Runs the host if a packet or a timer has unblocked it.
     fn wake_for_sockets(&mut self, host: usize) {
         self.note_sockets(host);
-        if self.can_go_on(host) {
+        if self.is_runnable(host) {
             self.mark_ready(host);
         }
     }
 
     /// Queues a host for the next flush.
-    pub(super) fn has_unsent(&mut self, host: usize) {
+    pub(super) fn mark_unsent(&mut self, host: usize) {
         if !std::mem::replace(&mut self.hosts[host].is_unsent, true) {
             self.unsent.push_back(host);
         }
@@ -60,11 +60,11 @@ impl Core {
     /// Schedules the packets, timers and wake-ups that result from a change to a host's sockets.
     pub(crate) fn note_sockets(&mut self, host: usize) {
         if self.hosts[host].sockets.has_outgoing() {
-            self.has_unsent(host);
+            self.mark_unsent(host);
         }
         self.schedule_socket_timers(host);
-        while let Some(place) = self.hosts[host].sockets.next_changed() {
-            self.happened(host, place);
+        while let Some(index) = self.hosts[host].sockets.next_changed() {
+            self.readiness_changed(host, index);
         }
     }
 
@@ -82,14 +82,14 @@ impl Core {
     /// Sends the pending packets of all hosts.
     pub(super) fn flush(&mut self) {
         if let Some(host) = self.running {
-            self.has_unsent(host);
+            self.mark_unsent(host);
         }
         let mut egress = std::mem::take(&mut self.egress);
         while let Some(from) = self.unsent.pop_front() {
             self.hosts[from].is_unsent = false;
             self.sockets(from).take_outgoing(&mut egress);
             for packet in egress.drain(..) {
-                self.leave(from, packet);
+                self.route(from, packet);
             }
         }
         self.egress = egress;
@@ -101,27 +101,31 @@ impl Core {
     }
 
     /// Routes a packet from its host.
-    fn leave(&mut self, from: usize, packet: Packet) {
-        if self.is_for_name_server(from, &packet) {
+    fn route(&mut self, from: usize, packet: Packet) {
+        if self.serve_dns_query(from, &packet) {
             return;
         }
         let mut targets = self.network.targets(from, &packet);
         let Some(last) = targets.next_back() else {
             // No host has this address, so the sender's kernel gives up after a timeout.
             if !self.hosts[from].is_down()
-                && let Some(answer) = packet.refusal(Signal::NoRoute)
+                && let Some(refusal) = packet.refusal(Signal::NoRoute)
             {
-                self.arrives(self.now_ns.saturating_add(NO_ROUTE_NS), (from, from), answer);
+                self.schedule_arrival(
+                    self.now_ns.saturating_add(NO_ROUTE_NS),
+                    (from, from),
+                    refusal,
+                );
             }
             return;
         };
         for to in targets {
-            self.leave_for((from, to), packet.clone());
+            self.route_to((from, to), packet.clone());
         }
-        self.leave_for((from, last), packet);
+        self.route_to((from, last), packet);
     }
 
-    fn leave_for(&mut self, (from, to): (usize, usize), packet: Packet) {
+    fn route_to(&mut self, (from, to): (usize, usize), packet: Packet) {
         if from != to && packet.has_data() && !self.hosts[from].is_down() {
             let names = [&self.hosts[from].name, &self.hosts[to].name];
             let sent = || SentPacket::new(self.now_ns, names, &packet);
@@ -134,7 +138,7 @@ impl Core {
             }
             self.locate_packet((from, to), &packet);
             for plan_index in due {
-                self.strike_now(plan_index);
+                self.inject_unflushed(plan_index);
             }
         }
         self.dispatch((from, to), packet);
@@ -165,20 +169,20 @@ impl Core {
         match self.network.transmit(self.now_ns, ends, &packet) {
             Fate::Arrives { at_ns, again_at_ns } => {
                 if let Some(again_at_ns) = again_at_ns {
-                    self.arrives(again_at_ns, ends, packet.clone());
+                    self.schedule_arrival(again_at_ns, ends, packet.clone());
                 }
                 let Some(extra_ns) = self.split_over_ns(ends, &packet) else {
-                    return self.arrives(at_ns, ends, packet);
+                    return self.schedule_arrival(at_ns, ends, packet);
                 };
                 for (at_ns, piece) in self.network.split(ends, packet, at_ns, extra_ns) {
-                    self.arrives(at_ns, ends, piece);
+                    self.schedule_arrival(at_ns, ends, piece);
                 }
             }
             Fate::Stopped => {
                 self.acknowledge(ends, &packet);
-                let given_up = packet.given_up();
+                let connect_timeout = packet.connect_timeout();
                 self.network.link(ends.0, ends.1).stop(packet);
-                self.gives_up(ends.0, given_up);
+                self.schedule_connect_timeout(ends.0, connect_timeout);
             }
             Fate::Lost => {}
         }
@@ -198,18 +202,27 @@ impl Core {
     }
 
     /// Schedules the timeout of a connection request that is blocked.
-    pub(super) fn gives_up(&mut self, host: usize, given_up: Option<Packet>) {
-        if let Some(packet) = given_up {
+    pub(super) fn schedule_connect_timeout(
+        &mut self,
+        host: usize,
+        connect_timeout: Option<Packet>,
+    ) {
+        if let Some(packet) = connect_timeout {
             let at_ns = self.now_ns.saturating_add(NO_ANSWER_NS);
-            self.queue.push(at_ns, Happening::Arrival { from: host, to: host, packet });
+            self.queue.push(at_ns, ScheduledEvent::Arrival { from: host, to: host, packet });
         }
     }
 
-    pub(super) fn arrives(&mut self, at_ns: u64, (from, to): (usize, usize), packet: Packet) {
+    pub(super) fn schedule_arrival(
+        &mut self,
+        at_ns: u64,
+        (from, to): (usize, usize),
+        packet: Packet,
+    ) {
         if !self.admits((from, to), &packet) {
             return;
         }
         self.digest.packet(at_ns, from, to, &packet);
-        self.queue.push(at_ns, Happening::Arrival { from, to, packet });
+        self.queue.push(at_ns, ScheduledEvent::Arrival { from, to, packet });
     }
 }

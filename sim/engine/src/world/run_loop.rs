@@ -7,7 +7,7 @@ use std::time::Duration;
 use rand_core::Rng as _;
 
 use super::budget::Exceeded;
-use super::context::{self, Lives};
+use super::context::{self, ThreadClaim};
 use super::engine::Core;
 use super::process::Process;
 use super::{RunEnd, World, listener, machine, nanoseconds, threads};
@@ -25,7 +25,10 @@ impl World {
     pub fn wait_for(&mut self, duration: Duration) -> RunEnd {
         let until_ns = self.core.borrow().now_ns.saturating_add(nanoseconds(duration));
         // A timer check has no effect unless a timer is due.
-        self.core.borrow_mut().queue.push(until_ns, super::engine::Happening::Timers { host: 0 });
+        self.core
+            .borrow_mut()
+            .queue
+            .push(until_ns, super::engine::ScheduledEvent::Timers { host: 0 });
         self.run_until_ns(until_ns)
     }
 
@@ -40,12 +43,12 @@ impl World {
     }
 
     pub(super) fn run_until_ns(&mut self, deadline_ns: u64) -> RunEnd {
-        if self.lives.is_none() {
-            self.lives = Some(Lives::claim());
+        if self.thread_claim.is_none() {
+            self.thread_claim = Some(ThreadClaim::claim());
             machine::prepare_thread(Some(self.core.borrow().seed));
         }
         let core = Rc::clone(&self.core);
-        let (listener, _listens) = listener::listen();
+        let (listener, _guard) = listener::listen();
         core.borrow_mut().listener = Some(listener);
         core.borrow_mut().start();
         core.borrow_mut().stopped = false;
@@ -69,9 +72,9 @@ impl World {
                 core.now_ns = batch.at_ns;
                 batch
             };
-            while core.borrow_mut().happen(batch) {
+            while core.borrow_mut().handle_next_event(batch) {
                 // Before the next event, which may be a restart at the same instant.
-                self.bury_crashed();
+                self.drop_crashed();
             }
         }
     }
@@ -79,9 +82,9 @@ impl World {
     /// Runs hosts until all are idle at this instant.
     fn settle(&mut self) -> Option<RunEnd> {
         loop {
-            self.bury_crashed();
+            self.drop_crashed();
             let mut core = self.core.borrow_mut();
-            core.see_to_threads();
+            core.apply_deferred();
             if core.broken.is_some() {
                 return core.broken.take();
             }
@@ -129,7 +132,7 @@ impl World {
             let (seed, monotonic_ns) = {
                 let mut core = self.core.borrow_mut();
                 let now_ns = core.now_ns;
-                core.hosts[host].boots(now_ns);
+                core.hosts[host].record_boot(now_ns);
                 core.set_ready(host);
                 (core.stream_of(host, "select").next_u64(), core.monotonic_ns(host))
             };
@@ -148,9 +151,11 @@ impl World {
             let mut core = self.core.borrow_mut();
             core.steps += 1;
             let now_ns = core.now_ns;
-            let process = machine.process.as_ref().expect("it was started, if not just now");
-            polls_max =
-                self.config.polls_at_instant_max.saturating_sub(core.hosts[host].effort.at(now_ns));
+            let process = machine.process.as_ref().expect("the process has been started");
+            polls_max = self
+                .config
+                .polls_at_instant_max
+                .saturating_sub(core.hosts[host].poll_counts.at(now_ns));
             core.running = Some(host);
             advance = (!is_main_frozen).then(|| core.enter_runtime(host));
             plain_timers = core.hosts[host].plain_timers;
@@ -171,16 +176,16 @@ impl World {
         core.note_sockets(host);
         if core.stopped || polls >= polls_max {
             // It was interrupted, and must continue if the run resumes.
-            core.let_run(host);
+            core.mark_ready_unthrottled(host);
         }
         let now_ns = core.now_ns;
         let state = &mut core.hosts[host];
-        state.effort.add(now_ns, polls);
+        state.poll_counts.add(now_ns, polls);
         let panic = context::take_panic().or(core.panic.take());
         let state = &mut core.hosts[host];
         let name = || state.name.to_string();
         // A task's panic after its host has crashed does not count.
-        if let Some(panic) = panic.filter(|panic| panic.is_of_world || !state.is_down()) {
+        if let Some(panic) = panic.filter(|panic| panic.is_in_engine || !state.is_down()) {
             return Some(RunEnd::Panicked { host: name(), message: panic.message });
         }
         (polls >= polls_max && !state.is_down()).then(|| RunEnd::Stuck { host: name() })

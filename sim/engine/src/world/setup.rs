@@ -74,7 +74,7 @@ impl World {
     /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
     /// # async fn bell() { loop { sleep(Duration::from_secs(1)).await; emit("ding") } }
     /// # let mut world = World::new(Seed(1), WorldConfig::default());
-    /// // All that this bell waits for comes from `holdover::time`.
+    /// // This host uses only the timers of `holdover::time`.
     /// world.host_with("bell", HostOptions { plain_timers: false }, bell);
     /// let _ = world.run_for(Duration::from_secs(60));
     /// assert_eq!(world.records().len(), 60);
@@ -126,7 +126,7 @@ impl World {
     /// Panics if the host is unknown.
     pub fn restart_policy(&mut self, name: &str, policy: RestartPolicy) {
         let core = &mut *self.core.borrow_mut();
-        core.knows(&[name]).unwrap_or_else(|unknown| panic!("{unknown}"));
+        core.check_hosts(&[name]).unwrap_or_else(|unknown| panic!("{unknown}"));
         let host = core.host_of(name);
         core.hosts[host].lifecycle.policy = Some(policy);
     }
@@ -137,7 +137,7 @@ impl World {
     /// Applies only with `holdover-unchanged`; [`fs`](crate::fs) sees only the simulated disk.
     pub fn share(&mut self, path: &str) {
         let path = path.trim_end_matches('/').as_bytes().to_vec();
-        self.core.borrow_mut().shared.push(path);
+        self.core.borrow_mut().shared_paths.push(path);
     }
 
     /// Adds a host that stays off until [`switch_on`](Self::switch_on), such as a replacement
@@ -153,13 +153,13 @@ impl World {
         boot: impl Fn() -> F + 'static,
     ) {
         self.host_with(name, options, boot);
-        self.is_off_at_first();
+        self.start_switched_off();
     }
 
     /// Marks the last host as off. To its peers it looks crashed.
-    pub(super) fn is_off_at_first(&mut self) {
+    pub(super) fn start_switched_off(&mut self) {
         let core = &mut *self.core.borrow_mut();
-        let host = core.hosts.last_mut().expect("one was just added");
+        let host = core.hosts.last_mut().expect("the host was just added");
         host.crashes = 1;
         host.is_off = true;
     }

@@ -234,7 +234,7 @@ impl Watches {
     pub const fn only(kind: SightKind) -> Self {
         // The kinds of events come after all others.
         const OTHERS: u32 = 14;
-        let place = match kind {
+        let bit = match kind {
             SightKind::Struck => 0,
             SightKind::Ended => 1,
             SightKind::Frozen => 2,
@@ -252,7 +252,7 @@ impl Watches {
             SightKind::Event(kind) => OTHERS + kind as u32,
         };
         const { assert!(EventKind::ALL.len() + OTHERS as usize <= 64) };
-        Self(1 << place)
+        Self(1 << bit)
     }
 
     pub fn overlaps(self, other: Self) -> bool {

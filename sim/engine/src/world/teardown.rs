@@ -8,16 +8,16 @@ use crate::kernel::descriptor::Descriptors;
 
 impl World {
     /// Drops the processes of hosts that have crashed, were killed or have exited.
-    pub(super) fn bury_crashed(&mut self) {
+    pub(super) fn drop_crashed(&mut self) {
         // This follows every fault, before a program runs again or is dropped.
         self.locate_stopped_programs();
         if !self.core.borrow().crashed.is_empty() {
-            self.bury();
+            self.drop_crashed_processes();
         }
     }
 
     #[cold]
-    fn bury(&mut self) {
+    fn drop_crashed_processes(&mut self) {
         loop {
             let Some(host) = self.core.borrow_mut().crashed.pop() else { return };
             self.stop_guest(host);
@@ -53,7 +53,7 @@ impl World {
         threads::end(&self.core, host);
         let mut core = self.core.borrow_mut();
         let panic = context::take_panic().or(core.panic.take());
-        if let Some(Panic { message, is_of_world: true }) = panic {
+        if let Some(Panic { message, is_in_engine: true }) = panic {
             core.broken =
                 Some(RunEnd::Panicked { host: core.hosts[host].name.to_string(), message });
         }
@@ -70,9 +70,9 @@ impl Drop for World {
                 self.drop_process(host, process);
             }
         }
-        if self.lives.is_some() {
+        if self.thread_claim.is_some() {
             machine::finish_thread();
         }
-        machine::world_ends();
+        machine::unseed_thread();
     }
 }

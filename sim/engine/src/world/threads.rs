@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use super::context;
 pub use super::context::Place;
-use super::deferred::Later;
+use super::deferred::Deferred;
 use super::engine::Core;
 use super::host::Host;
 use super::orphans;
@@ -56,7 +56,7 @@ pub(super) fn take_turns(
                 break;
             }
             core.end_thread_turn(host);
-            let is_held = core.stopped || core.broken.is_some() || !core.hosts[host].runs();
+            let is_held = core.stopped || core.broken.is_some() || !core.hosts[host].can_run();
             if is_held {
                 break;
             }
@@ -84,10 +84,10 @@ pub(super) fn wait(core: &Rc<RefCell<Core>>, host: usize) -> Waited {
             None => {
                 let core = &mut *core.borrow_mut();
                 let Some(until_ns) = core.next_deadline_ns(host) else {
-                    core.hosts[host].threads.give_up();
+                    core.hosts[host].threads.abandon_wait();
                     return Waited::CannotEnd;
                 };
-                core.stand_still_until(host, until_ns);
+                core.block_process_until(host, until_ns);
             }
         }
     }
@@ -114,27 +114,27 @@ pub(super) fn end(core: &Rc<RefCell<Core>>, host: usize) {
         }
         let mut core = core.borrow_mut();
         let Some(until_ns) = core.next_deadline_ns(host) else { break };
-        core.hosts[host].stands_until_ns = until_ns;
+        core.hosts[host].blocked_until_ns = until_ns;
     }
     let host = &mut core.borrow_mut().hosts[host];
-    host.stands_until_ns = 0;
+    host.blocked_until_ns = 0;
     host.polling = ClockPolling::default();
     orphans::abandon(host.threads.sleepers());
     std::mem::take(&mut host.threads).seats().for_each(|seat| seat.leave_behind());
 }
 
 fn give_turn(core: &Rc<RefCell<Core>>, host: usize, name: Name, seat: &dyn Seat) {
-    let goes_on = seat.take_turn(Place::new(core, host));
+    let is_alive = seat.take_turn(Place::new(core, host));
     let threads = &mut core.borrow_mut().hosts[host].threads;
-    if !goes_on {
+    if !is_alive {
         threads.end(name);
     }
-    threads.is_back();
+    threads.return_to_main();
 }
 
 impl Core {
     /// Whether a host has a woken task or a runnable thread.
-    pub(super) fn can_go_on(&mut self, host: usize) -> bool {
+    pub(super) fn is_runnable(&mut self, host: usize) -> bool {
         if self.was_woken(host) {
             return true;
         }
@@ -144,7 +144,7 @@ impl Core {
         }
         let now_ns = self.monotonic_ns(host);
         let Host { threads, descriptors, sockets, .. } = &mut self.hosts[host];
-        threads.can_go_on(now_ns, |wanted| is_any_ready(descriptors, sockets, wanted))
+        threads.is_runnable(now_ns, |wanted| is_any_ready(descriptors, sockets, wanted))
     }
 
     /// Wakes up to `at_most` threads that wait on an address, on any host. Returns their number.
@@ -161,18 +161,18 @@ impl Core {
     }
 
     /// Applies the deferred wake-ups.
-    pub(super) fn see_to_threads(&mut self) {
-        if self.later.is_empty() && !context::has_later() {
+    pub(super) fn apply_deferred(&mut self) {
+        if self.deferred.is_empty() && !context::has_deferred() {
             return; // The fast path.
         }
-        let mut later = std::mem::take(&mut self.later);
-        later.extend(context::take_later());
-        for what in later {
-            match what {
-                Later::Wake { address, bits, at_most } => {
+        let mut deferred = std::mem::take(&mut self.deferred);
+        deferred.extend(context::take_deferred());
+        for wake_up in deferred {
+            match wake_up {
+                Deferred::Wake { address, bits, at_most } => {
                     self.wake(address, bits, at_most);
                 }
-                Later::Write { descriptor } => {
+                Deferred::Write { descriptor } => {
                     let host = host_of(descriptor);
                     // The world detects a woken runtime by itself.
                     if self.hosts.get(host).is_some_and(|host| !host.threads.is_alone()) {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use holdover_events::lease::Timestamp;
 use tokio::time::Instant;
 
-use super::engine::{Core, Happening};
+use super::engine::{Core, ScheduledEvent};
 use super::host::{Host, TimerId};
 use super::nanoseconds;
 use super::sight::see;
@@ -39,7 +39,7 @@ impl Core {
         let state = &mut self.hosts[host];
         let waits = id.0 > state.clock.monotonic_ns(self.now_ns);
         if waits {
-            state.timers.rewake(id, waker);
+            state.timers.replace_waker(id, waker);
         }
         waits
     }
@@ -68,51 +68,51 @@ impl Core {
 
     /// The world time as a host's process sees it, which is ahead after a blocking sleep.
     pub(super) fn local_ns(&self, host: usize) -> u64 {
-        self.now_ns.max(self.hosts[host].stands_until_ns)
+        self.now_ns.max(self.hosts[host].blocked_until_ns)
     }
 
     /// Blocks a process for `for_ns`.
-    pub(super) fn stand_still(&mut self, host: usize, for_ns: u64) {
-        self.stand_still_until(host, self.local_ns(host).saturating_add(for_ns));
+    pub(super) fn block_process(&mut self, host: usize, for_ns: u64) {
+        self.block_process_until(host, self.local_ns(host).saturating_add(for_ns));
     }
 
     /// Blocks a process until `until_ns`. Its clocks advance at once, and it freezes at its next
     /// await.
-    pub(super) fn stand_still_until(&mut self, host: usize, until_ns: u64) {
-        self.hosts[host].stands_until_ns = until_ns;
+    pub(super) fn block_process_until(&mut self, host: usize, until_ns: u64) {
+        self.hosts[host].blocked_until_ns = until_ns;
         if self.hosts[host].suspended_from.is_some() {
-            self.hosts[host].clock.runs_until(until_ns);
+            self.hosts[host].clock.mark_suspension(until_ns);
         }
         let lasts_us = (until_ns - self.now_ns).div_ceil(1_000);
         self.flush();
         if self.freeze(host) {
             let host = self.hosts[host].name.to_string();
-            self.holds(Fault::Freeze { host, for_us: lasts_us });
+            self.activate_derived(Fault::Freeze { host, for_us: lasts_us });
         }
     }
 
     pub(super) fn timers_due(&mut self, host: usize) {
-        if !self.hosts[host].runs() {
+        if !self.hosts[host].can_run() {
             return; // They fire when it runs again.
         }
         let state = &mut self.hosts[host];
         let monotonic_ns = state.clock.monotonic_ns(self.now_ns);
         state.timers.fire(monotonic_ns);
-        if state.timers.has_rested(monotonic_ns) || self.can_go_on(host) {
+        if state.timers.take_park_timeout(monotonic_ns) || self.is_runnable(host) {
             self.mark_ready(host);
         }
         self.schedule_timers(host);
     }
 
     /// Parks a host's runtime for up to `at_most`, and ends its turn.
-    pub(super) fn rests(&mut self, host: usize, at_most: Option<Duration>) {
+    pub(super) fn park_runtime(&mut self, host: usize, at_most: Option<Duration>) {
         if let Some(timeout) = at_most.filter(|_| !self.hosts[host].is_guest) {
             self.taps
                 .report(|| Tapped::RuntimeWait { host: self.hosts[host].name.clone(), timeout });
         }
         let until_ns =
             at_most.map(|time| self.monotonic_ns(host).saturating_add(nanoseconds(time)));
-        self.hosts[host].timers.rests_until_ns = until_ns;
+        self.hosts[host].timers.parked_until_ns = until_ns;
         self.schedule_timers(host);
         if let Some(process) = &self.hosts[host].process {
             process.idle.end_run();
@@ -121,7 +121,7 @@ impl Core {
 
     /// Reports the calling thread's deadline to taps.
     pub(super) fn note_thread_wait(&mut self, host: usize, until_ns: u64) {
-        /// How long an idle thread of tokio's blocking pool waits for work.
+        /// The time for which an idle thread of tokio's blocking pool waits for work.
         const KEEP_ALIVE: Duration = Duration::from_secs(10);
         if self.taps.senders.is_empty() {
             return;
@@ -135,7 +135,7 @@ impl Core {
             self.taps.report(|| Tapped::ThreadWait {
                 host: name.clone(),
                 timeout,
-                is_main: threads.is_first(),
+                is_main: threads.is_main_running(),
             });
         }
     }
@@ -149,7 +149,7 @@ impl Core {
         let earliest_ns = clock.world_ns(earliest_ns);
         if timers.scheduled_ns.is_none_or(|scheduled_ns| earliest_ns < scheduled_ns) {
             timers.scheduled_ns = Some(earliest_ns);
-            self.queue.push(earliest_ns, Happening::Timers { host });
+            self.queue.push(earliest_ns, ScheduledEvent::Timers { host });
         }
     }
 }

@@ -103,11 +103,11 @@ impl fmt::Display for Moment {
 pub(super) struct Traced {
     pub(super) at_ns: u64,
     pub(super) host: Option<usize>,
-    pub(super) what: Kept,
+    pub(super) what: TracedContent,
 }
 
 #[derive(Clone)]
-pub(super) enum Kept {
+pub(super) enum TracedContent {
     Event(Evidence),
     Fault(Fault),
     Packet { to: usize, packet: Packet },
@@ -116,9 +116,9 @@ pub(super) enum Kept {
 impl Traced {
     pub(super) fn moment(&self, name: impl Fn(usize) -> Arc<str>) -> Moment {
         let what = match &self.what {
-            Kept::Event(event) => What::Event(event.clone()),
-            Kept::Fault(fault) => What::Fault(fault.clone()),
-            Kept::Packet { to, packet } => packet_of(name(*to), packet),
+            TracedContent::Event(event) => What::Event(event.clone()),
+            TracedContent::Fault(fault) => What::Fault(fault.clone()),
+            TracedContent::Packet { to, packet } => packet_of(name(*to), packet),
         };
         Moment { at: Duration::from_nanos(self.at_ns), host: self.host.map(name), what }
     }

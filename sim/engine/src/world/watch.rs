@@ -16,7 +16,7 @@ pub(super) struct Plans {
 /// A fault that waits for an action of the system under test.
 struct Armed {
     plan_index: usize,
-    moment: Moment,
+    occurrence: Occurrence,
     /// The number of occurrences until the fault is injected.
     left: u64,
     /// Restricts the packets that count.
@@ -28,7 +28,7 @@ pub(super) type PacketFilter = Box<dyn FnMut(&SentPacket) -> bool>;
 
 /// The action that a trigger counts.
 #[derive(PartialEq, Eq)]
-enum Moment {
+enum Occurrence {
     Point { host: usize, name: Arc<str> },
     Packet { from: usize, to: usize },
     Event { kind: EventName, host: Option<usize> },
@@ -41,19 +41,19 @@ impl Plans {
         let waits_for = match &planned.trigger {
             Trigger::At { .. } | Trigger::After { .. } => None,
             Trigger::Point { host, name, nth } => {
-                Some((Moment::Point { host: host_of(host), name: name.as_str().into() }, *nth))
+                Some((Occurrence::Point { host: host_of(host), name: name.as_str().into() }, *nth))
             }
             Trigger::BeforePacket { from, to, nth } => {
-                Some((Moment::Packet { from: host_of(from), to: host_of(to) }, *nth))
+                Some((Occurrence::Packet { from: host_of(from), to: host_of(to) }, *nth))
             }
             Trigger::Event { kind, nth, host } => {
                 let host = host.as_deref().map(host_of);
-                Some((Moment::Event { kind: kind.clone(), host }, *nth))
+                Some((Occurrence::Event { kind: kind.clone(), host }, *nth))
             }
         };
         self.planned.push(planned);
-        if let Some((moment, nth)) = waits_for {
-            self.armed.push(Armed { plan_index, moment, left: nth.max(1), filter: None });
+        if let Some((occurrence, nth)) = waits_for {
+            self.armed.push(Armed { plan_index, occurrence, left: nth.max(1), filter: None });
         }
         plan_index
     }
@@ -73,7 +73,7 @@ impl Plans {
     /// Whether a fault still waits for a packet from or to a host.
     pub(super) fn awaits_packet(&self, host: usize) -> bool {
         self.armed.iter().any(
-            |armed| matches!(armed.moment, Moment::Packet { from, to } if from == host || to == host),
+            |armed| matches!(armed.occurrence, Occurrence::Packet { from, to } if from == host || to == host),
         )
     }
 
@@ -84,8 +84,8 @@ impl Plans {
 
     /// Counts a failpoint, and returns the faults that are due.
     pub(super) fn at_point(&mut self, at: usize, reached: &str) -> Vec<usize> {
-        self.count(|Armed { moment, .. }| {
-            matches!(moment, Moment::Point { host, name } if *host == at && **name == *reached)
+        self.count(|Armed { occurrence, .. }| {
+            matches!(occurrence, Occurrence::Point { host, name } if *host == at && **name == *reached)
         })
     }
 
@@ -95,26 +95,27 @@ impl Plans {
         (from, to): (usize, usize),
         packet: impl Fn() -> SentPacket,
     ) -> Vec<usize> {
-        self.count(|Armed { moment, filter, .. }| {
-            let is_outbound = *moment == Moment::Packet { from, to };
+        self.count(|Armed { occurrence, filter, .. }| {
+            let is_outbound = *occurrence == Occurrence::Packet { from, to };
             let Some(filter) = filter else { return is_outbound };
-            let is_on_link = is_outbound || *moment == Moment::Packet { from: to, to: from };
+            let is_on_link =
+                is_outbound || *occurrence == Occurrence::Packet { from: to, to: from };
             is_on_link && filter(&packet()) && is_outbound
         })
     }
 
     /// Counts an event, and returns the faults that are due.
     pub(super) fn at_event(&mut self, at: usize, emitted: &EventName) -> Vec<usize> {
-        self.count(|Armed { moment, .. }| {
-            matches!(moment, Moment::Event { kind, host }
+        self.count(|Armed { occurrence, .. }| {
+            matches!(occurrence, Occurrence::Event { kind, host }
                 if kind == emitted && host.is_none_or(|host| host == at))
         })
     }
 
-    fn count(&mut self, mut is_it: impl FnMut(&mut Armed) -> bool) -> Vec<usize> {
+    fn count(&mut self, mut is_match: impl FnMut(&mut Armed) -> bool) -> Vec<usize> {
         let mut due = Vec::new();
         self.armed.retain_mut(|armed| {
-            if is_it(armed) {
+            if is_match(armed) {
                 armed.left -= 1;
                 if armed.left == 0 {
                     due.push(armed.plan_index);

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::content::{Content, Earlier, PAGE};
+use super::content::{Content, PAGE, UndoRecord};
 use super::guarantee::{Progress, Stamp, Survivors, prefix_length};
 use crate::random::{between, choose};
 
@@ -124,13 +124,13 @@ impl CachedFile {
     }
 
     /// Makes the content durable, and returns the previous durable state if it differs.
-    pub(super) fn sync(&mut self) -> Option<Earlier> {
+    pub(super) fn sync(&mut self) -> Option<UndoRecord> {
         self.log = Log::default();
         self.content.sync()
     }
 
     /// Like [`sync`](Self::sync), but writes to pages outside `range` stay unsynced.
-    pub(super) fn sync_range(&mut self, range: &Range<usize>) -> Option<Earlier> {
+    pub(super) fn sync_range(&mut self, range: &Range<usize>) -> Option<UndoRecord> {
         let pages = units(range.clone(), PAGE);
         let (start, end) = (pages.start * PAGE, pages.end.saturating_mul(PAGE));
         let is_outside = |(_, change): &(Stamp, Change)| matches!(change, Change::Write { offset, bytes } if *offset < start || offset + bytes.len() > end);
@@ -184,8 +184,8 @@ impl CachedFile {
     }
 
     /// Returns to an earlier state. The caller syncs the result.
-    pub(super) fn put_back(&mut self, earlier: &Earlier) {
-        self.content.put_back(earlier);
+    pub(super) fn undo(&mut self, earlier: &UndoRecord) {
+        self.content.undo(earlier);
     }
 
     pub(super) fn has_dirty_pages(&self, progress: Progress) -> bool {

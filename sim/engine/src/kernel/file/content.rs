@@ -13,12 +13,12 @@ pub(super) const PAGE: usize = 4_096;
 #[derive(Clone, Default, Debug)]
 pub(super) struct Content {
     bytes: Vec<u8>,
-    synced: Earlier,
+    synced: UndoRecord,
 }
 
 /// An undo record: the difference between an earlier state and the one that followed it.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Earlier {
+pub(super) struct UndoRecord {
     length: usize,
     /// The earlier content of each changed page, by page number.
     pages: BTreeMap<usize, Box<[u8]>>,
@@ -58,7 +58,7 @@ impl Content {
     /// Saves the synced pages of a range that is about to change. An unsaved page still has its
     /// synced content.
     fn keep(&mut self, changed: Range<usize>) {
-        let Earlier { length, pages } = &mut self.synced;
+        let UndoRecord { length, pages } = &mut self.synced;
         let end = changed.end.min(*length);
         if changed.start >= end {
             return;
@@ -71,23 +71,23 @@ impl Content {
 
     /// Makes the current content durable. Returns the record that undoes this, unless nothing has
     /// changed.
-    pub(super) fn sync(&mut self) -> Option<Earlier> {
+    pub(super) fn sync(&mut self) -> Option<UndoRecord> {
         if !self.is_dirty() {
             return None;
         }
-        let synced = Earlier { length: self.bytes.len(), pages: BTreeMap::new() };
+        let synced = UndoRecord { length: self.bytes.len(), pages: BTreeMap::new() };
         Some(std::mem::replace(&mut self.synced, synced))
     }
 
     /// Reverts to the synced state.
     pub(super) fn lose_unsynced(&mut self) {
         let synced = std::mem::take(&mut self.synced);
-        self.put_back(&synced);
+        self.undo(&synced);
         self.synced.length = self.bytes.len();
     }
 
     /// Applies an undo record. All later ones must have been applied first.
-    pub(super) fn put_back(&mut self, earlier: &Earlier) {
+    pub(super) fn undo(&mut self, earlier: &UndoRecord) {
         self.set_length(earlier.length);
         for (page, bytes) in &earlier.pages {
             self.write(page * PAGE, bytes);
@@ -99,15 +99,15 @@ impl Content {
 mod tests {
     use proptest::prelude::*;
 
-    use super::super::tries;
+    use super::super::property_config;
     use super::*;
 
     proptest! {
-        #![proptest_config(tries(200))]
+        #![proptest_config(property_config(200))]
 
         /// The model is a copy of the whole file.
         #[test]
-        fn it_knows_what_was_synced_and_each_earlier_state(
+        fn undo_records_restore_every_synced_state(
             steps in prop::collection::vec((0..5_u8, 0..3 * PAGE, 1..2 * PAGE), 1..40),
         ) {
             let mut content = Content::default();
@@ -133,7 +133,7 @@ mod tests {
             }
             content.lose_unsynced();
             for (before, earlier) in past.into_iter().rev() {
-                content.put_back(&earlier);
+                content.undo(&earlier);
                 prop_assert_eq!(content.bytes(), &before);
             }
         }

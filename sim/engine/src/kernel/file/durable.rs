@@ -10,7 +10,7 @@ use std::rc::Rc;
 
 use libc::{O_CREAT, O_TRUNC, O_WRONLY};
 
-use super::content::Earlier;
+use super::content::UndoRecord;
 use super::guarantee::Progress;
 use super::node::{Attributes, Kind, Name};
 use super::{Files, Inode, ROOT};
@@ -21,18 +21,18 @@ pub(super) struct Synced {
     at_ns: u64,
     inode: Inode,
     attributes: Attributes,
-    earlier: Was,
+    earlier: Undo,
 }
 
 #[derive(Debug)]
-enum Was {
-    Content(Earlier),
+enum Undo {
+    Content(UndoRecord),
     Names(BTreeMap<Name, Option<Inode>>),
 }
 
 impl Files {
     /// Makes a file's data or a directory's entries durable. `at_ns` is on the clock of
-    /// [`go_back`](Self::go_back).
+    /// [`restore_backup`](Self::restore_backup).
     pub(crate) fn sync(&mut self, inode: Inode, at_ns: u64) {
         self.sync_range(inode, &(0..usize::MAX), at_ns);
     }
@@ -50,23 +50,23 @@ impl Files {
                     if file.is_resized() {
                         self.committed = stamp;
                     }
-                    Rc::make_mut(file).sync_range(range).map(Was::Content)
+                    Rc::make_mut(file).sync_range(range).map(Undo::Content)
                 }
-                Kind::Folder(folder) => {
-                    synced.append(&mut folder.synced_with);
-                    let names = std::mem::take(&mut folder.unsynced);
-                    (!names.is_empty()).then_some(Was::Names(names))
+                Kind::Directory(directory) => {
+                    synced.append(&mut directory.synced_with);
+                    let names = std::mem::take(&mut directory.unsynced);
+                    (!names.is_empty()).then_some(Undo::Names(names))
                 }
                 _ => None,
             };
-            if matches!(earlier, Some(Was::Names(_))) {
+            if matches!(earlier, Some(Undo::Names(_))) {
                 self.retire_names(inode);
             }
             match (earlier, &mut self.history) {
                 (Some(earlier), Some(history)) => {
                     history.push(Synced { at_ns, inode, attributes, earlier });
                 }
-                (Some(Was::Names(names)), None) => self.forget_earlier(names.into_values()),
+                (Some(Undo::Names(names)), None) => self.forget_earlier(names.into_values()),
                 _ => {}
             }
         }
@@ -113,9 +113,9 @@ impl Files {
             node.attributes = node.synced;
             match &mut node.kind {
                 Kind::File(file) if file.is_dirty() => Rc::make_mut(file).lose_unsynced(),
-                Kind::Folder(folder) => {
-                    folder.synced_with.clear();
-                    for (name, synced) in std::mem::take(&mut folder.unsynced) {
+                Kind::Directory(directory) => {
+                    directory.synced_with.clear();
+                    for (name, synced) in std::mem::take(&mut directory.unsynced) {
                         self.set_name(*inode, name, synced);
                         self.forget_earlier([synced]);
                     }
@@ -126,29 +126,29 @@ impl Files {
         self.forget_earlier(all.into_iter().map(Some));
     }
 
-    /// Starts to record the history that [`go_back`](Self::go_back) needs.
+    /// Starts to record the history that [`restore_backup`](Self::restore_backup) needs.
     pub(crate) fn keep_history(&mut self) {
         self.history.get_or_insert_default();
     }
 
     /// Restores the state that was durable just before `before_ns`. The result is itself durable,
     /// and part of the history.
-    pub(crate) fn go_back(&mut self, before_ns: u64, at_ns: u64) {
+    pub(crate) fn restore_backup(&mut self, before_ns: u64, at_ns: u64) {
         self.lose_unsynced();
         // The history keeps alive the inodes that are rebound here.
         let history = self.history.take().unwrap_or_default();
         for synced in history.iter().rev().take_while(|synced| synced.at_ns >= before_ns) {
             let Some(node) = self.nodes.get_mut(&synced.inode) else { continue };
             match (&synced.earlier, &mut node.kind) {
-                (Was::Content(earlier), Kind::File(content)) => {
-                    Rc::make_mut(content).put_back(earlier);
+                (Undo::Content(earlier), Kind::File(content)) => {
+                    Rc::make_mut(content).undo(earlier);
                 }
-                (Was::Names(names), _) => {
+                (Undo::Names(names), _) => {
                     for (name, inode) in names {
                         self.bind(synced.inode, name.clone(), *inode);
                     }
                 }
-                _ => unreachable!("a file stays a file"),
+                _ => unreachable!("an inode never changes its type"),
             }
             self.node_mut(synced.inode).attributes = synced.attributes;
         }
@@ -157,27 +157,27 @@ impl Files {
     }
 
     /// Creates a durable directory and any missing parents.
-    pub(crate) fn put_folder(&mut self, path: &[u8], permissions: u32, at_ns: u64) {
-        self.make_folders(path, permissions);
+    pub(crate) fn put_directory(&mut self, path: &[u8], permissions: u32, at_ns: u64) {
+        self.make_directories(path, permissions);
         self.sync_all(at_ns);
     }
 
-    fn make_folders(&mut self, path: &[u8], permissions: u32) {
+    fn make_directories(&mut self, path: &[u8], permissions: u32) {
         let ends = path.iter().enumerate().skip(1).filter(|(_, byte)| **byte == b'/');
         for (end, _) in ends {
-            let _is_there = self.make_folder(ROOT, &path[..end], 0o755);
+            let _may_exist = self.make_directory(ROOT, &path[..end], 0o755);
         }
-        let _is_there = self.make_folder(ROOT, path, permissions);
+        let _may_exist = self.make_directory(ROOT, path, permissions);
     }
 
     /// Creates a durable file and any missing parents.
     pub(crate) fn put(&mut self, path: &[u8], content: &[u8], at_ns: u64) {
         if let Some(end) = path.iter().rposition(|byte| *byte == b'/').filter(|end| *end > 0) {
-            self.make_folders(&path[..end], 0o755);
+            self.make_directories(&path[..end], 0o755);
         }
         let file = self.open(ROOT, path, O_WRONLY | O_CREAT | O_TRUNC, 0o644);
-        let file = file.expect("nothing else is there");
-        self.write(file, 0, content).expect("it fits on a disk");
+        let file = file.expect("the path can be opened as a file");
+        self.write(file, 0, content).expect("the content is within the size limit");
         self.close(file);
         self.sync_all(at_ns);
     }
@@ -196,13 +196,13 @@ impl Files {
         if inode == ROOT || node.names > 0 || node.earlier_names > 0 || node.opened > 0 {
             return;
         }
-        let node = self.nodes.remove(&inode).expect("it was just there");
-        if let Kind::Folder(folder) = node.kind {
-            for inode in folder.entries.into_values() {
+        let node = self.nodes.remove(&inode).expect("the inode exists");
+        if let Kind::Directory(directory) = node.kind {
+            for inode in directory.entries.into_values() {
                 self.node_mut(inode).names -= 1;
                 self.forget_unused(inode);
             }
-            self.forget_earlier(folder.unsynced.into_values());
+            self.forget_earlier(directory.unsynced.into_values());
         }
     }
 }
@@ -212,20 +212,20 @@ mod tests {
     use libc::O_RDONLY;
     use proptest::prelude::*;
 
-    use super::super::tries;
+    use super::super::property_config;
     use super::*;
 
     /// A model of the disk that simply copies everything.
     #[derive(Clone, Default)]
-    struct Copies {
-        files: Vec<Twice<Vec<u8>>>,
-        folders: Vec<Twice<BTreeMap<String, Item>>>,
+    struct Model {
+        files: Vec<Versions<Vec<u8>>>,
+        directories: Vec<Versions<BTreeMap<String, Item>>>,
         /// The pairs of directories with an unsynced move between them.
         moved: Vec<[usize; 2]>,
     }
 
     #[derive(Clone, Default)]
-    struct Twice<T> {
+    struct Versions<T> {
         now: T,
         synced: T,
     }
@@ -233,94 +233,98 @@ mod tests {
     #[derive(Clone, Copy, Debug)]
     enum Item {
         File(usize),
-        Folder(usize),
+        Directory(usize),
     }
 
     type Tree = BTreeMap<String, Option<Vec<u8>>>;
 
-    impl Copies {
-        fn folder(&self, path: &str) -> usize {
+    impl Model {
+        fn directory(&self, path: &str) -> usize {
             let names = path.split('/').filter(|name| !name.is_empty());
-            names.fold(0, |folder, name| match self.folders[folder].now[name] {
-                Item::Folder(folder) => folder,
-                Item::File(_) => unreachable!("the disk has found a folder there"),
+            names.fold(0, |directory, name| match self.directories[directory].now[name] {
+                Item::Directory(directory) => directory,
+                Item::File(_) => unreachable!("the disk resolved this path"),
             })
         }
 
-        fn place<'a>(&self, path: &'a str) -> (usize, &'a str) {
-            let (folder, name) = path.rsplit_once('/').unwrap();
-            (self.folder(folder), name)
+        fn resolve<'a>(&self, path: &'a str) -> (usize, &'a str) {
+            let (directory, name) = path.rsplit_once('/').unwrap();
+            (self.directory(directory), name)
         }
 
         fn write(&mut self, path: &str, content: &[u8]) {
-            let (folder, name) = self.place(path);
+            let (directory, name) = self.resolve(path);
             let new = self.files.len();
-            let item = *self.folders[folder].now.entry(name.into()).or_insert(Item::File(new));
-            let Item::File(file) = item else { unreachable!("folders are not written to") };
+            let item =
+                *self.directories[directory].now.entry(name.into()).or_insert(Item::File(new));
+            let Item::File(file) = item else {
+                unreachable!("the disk rejects writes to directories")
+            };
             if file == new {
-                self.files.push(Twice::default());
+                self.files.push(Versions::default());
             }
             self.files[file].now = content.to_vec();
         }
 
-        fn make_folder(&mut self, path: &str) {
-            let (folder, name) = self.place(path);
-            let new = self.folders.len();
-            self.folders.push(Twice::default());
-            self.folders[folder].now.insert(name.into(), Item::Folder(new));
+        fn make_directory(&mut self, path: &str) {
+            let (directory, name) = self.resolve(path);
+            let new = self.directories.len();
+            self.directories.push(Versions::default());
+            self.directories[directory].now.insert(name.into(), Item::Directory(new));
         }
 
         fn rename(&mut self, old: &str, new: &str) {
-            let ((from, old), (to, new)) = (self.place(old), self.place(new));
-            let item = self.folders[from].now.remove(old).unwrap();
-            self.folders[to].now.insert(new.into(), item);
+            let ((from, old), (to, new)) = (self.resolve(old), self.resolve(new));
+            let item = self.directories[from].now.remove(old).unwrap();
+            self.directories[to].now.insert(new.into(), item);
             self.moved.push([from, to]);
         }
 
         fn remove(&mut self, path: &str) {
-            let (folder, name) = self.place(path);
-            self.folders[folder].now.remove(name);
+            let (directory, name) = self.resolve(path);
+            self.directories[directory].now.remove(name);
         }
 
         fn sync(&mut self, path: &str) {
             let item = match path {
-                "/" => Item::Folder(0),
+                "/" => Item::Directory(0),
                 path => {
-                    let (folder, name) = self.place(path);
-                    self.folders[folder].now[name]
+                    let (directory, name) = self.resolve(path);
+                    self.directories[directory].now[name]
                 }
             };
             match item {
                 Item::File(file) => self.files[file].synced = self.files[file].now.clone(),
-                Item::Folder(folder) => self.sync_folder(folder),
+                Item::Directory(directory) => self.sync_directory(directory),
             }
         }
 
-        fn sync_folder(&mut self, folder: usize) {
-            self.folders[folder].synced = self.folders[folder].now.clone();
-            let (together, others) = self.moved.iter().partition(|moved| moved.contains(&folder));
+        fn sync_directory(&mut self, directory: usize) {
+            self.directories[directory].synced = self.directories[directory].now.clone();
+            let (together, others) =
+                self.moved.iter().partition(|moved| moved.contains(&directory));
             self.moved = others;
-            for folder in Vec::<[usize; 2]>::into_iter(together).flatten() {
-                self.sync_folder(folder);
+            for directory in Vec::<[usize; 2]>::into_iter(together).flatten() {
+                self.sync_directory(directory);
             }
         }
 
         /// The tree that a crash leaves.
         fn synced(&self) -> Tree {
             let mut tree = Tree::new();
-            let mut folders = vec![(String::new(), 0)];
-            while let Some((path, folder)) = folders.pop() {
-                for (name, item) in &self.folders[folder].synced {
+            let mut directories = vec![(String::new(), 0)];
+            while let Some((path, directory)) = directories.pop() {
+                for (name, item) in &self.directories[directory].synced {
                     let path = format!("{path}/{name}");
                     tree.insert(
                         path.clone(),
                         match item {
                             Item::File(file) => Some(self.files[*file].synced.clone()),
-                            Item::Folder(_) => None,
+                            Item::Directory(_) => None,
                         },
                     );
-                    if let Item::Folder(folder) = item {
-                        folders.push((path, *folder));
+                    if let Item::Directory(directory) = item {
+                        directories.push((path, *directory));
                     }
                 }
             }
@@ -332,21 +336,21 @@ mod tests {
             for file in &mut self.files {
                 file.now = file.synced.clone();
             }
-            for folder in &mut self.folders {
-                folder.now = folder.synced.clone();
+            for directory in &mut self.directories {
+                directory.now = directory.synced.clone();
             }
         }
     }
 
     fn tree(files: &Files) -> Tree {
         let mut tree = Tree::new();
-        let mut folders = vec![(String::new(), ROOT)];
-        while let Some((path, folder)) = folders.pop() {
-            for (name, inode, what) in files.entries(folder).unwrap() {
+        let mut directories = vec![(String::new(), ROOT)];
+        while let Some((path, directory)) = directories.pop() {
+            for (name, inode, what) in files.entries(directory).unwrap() {
                 let path = format!("{path}/{}", str::from_utf8(name).unwrap());
                 let mut content = vec![0; usize::try_from(files.stat(inode).length).unwrap()];
                 if what == super::super::Type::Folder {
-                    folders.push((path.clone(), inode));
+                    directories.push((path.clone(), inode));
                     tree.insert(path, None);
                 } else {
                     files.read(inode, 0, &mut content).unwrap();
@@ -374,15 +378,15 @@ mod tests {
     const PATHS: [&str; 7] = ["/a", "/b", "/c", "/a/a", "/a/b", "/b/a", "/a/a/a"];
 
     proptest! {
-        #![proptest_config(tries(200))]
+        #![proptest_config(property_config(200))]
 
         #[test]
-        fn a_crash_and_each_backup_leave_what_was_synced(
+        fn crashes_and_backups_restore_the_synced_state(
             steps in prop::collection::vec((0..10_u8, 0..PATHS.len(), 0..PATHS.len()), 1..80),
         ) {
             let mut files = Files::new();
             files.keep_history();
-            let mut copies = Copies { folders: vec![Twice::default()], ..Copies::default() };
+            let mut model = Model { directories: vec![Versions::default()], ..Model::default() };
             let mut backups = vec![Tree::new()];
             for (number, (kind, one, other)) in steps.into_iter().enumerate() {
                 let (path, target, at_ns) = (PATHS[one], PATHS[other], number as u64 + 1);
@@ -390,45 +394,45 @@ mod tests {
                     0 | 1 => {
                         let content = format!("{number}");
                         if write(&mut files, path, content.as_bytes()).is_ok() {
-                            copies.write(path, content.as_bytes());
+                            model.write(path, content.as_bytes());
                         }
                     }
                     2 | 3 => {
-                        if files.make_folder(ROOT, path.as_bytes(), 0o755).is_ok() {
-                            copies.make_folder(path);
+                        if files.make_directory(ROOT, path.as_bytes(), 0o755).is_ok() {
+                            model.make_directory(path);
                         }
                     }
                     4 | 5 => {
                         let moved = ((ROOT, path.as_bytes()), (ROOT, target.as_bytes()));
                         if path != target && files.rename(moved.0, moved.1, false).is_ok() {
-                            copies.rename(path, target);
+                            model.rename(path, target);
                         }
                     }
                     6 => {
                         if files.remove_file(ROOT, path.as_bytes()).is_ok()
-                            || files.remove_folder(ROOT, path.as_bytes()).is_ok()
+                            || files.remove_directory(ROOT, path.as_bytes()).is_ok()
                         {
-                            copies.remove(path);
+                            model.remove(path);
                         }
                     }
                     7 | 8 => {
                         let path = if one < other { "/" } else { path };
                         if sync(&mut files, path, at_ns).is_ok() {
-                            copies.sync(path);
+                            model.sync(path);
                         }
                     }
                     _ => {
                         files.lose_unsynced();
-                        copies.crash();
-                        prop_assert_eq!(tree(&files), copies.synced());
+                        model.crash();
+                        prop_assert_eq!(tree(&files), model.synced());
                     }
                 }
-                backups.push(copies.synced());
+                backups.push(model.synced());
             }
             // Restore backups in both directions, from the newest to the oldest and back.
             let last = backups.len() as u64;
             for (taken, at_ns) in [last, last / 2 + 1, last / 3 + 1, last / 2 + 1, 1, last].into_iter().zip(last..) {
-                files.go_back(taken, at_ns);
+                files.restore_backup(taken, at_ns);
                 prop_assert_eq!(&tree(&files), &backups[usize::try_from(taken).unwrap() - 1]);
             }
             // A wipe leaves nothing behind.
@@ -440,11 +444,11 @@ mod tests {
 
     /// A moved file is in exactly one of the two directories, whichever was synced.
     #[test]
-    fn nothing_is_lost_between_two_folders() {
+    fn a_move_between_directories_is_atomic() {
         for synced in ["/old", "/new"] {
             let mut files = Files::new();
-            files.put_folder(b"/old", 0o755, 0);
-            files.put_folder(b"/new", 0o755, 0);
+            files.put_directory(b"/old", 0o755, 0);
+            files.put_directory(b"/new", 0o755, 0);
             files.put(b"/old/log", b"paid 7", 0);
             files.rename((ROOT, b"/old/log"), (ROOT, b"/new/log"), false).unwrap();
             sync(&mut files, synced, 0).unwrap();
@@ -455,7 +459,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_name_is_gone_when_it_is_closed() {
+    fn an_unlinked_file_is_freed_on_close() {
         let mut files = Files::new();
         let open = |files: &mut Files| files.open(ROOT, b"/a", O_RDONLY | O_CREAT, 0o644).unwrap();
         let file = open(&mut files);

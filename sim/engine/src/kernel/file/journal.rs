@@ -33,21 +33,21 @@ impl Files {
         names: [(Inode, Name, Option<Inode>); N],
     ) {
         let stamp = self.next_stamp();
-        let is_ordered = names.iter().any(|(folder, ..)| *folder != names[0].0);
+        let is_ordered = names.iter().any(|(directory, ..)| *directory != names[0].0);
         let mut change = NameChange { stamp, names: BTreeMap::new(), is_ordered, weight: 1 };
-        for (folder, name, inode) in names {
-            self.node_mut(folder).journaled = stamp;
+        for (directory, name, inode) in names {
+            self.node_mut(directory).journaled = stamp;
             if let Some(inode) = inode {
                 let node = self.node_mut(inode);
                 node.earlier_names += 1;
                 node.journaled = stamp;
             }
-            if let Some(old) = self.folder_mut(folder).entries.get(&name).copied() {
-                change.is_ordered |= self.node(old).is_folder();
+            if let Some(old) = self.directory_mut(directory).entries.get(&name).copied() {
+                change.is_ordered |= self.node(old).is_directory();
                 change.weight += self.stat(old).length / BYTES_PER_WEIGHT;
             }
-            change.names.insert((folder, name.clone()), inode);
-            self.bind(folder, name, inode);
+            change.names.insert((directory, name.clone()), inode);
+            self.bind(directory, name, inode);
         }
         self.bound_journal();
         self.journal.push_back(change);
@@ -72,11 +72,11 @@ impl Files {
     pub(super) fn retire_names(&mut self, synced: Inode) {
         let mut released = Vec::new();
         self.journal.retain_mut(|change| {
-            change.names.retain(|(folder, _), inode| {
-                if *folder == synced {
+            change.names.retain(|(directory, _), inode| {
+                if *directory == synced {
                     released.push(*inode);
                 }
-                *folder != synced
+                *directory != synced
             });
             !change.names.is_empty()
         });

@@ -34,7 +34,7 @@ pub(crate) struct Locks(BTreeMap<Inode, Vec<Lock>>);
 
 impl Locks {
     /// Another owner's lock that conflicts with `wanted`.
-    pub(crate) fn in_the_way(&self, inode: Inode, wanted: &Lock) -> Option<&Lock> {
+    pub(crate) fn conflict(&self, inode: Inode, wanted: &Lock) -> Option<&Lock> {
         self.0.get(&inode)?.iter().find(|lock| {
             lock.owner != wanted.owner
                 && lock.range.start < wanted.range.end
@@ -45,7 +45,7 @@ impl Locks {
 
     /// Takes a lock, replacing its owner's locks in that range. Fails with `EAGAIN` on a conflict.
     pub(crate) fn lock(&mut self, inode: Inode, wanted: Lock) -> io::Result<()> {
-        if self.in_the_way(inode, &wanted).is_some() {
+        if self.conflict(inode, &wanted).is_some() {
             return Err(error(EAGAIN));
         }
         self.unlock(inode, wanted.owner, &wanted.range);
@@ -83,22 +83,25 @@ mod tests {
     }
 
     #[test]
-    fn only_those_who_read_share_a_range() {
+    fn only_shared_locks_may_overlap() {
         let mut locks = Locks::default();
         locks.lock(FILE, lock(1, 0..10, false)).unwrap();
         locks.lock(FILE, lock(2, 5..15, false)).unwrap();
-        assert!(locks.lock(FILE, lock(1, 0..10, true)).is_err(), "2 reads there, too");
+        assert!(
+            locks.lock(FILE, lock(1, 0..10, true)).is_err(),
+            "owner 2 holds a shared lock there"
+        );
         locks.lock(FILE, lock(1, 0..5, true)).unwrap();
         assert!(locks.lock(FILE, lock(2, 4..5, false)).is_err());
         locks.lock(Inode(8), lock(2, 4..5, true)).unwrap();
     }
 
     #[test]
-    fn a_hole_in_a_lock_leaves_two() {
+    fn unlocking_the_middle_splits_a_lock() {
         let mut locks = Locks::default();
         locks.lock(FILE, lock(1, 0..10, true)).unwrap();
         locks.unlock(FILE, Owner::Description(1), &(4..6));
-        let is_free = |range| locks.in_the_way(FILE, &lock(2, range, false)).is_none();
+        let is_free = |range| locks.conflict(FILE, &lock(2, range, false)).is_none();
         assert_eq!([0..4, 4..6, 6..10, 10..20].map(is_free), [false, true, false, true]);
     }
 }

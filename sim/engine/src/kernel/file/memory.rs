@@ -39,7 +39,7 @@ impl Files {
         self.hold(inode);
         self.mappings.push(Mapping { inode, offset, memory });
         let length = self.content(inode).map_or(0, |content| content.bytes().len());
-        self.show(inode, 0..length);
+        self.update_mappings(inode, 0..length);
     }
 
     /// Copies a file into a private mapping, starting at `offset`.
@@ -52,22 +52,22 @@ impl Files {
 
     /// Writes back and removes the mapping at `address`. Returns its file.
     pub(crate) fn unmap(&mut self, address: usize) -> Option<Inode> {
-        let is_it = |mapping: &Mapping| mapping.memory.address() == address;
-        let place = self.mappings.iter().position(is_it)?;
-        let inode = self.mappings[place].inode;
+        let is_match = |mapping: &Mapping| mapping.memory.address() == address;
+        let index = self.mappings.iter().position(is_match)?;
+        let inode = self.mappings[index].inode;
         self.write_back(inode);
-        self.mappings.remove(place);
+        self.mappings.remove(index);
         self.close(inode);
         Some(inode)
     }
 
     /// The file whose mapping contains `address`.
     pub(crate) fn mapped_at(&self, address: usize) -> Option<Inode> {
-        let is_it = |mapping: &&Mapping| {
+        let is_match = |mapping: &&Mapping| {
             let from = mapping.memory.address();
             (from..from + mapping.memory.length()).contains(&address)
         };
-        self.mappings.iter().find(is_it).map(|mapping| mapping.inode)
+        self.mappings.iter().find(is_match).map(|mapping| mapping.inode)
     }
 
     /// Writes the changed pages of a file's mappings to the file, up to its end.
@@ -99,7 +99,7 @@ impl Files {
     }
 
     /// Copies a changed range of a file to its mappings.
-    pub(super) fn show(&self, inode: Inode, changed: Range<usize>) {
+    pub(super) fn update_mappings(&self, inode: Inode, changed: Range<usize>) {
         for mapping in self.mappings.iter().filter(|mapping| mapping.inode == inode) {
             let end = mapping.offset.saturating_add(mapping.memory.length());
             let (from, to) = (changed.start.max(mapping.offset), changed.end.min(end));

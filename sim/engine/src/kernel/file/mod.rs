@@ -36,8 +36,8 @@ use journal::NameChange;
 use lock::Locks;
 use memory::Mapping;
 pub use memory::Memory;
-use node::{Folder, Kind, Node};
-use path::{AtEnd, Place};
+use node::{Directory, Kind, Node};
+use path::{AtEnd, Resolved};
 pub(crate) use stop::Snapshot;
 
 /// The maximum file size, 1 GiB. Files are held in memory.
@@ -146,7 +146,7 @@ pub(crate) fn writes(flags: i32) -> bool {
 
 impl Files {
     pub(crate) fn new() -> Self {
-        let mut root = Node::new(Kind::Folder(Folder::new(ROOT)), 0o755, 0);
+        let mut root = Node::new(Kind::Directory(Directory::new(ROOT)), 0o755, 0);
         root.names = 1;
         let nodes = BTreeMap::from([(ROOT, root)]);
         Self {
@@ -198,8 +198,8 @@ impl Files {
         let end = content.bytes().len();
         Rc::make_mut(content).write(stamp, from, bytes);
         node.touched = stamp;
-        node.is_modified(now_ns);
-        self.show(inode, from.min(end)..from + bytes.len());
+        node.mark_modified(now_ns);
+        self.update_mappings(inode, from.min(end)..from + bytes.len());
         Ok(())
     }
 
@@ -214,15 +214,15 @@ impl Files {
         Rc::make_mut(content).set_length(stamp, length);
         (node.touched, node.journaled) = (stamp, stamp);
         node.was_emptied |= length == 0;
-        node.is_modified(now_ns);
-        self.show(inode, length.min(before)..length.max(before));
+        node.mark_modified(now_ns);
+        self.update_mappings(inode, length.min(before)..length.max(before));
         Ok(())
     }
 
     /// `chmod`.
     pub(crate) fn set_permissions(&mut self, inode: Inode, permissions: u32) -> io::Result<()> {
         self.check_metadata(false)?;
-        self.is_changed(inode);
+        self.mark_changed(inode);
         let node = self.node_mut(inode);
         node.attributes.permissions = permissions & 0o7777;
         node.permitted = node.touched;
@@ -248,7 +248,7 @@ impl Files {
         let attributes = &mut self.node_mut(inode).attributes;
         attributes.accessed_ns = accessed_ns.unwrap_or(attributes.accessed_ns);
         attributes.modified_ns = modified_ns.unwrap_or(attributes.modified_ns);
-        self.is_changed(inode);
+        self.mark_changed(inode);
     }
 
     /// Keeps an inode alive as if it were open, until [`close`](Self::close).
@@ -302,27 +302,27 @@ impl Files {
         inode
     }
 
-    fn is_changed(&mut self, inode: Inode) {
+    fn mark_changed(&mut self, inode: Inode) {
         let (now_ns, stamp) = (self.now_ns, self.next_stamp());
         let node = self.node_mut(inode);
         node.attributes.changed_ns = now_ns;
         node.touched = stamp;
     }
 
-    fn existing(&self, place: &Place) -> io::Result<Inode> {
-        let inode = place.inode.ok_or_else(|| error(ENOENT))?;
-        if place.is_folder && !self.node(inode).is_folder() {
+    fn existing(&self, resolved: &Resolved) -> io::Result<Inode> {
+        let inode = resolved.inode.ok_or_else(|| error(ENOENT))?;
+        if resolved.is_directory && !self.node(inode).is_directory() {
             return Err(error(ENOTDIR));
         }
         Ok(inode)
     }
 
     fn node(&self, inode: Inode) -> &Node {
-        self.nodes.get(&inode).expect(HELD)
+        self.nodes.get(&inode).expect(INODE_EXISTS)
     }
 
     fn node_mut(&mut self, inode: Inode) -> &mut Node {
-        self.nodes.get_mut(&inode).expect(HELD)
+        self.nodes.get_mut(&inode).expect(INODE_EXISTS)
     }
 
     fn content(&self, inode: Inode) -> io::Result<&CachedFile> {
@@ -332,22 +332,22 @@ impl Files {
         }
     }
 
-    fn folder(&self, inode: Inode) -> io::Result<&Folder> {
+    fn directory(&self, inode: Inode) -> io::Result<&Directory> {
         match &self.node(inode).kind {
-            Kind::Folder(folder) => Ok(folder),
+            Kind::Directory(directory) => Ok(directory),
             _ => Err(error(ENOTDIR)),
         }
     }
 
-    fn folder_mut(&mut self, inode: Inode) -> &mut Folder {
+    fn directory_mut(&mut self, inode: Inode) -> &mut Directory {
         match &mut self.node_mut(inode).kind {
-            Kind::Folder(folder) => folder,
-            _ => unreachable!("only what is in folders is changed"),
+            Kind::Directory(directory) => directory,
+            _ => unreachable!("only directories have entries"),
         }
     }
 }
 
-const HELD: &str = "what has a name or is open is there";
+const INODE_EXISTS: &str = "a linked or open inode exists";
 
 /// Returns `offset` as an index, or fails with `EFBIG` if the range ends beyond the maximum size.
 fn within_limits(offset: u64, length: u64) -> io::Result<usize> {
@@ -357,7 +357,7 @@ fn within_limits(offset: u64, length: u64) -> io::Result<usize> {
 
 /// The configuration of a property test. `HOLDOVER_LONG=1` runs a hundred times as many cases.
 #[cfg(test)]
-fn tries(cases: u32) -> proptest::test_runner::Config {
+fn property_config(cases: u32) -> proptest::test_runner::Config {
     let is_long = std::env::var_os("HOLDOVER_LONG").is_some();
     let cases = if is_long { 100 * cases } else { cases };
     let rng_seed = proptest::test_runner::RngSeed::Fixed(0);

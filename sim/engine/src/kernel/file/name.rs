@@ -9,8 +9,8 @@ use libc::{
     O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_TRUNC,
 };
 
-use super::node::{Folder, Kind, Name, Node};
-use super::path::{AtEnd, Last, Place};
+use super::node::{Directory, Kind, Name, Node};
+use super::path::{AtEnd, Last, Resolved};
 use super::{Files, Inode, ROOT, Type, writes};
 use crate::kernel::error;
 
@@ -31,16 +31,18 @@ impl Files {
             true => AtEnd::FollowToMake,
             false => AtEnd::Follow,
         };
-        let place = self.walk(from, path, at_end)?;
-        if creates && place.is_folder && matches!(place.last, Last::Name(_)) {
+        let resolved = self.walk(from, path, at_end)?;
+        if creates && resolved.is_directory && matches!(resolved.last, Last::Name(_)) {
             return Err(error(EISDIR));
         }
-        let inode = match place.inode {
+        let inode = match resolved.inode {
             Some(_) if is_new => return Err(error(EEXIST)),
             Some(inode) => {
                 let refused = match self.node(inode).kind {
-                    Kind::Folder(_) => (creates || writes(flags) || has(O_TRUNC)).then_some(EISDIR),
-                    _ if place.is_folder || has(O_DIRECTORY) => Some(ENOTDIR),
+                    Kind::Directory(_) => {
+                        (creates || writes(flags) || has(O_TRUNC)).then_some(EISDIR)
+                    }
+                    _ if resolved.is_directory || has(O_DIRECTORY) => Some(ENOTDIR),
                     Kind::Link(_) => Some(ELOOP),
                     Kind::Socket => Some(ENXIO),
                     Kind::File(_) => None,
@@ -54,8 +56,8 @@ impl Files {
                 inode
             }
             None if creates => {
-                let (folder, name) = self.vacant(place, false)?;
-                self.make(folder, name, Kind::File(Rc::default()), permissions)?
+                let (directory, name) = self.vacant(resolved, false)?;
+                self.make(directory, name, Kind::File(Rc::default()), permissions)?
             }
             None => return Err(error(ENOENT)),
         };
@@ -64,14 +66,14 @@ impl Files {
     }
 
     /// `mkdir`.
-    pub(crate) fn make_folder(
+    pub(crate) fn make_directory(
         &mut self,
         from: Inode,
         path: &[u8],
         permissions: u32,
     ) -> io::Result<()> {
-        let (folder, name) = self.vacant(self.walk(from, path, AtEnd::Stay)?, true)?;
-        self.make(folder, name, Kind::Folder(Folder::new(folder)), permissions)?;
+        let (directory, name) = self.vacant(self.walk(from, path, AtEnd::Stay)?, true)?;
+        self.make(directory, name, Kind::Directory(Directory::new(directory)), permissions)?;
         Ok(())
     }
 
@@ -80,8 +82,8 @@ impl Files {
         if target.is_empty() {
             return Err(error(ENOENT));
         }
-        let (folder, name) = self.vacant(self.walk(from, path, AtEnd::Stay)?, false)?;
-        self.make(folder, name, Kind::Link(target.into()), 0o777)?;
+        let (directory, name) = self.vacant(self.walk(from, path, AtEnd::Stay)?, false)?;
+        self.make(directory, name, Kind::Link(target.into()), 0o777)?;
         Ok(())
     }
 
@@ -92,58 +94,58 @@ impl Files {
         path: &[u8],
         permissions: u32,
     ) -> io::Result<Inode> {
-        let (folder, name) = self.vacant(self.walk(from, path, AtEnd::Stay)?, false)?;
-        self.make(folder, name, Kind::Socket, permissions)
+        let (directory, name) = self.vacant(self.walk(from, path, AtEnd::Stay)?, false)?;
+        self.make(directory, name, Kind::Socket, permissions)
     }
 
     /// `link`.
     pub(crate) fn link(&mut self, inode: Inode, from: Inode, path: &[u8]) -> io::Result<()> {
-        let (folder, name) = self.vacant(self.walk(from, path, AtEnd::Stay)?, false)?;
+        let (directory, name) = self.vacant(self.walk(from, path, AtEnd::Stay)?, false)?;
         let node = self.node(inode);
-        if node.is_folder() {
+        if node.is_directory() {
             return Err(error(EPERM));
         }
         if node.names == 0 {
             return Err(error(ENOENT));
         }
         self.check_metadata(true)?;
-        self.change_names([(folder, name, Some(inode))]);
-        self.is_changed(inode);
+        self.change_names([(directory, name, Some(inode))]);
+        self.mark_changed(inode);
         Ok(())
     }
 
     /// `unlink`. An open file remains usable.
     pub(crate) fn remove_file(&mut self, from: Inode, path: &[u8]) -> io::Result<()> {
-        let place = self.walk(from, path, AtEnd::Stay)?;
-        let inode = place.inode.ok_or_else(|| error(ENOENT))?;
-        let Last::Name(name) = place.last else { return Err(error(EISDIR)) };
-        if self.node(inode).is_folder() {
+        let resolved = self.walk(from, path, AtEnd::Stay)?;
+        let inode = resolved.inode.ok_or_else(|| error(ENOENT))?;
+        let Last::Name(name) = resolved.last else { return Err(error(EISDIR)) };
+        if self.node(inode).is_directory() {
             return Err(error(EISDIR));
         }
-        if place.is_folder {
+        if resolved.is_directory {
             return Err(error(ENOTDIR));
         }
         self.check_metadata(false)?;
-        self.is_changed(inode);
-        self.change_names([(place.folder, name, None)]);
+        self.mark_changed(inode);
+        self.change_names([(resolved.directory, name, None)]);
         Ok(())
     }
 
     /// `rmdir`.
-    pub(crate) fn remove_folder(&mut self, from: Inode, path: &[u8]) -> io::Result<()> {
-        let place = self.walk(from, path, AtEnd::Stay)?;
-        let name = match place.last {
+    pub(crate) fn remove_directory(&mut self, from: Inode, path: &[u8]) -> io::Result<()> {
+        let resolved = self.walk(from, path, AtEnd::Stay)?;
+        let name = match resolved.last {
             Last::Name(name) => name,
             Last::Itself => return Err(error(EINVAL)),
             Last::Parent => return Err(error(ENOTEMPTY)),
             Last::Root => return Err(error(EBUSY)),
         };
-        let inode = place.inode.ok_or_else(|| error(ENOENT))?;
-        if !self.folder(inode)?.entries.is_empty() {
+        let inode = resolved.inode.ok_or_else(|| error(ENOENT))?;
+        if !self.directory(inode)?.entries.is_empty() {
             return Err(error(ENOTEMPTY));
         }
         self.check_metadata(false)?;
-        self.change_names([(place.folder, name, None)]);
+        self.change_names([(resolved.directory, name, None)]);
         Ok(())
     }
 
@@ -163,51 +165,56 @@ impl Files {
         if is_new && new.inode.is_some() {
             return Err(error(EEXIST));
         }
-        let is_folder = self.node(inode).is_folder();
-        if !is_folder && (old.is_folder || new.is_folder) {
+        let is_directory = self.node(inode).is_directory();
+        if !is_directory && (old.is_directory || new.is_directory) {
             return Err(error(ENOTDIR));
         }
-        if is_folder && self.is_within(new.folder, inode) {
+        if is_directory && self.is_within(new.directory, inode) {
             return Err(error(EINVAL));
         }
         if let Some(replaced) = new.inode {
             if replaced == inode {
                 return self.check_metadata(true); // Both names refer to the same file.
             }
-            if self.is_within(old.folder, replaced) {
+            if self.is_within(old.directory, replaced) {
                 return Err(error(ENOTEMPTY));
             }
             match &self.node(replaced).kind {
-                Kind::Folder(_) if !is_folder => return Err(error(EISDIR)),
-                Kind::Folder(folder) if !folder.entries.is_empty() => return Err(error(ENOTEMPTY)),
-                Kind::File(_) | Kind::Link(_) | Kind::Socket if is_folder => {
+                Kind::Directory(_) if !is_directory => return Err(error(EISDIR)),
+                Kind::Directory(directory) if !directory.entries.is_empty() => {
+                    return Err(error(ENOTEMPTY));
+                }
+                Kind::File(_) | Kind::Link(_) | Kind::Socket if is_directory => {
                     return Err(error(ENOTDIR));
                 }
                 _ => {}
             }
         }
-        if self.is_removed(new.folder) {
+        if self.is_removed(new.directory) {
             return Err(error(ENOENT));
         }
         self.check_metadata(true)?;
         if let Some(replaced) = new.inode {
-            self.is_changed(replaced);
+            self.mark_changed(replaced);
             self.flush(inode);
         }
-        if old.folder != new.folder {
-            self.folder_mut(old.folder).synced_with.push(new.folder);
-            self.folder_mut(new.folder).synced_with.push(old.folder);
+        if old.directory != new.directory {
+            self.directory_mut(old.directory).synced_with.push(new.directory);
+            self.directory_mut(new.directory).synced_with.push(old.directory);
         }
-        self.is_changed(inode);
-        self.change_names([(new.folder, new_name, Some(inode)), (old.folder, old_name, None)]);
+        self.mark_changed(inode);
+        self.change_names([
+            (new.directory, new_name, Some(inode)),
+            (old.directory, old_name, None),
+        ]);
         Ok(())
     }
 
     /// `readlink`.
     pub(crate) fn read_link(&self, from: Inode, path: &[u8]) -> io::Result<&[u8]> {
         let at_end = if path.ends_with(b"/") { AtEnd::Follow } else { AtEnd::Stay };
-        let place = self.walk(from, path, at_end)?;
-        match &self.node(self.existing(&place)?).kind {
+        let resolved = self.walk(from, path, at_end)?;
+        match &self.node(self.existing(&resolved)?).kind {
             Kind::Link(target) => Ok(target),
             _ => Err(error(EINVAL)),
         }
@@ -216,42 +223,46 @@ impl Files {
     /// The entries of a directory, sorted by name.
     pub(crate) fn entries(
         &self,
-        folder: Inode,
+        directory: Inode,
     ) -> io::Result<impl Iterator<Item = (&[u8], Inode, Type)>> {
-        let entries = self.folder(folder)?.entries.iter();
+        let entries = self.directory(directory)?.entries.iter();
         Ok(entries.map(|(name, inode)| (&name[..], *inode, self.stat(*inode).what)))
     }
 
     /// Checks that a new entry can be created, and returns its directory and name.
-    pub(super) fn vacant(&self, place: Place, is_folder: bool) -> io::Result<(Inode, Name)> {
-        let Last::Name(name) = place.last else { return Err(error(EEXIST)) };
-        if place.inode.is_some() {
+    pub(super) fn vacant(
+        &self,
+        resolved: Resolved,
+        is_directory: bool,
+    ) -> io::Result<(Inode, Name)> {
+        let Last::Name(name) = resolved.last else { return Err(error(EEXIST)) };
+        if resolved.inode.is_some() {
             return Err(error(EEXIST));
         }
-        if place.is_folder && !is_folder || self.is_removed(place.folder) {
+        if resolved.is_directory && !is_directory || self.is_removed(resolved.directory) {
             return Err(error(ENOENT));
         }
-        Ok((place.folder, name))
+        Ok((resolved.directory, name))
     }
 
     fn make(
         &mut self,
-        folder: Inode,
+        directory: Inode,
         name: Name,
         kind: Kind,
         permissions: u32,
     ) -> io::Result<Inode> {
         self.check_metadata(true)?;
         let inode = self.insert(Node::new(kind, permissions, self.now_ns));
-        self.change_names([(folder, name, Some(inode))]);
+        self.change_names([(directory, name, Some(inode))]);
         Ok(inode)
     }
 
     /// Binds or removes a name, and saves its synced target for a crash.
-    pub(super) fn bind(&mut self, folder: Inode, name: Name, inode: Option<Inode>) {
+    pub(super) fn bind(&mut self, directory: Inode, name: Name, inode: Option<Inode>) {
         let now_ns = self.now_ns;
-        self.node_mut(folder).is_modified(now_ns);
-        let Folder { entries, unsynced, .. } = self.folder_mut(folder);
+        self.node_mut(directory).mark_modified(now_ns);
+        let Directory { entries, unsynced, .. } = self.directory_mut(directory);
         if !unsynced.contains_key(&name) {
             let synced = entries.get(&name).copied();
             unsynced.insert(name.clone(), synced);
@@ -259,18 +270,18 @@ impl Files {
                 self.node_mut(synced).earlier_names += 1;
             }
         }
-        self.set_name(folder, name, inode);
+        self.set_name(directory, name, inode);
     }
 
-    pub(super) fn set_name(&mut self, folder: Inode, name: Name, inode: Option<Inode>) {
+    pub(super) fn set_name(&mut self, directory: Inode, name: Name, inode: Option<Inode>) {
         if let Some(inode) = inode {
             let node = self.node_mut(inode);
             node.names += 1;
-            if let Kind::Folder(moved) = &mut node.kind {
-                moved.parent = folder;
+            if let Kind::Directory(moved) = &mut node.kind {
+                moved.parent = directory;
             }
         }
-        let entries = &mut self.folder_mut(folder).entries;
+        let entries = &mut self.directory_mut(directory).entries;
         let replaced = match inode {
             Some(inode) => entries.insert(name, inode),
             None => entries.remove(&name),
@@ -282,16 +293,16 @@ impl Files {
     }
 
     /// Whether a directory is `other` or one of its descendants.
-    fn is_within(&self, mut folder: Inode, other: Inode) -> bool {
-        while folder != other && folder != ROOT {
-            let Ok(Folder { parent, .. }) = self.folder(folder) else { return false };
-            folder = *parent;
+    fn is_within(&self, mut directory: Inode, other: Inode) -> bool {
+        while directory != other && directory != ROOT {
+            let Ok(Directory { parent, .. }) = self.directory(directory) else { return false };
+            directory = *parent;
         }
-        folder == other
+        directory == other
     }
 
     /// Whether a directory was removed while in use. Nothing can be created in it.
-    fn is_removed(&self, folder: Inode) -> bool {
-        self.node(folder).names == 0
+    fn is_removed(&self, directory: Inode) -> bool {
+        self.node(directory).names == 0
     }
 }

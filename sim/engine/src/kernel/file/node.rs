@@ -37,7 +37,7 @@ pub(super) struct Node {
 #[derive(Clone, Debug)]
 pub(super) enum Kind {
     File(Rc<CachedFile>),
-    Folder(Folder),
+    Directory(Directory),
     /// A symbolic link, with its target.
     Link(Box<[u8]>),
     Socket,
@@ -52,7 +52,7 @@ pub(super) struct Attributes {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Folder {
+pub(super) struct Directory {
     pub(super) parent: Inode,
     pub(super) entries: BTreeMap<Name, Inode>,
     /// The synced target of each name that has changed since the last sync. A crash restores it.
@@ -62,7 +62,7 @@ pub(super) struct Folder {
     pub(super) synced_with: Vec<Inode>,
 }
 
-impl Folder {
+impl Directory {
     pub(super) fn new(parent: Inode) -> Self {
         let (entries, unsynced) = (BTreeMap::new(), BTreeMap::new());
         Self { parent, entries, unsynced, synced_with: Vec::new() }
@@ -92,12 +92,12 @@ impl Node {
         }
     }
 
-    pub(super) fn is_folder(&self) -> bool {
-        matches!(self.kind, Kind::Folder(_))
+    pub(super) fn is_directory(&self) -> bool {
+        matches!(self.kind, Kind::Directory(_))
     }
 
     /// Updates the times after a change to the content or the entries.
-    pub(super) fn is_modified(&mut self, now_ns: u64) {
+    pub(super) fn mark_modified(&mut self, now_ns: u64) {
         self.attributes.modified_ns = now_ns;
         self.attributes.changed_ns = now_ns;
     }
@@ -124,7 +124,7 @@ impl Node {
     pub(super) fn stat(&self, inode: Inode) -> Stat {
         let (what, length) = match &self.kind {
             Kind::File(content) => (Type::File, content.bytes().len()),
-            Kind::Folder(_) => (Type::Folder, 4_096),
+            Kind::Directory(_) => (Type::Folder, 4_096),
             Kind::Link(target) => (Type::Link, target.len()),
             Kind::Socket => (Type::Socket, 0),
         };
@@ -135,7 +135,7 @@ impl Node {
             what,
             length: length as u64,
             // A directory also has the name `.`.
-            links: self.names + u32::from(self.is_folder()),
+            links: self.names + u32::from(self.is_directory()),
             permissions,
             accessed_ns,
             modified_ns,

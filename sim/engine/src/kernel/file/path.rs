@@ -15,13 +15,13 @@ const NAME_MAX: usize = 255;
 const LINKS_MAX: u32 = 40;
 
 /// A resolved path, whose last component may not exist.
-pub(super) struct Place {
+pub(super) struct Resolved {
     /// The directory in which the last component was looked up.
-    pub(super) folder: Inode,
+    pub(super) directory: Inode,
     pub(super) last: Last,
     pub(super) inode: Option<Inode>,
     /// Whether the path ends with a slash, and so must name a directory.
-    pub(super) is_folder: bool,
+    pub(super) is_directory: bool,
 }
 
 /// The last component of a path.
@@ -48,7 +48,7 @@ pub(super) enum AtEnd {
 
 impl Files {
     /// Resolves a path, starting at the directory `from`.
-    pub(super) fn walk(&self, from: Inode, path: &[u8], at_end: AtEnd) -> io::Result<Place> {
+    pub(super) fn walk(&self, from: Inode, path: &[u8], at_end: AtEnd) -> io::Result<Resolved> {
         if path.len() >= PATH_MAX {
             return Err(error(ENAMETOOLONG));
         }
@@ -61,23 +61,23 @@ impl Files {
         path: &[u8],
         at_end: AtEnd,
         links: &mut u32,
-    ) -> io::Result<Place> {
+    ) -> io::Result<Resolved> {
         if path.is_empty() {
             return Err(error(ENOENT));
         }
-        let is_folder = path.ends_with(b"/");
-        let mut folder = if path.starts_with(b"/") { ROOT } else { from };
+        let is_directory = path.ends_with(b"/");
+        let mut directory = if path.starts_with(b"/") { ROOT } else { from };
         let mut names = path.split(|byte| *byte == b'/').filter(|name| !name.is_empty()).peekable();
         while let Some(name) = names.next() {
             if name.len() > NAME_MAX {
                 return Err(error(ENAMETOOLONG));
             }
             let is_last = names.peek().is_none();
-            let within = self.folder(folder)?;
+            let within = self.directory(directory)?;
             let (last, inode) = match name {
-                b"." => (Last::Itself, Some(folder)),
+                b"." => (Last::Itself, Some(directory)),
                 b".." => (Last::Parent, Some(within.parent)),
-                _ if is_last && is_folder && at_end == AtEnd::FollowToMake => {
+                _ if is_last && is_directory && at_end == AtEnd::FollowToMake => {
                     return Err(error(EISDIR));
                 }
                 name => (Last::Name(name.into()), within.entries.get(name).copied()),
@@ -90,29 +90,29 @@ impl Files {
                     return Err(error(ELOOP));
                 }
                 let then = if is_last { at_end } else { AtEnd::Follow };
-                let mut place = self.walk_on(folder, target, then, links)?;
+                let mut resolved = self.walk_on(directory, target, then, links)?;
                 if is_last {
-                    place.is_folder |= is_folder;
-                    return Ok(place);
+                    resolved.is_directory |= is_directory;
+                    return Ok(resolved);
                 }
-                folder = place.inode.ok_or_else(|| error(ENOENT))?;
+                directory = resolved.inode.ok_or_else(|| error(ENOENT))?;
             } else if is_last {
-                return Ok(Place { folder, last, inode, is_folder });
+                return Ok(Resolved { directory, last, inode, is_directory });
             } else {
-                folder = inode.ok_or_else(|| error(ENOENT))?;
+                directory = inode.ok_or_else(|| error(ENOENT))?;
             }
         }
-        Ok(Place { folder: ROOT, last: Last::Root, inode: Some(ROOT), is_folder })
+        Ok(Resolved { directory: ROOT, last: Last::Root, inode: Some(ROOT), is_directory })
     }
 
     /// The canonical path of a directory, or `None` if it was removed.
-    pub(crate) fn path_of(&self, mut folder: Inode) -> Option<Vec<u8>> {
+    pub(crate) fn path_of(&self, mut directory: Inode) -> Option<Vec<u8>> {
         let mut names = Vec::new();
-        while folder != ROOT {
-            let parent = self.folder(folder).ok()?.parent;
-            let mut entries = self.folder(parent).ok()?.entries.iter();
-            names.push(&entries.find(|(_, inode)| **inode == folder)?.0[..]);
-            folder = parent;
+        while directory != ROOT {
+            let parent = self.directory(directory).ok()?.parent;
+            let mut entries = self.directory(parent).ok()?.entries.iter();
+            names.push(&entries.find(|(_, inode)| **inode == directory)?.0[..]);
+            directory = parent;
         }
         names.reverse();
         Some([b"/", &names.join(&b'/')[..]].concat())
@@ -120,10 +120,10 @@ impl Files {
 
     /// `realpath`.
     pub(crate) fn real_path(&self, from: Inode, path: &[u8]) -> io::Result<Vec<u8>> {
-        let place = self.walk(from, path, AtEnd::Follow)?;
-        let inode = self.existing(&place)?;
-        let path = match place.last {
-            Last::Name(name) => self.path_of(place.folder).map(|mut path| {
+        let resolved = self.walk(from, path, AtEnd::Follow)?;
+        let inode = self.existing(&resolved)?;
+        let path = match resolved.last {
+            Last::Name(name) => self.path_of(resolved.directory).map(|mut path| {
                 if path != b"/" {
                     path.push(b'/');
                 }

@@ -63,9 +63,9 @@ impl Files {
             None => journal::reorder(changes.iter(), &mut survivors),
         };
         self.lose_unsynced();
-        for ((folder, name), inode) in surviving.into_iter().flat_map(|change| &change.names) {
-            if self.has(*folder) {
-                self.bind(*folder, name.clone(), *inode);
+        for ((directory, name), inode) in surviving.into_iter().flat_map(|change| &change.names) {
+            if self.has(*directory) {
+                self.bind(*directory, name.clone(), *inode);
             }
         }
         self.release(changes);

@@ -55,7 +55,7 @@ fn states(filesystem: Filesystem, paths: &[&str], program: impl Fn(&mut Files)) 
 }
 
 proptest! {
-    #![proptest_config(tries(200))]
+    #![proptest_config(property_config(200))]
 
     /// The model is a copy of the whole file. A step writes, resizes or syncs a page.
     #[test]
@@ -120,7 +120,7 @@ fn only_ext4_orders_data_before_a_rename_and_only_if_it_replaces_a_file() {
 #[test]
 fn only_ext4_orders_changes_to_different_names() {
     let program = |files: &mut Files| {
-        files.make_folder(ROOT, b"/b", 0o755).unwrap();
+        files.make_directory(ROOT, b"/b", 0o755).unwrap();
         files.remove_file(ROOT, b"/a").unwrap();
     };
     assert_eq!(states(Posix, &["/a", "/b"], program), ["- -", "- /", "old -", "old /"]);
@@ -130,7 +130,7 @@ fn only_ext4_orders_changes_to_different_names() {
 #[test]
 fn a_move_into_a_new_directory_never_loses_the_file() {
     let program = |files: &mut Files| {
-        files.make_folder(ROOT, b"/b", 0o755).unwrap();
+        files.make_directory(ROOT, b"/b", 0o755).unwrap();
         rename(files, "/a", "/b/a").unwrap();
     };
     assert_eq!(states(Posix, &["/a", "/b/a"], program), ["- old", "old -"]);
@@ -164,7 +164,7 @@ fn sectors_are_atomic_and_unordered() {
 #[test]
 fn only_ext4_keeps_the_path_of_a_synced_file() {
     let program = |files: &mut Files| {
-        files.make_folder(ROOT, b"/b", 0o755).unwrap();
+        files.make_directory(ROOT, b"/b", 0o755).unwrap();
         let file = open(files, "/b/a");
         files.write(file, 0, b"new").unwrap();
         files.sync(file, 0);
@@ -239,7 +239,7 @@ fn an_adopted_file_survives_a_power_loss_a_restore_and_a_wipe() {
         Files::lose_unsynced,
         |files| {
             files.sync_all(2);
-            files.go_back(1, 3);
+            files.restore_backup(1, 3);
         },
         |files| {
             files.sync_all(2);
@@ -248,7 +248,7 @@ fn an_adopted_file_survives_a_power_loss_a_restore_and_a_wipe() {
     ];
     for ending in endings {
         let mut files = Files::new();
-        files.put_folder(b"/tmp", 0o755, 0);
+        files.put_directory(b"/tmp", 0o755, 0);
         files.keep_history();
         replace(&mut files, "/tmp/new", b"new").unwrap();
         files.adopt((ROOT, b"/tmp/db"), Type::Folder, 0o700, b"").unwrap();
@@ -265,7 +265,7 @@ fn an_adopted_file_survives_a_power_loss_a_restore_and_a_wipe() {
 const PATHS: [&str; 6] = ["/a", "/b", "/c", "/a/a", "/a/b", "/b/a"];
 
 proptest! {
-    #![proptest_config(tries(300))]
+    #![proptest_config(property_config(300))]
 
     #[test]
     fn ext4_leaves_a_past_tree_and_no_inode_leaks(
@@ -280,9 +280,9 @@ proptest! {
             let path = PATHS[one].as_bytes();
             let _may_fail = match kind {
                 0 | 1 => replace(&mut files, PATHS[one], number.to_string().as_bytes()),
-                2 | 3 => files.make_folder(ROOT, path, 0o755),
+                2 | 3 => files.make_directory(ROOT, path, 0o755),
                 4..=6 => rename(&mut files, PATHS[one], PATHS[other]),
-                7 => files.remove_file(ROOT, path).or_else(|_| files.remove_folder(ROOT, path)),
+                7 => files.remove_file(ROOT, path).or_else(|_| files.remove_directory(ROOT, path)),
                 8 | 9 => files.find(ROOT, path, true).map(|inode| files.sync(inode, 0)),
                 _ => Ok(()),
             };

@@ -7,7 +7,7 @@ use libc::{
     EADDRINUSE, EADDRNOTAVAIL, EAFNOSUPPORT, EBADF, EINVAL, SO_REUSEADDR, SO_REUSEPORT, SOL_SOCKET,
 };
 
-use super::{Ends, Family, Kind, Socket, SocketId, Sockets, What, canonical, error};
+use super::{Ends, Family, Kind, Socket, SocketId, SocketState, Sockets, canonical, error};
 
 impl Sockets {
     /// `bind`. Port 0 selects a free port.
@@ -18,7 +18,7 @@ impl Sockets {
         }
         let address = socket.admit(address)?;
         let ip = address.ip();
-        let is_group = ip.is_multicast() && matches!(socket.what, What::Datagrams(_));
+        let is_group = ip.is_multicast() && matches!(socket.state, SocketState::Datagrams(_));
         if !(ip.is_unspecified() || is_group || self.is_own(ip)) {
             return Err(error(EADDRNOTAVAIL));
         }
@@ -36,7 +36,7 @@ impl Sockets {
     /// Binds an unbound socket. A bound one may have shared its port, which a listener must not.
     pub(super) fn bind_for_listening(&mut self, id: SocketId) -> io::Result<()> {
         let socket = self.get(id)?;
-        let any = SocketAddr::new(socket.family.nobody(), 0);
+        let any = SocketAddr::new(socket.family.wildcard(), 0);
         match socket.local {
             Some(local) => self.check_unclaimed(id, local),
             None => self.bind(id, any),
@@ -74,7 +74,7 @@ impl Sockets {
             .range(first..)
             .take_while(move |(ends, _)| kind == Kind::Stream && ends.own_port == port)
             .filter_map(|(_, id)| Some((*id, self.all.get(*id)?)))
-            .filter(|(_, socket)| matches!(&socket.what, What::Stream(stream) if stream.holds_address()));
+            .filter(|(_, socket)| matches!(&socket.state, SocketState::Stream(stream) if stream.holds_address()));
         self.bound_at(kind, port).chain(connections)
     }
 
@@ -94,7 +94,8 @@ impl Sockets {
             return self.disconnect_local(id);
         }
         if let (Some(_), Some(local)) = (socket.peer.take(), &mut socket.local) {
-            local.set_ip(socket.bound_as.map_or(socket.family.nobody(), |bound_as| bound_as.ip()));
+            local
+                .set_ip(socket.bound_as.map_or(socket.family.wildcard(), |bound_as| bound_as.ip()));
         }
         Ok(())
     }
@@ -147,7 +148,7 @@ impl Sockets {
         } else {
             let kind = self.get(id)?.kind();
             let port = self.free_port(kind).ok_or_else(|| error(EADDRNOTAVAIL))?;
-            let local = SocketAddr::new(self.get(id)?.family.nobody(), port);
+            let local = SocketAddr::new(self.get(id)?.family.wildcard(), port);
             self.take_port(id, local)?;
             local
         };
@@ -175,7 +176,7 @@ impl Sockets {
         let bound = self.bound_at(kind, target.port());
         let is_at = move |socket: &Socket, names: bool| {
             socket.local.is_some_and(|local| {
-                local.ip().is_unspecified() != names && socket.takes_at(local.ip(), target.ip())
+                local.ip().is_unspecified() != names && socket.receives_at(local.ip(), target.ip())
             })
         };
         bound
@@ -187,10 +188,12 @@ impl Sockets {
 
 impl Socket {
     pub(super) fn kind(&self) -> Kind {
-        match &self.what {
-            What::Local(local) => local.kind,
-            What::Datagrams(_) => Kind::Datagram,
-            What::Unconnected | What::Listener(_) | What::Stream(_) => Kind::Stream,
+        match &self.state {
+            SocketState::Local(local) => local.kind,
+            SocketState::Datagrams(_) => Kind::Datagram,
+            SocketState::Unconnected | SocketState::Listener(_) | SocketState::Stream(_) => {
+                Kind::Stream
+            }
         }
     }
 
@@ -203,16 +206,16 @@ impl Socket {
             (true, false) => &[ip],
             (false, _) => &[theirs],
         };
-        let meet = |at: &IpAddr| self.takes_at(theirs, *at) && socket.takes_at(ip, *at);
+        let meet = |at: &IpAddr| self.receives_at(theirs, *at) && socket.receives_at(ip, *at);
         let both =
             |option| [self, socket].iter().all(|socket| socket.options.is_on(SOL_SOCKET, option));
-        let share =
-            both(SO_REUSEPORT) || both(SO_REUSEADDR) && !matches!(self.what, What::Listener(_));
+        let share = both(SO_REUSEPORT)
+            || both(SO_REUSEADDR) && !matches!(self.state, SocketState::Listener(_));
         contested.iter().any(meet) && !share
     }
 
     /// Whether the socket supports the family of `ip`.
-    fn takes_family(&self, ip: IpAddr) -> bool {
+    fn supports_family(&self, ip: IpAddr) -> bool {
         match self.family {
             Family::Unix => false,
             Family::V4 => ip.is_ipv4(),
@@ -221,15 +224,15 @@ impl Socket {
     }
 
     /// Whether the socket receives packets for `ip` when it is bound to `bound`.
-    fn takes_at(&self, bound: IpAddr, ip: IpAddr) -> bool {
-        if bound.is_unspecified() { self.takes_family(ip) } else { bound == ip }
+    fn receives_at(&self, bound: IpAddr, ip: IpAddr) -> bool {
+        if bound.is_unspecified() { self.supports_family(ip) } else { bound == ip }
     }
 
     /// Checks an address's family, and returns its canonical form.
     pub(super) fn admit(&self, address: SocketAddr) -> io::Result<SocketAddr> {
         let is_of_family = address.is_ipv4() == (self.family != Family::V6);
         let address = canonical(address);
-        if !is_of_family || !self.takes_family(address.ip()) {
+        if !is_of_family || !self.supports_family(address.ip()) {
             return Err(error(EAFNOSUPPORT));
         }
         Ok(address)
@@ -238,17 +241,17 @@ impl Socket {
     /// Like [`admit`](Self::admit), for a peer's address. An IPv6 datagram socket also accepts
     /// plain IPv4 addresses.
     pub(super) fn admit_target(&self, target: SocketAddr) -> io::Result<SocketAddr> {
-        let is_mapped_for_it = target.is_ipv4()
+        let accepts_plain_ipv4 = target.is_ipv4()
             && self.family == Family::V6
-            && matches!(self.what, What::Datagrams(_))
+            && matches!(self.state, SocketState::Datagrams(_))
             && !self.options.is_v6_only();
-        if is_mapped_for_it { Ok(target) } else { self.admit(target) }
+        if accepts_plain_ipv4 { Ok(target) } else { self.admit(target) }
     }
 }
 
 impl Family {
     /// The wildcard address.
-    pub(super) fn nobody(self) -> IpAddr {
+    pub(super) fn wildcard(self) -> IpAddr {
         match self {
             Self::V4 | Self::Unix => Ipv4Addr::UNSPECIFIED.into(),
             Self::V6 => Ipv6Addr::UNSPECIFIED.into(),

@@ -8,7 +8,9 @@ use bytes::Bytes;
 use libc::{EACCES, EAGAIN, ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, ENOTCONN, EPIPE};
 
 use super::buffer::{fill, gather};
-use super::{Direction, Ended, Kind, Ready, Shutdown, Socket, SocketId, Sockets, What, error};
+use super::{
+    Direction, Ended, Kind, Ready, Shutdown, Socket, SocketId, SocketState, Sockets, error,
+};
 use crate::kernel::packet::{Packet, Payload};
 
 /// The largest payload of a UDP packet over IPv4.
@@ -59,11 +61,11 @@ impl Sockets {
     /// `shutdown`. On Linux it takes effect even if it fails because the socket has no peer.
     pub(super) fn end_datagrams(&mut self, id: SocketId, ended: Ended) -> io::Result<()> {
         let socket = self.get(id)?;
-        if let What::Datagrams(datagrams) = &mut socket.what {
+        if let SocketState::Datagrams(datagrams) = &mut socket.state {
             datagrams.shutdown.add(ended);
         }
         let result = socket.peer.map(drop).ok_or_else(|| error(ENOTCONN));
-        self.tell(id, &[Direction::Read, Direction::Write]);
+        self.notify(id, &[Direction::Read, Direction::Write]);
         result
     }
 
@@ -93,7 +95,7 @@ impl Sockets {
         if length > LENGTH_MAX {
             return Err(error(EMSGSIZE));
         }
-        if matches!(&socket.what, What::Datagrams(datagrams) if datagrams.shutdown.writes) {
+        if matches!(&socket.state, SocketState::Datagrams(datagrams) if datagrams.shutdown.writes) {
             return Err(error(EPIPE));
         }
         let source = self.bind_towards(id, target)?;
@@ -107,20 +109,22 @@ impl Sockets {
         &mut self,
         id: SocketId,
         buffers: &mut [IoSliceMut<'_>],
-        takes_nothing: bool,
+        peek: bool,
     ) -> io::Result<Received> {
         let socket = self.get(id)?;
         if let Some(code) = socket.error.take() {
             return Err(error(code));
         }
-        let What::Datagrams(datagrams) = &mut socket.what else { return Err(error(EINVAL)) };
+        let SocketState::Datagrams(datagrams) = &mut socket.state else {
+            return Err(error(EINVAL));
+        };
         let (source, bytes) = datagrams.waiting.front().ok_or_else(|| error(EAGAIN))?;
         let length = fill(buffers, std::iter::once(bytes));
         let (sent_length, source) = (bytes.len(), *source);
-        if !takes_nothing {
+        if !peek {
             datagrams.waiting.pop_front();
         }
-        Ok(Received { length, sent_length, source: socket.shown(source) })
+        Ok(Received { length, sent_length, source: socket.to_user_address(source) })
     }
 
     /// Joins or leaves a multicast group.
@@ -130,7 +134,7 @@ impl Sockets {
         group: IpAddr,
         is_member: bool,
     ) -> io::Result<()> {
-        let What::Datagrams(datagrams) = &mut self.get(id)?.what else {
+        let SocketState::Datagrams(datagrams) = &mut self.get(id)?.state else {
             return Err(error(EINVAL));
         };
         if !group.is_multicast() {
@@ -145,16 +149,16 @@ impl Sockets {
 
     pub(super) fn deliver_datagram(&mut self, packet: Packet) {
         let Packet { source, target, payload: Payload::Datagram(bytes) } = packet else { return };
-        let is_for_many =
+        let is_for_group =
             target.ip().is_multicast() || target.ip() == IpAddr::from(Ipv4Addr::BROADCAST);
-        if is_for_many {
-            if self.hears(source, target) {
+        if is_for_group {
+            if self.accepts_multicast(source, target) {
                 for id in self.listening_to(target) {
-                    self.hand_over(id, source, bytes.clone());
+                    self.enqueue_datagram(id, source, bytes.clone());
                 }
             }
-        } else if let Some(id) = self.taker(source, target) {
-            self.hand_over(id, source, bytes);
+        } else if let Some(id) = self.unicast_receiver(source, target) {
+            self.enqueue_datagram(id, source, bytes);
         } else {
             let payload = Payload::Unreachable;
             self.outgoing.push(Packet { source: target, target: source, payload });
@@ -162,23 +166,24 @@ impl Sockets {
     }
 
     /// Queues a datagram at a socket, or drops it if the queue is full.
-    fn hand_over(&mut self, id: SocketId, source: SocketAddr, bytes: Bytes) {
+    fn enqueue_datagram(&mut self, id: SocketId, source: SocketAddr, bytes: Bytes) {
         let capacity = self.capacity.datagrams;
-        let what = self.all.get_mut(id).map(|socket| &mut socket.what);
-        if let Some(What::Datagrams(datagrams)) = what
+        let state = self.all.get_mut(id).map(|socket| &mut socket.state);
+        if let Some(SocketState::Datagrams(datagrams)) = state
             && datagrams.waiting.len() < capacity
         {
             datagrams.waiting.push_back((source, bytes));
-            self.tell(id, &[Direction::Read]);
+            self.notify(id, &[Direction::Read]);
         }
     }
 
     /// The receiver of a unicast datagram. Linux prefers a socket that is connected to the sender,
     /// then one that is bound to the exact address, then the one that was bound last.
-    fn taker(&self, source: SocketAddr, target: SocketAddr) -> Option<SocketId> {
-        let takers = self.bound_to(Kind::Datagram, target);
-        let takers = takers.filter(|(_, socket)| socket.peer.is_none_or(|peer| peer == source));
-        let best = takers.max_by_key(|(_, socket)| {
+    fn unicast_receiver(&self, source: SocketAddr, target: SocketAddr) -> Option<SocketId> {
+        let receivers = self.bound_to(Kind::Datagram, target);
+        let receivers =
+            receivers.filter(|(_, socket)| socket.peer.is_none_or(|peer| peer == source));
+        let best = receivers.max_by_key(|(_, socket)| {
             (socket.peer.is_some(), socket.local.is_some_and(|local| local.ip() == target.ip()))
         });
         best.map(|(id, _)| id)
@@ -186,8 +191,8 @@ impl Sockets {
 
     /// The receivers of a broadcast or multicast datagram.
     fn listening_to(&self, target: SocketAddr) -> Vec<SocketId> {
-        let listens = |(_, socket): &(SocketId, &Socket)| match &socket.what {
-            What::Datagrams(datagrams) => {
+        let listens = |(_, socket): &(SocketId, &Socket)| match &socket.state {
+            SocketState::Datagrams(datagrams) => {
                 !target.ip().is_multicast() || datagrams.groups.contains(&target.ip())
             }
             _ => false,
@@ -196,21 +201,21 @@ impl Sockets {
     }
 
     /// Returns `false` for this machine's own multicast if the sender has disabled looping.
-    fn hears(&self, source: SocketAddr, target: SocketAddr) -> bool {
+    fn accepts_multicast(&self, source: SocketAddr, target: SocketAddr) -> bool {
         if !self.is_own(source.ip()) || !target.ip().is_multicast() {
             return true;
         }
         let sender = self.bound_to(Kind::Datagram, source).next();
-        sender.is_none_or(|(_, socket)| socket.options.hears_itself(target.is_ipv4()))
+        sender.is_none_or(|(_, socket)| socket.options.loops_multicast(target.is_ipv4()))
     }
 
     /// Handles an ICMP port unreachable. Only a connected socket gets the error.
     pub(super) fn deliver_unreachable(&mut self, packet: &Packet) {
-        let Some(id) = self.taker(packet.source, packet.target) else { return };
+        let Some(id) = self.unicast_receiver(packet.source, packet.target) else { return };
         let Some(socket) = self.all.get_mut(id) else { return };
         if socket.peer == Some(packet.source) {
             socket.error = Some(ECONNREFUSED);
-            self.tell(id, &[Direction::Read, Direction::Write]);
+            self.notify(id, &[Direction::Read, Direction::Write]);
         }
     }
 }

@@ -14,7 +14,9 @@ use libc::{
 };
 
 use super::buffer::{fill, gather, take};
-use super::{Direction, Ended, Family, Kind, Ready, Shutdown, SocketId, Sockets, What, error};
+use super::{
+    Direction, Ended, Family, Kind, Ready, Shutdown, SocketId, SocketState, Sockets, error,
+};
 
 /// Linux's default send buffer, less its overhead.
 const DATAGRAM_BYTES_MAX: usize = 212_960;
@@ -112,8 +114,8 @@ impl Local {
 
 impl Sockets {
     fn local(&mut self, id: SocketId) -> io::Result<&mut Local> {
-        match &mut self.get(id)?.what {
-            What::Local(local) => Ok(local),
+        match &mut self.get(id)?.state {
+            SocketState::Local(local) => Ok(local),
             _ => Err(error(EAFNOSUPPORT)),
         }
     }
@@ -227,7 +229,7 @@ impl Sockets {
         self.set_peer(accepted, id)?;
         self.set_peer(id, accepted)?;
         self.local(target)?.unaccepted.push_back(accepted);
-        self.tell(target, &[Direction::Read]);
+        self.notify(target, &[Direction::Read]);
         Ok(())
     }
 
@@ -242,7 +244,7 @@ impl Sockets {
         self.unblock_senders(id);
         if self.local(peer).is_ok_and(|peer| peer.peer_id() == Some(id)) {
             self.get(peer)?.error = Some(ECONNRESET);
-            self.tell(peer, &[Direction::Read, Direction::Write]);
+            self.notify(peer, &[Direction::Read, Direction::Write]);
         }
         Ok(())
     }
@@ -283,7 +285,7 @@ impl Sockets {
         }
         peer.received.push_back(gather(buffers, length));
         peer.received_bytes += length;
-        self.tell(peer_id, &[Direction::Read]);
+        self.notify(peer_id, &[Direction::Read]);
         Ok(length)
     }
 
@@ -325,7 +327,7 @@ impl Sockets {
         receiver.received_bytes += length;
         receiver.senders.push_back(sender);
         self.local(id)?.is_blocked = false;
-        self.tell(target, &[Direction::Read]);
+        self.notify(target, &[Direction::Read]);
         Ok(length)
     }
 
@@ -334,19 +336,19 @@ impl Sockets {
         &mut self,
         id: SocketId,
         buffers: &mut [IoSliceMut<'_>],
-        peeks: bool,
+        peek: bool,
     ) -> io::Result<usize> {
         let local = self.local(id)?;
-        let peer = local.peer_id().ok_or_else(|| error(EINVAL))?;
+        let peer_id = local.peer_id().ok_or_else(|| error(EINVAL))?;
         if local.received.is_empty() && buffers.iter().any(|buffer| !buffer.is_empty()) {
             let otherwise = if local.shutdown.reads { Ok(0) } else { Err(error(EAGAIN)) };
             return self.take_error(id)?.map_or(otherwise, Err);
         }
         let length = fill(buffers, local.received.iter());
-        if !peeks {
+        if !peek {
             take(&mut local.received, length);
             local.received_bytes -= length;
-            self.tell(peer, &[Direction::Write]);
+            self.notify(peer_id, &[Direction::Write]);
         }
         Ok(length)
     }
@@ -356,7 +358,7 @@ impl Sockets {
         &mut self,
         id: SocketId,
         buffers: &mut [IoSliceMut<'_>],
-        peeks: bool,
+        peek: bool,
     ) -> io::Result<(usize, usize, Vec<u8>)> {
         if let Some(failure) = self.take_error(id)? {
             return Err(failure);
@@ -365,7 +367,7 @@ impl Sockets {
         let next = local.received.front().zip(local.senders.front());
         let (bytes, sender) = next.ok_or_else(|| error(EAGAIN))?;
         let received = (fill(buffers, std::iter::once(bytes)), bytes.len(), sender.to_vec());
-        if !peeks {
+        if !peek {
             local.received_bytes -= bytes.len();
             local.received.pop_front();
             local.senders.pop_front();
@@ -386,17 +388,17 @@ impl Sockets {
                 Ended::Writes => Ended::Reads,
                 Ended::Both => Ended::Both,
             });
-            self.tell(peer_id, &[Direction::Read, Direction::Write]);
+            self.notify(peer_id, &[Direction::Read, Direction::Write]);
         }
         self.unblock_senders(id);
-        self.tell(id, &[Direction::Read, Direction::Write]);
+        self.notify(id, &[Direction::Read, Direction::Write]);
         Ok(())
     }
 
     /// `close`. The peer of a stream is reset if data was unread, or if it was never accepted.
     pub(super) fn close_local(&mut self, id: SocketId, was_accepted: bool) {
         let _ = self.end_local(id, Ended::Both);
-        let Some(What::Local(local)) = self.all.remove(id).map(|socket| socket.what) else {
+        let Some(SocketState::Local(local)) = self.all.remove(id).map(|socket| socket.state) else {
             return;
         };
         if let Some(name) = &local.name {
@@ -417,13 +419,13 @@ impl Sockets {
         let peer = local.peer_id().and_then(|peer| self.all.get(peer));
         let is_full = local.kind == Kind::Stream
             && peer.is_some_and(|peer| {
-                matches!(&peer.what, What::Local(peer) if peer.received_bytes >= self.capacity.stream_bytes)
+                matches!(&peer.state, SocketState::Local(peer) if peer.received_bytes >= self.capacity.stream_bytes)
             });
         let is_unconnected =
             local.kind == Kind::Stream && local.peer.is_none() && !local.is_listening();
         let mut ready =
             local.shutdown.ready(!local.received.is_empty() || !local.unaccepted.is_empty());
-        ready.to_write =
+        ready.is_writable =
             !local.is_listening() && (local.shutdown.writes || !(is_full || local.is_blocked));
         // A hangup would wake a blocking `connect` before the backlog has room.
         ready.is_over |= is_unconnected && !local.is_blocked;
@@ -448,7 +450,7 @@ impl Sockets {
         for sender in std::mem::take(&mut local.blocked) {
             if let Ok(local) = self.local(sender) {
                 local.is_blocked = false;
-                self.tell(sender, &[Direction::Write]);
+                self.notify(sender, &[Direction::Write]);
             }
         }
     }

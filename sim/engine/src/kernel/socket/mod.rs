@@ -139,7 +139,7 @@ struct Socket {
     /// The address to which it is connected.
     peer: Option<SocketAddr>,
     options: Options,
-    what: What,
+    state: SocketState,
     /// The pending error, which the next call returns.
     error: Option<i32>,
     /// The index of its description, if it has a descriptor.
@@ -152,7 +152,7 @@ struct Socket {
 type Waiting = SmallVec<[Waker; 1]>;
 
 #[derive(Debug)]
-enum What {
+enum SocketState {
     /// Neither connected nor listening.
     Unconnected,
     Listener(Listener),
@@ -177,8 +177,8 @@ impl Shutdown {
     /// The readiness of a writable socket in this state.
     fn ready(self, has_input: bool) -> Ready {
         Ready {
-            to_read: has_input || self.reads,
-            to_write: true,
+            is_readable: has_input || self.reads,
+            is_writable: true,
             peer_has_ended: self.reads,
             is_over: self.reads && self.writes,
             has_failed: false,
@@ -198,9 +198,9 @@ pub(crate) enum Direction {
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of `poll`")]
 pub(crate) struct Ready {
     /// A read would return data or end of file, or a connection can be accepted.
-    pub(crate) to_read: bool,
+    pub(crate) is_readable: bool,
     /// A write would accept data or fail, or a pending connection has been established.
-    pub(crate) to_write: bool,
+    pub(crate) is_writable: bool,
     /// The peer, or a `shutdown`, has ended the incoming direction.
     pub(crate) peer_has_ended: bool,
     /// Both directions have ended.
@@ -249,12 +249,12 @@ impl Sockets {
 
     /// `socket`.
     pub(crate) fn open(&mut self, kind: Kind, family: Family) -> SocketId {
-        let what = match kind {
-            _ if family == Family::Unix => What::Local(Local::new(kind)),
-            Kind::Stream => What::Unconnected,
-            Kind::Datagram => What::Datagrams(Datagrams::default()),
+        let state = match kind {
+            _ if family == Family::Unix => SocketState::Local(Local::new(kind)),
+            Kind::Stream => SocketState::Unconnected,
+            Kind::Datagram => SocketState::Datagrams(Datagrams::default()),
         };
-        self.all.insert(Socket::new(family, what))
+        self.all.insert(Socket::new(family, state))
     }
 
     fn get(&mut self, id: SocketId) -> io::Result<&mut Socket> {
@@ -266,14 +266,14 @@ impl Sockets {
         let Some(socket) = self.all.get_mut(id) else { return };
         socket.watched_as = None;
         (socket.readers, socket.writers) = Default::default();
-        match &socket.what {
-            What::Stream(_) => self.close_stream(id),
-            What::Listener(_) => {
+        match &socket.state {
+            SocketState::Stream(_) => self.close_stream(id),
+            SocketState::Listener(_) => {
                 self.stop_listening(id);
                 self.remove(id);
             }
-            What::Local(_) => self.close_local(id, true),
-            What::Unconnected | What::Datagrams(_) => self.remove(id),
+            SocketState::Local(_) => self.close_local(id, true),
+            SocketState::Unconnected | SocketState::Datagrams(_) => self.remove(id),
         }
     }
 
@@ -288,8 +288,8 @@ impl Sockets {
         // Listeners go first, because they reset the connections that were never accepted.
         // The ids themselves depend on the order in which an earlier process was dropped.
         ids.sort_by_key(|id| {
-            self.all.get(*id).map(|Socket { what, local, peer, .. }| {
-                (!matches!(what, What::Listener(_)), *local, *peer)
+            self.all.get(*id).map(|Socket { state, local, peer, .. }| {
+                (!matches!(state, SocketState::Listener(_)), *local, *peer)
             })
         });
         for id in ids {
@@ -334,32 +334,34 @@ impl Sockets {
     /// `getsockname`. An unbound socket has the wildcard address.
     pub(crate) fn local_address(&mut self, id: SocketId) -> io::Result<SocketAddr> {
         let socket = self.get(id)?;
-        let local = socket.local.unwrap_or_else(|| SocketAddr::new(socket.family.nobody(), 0));
-        Ok(socket.shown(local))
+        let local = socket.local.unwrap_or_else(|| SocketAddr::new(socket.family.wildcard(), 0));
+        Ok(socket.to_user_address(local))
     }
 
     /// `getpeername`.
     pub(crate) fn peer_address(&mut self, id: SocketId) -> io::Result<SocketAddr> {
         let socket = self.get(id)?;
-        let is_open = match &socket.what {
-            What::Stream(stream) => stream.has_peer(),
-            What::Datagrams(_) => true,
-            What::Unconnected | What::Listener(_) | What::Local(_) => false,
+        let is_open = match &socket.state {
+            SocketState::Stream(stream) => stream.has_peer(),
+            SocketState::Datagrams(_) => true,
+            SocketState::Unconnected | SocketState::Listener(_) | SocketState::Local(_) => false,
         };
         let peer = socket.peer.filter(|_| is_open).ok_or_else(|| error(ENOTCONN))?;
-        Ok(socket.shown(peer))
+        Ok(socket.to_user_address(peer))
     }
 
     pub(crate) fn ready(&self, id: SocketId) -> Ready {
         let Some(socket) = self.all.get(id) else { return Ready::default() };
-        let ready = match &socket.what {
-            What::Unconnected => Ready { to_write: true, is_over: true, ..Ready::default() },
-            What::Listener(listener) => {
-                Ready { to_read: listener.has_connections(), ..Ready::default() }
+        let ready = match &socket.state {
+            SocketState::Unconnected => {
+                Ready { is_writable: true, is_over: true, ..Ready::default() }
             }
-            What::Stream(stream) => stream.ready(&self.capacity),
-            What::Datagrams(datagrams) => datagrams.ready(),
-            What::Local(local) => self.local_ready(local),
+            SocketState::Listener(listener) => {
+                Ready { is_readable: listener.has_connections(), ..Ready::default() }
+            }
+            SocketState::Stream(stream) => stream.ready(&self.capacity),
+            SocketState::Datagrams(datagrams) => datagrams.ready(),
+            SocketState::Local(local) => self.local_ready(local),
         };
         Ready { has_failed: socket.error.is_some(), ..ready }
     }
@@ -376,10 +378,10 @@ impl Sockets {
         }
     }
 
-    /// Reports the socket's changes under the description index `place`.
-    pub(crate) fn watch(&mut self, id: SocketId, place: usize) {
+    /// Reports the socket's changes under the description index `index`.
+    pub(crate) fn watch(&mut self, id: SocketId, index: usize) {
         if let Some(socket) = self.all.get_mut(id) {
-            socket.watched_as = Some(place);
+            socket.watched_as = Some(index);
         }
     }
 
@@ -389,7 +391,7 @@ impl Sockets {
     }
 
     /// Notifies the tasks and the descriptor that wait for a socket.
-    fn tell(&mut self, id: SocketId, directions: &[Direction]) {
+    fn notify(&mut self, id: SocketId, directions: &[Direction]) {
         let Some(socket) = self.all.get_mut(id) else { return };
         self.changed.extend(socket.watched_as);
         for direction in directions {
@@ -429,14 +431,14 @@ impl Sockets {
 }
 
 impl Socket {
-    fn new(family: Family, what: What) -> Self {
+    fn new(family: Family, state: SocketState) -> Self {
         Self {
             family,
             local: None,
             bound_as: None,
             peer: None,
             options: Options::default(),
-            what,
+            state,
             error: None,
             watched_as: None,
             readers: Waiting::new(),
@@ -445,15 +447,15 @@ impl Socket {
     }
 
     fn is_listening(&self) -> bool {
-        match &self.what {
-            What::Local(local) => local.is_listening(),
-            what => matches!(what, What::Listener(_)),
+        match &self.state {
+            SocketState::Local(local) => local.is_listening(),
+            state => matches!(state, SocketState::Listener(_)),
         }
     }
 
     /// Converts an internal address to the socket's family. An IPv6 socket sees IPv4 addresses as
     /// mapped ones.
-    fn shown(&self, address: SocketAddr) -> SocketAddr {
+    fn to_user_address(&self, address: SocketAddr) -> SocketAddr {
         match (self.family, address) {
             (Family::V6, SocketAddr::V4(v4)) => {
                 SocketAddr::new(v4.ip().to_ipv6_mapped().into(), v4.port())

@@ -15,7 +15,7 @@ use libc::{
 };
 use smallvec::SmallVec;
 
-use super::{Family, Kind, Socket, SocketId, Sockets, What, error};
+use super::{Family, Kind, Socket, SocketId, SocketState, Sockets, error};
 
 // Linux's numbers, for options that `libc` lacks on other platforms.
 const SO_PROTOCOL: i32 = 38;
@@ -69,12 +69,12 @@ impl Options {
     }
 
     /// Whether a close discards undelivered data and resets the connection.
-    pub(super) fn ends_at_once(&self) -> bool {
+    pub(super) fn resets_on_close(&self) -> bool {
         self.linger == Some(Duration::ZERO)
     }
 
     /// Whether the socket's multicasts loop back to its own machine.
-    pub(super) fn hears_itself(&self, is_v4: bool) -> bool {
+    pub(super) fn loops_multicast(&self, is_v4: bool) -> bool {
         if is_v4 {
             self.is_on(IPPROTO_IP, IP_MULTICAST_LOOP)
         } else {
@@ -201,11 +201,11 @@ impl Sockets {
 
     /// `FIONREAD`.
     pub(crate) fn readable_bytes(&mut self, id: SocketId) -> io::Result<usize> {
-        match &self.get(id)?.what {
-            What::Listener(_) => Err(error(EINVAL)),
-            What::Datagrams(datagrams) => Ok(datagrams.next_length()),
-            What::Local(local) => local.readable_bytes(),
-            What::Unconnected | What::Stream(_) => Ok(self.received(id)),
+        match &self.get(id)?.state {
+            SocketState::Listener(_) => Err(error(EINVAL)),
+            SocketState::Datagrams(datagrams) => Ok(datagrams.next_length()),
+            SocketState::Local(local) => local.readable_bytes(),
+            SocketState::Unconnected | SocketState::Stream(_) => Ok(self.received(id)),
         }
     }
 

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use super::{Sockets, What};
+use super::{SocketState, Sockets};
 
 impl Sockets {
     /// The ports of the TCP listeners, and of the UDP sockets that have chosen theirs.
     pub(crate) fn served_ports(&self) -> BTreeSet<u16> {
-        let served = self.all.values().filter_map(|socket| match socket.what {
-            What::Listener(_) => socket.local,
-            What::Datagrams(_) if socket.peer.is_none() => socket.bound_as,
+        let served = self.all.values().filter_map(|socket| match socket.state {
+            SocketState::Listener(_) => socket.local,
+            SocketState::Datagrams(_) if socket.peer.is_none() => socket.bound_as,
             _ => None,
         });
         served.map(|address| address.port()).filter(|port| *port != 0).collect()
@@ -20,14 +20,14 @@ impl Sockets {
     pub(crate) fn discard_unread(&mut self) -> Vec<(SocketAddr, SocketAddr)> {
         let mut gaps = Vec::new();
         for socket in self.all.values_mut() {
-            match &mut socket.what {
-                What::Stream(stream) => {
+            match &mut socket.state {
+                SocketState::Stream(stream) => {
                     if stream.discard_unread() {
                         gaps.extend(socket.peer.zip(socket.local));
                     }
                 }
-                What::Datagrams(datagrams) => datagrams.discard_unread(),
-                What::Unconnected | What::Listener(_) | What::Local(_) => {}
+                SocketState::Datagrams(datagrams) => datagrams.discard_unread(),
+                SocketState::Unconnected | SocketState::Listener(_) | SocketState::Local(_) => {}
             }
         }
         gaps

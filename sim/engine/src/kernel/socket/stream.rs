@@ -16,7 +16,7 @@ use libc::{
 pub(super) use self::listener::Listener;
 use super::buffer::{fill, take};
 use super::timeout::Timeouts;
-use super::{Capacity, Direction, Ends, Ready, Socket, SocketId, Sockets, What, error};
+use super::{Capacity, Direction, Ends, Ready, Socket, SocketId, SocketState, Sockets, error};
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 
 /// The maximum segment size over the network, and over loopback.
@@ -24,7 +24,7 @@ const SEGMENT_BYTES: usize = 1_460;
 const LOCAL_SEGMENT_BYTES: usize = 65_483;
 
 /// One end of a connection.
-#[expect(clippy::struct_excessive_bools, reason = "they have nothing to do with each other")]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 #[derive(Debug)]
 pub(super) struct Stream {
     connection: u32,
@@ -36,9 +36,9 @@ pub(super) struct Stream {
     /// The data that has been written but not sent.
     written: Vec<u8>,
     /// The number of written bytes that the peer has not reported as read.
-    under_way: usize,
+    in_flight: usize,
     /// The number of bytes read since the last window update.
-    untold: usize,
+    unreported: usize,
     /// Whether the process has shut down each direction.
     reads_ended: bool,
     writes_ended: bool,
@@ -96,8 +96,8 @@ impl Stream {
             },
             received: VecDeque::new(),
             written: Vec::new(),
-            under_way: 0,
-            untold: 0,
+            in_flight: 0,
+            unreported: 0,
             reads_ended: false,
             writes_ended: false,
             end_was_sent: false,
@@ -133,11 +133,11 @@ impl Stream {
 
     pub(super) fn ready(&self, capacity: &Capacity) -> Ready {
         let is_over = self.phase == Phase::Over;
-        let has_room = self.is_open() && self.under_way < capacity.stream_bytes;
+        let has_room = self.is_open() && self.in_flight < capacity.stream_bytes;
         let reads_ended = self.peer_has_ended || self.reads_ended || is_over;
         Ready {
-            to_read: !self.received.is_empty() || reads_ended,
-            to_write: has_room || self.writes_ended || is_over,
+            is_readable: !self.received.is_empty() || reads_ended,
+            is_writable: has_room || self.writes_ended || is_over,
             peer_has_ended: reads_ended,
             is_over: is_over || reads_ended && self.writes_ended,
             has_failed: false,
@@ -159,11 +159,11 @@ impl Sockets {
                 Ipv6Addr::LOCALHOST.into()
             });
         }
-        match &socket.what {
-            What::Datagrams(_) => return self.connect_datagrams(id, target),
-            What::Unconnected => {}
-            What::Stream(_) => return self.finish_connect(id),
-            What::Listener(_) | What::Local(_) => return Err(error(EISCONN)),
+        match &socket.state {
+            SocketState::Datagrams(_) => return self.connect_datagrams(id, target),
+            SocketState::Unconnected => {}
+            SocketState::Stream(_) => return self.finish_connect(id),
+            SocketState::Listener(_) | SocketState::Local(_) => return Err(error(EISCONN)),
         }
         let source = self.bind_towards(id, target)?;
         if let Some(earlier) = self.connections.get(&Ends::new(source, target)).copied() {
@@ -176,7 +176,7 @@ impl Sockets {
         self.next_connection = connection.wrapping_add(1);
         let socket = self.get(id)?;
         (socket.local, socket.peer, socket.error) = (Some(source), Some(target), None);
-        socket.what = What::Stream(Stream::new(connection, true, Phase::Opening));
+        socket.state = SocketState::Stream(Stream::new(connection, true, Phase::Opening));
         self.connections.insert(Ends::new(source, target), id);
         self.signal(id, Signal::Open);
         self.arm_timer(id);
@@ -186,7 +186,7 @@ impl Sockets {
     /// The result of an earlier `connect`. After a failure, the socket can connect again.
     pub(crate) fn finish_connect(&mut self, id: SocketId) -> io::Result<()> {
         let socket = self.get(id)?;
-        if let What::Stream(stream) = &mut socket.what {
+        if let SocketState::Stream(stream) = &mut socket.state {
             match stream.connect_result {
                 ConnectResult::Returned => return Err(error(EISCONN)),
                 ConnectResult::Discarded => return Err(error(EINVAL)),
@@ -207,9 +207,9 @@ impl Sockets {
     fn make_unconnected(&mut self, id: SocketId) {
         self.forget_ends(id);
         let Some(socket) = self.all.get_mut(id) else { return };
-        (socket.what, socket.peer) = (What::Unconnected, None);
+        (socket.state, socket.peer) = (SocketState::Unconnected, None);
         self.restore_binding(id);
-        self.tell(id, &[Direction::Read, Direction::Write]);
+        self.notify(id, &[Direction::Read, Direction::Write]);
     }
 
     /// Makes way for a new connection between the same addresses.
@@ -223,16 +223,16 @@ impl Sockets {
 
     /// The connection of a socket, unless the socket has none or is gone.
     fn stream(&mut self, id: SocketId) -> Option<&mut Stream> {
-        match &mut self.all.get_mut(id)?.what {
-            What::Stream(stream) => Some(stream),
+        match &mut self.all.get_mut(id)?.state {
+            SocketState::Stream(stream) => Some(stream),
             _ => None,
         }
     }
 
     /// The number of unread bytes of a connection.
     pub(crate) fn received(&self, id: SocketId) -> usize {
-        match self.all.get(id).map(|socket| &socket.what) {
-            Some(What::Stream(stream)) => stream.received.iter().map(Bytes::len).sum(),
+        match self.all.get(id).map(|socket| &socket.state) {
+            Some(SocketState::Stream(stream)) => stream.received.iter().map(Bytes::len).sum(),
             _ => 0,
         }
     }
@@ -242,11 +242,11 @@ impl Sockets {
         &mut self,
         id: SocketId,
         buffers: &mut [IoSliceMut<'_>],
-        takes_nothing: bool,
+        peek: bool,
     ) -> io::Result<usize> {
         let capacity = self.capacity.stream_bytes;
         let socket = self.get(id)?;
-        let What::Stream(stream) = &mut socket.what else {
+        let SocketState::Stream(stream) = &mut socket.state else {
             return Err(error(socket.error.take().unwrap_or(ENOTCONN)));
         };
         if buffers.iter().all(|buffer| buffer.is_empty()) {
@@ -263,15 +263,16 @@ impl Sockets {
             };
         }
         let length = fill(buffers, stream.received.iter());
-        if takes_nothing {
+        if peek {
             return Ok(length);
         }
         take(&mut stream.received, length);
-        stream.untold += length;
+        stream.unreported += length;
         // Updates are rare enough to be cheap, and frequent enough not to stall the writer.
-        if stream.is_open() && !stream.peer_has_ended && stream.untold >= capacity.div_ceil(4) {
-            let told = u32::try_from(std::mem::take(&mut stream.untold)).unwrap_or(u32::MAX);
-            self.signal(id, Signal::Read(told));
+        if stream.is_open() && !stream.peer_has_ended && stream.unreported >= capacity.div_ceil(4) {
+            let read_bytes =
+                u32::try_from(std::mem::take(&mut stream.unreported)).unwrap_or(u32::MAX);
+            self.signal(id, Signal::Read(read_bytes));
         }
         Ok(length)
     }
@@ -284,13 +285,13 @@ impl Sockets {
         if let Some(code) = socket.error.take() {
             return Err(error(code));
         }
-        let What::Stream(stream) = &mut socket.what else { return Err(error(EPIPE)) };
+        let SocketState::Stream(stream) = &mut socket.state else { return Err(error(EPIPE)) };
         if stream.writes_ended || stream.phase == Phase::Over {
             return Err(error(EPIPE));
         }
         let wanted: usize = buffers.iter().map(|buffer| buffer.len()).sum();
         // Any free space is rounded up to a whole segment.
-        let room = capacity.saturating_sub(stream.under_way).next_multiple_of(SEGMENT_BYTES);
+        let room = capacity.saturating_sub(stream.in_flight).next_multiple_of(SEGMENT_BYTES);
         if !stream.is_open() || room == 0 && wanted > 0 {
             return Err(error(EAGAIN));
         }
@@ -305,27 +306,27 @@ impl Sockets {
             stream.written.extend_from_slice(piece);
             left -= piece.len();
         }
-        stream.under_way += length;
-        if stream.under_way >= capacity {
+        stream.in_flight += length;
+        if stream.in_flight >= capacity {
             stream.timeouts.window_closed_since_ns.get_or_insert(now_ns);
             self.arm_timer(id);
         } else if length < wanted {
             // An edge-triggered caller takes a short write for a full buffer, and waits.
-            self.tell(id, &[Direction::Write]);
+            self.notify(id, &[Direction::Write]);
         }
-        self.has_written(id);
+        self.mark_unsent(id);
         Ok(length)
     }
 
     /// `shutdown`.
     pub(crate) fn end(&mut self, id: SocketId, ended: Ended) -> io::Result<()> {
         let socket = self.get(id)?;
-        let stream = match &mut socket.what {
-            What::Stream(stream) => stream,
-            What::Unconnected => return Err(error(ENOTCONN)),
-            What::Datagrams(_) => return self.end_datagrams(id, ended),
-            What::Local(_) => return self.end_local(id, ended),
-            What::Listener(_) => {
+        let stream = match &mut socket.state {
+            SocketState::Stream(stream) => stream,
+            SocketState::Unconnected => return Err(error(ENOTCONN)),
+            SocketState::Datagrams(_) => return self.end_datagrams(id, ended),
+            SocketState::Local(_) => return self.end_local(id, ended),
+            SocketState::Listener(_) => {
                 if ended != Ended::Writes {
                     self.stop_listening(id);
                 }
@@ -346,29 +347,29 @@ impl Sockets {
         }
         stream.reads_ended |= ended != Ended::Writes;
         stream.writes_ended |= ended != Ended::Reads;
-        self.has_written(id);
-        self.tell(id, &[Direction::Read, Direction::Write]);
+        self.mark_unsent(id);
+        self.notify(id, &[Direction::Read, Direction::Write]);
         Ok(())
     }
 
     /// `close` of a connection.
     pub(super) fn close_stream(&mut self, id: SocketId) {
         let Some(socket) = self.all.get_mut(id) else { return };
-        let is_cut_short = socket.options.ends_at_once();
-        let What::Stream(stream) = &mut socket.what else { return };
+        let resets_on_close = socket.options.resets_on_close();
+        let SocketState::Stream(stream) = &mut socket.state else { return };
         stream.is_abandoned = true;
         if !stream.is_open() {
             return self.remove(id);
         }
         // Unread data causes a reset (RFC 2525, 2.17), unless both directions have ended already.
         let has_ended = stream.peer_has_ended && stream.writes_ended;
-        if (!stream.received.is_empty() || is_cut_short) && !has_ended {
+        if (!stream.received.is_empty() || resets_on_close) && !has_ended {
             self.send_written(id);
             self.signal(id, Signal::Reset);
             return self.remove(id);
         }
         stream.writes_ended = true;
-        self.has_written(id);
+        self.mark_unsent(id);
     }
 
     /// The open connections: local address, peer address, serial number, and whether this end is
@@ -390,7 +391,7 @@ impl Sockets {
 
     /// Whether any socket accepts TCP connections.
     pub(crate) fn listens(&self) -> bool {
-        self.all.values().any(|socket| matches!(socket.what, What::Listener(_)))
+        self.all.values().any(|socket| matches!(socket.state, SocketState::Listener(_)))
     }
 
     fn connections_where(
@@ -398,27 +399,28 @@ impl Sockets {
         is_wanted: fn(&Stream) -> bool,
     ) -> impl Iterator<Item = (SocketAddr, SocketAddr, u32, bool)> + '_ {
         self.connections.values().filter_map(move |id| match self.all.get(*id)? {
-            Socket { local: Some(local), peer: Some(peer), what: What::Stream(stream), .. }
-                if is_wanted(stream) =>
-            {
-                Some((*local, *peer, stream.connection, stream.is_opener))
-            }
+            Socket {
+                local: Some(local),
+                peer: Some(peer),
+                state: SocketState::Stream(stream),
+                ..
+            } if is_wanted(stream) => Some((*local, *peer, stream.connection, stream.is_opener)),
             _ => None,
         })
     }
 
     /// The number of connections that the process has open.
     pub(crate) fn connection_count(&self) -> usize {
-        let is_had = |socket: &&Socket| match &socket.what {
-            What::Stream(stream) => stream.is_open() && !stream.is_abandoned,
-            What::Local(local) => local.is_connected_stream(),
+        let is_owned = |socket: &&Socket| match &socket.state {
+            SocketState::Stream(stream) => stream.is_open() && !stream.is_abandoned,
+            SocketState::Local(local) => local.is_connected_stream(),
             _ => false,
         };
-        self.all.values().filter(is_had).count()
+        self.all.values().filter(is_owned).count()
     }
 
     /// Queues a socket whose data or `FIN` leaves with the next outgoing packets.
-    fn has_written(&mut self, id: SocketId) {
+    fn mark_unsent(&mut self, id: SocketId) {
         if !self.unsent.contains(&id) {
             self.unsent.push(id);
         }
@@ -428,7 +430,7 @@ impl Sockets {
     pub(super) fn send_written(&mut self, id: SocketId) {
         let Some(socket) = self.all.get_mut(id) else { return };
         let Some(target) = socket.peer else { return };
-        let What::Stream(stream) = &mut socket.what else { return };
+        let SocketState::Stream(stream) = &mut socket.state else { return };
         if !stream.is_open() {
             return;
         }
@@ -439,7 +441,7 @@ impl Sockets {
         };
         let ends = stream.writes_ended && !stream.end_was_sent;
         // The `FIN` travels with the last data, if there is any.
-        let is_told = !stream.written.is_empty();
+        let has_data = !stream.written.is_empty();
         let mut written = Bytes::from(std::mem::take(&mut stream.written));
         stream.end_was_sent |= ends;
         let is_done = stream.is_abandoned && stream.has_ended();
@@ -448,7 +450,7 @@ impl Sockets {
             let is_last = ends && written.is_empty();
             self.signal(id, Signal::Data { bytes, is_last });
         }
-        if ends && !is_told {
+        if ends && !has_data {
             self.signal(id, Signal::Data { bytes: Bytes::new(), is_last: true });
         }
         if is_done {
@@ -459,8 +461,8 @@ impl Sockets {
     /// Sends a segment on a socket's connection.
     fn signal(&mut self, id: SocketId, signal: Signal) {
         let Some(socket) = self.all.get_mut(id) else { return };
-        let (Some(source), Some(target), What::Stream(stream)) =
-            (socket.local, socket.peer, &mut socket.what)
+        let (Some(source), Some(target), SocketState::Stream(stream)) =
+            (socket.local, socket.peer, &mut socket.state)
         else {
             return;
         };
@@ -480,7 +482,7 @@ impl Sockets {
             Some((id, is_same))
         });
         match (known, &segment.signal) {
-            (Some((id, true)), _) => self.hear(id, packet),
+            (Some((id, true)), _) => self.receive_segment(id, packet),
             (Some((id, false)), Signal::Open) => {
                 // The opener has forgotten the earlier connection between these addresses.
                 self.supersede(id);
@@ -493,8 +495,10 @@ impl Sockets {
     }
 
     /// Handles a segment of an existing connection.
-    fn hear(&mut self, id: SocketId, packet: Packet) {
-        let Some(Socket { what: What::Stream(stream), .. }) = self.all.get_mut(id) else { return };
+    fn receive_segment(&mut self, id: SocketId, packet: Packet) {
+        let Some(Socket { state: SocketState::Stream(stream), .. }) = self.all.get_mut(id) else {
+            return;
+        };
         let refuses_data = stream.is_abandoned || stream.reads_ended && stream.writes_ended;
         if stream.is_open() && refuses_data && packet.has_data() {
             self.outgoing.extend(packet.refusal(Signal::Reset));
@@ -507,12 +511,12 @@ impl Sockets {
                 stream.phase = Phase::Open;
                 self.signal(id, Signal::Confirm);
                 self.arm_timer(id);
-                self.tell(id, &[Direction::Write]);
+                self.notify(id, &[Direction::Write]);
             }
             (Phase::Granted(listener), Signal::Confirm) => {
                 stream.phase = Phase::Open;
                 self.arm_timer(id);
-                self.has_opened(listener, id);
+                self.finish_handshake(listener, id);
             }
             (Phase::Open, Signal::Data { bytes, is_last }) => {
                 if !bytes.is_empty() {
@@ -522,14 +526,14 @@ impl Sockets {
                 if stream.is_abandoned && stream.has_ended() {
                     return self.remove(id);
                 }
-                self.tell(id, &[Direction::Read]);
+                self.notify(id, &[Direction::Read]);
             }
             (Phase::Open, Signal::Read(bytes)) => {
-                stream.under_way = stream.under_way.saturating_sub(bytes as usize);
-                let is_closed = stream.under_way >= self.capacity.stream_bytes;
+                stream.in_flight = stream.in_flight.saturating_sub(bytes as usize);
+                let is_closed = stream.in_flight >= self.capacity.stream_bytes;
                 stream.timeouts.window_closed_since_ns = is_closed.then_some(self.now_ns);
                 self.arm_timer(id);
-                self.tell(id, &[Direction::Write]);
+                self.notify(id, &[Direction::Write]);
             }
             (Phase::Opening, Signal::Reset) => self.fail(id, ECONNREFUSED),
             (_, Signal::NoRoute) => self.fail(id, EHOSTUNREACH),
@@ -544,10 +548,10 @@ impl Sockets {
     /// Aborts a connection with the error `code`.
     fn fail(&mut self, id: SocketId, code: i32) {
         let Some(socket) = self.all.get_mut(id) else { return };
-        let What::Stream(stream) = &mut socket.what else { return };
+        let SocketState::Stream(stream) = &mut socket.state else { return };
         if let Phase::Granted(listener) = stream.phase {
             self.remove(id);
-            return self.has_not_opened(listener, id);
+            return self.abort_handshake(listener, id);
         }
         if stream.is_abandoned {
             return self.remove(id);
@@ -556,6 +560,6 @@ impl Sockets {
         stream.written.clear();
         socket.error = Some(code);
         self.forget_ends(id);
-        self.tell(id, &[Direction::Read, Direction::Write]);
+        self.notify(id, &[Direction::Read, Direction::Write]);
     }
 }

@@ -34,7 +34,7 @@ impl Machines {
             }
             for packet in packets.drain(..) {
                 let target = self.0.iter_mut().find(|machine| machine.is_own(packet.target.ip()));
-                target.expect("there are two").deliver(packet);
+                target.expect("one of the two machines has the address").deliver(packet);
             }
         }
     }
@@ -63,8 +63,8 @@ fn at(machine: u8, port: u16) -> SocketAddr {
     (ip, port).into()
 }
 
-fn code<T>(answer: io::Result<T>) -> Option<i32> {
-    answer.err()?.raw_os_error()
+fn code<T>(result: io::Result<T>) -> Option<i32> {
+    result.err()?.raw_os_error()
 }
 
 fn send(sockets: &mut Sockets, id: SocketId, bytes: &[u8]) -> io::Result<usize> {
@@ -78,16 +78,16 @@ fn receive(sockets: &mut Sockets, id: SocketId) -> io::Result<Vec<u8>> {
 }
 
 #[test]
-fn whoever_finds_no_room_is_let_in_when_there_is() {
+fn a_full_backlog_delays_connections_until_accept() {
     let mut machines = machines();
     let listener = machines.listener(0);
     let waiting = [(); 3].map(|()| machines.connect());
     machines.settle();
-    let is_there = |machines: &Machines, id| machines.0[0].ready(id).to_write;
-    assert_eq!(waiting.map(|id| is_there(&machines, id)), [true, false, false]);
+    let is_connected = |machines: &Machines, id| machines.0[0].ready(id).is_writable;
+    assert_eq!(waiting.map(|id| is_connected(&machines, id)), [true, false, false]);
     machines.0[1].accept(listener).unwrap();
     machines.settle();
-    assert_eq!(waiting.map(|id| is_there(&machines, id)), [true, true, false]);
+    assert_eq!(waiting.map(|id| is_connected(&machines, id)), [true, true, false]);
     // Closing the listener resets or refuses the remaining clients.
     machines.0[1].close(listener);
     machines.settle();
@@ -99,7 +99,7 @@ fn whoever_finds_no_room_is_let_in_when_there_is() {
 }
 
 #[test]
-fn a_machine_that_has_lost_its_power_knows_of_no_connection() {
+fn a_machine_resets_old_connections_after_a_power_loss() {
     let mut machines = machines();
     let listener = machines.listener(8);
     let client = machines.connect();
@@ -107,7 +107,7 @@ fn a_machine_that_has_lost_its_power_knows_of_no_connection() {
     let (server, _) = machines.0[1].accept(listener).unwrap();
     machines.0[0].lose_power();
     machines.settle();
-    assert_eq!(code(receive(&mut machines.0[1], server)), Some(EAGAIN), "nobody has said so");
+    assert_eq!(code(receive(&mut machines.0[1], server)), Some(EAGAIN), "no reset was sent");
     send(&mut machines.0[1], server, b"hello?").unwrap();
     machines.settle();
     assert_eq!(code(receive(&mut machines.0[1], server)), Some(ECONNRESET));
@@ -116,10 +116,10 @@ fn a_machine_that_has_lost_its_power_knows_of_no_connection() {
 
 /// Ports are reused, so a new connection can have the addresses of an old one.
 #[test]
-fn a_new_connection_between_the_same_ends_is_not_the_old_one() {
+fn a_new_connection_with_the_same_addresses_resets_the_old_one() {
     let mut machines = machines();
     let listener = machines.listener(8);
-    let ask = |machines: &mut Machines| {
+    let connect = |machines: &mut Machines| {
         let [client, _] = &mut machines.0;
         let socket = client.open(Kind::Stream, Family::V4);
         client.bind(socket, at(0, 4_000)).unwrap();
@@ -127,10 +127,10 @@ fn a_new_connection_between_the_same_ends_is_not_the_old_one() {
         machines.settle();
         socket
     };
-    ask(&mut machines);
+    connect(&mut machines);
     let (old, _) = machines.0[1].accept(listener).unwrap();
     machines.0[0].lose_power();
-    let client = ask(&mut machines);
+    let client = connect(&mut machines);
     assert_eq!(code(receive(&mut machines.0[1], old)), Some(ECONNRESET));
     let (new, _) = machines.0[1].accept(listener).unwrap();
     send(&mut machines.0[1], new, b"hello").unwrap();
@@ -139,7 +139,7 @@ fn a_new_connection_between_the_same_ends_is_not_the_old_one() {
 }
 
 #[test]
-fn a_writer_is_held_back_until_somebody_reads() {
+fn a_writer_blocks_until_the_peer_reads() {
     let mut machines = machines();
     let listener = machines.listener(8);
     let client = machines.connect();
@@ -149,14 +149,14 @@ fn a_writer_is_held_back_until_somebody_reads() {
     assert_eq!(send(&mut machines.0[0], client, b"789").unwrap(), 3, "there was some room");
     assert_eq!(code(send(&mut machines.0[0], client, b"ab")), Some(EAGAIN));
     machines.settle();
-    assert!(!machines.0[0].ready(client).to_write, "it has arrived, and nobody has read it");
+    assert!(!machines.0[0].ready(client).is_writable, "the data is still unread");
     assert_eq!(receive(&mut machines.0[1], server).unwrap(), b"0123456789");
     machines.settle();
     assert_eq!(send(&mut machines.0[0], client, b"ab").unwrap(), 2);
 }
 
 #[test]
-fn ports_are_taken_given_back_and_used_up() {
+fn ports_conflict_are_released_and_run_out() {
     let [mut machine, _] = machines().0;
     let listen = |machine: &mut Sockets, family, address| {
         let socket = machine.open(Kind::Stream, family);
@@ -168,7 +168,7 @@ fn ports_are_taken_given_back_and_used_up() {
     machine.close(both);
     listen(&mut machine, Family::V4, at(1, 80)).unwrap();
     let loopback = listen(&mut machine, Family::V4, "127.0.0.1:80".parse().unwrap());
-    assert!(loopback.is_ok(), "these two are apart");
+    assert!(loopback.is_ok(), "the addresses do not overlap");
     assert_eq!(code(listen(&mut machine, Family::V4, at(0, 80))), Some(EADDRINUSE));
 
     let free = usize::from(u16::MAX - Sockets::FIRST_EPHEMERAL) + 1;
@@ -186,7 +186,7 @@ fn ports_are_taken_given_back_and_used_up() {
 }
 
 #[test]
-fn datagrams_without_room_are_lost() {
+fn datagrams_beyond_the_queue_are_dropped() {
     let mut machines = machines();
     let [client, server] = &mut machines.0;
     let (from, to) =
@@ -207,7 +207,7 @@ fn datagrams_without_room_are_lost() {
 }
 
 #[test]
-fn a_path_is_an_address_within_a_machine() {
+fn a_unix_socket_is_reachable_by_path_until_closed() {
     let [mut machine, _] = machines().0;
     let listener = machine.open(Kind::Stream, Family::Unix);
     machine.bind_path(listener, b"/run/shop", Some(7)).unwrap();

@@ -25,7 +25,7 @@ const ORPHAN_RETRIES: u32 = 8;
 pub(super) struct Timeouts {
     /// The deadline that the world has scheduled.
     pub(super) scheduled_ns: Option<u64>,
-    /// When the connection last carried a segment.
+    /// The time of the connection's last segment.
     active_ns: u64,
     unanswered_probes: u32,
     pub(super) unacknowledged_since_ns: Option<u64>,
@@ -47,7 +47,7 @@ impl Timeouts {
         (self.active_ns, self.unanswered_probes) = (now_ns, 0);
     }
 
-    /// When a pending `connect` fails, if an option limits it.
+    /// The deadline of a pending `connect`, if an option limits it.
     pub(super) fn connect_deadline_ns(&self, options: &Options) -> Option<u64> {
         let retries = options.explicit(IPPROTO_TCP, TCP_SYNCNT);
         let by_retries = retries.map(|retries| backoff_ns(SECOND_NS, retries.unsigned_abs()));

@@ -91,14 +91,14 @@ impl Core {
         self.stop(host);
         self.hosts[host].disk.lose_power(0);
         let host = self.hosts[host].name.to_string();
-        self.holds(Fault::Crash { host, restart_after_us });
+        self.activate_derived(Fault::Crash { host, restart_after_us });
     }
 
     /// Resets the working directory and applies the disk's losses, once a dead process has been
     /// dropped.
     pub(in crate::world) fn forget_process(&mut self, host: usize) {
-        self.hosts[host].folder = ROOT;
-        self.hosts[host].disk.is_cut_off(self.now_ns);
+        self.hosts[host].working_directory = ROOT;
+        self.hosts[host].disk.apply_losses(self.now_ns);
     }
 
     // File operations of host code.
@@ -122,7 +122,7 @@ impl Core {
         bytes: &[u8],
     ) -> io::Result<usize> {
         for plan_index in self.plans.at_point(host, WRITE) {
-            self.strike(plan_index);
+            self.inject(plan_index);
         }
         let is_down = self.hosts[host].is_down();
         let files = self.files(host);
@@ -145,7 +145,7 @@ impl Core {
         length: u64,
     ) -> io::Result<()> {
         if !self.hosts[host].is_down() {
-            self.hosts[host].disk.is_writable()?;
+            self.hosts[host].disk.check_writable()?;
         }
         let files = self.files(host);
         files.write_back(inode);
@@ -170,7 +170,7 @@ impl Core {
         let now_ns = self.now_ns;
         self.files(host).write_back(inode);
         let disk = &mut self.hosts[host].disk;
-        disk.is_writable()?;
+        disk.check_writable()?;
         disk.last_write.take_if(|write| write.inode == inode);
         if disk.failing_syncs > 0 && disk.files.has_dirty_pages(inode) {
             disk.files.drop_dirty_pages(inode);
@@ -199,7 +199,7 @@ impl Core {
         }
         let now_ns = self.now_ns;
         let disk = &mut self.hosts[host].disk;
-        disk.is_writable()?;
+        disk.check_writable()?;
         disk.files.sync_all(now_ns);
         disk.last_write = None;
         self.block(host);
@@ -217,7 +217,7 @@ impl Core {
         let growth = length.saturating_sub(self.files(host).stat(inode).length);
         let disk = &mut self.hosts[host].disk;
         if !is_down {
-            disk.is_writable()?;
+            disk.check_writable()?;
             if disk.fills > 0 && growth > disk.free_bytes {
                 return Err(error(ENOSPC));
             }
@@ -265,7 +265,7 @@ impl Core {
         self.flush();
         if self.freeze(host) {
             let host = self.hosts[host].name.to_string();
-            self.holds(Fault::Freeze { host, for_us });
+            self.activate_derived(Fault::Freeze { host, for_us });
         }
     }
 }

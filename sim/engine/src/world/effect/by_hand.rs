@@ -3,45 +3,45 @@
 //! An open-ended fault is planned to last forever. When it is ended, its actual duration is written
 //! to the plan, so that a replay needs no manual step.
 
-use super::{Cause, Core, Happening, Last};
+use super::{Cause, Core, Last, ScheduledEvent};
 use crate::fault::{DiskFault, Fault, PlannedFault, Trigger};
 
 impl Core {
     /// Injects a fault from the test, and adds it to the plan.
-    pub(in crate::world) fn strike_beside(&mut self, trigger: Trigger, fault: Fault) {
-        let plan_index = self.keep(PlannedFault { trigger, fault });
-        self.strike(plan_index);
+    pub(in crate::world) fn inject_from_test(&mut self, trigger: Trigger, fault: Fault) {
+        let plan_index = self.add_to_plan(PlannedFault { trigger, fault });
+        self.inject(plan_index);
     }
 
     /// Injects a fault from host code. A replay runs that code again, so the plan omits the fault.
-    pub(in crate::world) fn strike_from(&mut self, host: usize, fault: Fault) {
+    pub(in crate::world) fn inject_from_host(&mut self, host: usize, fault: Fault) {
         if !self.hosts[host].is_down() {
             self.back_up_for(&fault);
             self.flush();
-            self.befall(fault, Cause::Host(host));
+            self.apply_fault(fault, Cause::Host(host));
         }
     }
 
     /// Ends the matching planned or manual faults. Returns whether there were any.
-    pub(in crate::world) fn end_by_hand(&mut self, is_meant: &dyn Fn(&Fault) -> bool) -> bool {
+    pub(in crate::world) fn end_by_hand(&mut self, is_selected: &dyn Fn(&Fault) -> bool) -> bool {
         self.flush();
         let can_end = self.active.iter().filter(|active| active.cause != Cause::Other);
-        let meant = can_end.filter(|active| is_meant(&active.fault));
-        let meant: Vec<_> =
-            meant.map(|active| (active.id, active.cause, active.since_ns)).collect();
-        for &(id, cause, since_ns) in &meant {
+        let selected = can_end.filter(|active| is_selected(&active.fault));
+        let selected: Vec<_> =
+            selected.map(|active| (active.id, active.cause, active.since_ns)).collect();
+        for &(id, cause, since_ns) in &selected {
             if let Cause::Plan(plan_index) = cause {
                 let lasted_us = (self.now_ns - since_ns).div_ceil(1_000);
                 self.plans.planned[plan_index].fault.set_length(lasted_us);
             }
             // The old process must be dropped before the machine reboots.
             if self.is_crash(id) {
-                self.queue.push_last(self.now_ns, Last::Ends, Happening::FaultEnds { id });
+                self.queue.push_last(self.now_ns, Last::Ends, ScheduledEvent::FaultEnds { id });
             } else {
-                self.fault_ends(id);
+                self.end_fault(id);
             }
         }
-        !meant.is_empty()
+        !selected.is_empty()
     }
 
     fn is_crash(&self, id: u64) -> bool {

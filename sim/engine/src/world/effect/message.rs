@@ -34,10 +34,10 @@ impl Core {
             return Delivery::Once;
         }
         let hosts = &self.hosts;
-        let is_met = |fault: &MessageFault| {
+        let is_match = |fault: &MessageFault| {
             fault.from == from && *hosts[fault.to].name == *to && fault.kind == kind
         };
-        let Some(index) = self.waiting.messages.iter().position(is_met) else {
+        let Some(index) = self.waiting.messages.iter().position(is_match) else {
             return Delivery::Once;
         };
         let fault = &mut self.waiting.messages[index];

@@ -1,6 +1,6 @@
 //! Partitions, connection resets, and the end of link delays.
 
-use super::{Core, Happening};
+use super::{Core, ScheduledEvent};
 use crate::fault::Cut;
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 use crate::world::link::Link;
@@ -20,8 +20,8 @@ impl Core {
         if cut == Cut::Ahead || from == to {
             return;
         }
-        for (_, packet) in self.take_under_way(from, to) {
-            self.gives_up(from, packet.given_up());
+        for (_, packet) in self.take_in_flight(from, to) {
+            self.schedule_connect_timeout(from, packet.connect_timeout());
             self.acknowledge((from, to), &packet);
             self.network.link(from, to).stop(packet);
         }
@@ -31,46 +31,46 @@ impl Core {
     }
 
     /// Removes the in-flight packets of a link, and returns them in order with their arrival times.
-    fn take_under_way(&mut self, from: usize, to: usize) -> Vec<(u64, Packet)> {
-        let is_under_way = |what: &Happening| {
-            matches!(what, Happening::Arrival { from: sender, to: receiver, .. }
+    fn take_in_flight(&mut self, from: usize, to: usize) -> Vec<(u64, Packet)> {
+        let is_in_flight = |event: &ScheduledEvent| {
+            matches!(event, ScheduledEvent::Arrival { from: sender, to: receiver, .. }
                 if (*sender, *receiver) == (from, to))
         };
-        let taken = self.queue.take(is_under_way).into_iter();
+        let taken = self.queue.take(is_in_flight).into_iter();
         taken
-            .filter_map(|(at_ns, what)| match what {
-                Happening::Arrival { packet, .. } => Some((at_ns, packet)),
+            .filter_map(|(at_ns, event)| match event {
+                ScheduledEvent::Arrival { packet, .. } => Some((at_ns, packet)),
                 _ => None,
             })
             .collect()
     }
 
     /// Reschedules the delayed packets of a link at its current speed, after a delay has ended.
-    pub(super) fn hurry(&mut self, from: usize, to: usize) {
-        if !self.network.link(from, to).begin_to_hurry(self.now_ns) {
+    pub(super) fn reschedule_delayed(&mut self, from: usize, to: usize) {
+        if !self.network.link(from, to).reset_delayed_arrivals(self.now_ns) {
             return;
         }
-        for (late_ns, packet) in self.take_under_way(from, to) {
-            let at_ns = self.network.sooner_ns(self.now_ns, (from, to), &packet, late_ns);
-            self.queue.push(at_ns, Happening::Arrival { from, to, packet });
+        for (late_ns, packet) in self.take_in_flight(from, to) {
+            let at_ns = self.network.rescheduled_ns(self.now_ns, (from, to), &packet, late_ns);
+            self.queue.push(at_ns, ScheduledEvent::Arrival { from, to, packet });
         }
     }
 
     /// Cuts every link between hosts of different groups.
-    pub(super) fn part(&mut self, groups: &[Vec<String>]) {
-        for (from, to) in self.across(groups) {
+    pub(super) fn partition_groups(&mut self, groups: &[Vec<String>]) {
+        for (from, to) in self.pairs_across(groups) {
             self.network.link(from, to).cuts += 1;
         }
     }
 
-    pub(super) fn join(&mut self, groups: &[Vec<String>]) {
-        for (from, to) in self.across(groups) {
+    pub(super) fn rejoin_groups(&mut self, groups: &[Vec<String>]) {
+        for (from, to) in self.pairs_across(groups) {
             self.rejoin(from, to);
         }
     }
 
     /// Every ordered pair of hosts of different groups.
-    fn across(&self, groups: &[Vec<String>]) -> Vec<(usize, usize)> {
+    fn pairs_across(&self, groups: &[Vec<String>]) -> Vec<(usize, usize)> {
         let mut pairs = Vec::new();
         for (index, group) in groups.iter().enumerate() {
             for other in &groups[index + 1..] {
@@ -103,8 +103,7 @@ impl Core {
         (from, to): (usize, usize),
         packet: &Packet,
     ) {
-        let (to_receiver, to_sender) =
-            packet.resets().expect("only what belongs to a connection is lost so");
+        let (to_receiver, to_sender) = packet.resets().expect("the packet is a TCP segment");
         self.transmit((from, to), to_receiver);
         self.transmit((to, from), to_sender);
     }

@@ -1,6 +1,6 @@
 //! Arming proxy faults, and sending the packets of the [proxies](crate::world::proxy).
 
-use super::{Cause, Core, Happening};
+use super::{Cause, Core, ScheduledEvent};
 use crate::fault::{Fault, ProxyFault, ProxyFaultKind, Trigger};
 use crate::kernel::packet::Packet;
 use crate::world::RunEnd;
@@ -64,7 +64,7 @@ impl Core {
         if let Some(packet) = abort {
             // The server ignores it if the connection has ended by then.
             let at_ns = self.now_ns.saturating_add(DRAIN_NS);
-            self.queue.push(at_ns, Happening::Arrival { from, to: from, packet });
+            self.queue.push(at_ns, ScheduledEvent::Arrival { from, to: from, packet });
         }
     }
 

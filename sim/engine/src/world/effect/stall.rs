@@ -20,14 +20,14 @@ impl Core {
         if self.waiting.stalls.is_empty() || self.hosts[host].is_down() {
             return None;
         }
-        let is_met = |stall: &WaitingStall| stall.host == host && stall.point == point;
-        let index = self.waiting.stalls.iter().position(is_met)?;
+        let is_match = |stall: &WaitingStall| stall.host == host && stall.point == point;
+        let index = self.waiting.stalls.iter().position(is_match)?;
         let WaitingStall { fault, .. } = self.waiting.stalls.remove(index);
-        let state = State::Stalls { host, task: None };
+        let state = State::Stall { host, task: None };
         Some(if let Fault::Stall { for_us, .. } = fault {
-            self.put_on(fault, state, for_us)
+            self.activate_for(fault, state, for_us)
         } else {
-            self.put_on_for_good(fault, state, Cause::Other)
+            self.activate(fault, state, Cause::Other)
         })
     }
 
@@ -36,14 +36,14 @@ impl Core {
         let Some(active) = self.active.iter_mut().find(|active| active.id == id) else {
             return false;
         };
-        if let Active { state: State::Stalls { task, .. }, .. } = active {
+        if let Active { state: State::Stall { task, .. }, .. } = active {
             *task = Some(waker.clone());
         }
         true
     }
 
     pub(super) fn end_stall(&mut self, state: &State) {
-        if let State::Stalls { host, task: Some(waker) } = state {
+        if let State::Stall { host, task: Some(waker) } = state {
             waker.wake_by_ref();
             self.mark_ready(*host);
         }

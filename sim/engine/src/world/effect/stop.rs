@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Core, Happening};
+use super::{Core, ScheduledEvent};
 use crate::fault::{FOR_EVER_US, Fault};
 use crate::kernel::packet::{Packet, Payload, Signal};
 use crate::world::host::{GracePeriod, Workload};
@@ -103,7 +103,7 @@ impl Core {
         }
         state.threads.wake(SIGTERM_ADDRESS, !0, 1);
         if let Some(ends_ns) = ends_ns {
-            self.queue.push(ends_ns, Happening::Supervise { host });
+            self.queue.push(ends_ns, ScheduledEvent::Supervise { host });
         }
         self.mark_ready(host);
         true
@@ -126,7 +126,10 @@ impl Core {
 
     fn kill_for(&mut self, host: usize, restart_after_us: u64) {
         self.kill(host);
-        self.holds(Fault::Kill { host: self.hosts[host].name.to_string(), restart_after_us });
+        self.activate_derived(Fault::Kill {
+            host: self.hosts[host].name.to_string(),
+            restart_after_us,
+        });
     }
 
     /// From now on `SIGTERM` is left pending for this process instead of killing it.
@@ -150,7 +153,7 @@ impl Core {
             grace.restart_after_us = 0;
             if grace.ends_ns.is_none() {
                 grace.ends_ns = Some(self.now_ns);
-                self.queue.push(self.now_ns, Happening::Supervise { host });
+                self.queue.push(self.now_ns, ScheduledEvent::Supervise { host });
             }
         }
     }
@@ -216,7 +219,7 @@ impl Core {
             lifecycle.restart_delay = policy.next_delay(lifecycle.restart_delay, ran_for);
             let at_ns = self.now_ns.saturating_add(nanoseconds(lifecycle.restart_delay));
             lifecycle.restart_ns = Some(at_ns);
-            self.queue.push(at_ns, Happening::Supervise { host });
+            self.queue.push(at_ns, ScheduledEvent::Supervise { host });
         }
     }
 }

@@ -10,7 +10,7 @@ impl Core {
         }
         let (peers, local_ns) = (self.hosts.len(), self.local_ns(host));
         self.hosts[host].suspended_from = Some(peers);
-        self.hosts[host].clock.runs_until(local_ns);
+        self.hosts[host].clock.mark_suspension(local_ns);
         self.isolate(host);
         true
     }

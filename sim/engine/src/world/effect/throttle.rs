@@ -1,6 +1,6 @@
 //! CPU throttling: delaying a runnable host.
 
-use super::{Core, Happening};
+use super::{Core, ScheduledEvent};
 use crate::random::between;
 use crate::world::link::remove_one;
 
@@ -31,7 +31,7 @@ impl Core {
             let waits_ns = waits.fold(0_u64, u64::saturating_add).saturating_mul(1_000);
             let turn_ns = self.now_ns.saturating_add(waits_ns);
             throttle.turn_ns = Some(turn_ns);
-            self.queue.push(turn_ns, Happening::Turn { host });
+            self.queue.push(turn_ns, ScheduledEvent::Turn { host });
         }
         true
     }
@@ -40,7 +40,7 @@ impl Core {
     pub(in crate::world) fn take_turn(&mut self, host: usize) {
         let throttle = &mut self.hosts[host].throttle;
         if throttle.turn_ns.take_if(|turn_ns| *turn_ns == self.now_ns).is_some() {
-            self.let_run(host);
+            self.mark_ready_unthrottled(host);
         }
     }
 }

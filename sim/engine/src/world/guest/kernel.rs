@@ -101,16 +101,16 @@ impl Kernel {
         let core = &mut *self.core.borrow_mut();
         let (now, uptime) = (core.uptime(self.host), monotonic_ns.map(Duration::from_nanos));
         if uptime.is_some_and(|uptime| uptime <= now) {
-            core.let_run(self.host);
+            core.mark_ready_unthrottled(self.host);
         } else if !core.hosts[self.host].is_down() {
-            core.rests(self.host, uptime.map(|uptime| uptime.saturating_sub(now)));
+            core.park_runtime(self.host, uptime.map(|uptime| uptime.saturating_sub(now)));
         }
     }
 
     /// Whether the guest may go on. Any call can trigger a fault or end the run.
     pub fn can_run(&self) -> bool {
         let core = self.core.borrow();
-        core.hosts[self.host].runs() && !core.stopped && core.broken.is_none()
+        core.hosts[self.host].can_run() && !core.stopped && core.broken.is_none()
     }
 
     /// Whether a fault has just ended the guest's processes.

@@ -241,11 +241,11 @@ impl World {
             let core = &mut *self.core.borrow_mut();
             core.steps += 1;
             core.running = Some(host);
-            core.hosts[host].effort.add(core.now_ns, 1);
+            core.hosts[host].poll_counts.add(core.now_ns, 1);
             let starts =
                 !std::mem::replace(&mut core.hosts[host].lifecycle.has_guest_process, true);
             if starts {
-                core.hosts[host].boots(core.now_ns);
+                core.hosts[host].record_boot(core.now_ns);
                 core.handle_sigterm(host);
             }
             starts

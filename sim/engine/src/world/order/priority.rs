@@ -23,24 +23,24 @@ const PACKETS: u64 = 400;
 
 /// Each demotion adds the maximum latency divided by this. A much longer delay would be a fault in
 /// itself, because timeouts are chosen for the latency profile.
-const BEHIND: u64 = 8;
+const DEMOTION_DIVISOR: u64 = 8;
 
 pub(super) struct Priority {
     random: ChaCha8Rng,
     seed: Seed,
     sent: u64,
     /// The packet numbers at which the sending link is demoted, latest first.
-    falls: Vec<u64>,
+    demotions: Vec<u64>,
     /// The demoted links, slowest last.
-    behind: Vec<(usize, usize)>,
+    demoted: Vec<(usize, usize)>,
 }
 
 impl Priority {
     pub(super) fn new(seed: Seed, depth: u32) -> Self {
         let mut random = seed.stream("order: priority");
-        let mut falls: Vec<_> = (1..depth).map(|_| between(&mut random, 1, PACKETS)).collect();
-        falls.sort_unstable_by(|a, b| b.cmp(a));
-        Self { random, seed, sent: 0, falls, behind: Vec::new() }
+        let mut demotions: Vec<_> = (1..depth).map(|_| between(&mut random, 1, PACKETS)).collect();
+        demotions.sort_unstable_by(|a, b| b.cmp(a));
+        Self { random, seed, sent: 0, demotions, demoted: Vec::new() }
     }
 }
 
@@ -48,14 +48,14 @@ impl Strategy for Priority {
     fn latency_ns(&mut self, sent: Sent, link: &mut Link, profile: LinkProfile) -> u64 {
         let ends = (sent.from, sent.to);
         self.sent += 1;
-        while self.falls.last().is_some_and(|fall| *fall <= self.sent) {
-            self.falls.pop();
-            self.behind.retain(|behind| *behind != ends);
-            self.behind.push(ends);
+        while self.demotions.last().is_some_and(|demotion| *demotion <= self.sent) {
+            self.demotions.pop();
+            self.demoted.retain(|demoted| *demoted != ends);
+            self.demoted.push(ends);
         }
         let slowest_ns = profile.latency_us_max.saturating_mul(1_000);
-        if let Some(place) = self.behind.iter().position(|behind| *behind == ends) {
-            return slowest_ns.saturating_add(slowest_ns / BEHIND * (1 + place as u64));
+        if let Some(rank) = self.demoted.iter().position(|demoted| *demoted == ends) {
+            return slowest_ns.saturating_add(slowest_ns / DEMOTION_DIVISOR * (1 + rank as u64));
         }
         // The first value of the link's own stream is its priority for the whole run.
         let stream = || self.seed.stream(&format!("order: priority {ends:?}"));
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn with_depth_one_every_link_keeps_its_place() {
+    fn depth_one_keeps_every_links_priority() {
         for seed in 0..50 {
             let latencies = latencies_us(seed, 1, &[(0, 1), (1, 0), (2, 0)]);
             let first = latencies[..3].to_vec();
@@ -95,11 +95,11 @@ mod tests {
     }
 
     #[test]
-    fn at_each_further_depth_a_link_falls_behind_all_others() {
+    fn each_further_depth_demotes_a_link() {
         for seed in 0..50 {
             let latencies = latencies_us(seed, 3, &[(0, 1), (1, 0), (2, 0)]);
-            let behind = latencies.iter().filter(|us| **us > 9_000).count();
-            assert!(behind > 0, "seed {seed}");
+            let demoted = latencies.iter().filter(|us| **us > 9_000).count();
+            assert!(demoted > 0, "seed {seed}");
             let slowest = latencies.iter().max().unwrap();
             assert!([10_125, 11_250].contains(slowest), "seed {seed}: {slowest}");
         }

@@ -20,36 +20,36 @@ use crate::world::link::Link;
 pub(super) struct Race {
     random: ChaCha8Rng,
     /// The arrival time and sender of each in-flight packet, by receiver.
-    under_way: BTreeMap<usize, Vec<(u64, usize)>>,
+    in_flight: BTreeMap<usize, Vec<(u64, usize)>>,
     /// A reusable buffer for the arrival times of a packet's rivals.
     racing: Vec<u64>,
 }
 
 impl Race {
     pub(super) fn new(seed: Seed) -> Self {
-        Self { random: seed.stream("order: race"), under_way: BTreeMap::new(), racing: Vec::new() }
+        Self { random: seed.stream("order: race"), in_flight: BTreeMap::new(), racing: Vec::new() }
     }
 }
 
 impl Strategy for Race {
     fn latency_ns(&mut self, sent: Sent, link: &mut Link, profile: LinkProfile) -> u64 {
         let earliest_ns = sent.at_ns + profile.latency_us_min.saturating_mul(1_000);
-        let Self { random, under_way, racing } = self;
-        let under_way = under_way.entry(sent.to).or_default();
-        under_way.retain(|(at_ns, _)| *at_ns > sent.at_ns);
+        let Self { random, in_flight, racing } = self;
+        let in_flight = in_flight.entry(sent.to).or_default();
+        in_flight.retain(|(at_ns, _)| *at_ns > sent.at_ns);
         racing.clear();
         racing.extend(
-            under_way
+            in_flight
                 .iter()
                 .filter(|(at_ns, from)| *from != sent.from && *at_ns > earliest_ns)
                 .map(|(at_ns, _)| *at_ns),
         );
         racing.sort_unstable();
         let drawn_ns = sent.at_ns + profile.draw_ns(random);
-        let place = between(random, 0, racing.len() as u64);
-        let place = usize::try_from(place).expect("it is at most a length");
-        let after_ns = place.checked_sub(1).map_or(earliest_ns, |before| racing[before] + 1);
-        let at_ns = match racing.get(place) {
+        let rank = between(random, 0, racing.len() as u64);
+        let rank = usize::try_from(rank).expect("the rank is at most the number of packets");
+        let after_ns = rank.checked_sub(1).map_or(earliest_ns, |before| racing[before] + 1);
+        let at_ns = match racing.get(rank) {
             Some(before_ns) if *before_ns <= after_ns => after_ns,
             Some(before_ns) => between(random, after_ns, before_ns - 1),
             None => after_ns.max(drawn_ns),
@@ -58,7 +58,7 @@ impl Strategy for Race {
         // added twice.
         let latency_ns = at_ns - sent.at_ns;
         let arrives_ns = link.in_order_ns(link.arrive_ns(sent.at_ns, latency_ns));
-        under_way.push((arrives_ns, sent.from));
+        in_flight.push((arrives_ns, sent.from));
         latency_ns
     }
 }
@@ -70,7 +70,7 @@ mod tests {
     /// Three packets go to one host, so far apart that uniform latencies would rarely let the last
     /// overtake the first. No order may be rare.
     #[test]
-    fn every_order_of_racing_packets_comes_up() {
+    fn every_order_of_racing_packets_occurs() {
         let profile = LinkProfile { latency_us_min: 1_000, latency_us_max: 11_000 };
         let mut orders = BTreeMap::new();
         for seed in 0..600 {

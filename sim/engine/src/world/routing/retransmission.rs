@@ -2,10 +2,10 @@
 
 use crate::kernel::packet::{Packet, Signal};
 use crate::kernel::socket::{Expiry, SocketId};
-use crate::world::engine::{Core, Happening};
+use crate::world::engine::{Core, ScheduledEvent};
 use crate::world::proxy::Probe;
 
-/// How often the timers of a suspended machine check whether it has resumed.
+/// The interval at which the timers of a suspended machine check whether it has resumed.
 const SUSPENDED_RETRY_NS: u64 = 1_000_000_000;
 
 impl Core {
@@ -26,7 +26,7 @@ impl Core {
 
     pub(super) fn schedule_socket_timers(&mut self, host: usize) {
         while let Some((at_ns, socket)) = self.hosts[host].sockets.next_timer() {
-            self.queue.push(at_ns, Happening::SocketTimer { host, socket });
+            self.queue.push(at_ns, ScheduledEvent::SocketTimer { host, socket });
         }
     }
 
@@ -34,7 +34,7 @@ impl Core {
         let Some(probe) = self.sockets(host).due_probe(socket) else { return };
         if self.hosts[host].suspended_from.is_some() {
             let at_ns = self.now_ns.saturating_add(SUSPENDED_RETRY_NS);
-            return self.queue.push(at_ns, Happening::SocketTimer { host, socket });
+            return self.queue.push(at_ns, ScheduledEvent::SocketTimer { host, socket });
         }
         let peer = self.network.targets(host, &probe).find(|peer| self.is_reachable(host, *peer));
         match (self.sockets(host).fire_timer(socket, peer.is_some()), peer) {

@@ -13,7 +13,7 @@ use libc::{
     O_APPEND, O_DSYNC, O_WRONLY,
 };
 
-use super::{Answer, ask, threads};
+use super::{Answer, threads, with_kernel};
 use crate::kernel::descriptor::Open;
 use crate::kernel::error;
 use crate::kernel::file::lock::{self, Owner};
@@ -47,12 +47,12 @@ pub struct Entry {
 
 /// `open`: the flags are `O_*`.
 pub fn open(from: i32, path: &[u8], flags: i32, permissions: u32) -> Answer<i32> {
-    ask(|core, host| core.open(host, from, path, flags, permissions))
+    with_kernel(|core, host| core.open(host, from, path, flags, permissions))
 }
 
 /// `pread`, `preadv`: returns the number of bytes read.
 pub fn read_at(descriptor: i32, buffers: &mut [IoSliceMut<'_>], offset: u64) -> Answer<usize> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.seekable(host, descriptor)?;
         core.read_file(host, file, buffers, offset)
     })
@@ -60,7 +60,7 @@ pub fn read_at(descriptor: i32, buffers: &mut [IoSliceMut<'_>], offset: u64) -> 
 
 /// `pwrite`, `pwritev`: returns the number of bytes written.
 pub fn write_at(descriptor: i32, buffers: &[IoSlice<'_>], offset: u64) -> Answer<usize> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.seekable(host, descriptor)?;
         core.write_pieces(host, file, buffers, offset).map(|(_, length)| length)
     })
@@ -68,7 +68,7 @@ pub fn write_at(descriptor: i32, buffers: &[IoSlice<'_>], offset: u64) -> Answer
 
 /// `lseek`: returns the new offset.
 pub fn seek(descriptor: i32, to: SeekFrom) -> Answer<u64> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.seekable(host, descriptor)?;
         let (from, by) = match to {
             SeekFrom::Start(position) => (position, 0),
@@ -85,7 +85,7 @@ pub fn seek(descriptor: i32, to: SeekFrom) -> Answer<u64> {
 
 /// `fsync`, `fdatasync`: makes a file's data or a directory's entries durable.
 pub fn sync(descriptor: i32) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.open_file(host, descriptor)?;
         core.sync_file(host, file.inode)
     })
@@ -93,7 +93,7 @@ pub fn sync(descriptor: i32) -> Answer<()> {
 
 /// Makes the pages that overlap a range durable, as `msync` and a write with `O_DSYNC` do.
 pub fn sync_range(descriptor: i32, range: &Range<usize>) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.open_file(host, descriptor)?;
         core.sync_file_range(host, file.inode, range)
     })
@@ -101,7 +101,7 @@ pub fn sync_range(descriptor: i32, range: &Range<usize>) -> Answer<()> {
 
 /// `ftruncate`.
 pub fn set_length(descriptor: i32, length: u64) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.open_file(host, descriptor)?;
         if !writes(file.flags) {
             return Err(error(EINVAL));
@@ -112,7 +112,7 @@ pub fn set_length(descriptor: i32, length: u64) -> Answer<()> {
 
 /// `fstat`.
 pub fn stat(descriptor: i32) -> Answer<Stat> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.open_file(host, descriptor)?;
         Ok(core.stat(host, file.inode))
     })
@@ -120,7 +120,7 @@ pub fn stat(descriptor: i32) -> Answer<Stat> {
 
 /// `fstatat`. A final symbolic link is followed if `follows` is set.
 pub fn stat_at(from: i32, path: &[u8], follows: bool) -> Answer<Stat> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let inode = core.find(host, from, path, follows)?;
         Ok(core.stat(host, inode))
     })
@@ -128,7 +128,7 @@ pub fn stat_at(from: i32, path: &[u8], follows: bool) -> Answer<Stat> {
 
 /// `access`: checks that a file exists and, if `is_to_run` is set, that it is executable.
 pub fn may_use(from: i32, path: &[u8], is_to_run: bool) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let inode = core.find(host, from, path, true)?;
         let stat = core.files(host).stat(inode);
         let may_run = stat.what == Type::Folder || stat.permissions & 0o111 != 0;
@@ -138,7 +138,7 @@ pub fn may_use(from: i32, path: &[u8], is_to_run: bool) -> Answer<()> {
 
 /// `getdents`: returns all entries of a directory, sorted by name.
 pub fn entries(descriptor: i32) -> Answer<Vec<Entry>> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.open_file(host, descriptor)?;
         let entries = core.files(host).entries(file.inode)?;
         let entry = |(name, inode, what): (&[u8], Inode, Type)| Entry {
@@ -152,73 +152,73 @@ pub fn entries(descriptor: i32) -> Answer<Vec<Entry>> {
 
 /// `mkdirat`.
 pub fn make_folder(from: i32, path: &[u8], permissions: u32) -> Answer<()> {
-    ask(|core, host| {
-        let from = core.folder(host, from, path)?;
-        core.files(host).make_folder(from, path, permissions & !UMASK)
+    with_kernel(|core, host| {
+        let from = core.directory(host, from, path)?;
+        core.files(host).make_directory(from, path, permissions & !UMASK)
     })
 }
 
 /// `unlinkat` for a file or link.
 pub fn remove_file(from: i32, path: &[u8]) -> Answer<()> {
-    ask(|core, host| {
-        let from = core.folder(host, from, path)?;
+    with_kernel(|core, host| {
+        let from = core.directory(host, from, path)?;
         core.files(host).remove_file(from, path)
     })
 }
 
 /// `unlinkat` for an empty directory.
 pub fn remove_folder(from: i32, path: &[u8]) -> Answer<()> {
-    ask(|core, host| {
-        let from = core.folder(host, from, path)?;
-        core.files(host).remove_folder(from, path)
+    with_kernel(|core, host| {
+        let from = core.directory(host, from, path)?;
+        core.files(host).remove_directory(from, path)
     })
 }
 
 /// `renameat2`. `is_new` is `RENAME_NOREPLACE`.
 pub fn rename(old: (i32, &[u8]), new: (i32, &[u8]), is_new: bool) -> Answer<()> {
-    ask(|core, host| {
-        let from = core.folder(host, old.0, old.1)?;
-        let to = core.folder(host, new.0, new.1)?;
+    with_kernel(|core, host| {
+        let from = core.directory(host, old.0, old.1)?;
+        let to = core.directory(host, new.0, new.1)?;
         core.files(host).rename((from, old.1), (to, new.1), is_new)
     })
 }
 
 /// `linkat`.
 pub fn link(old: (i32, &[u8]), new: (i32, &[u8]), follows: bool) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let inode = core.find(host, old.0, old.1, follows)?;
-        let to = core.folder(host, new.0, new.1)?;
+        let to = core.directory(host, new.0, new.1)?;
         core.files(host).link(inode, to, new.1)
     })
 }
 
 /// `symlinkat`.
 pub fn make_link(target: &[u8], from: i32, path: &[u8]) -> Answer<()> {
-    ask(|core, host| {
-        let from = core.folder(host, from, path)?;
+    with_kernel(|core, host| {
+        let from = core.directory(host, from, path)?;
         core.files(host).make_link(target, from, path)
     })
 }
 
 /// `readlinkat`.
 pub fn read_link(from: i32, path: &[u8]) -> Answer<Vec<u8>> {
-    ask(|core, host| {
-        let from = core.folder(host, from, path)?;
+    with_kernel(|core, host| {
+        let from = core.directory(host, from, path)?;
         core.files(host).read_link(from, path).map(<[u8]>::to_vec)
     })
 }
 
 /// `realpath`.
 pub fn real_path(path: &[u8]) -> Answer<Vec<u8>> {
-    ask(|core, host| {
-        let from = core.folder(host, HERE, path)?;
+    with_kernel(|core, host| {
+        let from = core.directory(host, HERE, path)?;
         core.files(host).real_path(from, path)
     })
 }
 
 /// `fchmod`.
 pub fn set_permissions(descriptor: i32, permissions: u32) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.open_file(host, descriptor)?;
         core.files(host).set_permissions(file.inode, permissions)
     })
@@ -226,7 +226,7 @@ pub fn set_permissions(descriptor: i32, permissions: u32) -> Answer<()> {
 
 /// `fchmodat`.
 pub fn set_permissions_at(from: i32, path: &[u8], permissions: u32) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let inode = core.find(host, from, path, true)?;
         core.files(host).set_permissions(inode, permissions)
     })
@@ -238,7 +238,7 @@ pub fn set_times(
     accessed_ns: Option<u64>,
     modified_ns: Option<u64>,
 ) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.open_file(host, descriptor)?;
         core.files(host).set_times(file.inode, accessed_ns, modified_ns);
         Ok(())
@@ -253,7 +253,7 @@ pub fn set_times_at(
     accessed_ns: Option<u64>,
     modified_ns: Option<u64>,
 ) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let inode = core.find(host, from, path, follows)?;
         core.files(host).set_times(inode, accessed_ns, modified_ns);
         Ok(())
@@ -262,7 +262,7 @@ pub fn set_times_at(
 
 /// `posix_fallocate`. `keeps_length` is `FALLOC_FL_KEEP_SIZE`.
 pub fn allocate(descriptor: i32, offset: u64, length: u64, keeps_length: bool) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.open_file(host, descriptor)?;
         if !writes(file.flags) {
             return Err(error(EBADF));
@@ -277,41 +277,41 @@ pub fn allocate(descriptor: i32, offset: u64, length: u64, keeps_length: bool) -
 
 /// `sync`: makes everything on the disk durable.
 pub fn sync_all() -> Answer<()> {
-    ask(Core::sync_files)
+    with_kernel(Core::sync_files)
 }
 
 /// `chdir`.
 pub fn change_folder(path: &[u8]) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let inode = core.find(host, HERE, path, true)?;
-        core.enter_folder(host, inode)
+        core.enter_directory(host, inode)
     })
 }
 
 /// `fchdir`.
 pub fn change_folder_to(descriptor: i32) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.open_file(host, descriptor)?;
-        core.enter_folder(host, file.inode)
+        core.enter_directory(host, file.inode)
     })
 }
 
 /// `getcwd`.
 pub fn current_folder() -> Answer<Vec<u8>> {
-    ask(|core, host| {
-        let folder = core.hosts[host].folder;
-        core.files(host).path_of(folder).ok_or_else(|| error(ENOENT))
+    with_kernel(|core, host| {
+        let directory = core.hosts[host].working_directory;
+        core.files(host).path_of(directory).ok_or_else(|| error(ENOENT))
     })
 }
 
 /// Returns the `O_*` flags with which a file was opened.
 pub fn flags(descriptor: i32) -> Answer<i32> {
-    ask(|core, host| core.open_file(host, descriptor).map(|file| file.flags))
+    with_kernel(|core, host| core.open_file(host, descriptor).map(|file| file.flags))
 }
 
 /// Opens `/dev/urandom`.
 pub fn open_random() -> Answer<i32> {
-    ask(|core, host| core.hosts[host].descriptors.insert(Open::Random, false))
+    with_kernel(|core, host| core.hosts[host].descriptors.insert(Open::Random, false))
 }
 
 /// Whether the calling host may read this path on the real machine.
@@ -319,12 +319,12 @@ pub fn is_shared(path: &[u8]) -> bool {
     let is_shared = |core: &mut Core, _host| {
         let climbs = path.split(|byte| *byte == b'/').any(|name| name == b"..");
         !climbs
-            && core.shared.iter().any(|shared| {
+            && core.shared_paths.iter().any(|shared| {
                 let rest = path.strip_prefix(&shared[..]);
                 rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(b"/"))
             })
     };
-    context::if_free(is_shared).unwrap_or(true)
+    context::try_with_current(is_shared).unwrap_or(true)
 }
 
 /// A lock mode.
@@ -340,14 +340,14 @@ pub enum Lock {
 
 /// `flock`: locks a file, or fails with `EAGAIN`.
 pub fn lock(descriptor: i32, kind: Lock) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.open_file(host, descriptor)?;
         let owner = core.owner(host, descriptor, false)?;
         let locks = &mut core.files(host).file_locks;
         // As on Linux, the existing lock is released first.
         locks.unlock(file.inode, owner, &(0..u64::MAX));
-        match wanted(owner, kind, 0..u64::MAX) {
-            Some(wanted) => locks.lock(file.inode, wanted),
+        match requested(owner, kind, 0..u64::MAX) {
+            Some(requested) => locks.lock(file.inode, requested),
             None => Ok(()),
         }
     })
@@ -361,12 +361,12 @@ pub fn lock_range(
     kind: Lock,
     range: Range<u64>,
 ) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.open_file(host, descriptor)?;
         let owner = core.owner(host, descriptor, is_of_process)?;
         let locks = &mut core.files(host).range_locks;
-        if let Some(wanted) = wanted(owner, kind, range.clone()) {
-            return locks.lock(file.inode, wanted);
+        if let Some(requested) = requested(owner, kind, range.clone()) {
+            return locks.lock(file.inode, requested);
         }
         locks.unlock(file.inode, owner, &range);
         Ok(())
@@ -380,11 +380,11 @@ pub fn lock_in_the_way(
     kind: Lock,
     range: Range<u64>,
 ) -> Answer<Option<(Lock, Range<u64>)>> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.open_file(host, descriptor)?;
         let owner = core.owner(host, descriptor, is_of_process)?;
-        let wanted = wanted(owner, kind, range).ok_or_else(|| error(EINVAL))?;
-        let found = core.files(host).range_locks.in_the_way(file.inode, &wanted);
+        let requested = requested(owner, kind, range).ok_or_else(|| error(EINVAL))?;
+        let found = core.files(host).range_locks.conflict(file.inode, &requested);
         Ok(found.map(|lock| {
             let kind = if lock.is_exclusive { Lock::Exclusive } else { Lock::Shared };
             (kind, lock.range.clone())
@@ -392,14 +392,14 @@ pub fn lock_in_the_way(
     })
 }
 
-fn wanted(owner: Owner, kind: Lock, range: Range<u64>) -> Option<lock::Lock> {
+fn requested(owner: Owner, kind: Lock, range: Range<u64>) -> Option<lock::Lock> {
     let is_exclusive = kind == Lock::Exclusive;
     (kind != Lock::None).then_some(lock::Lock { owner, range, is_exclusive })
 }
 
 /// `mmap`: maps a file from `offset`. Stores reach the file if `is_shared` is set.
 pub fn map(descriptor: i32, offset: usize, is_shared: bool, memory: Box<dyn Memory>) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let file = core.open_file(host, descriptor)?;
         if core.files(host).stat(file.inode).what != Type::File {
             return Err(error(ENODEV));
@@ -415,7 +415,7 @@ pub fn map(descriptor: i32, offset: usize, is_shared: bool, memory: Box<dyn Memo
 
 /// `munmap`: writes back and removes the mapping at this address.
 pub fn unmap(address: usize) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         core.files(host).unmap(address);
         Ok(())
     })
@@ -423,7 +423,7 @@ pub fn unmap(address: usize) -> Answer<()> {
 
 /// `msync`: writes back the mapping at this address, and syncs its file if `is_durable` is set.
 pub fn sync_mapped(address: usize, is_durable: bool) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let Some(inode) = core.files(host).mapped_at(address) else { return Ok(()) };
         if is_durable {
             return core.sync_file(host, inode);
@@ -439,11 +439,11 @@ pub fn sync_mapped(address: usize, is_durable: bool) -> Answer<()> {
 /// The parent must exist, and the name must never have been used. Fails with `EIO` once the process
 /// is dead.
 pub fn adopt(path: &[u8], what: Type, permissions: u32, content: &[u8]) -> Answer<()> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         if core.hosts[host].is_down() {
             return Err(error(EIO));
         }
-        let from = core.hosts[host].folder;
+        let from = core.hosts[host].working_directory;
         core.files(host).adopt((from, path), what, permissions, content)
     })
 }
@@ -453,19 +453,19 @@ pub fn adopt(path: &[u8], what: Type, permissions: u32, content: &[u8]) -> Answe
 /// `needs_space` is `true` for create, mkdir, link and rename, and `false` for unlink, rmdir, chmod
 /// and truncate.
 pub fn metadata_error(needs_space: bool) -> Answer<()> {
-    ask(|core, host| core.files(host).check_metadata(needs_space))
+    with_kernel(|core, host| core.files(host).check_metadata(needs_space))
 }
 
 /// Marks the calling host as an external process, across reboots. A slow disk then never freezes
 /// it; the caller serves [`take_delay`] instead.
 pub fn defer_delays() {
-    context::if_free(|core, host| core.hosts[host].disk.is_external = true);
+    context::try_with_current(|core, host| core.hosts[host].disk.is_external = true);
 }
 
 /// Returns and resets the time that a slow disk has added to the host's writes and syncs.
 pub fn take_delay() -> Duration {
     let take = |core: &mut Core, host: usize| std::mem::take(&mut core.hosts[host].disk.delay_ns);
-    Duration::from_nanos(context::if_free(take).unwrap_or(0))
+    Duration::from_nanos(context::try_with_current(take).unwrap_or(0))
 }
 
 /// Blocks the calling thread for [`take_delay`]. No other function here blocks, so in-process front
@@ -476,7 +476,7 @@ pub fn serve_delay() {
         return;
     }
     // Without the interposer, tokio's paused clock would not move before the host's next turn.
-    let lag = context::if_free(|core, host| {
+    let lag = context::try_with_current(|core, host| {
         let now_ns = core.monotonic_ns(host);
         core.hosts[host].process.as_mut().map(|process| process.clock.advance_to(now_ns))
     });
@@ -493,7 +493,7 @@ impl Core {
         host: usize,
         path: &[u8],
     ) -> io::Result<u64> {
-        let from = self.hosts[host].folder;
+        let from = self.hosts[host].working_directory;
         self.files(host).make_socket(from, path, 0o777 & !UMASK).map(|inode| inode.0)
     }
 
@@ -507,13 +507,13 @@ impl Core {
         Ok((self.files(host).stat(inode).what == Type::Socket).then_some(inode.0))
     }
 
-    fn enter_folder(&mut self, host: usize, inode: Inode) -> io::Result<()> {
+    fn enter_directory(&mut self, host: usize, inode: Inode) -> io::Result<()> {
         let files = self.files(host);
         if files.stat(inode).what != Type::Folder {
             return Err(error(ENOTDIR));
         }
         files.hold(inode);
-        let left = std::mem::replace(&mut self.hosts[host].folder, inode);
+        let left = std::mem::replace(&mut self.hosts[host].working_directory, inode);
         if left != ROOT {
             self.files(host).close(left);
         }
@@ -521,8 +521,8 @@ impl Core {
     }
 
     fn owner(&self, host: usize, descriptor: i32, is_of_process: bool) -> io::Result<Owner> {
-        let place = self.hosts[host].descriptors.index(descriptor)?;
-        Ok(if is_of_process { Owner::Process } else { Owner::Description(place) })
+        let index = self.hosts[host].descriptors.index(descriptor)?;
+        Ok(if is_of_process { Owner::Process } else { Owner::Description(index) })
     }
 
     fn stat(&mut self, host: usize, inode: Inode) -> Stat {
@@ -540,7 +540,7 @@ impl Core {
         flags: i32,
         permissions: u32,
     ) -> io::Result<i32> {
-        let from = self.folder(host, from, path)?;
+        let from = self.directory(host, from, path)?;
         let inode = self.files(host).open(from, path, flags, permissions & !UMASK)?;
         let state = &mut self.hosts[host];
         state.keeps_files |= writes(flags);
@@ -550,21 +550,21 @@ impl Core {
     }
 
     /// The directory at which `path` starts.
-    fn folder(&mut self, host: usize, from: i32, path: &[u8]) -> io::Result<Inode> {
+    fn directory(&mut self, host: usize, from: i32, path: &[u8]) -> io::Result<Inode> {
         if from == HERE || path.starts_with(b"/") {
-            return Ok(self.hosts[host].folder);
+            return Ok(self.hosts[host].working_directory);
         }
         self.open_file(host, from).map(|file| file.inode)
     }
 
     fn find(&mut self, host: usize, from: i32, path: &[u8], follows: bool) -> io::Result<Inode> {
-        let from = self.folder(host, from, path)?;
+        let from = self.directory(host, from, path)?;
         self.files(host).find(from, path, follows)
     }
 
     /// The open file or directory behind a descriptor.
     fn open_file(&mut self, host: usize, descriptor: i32) -> io::Result<OpenFile> {
-        match self.hosts[host].descriptors.get(descriptor)?.what {
+        match self.hosts[host].descriptors.get(descriptor)?.object {
             Open::File(file) => Ok(file),
             _ => Err(error(EINVAL)),
         }
@@ -578,14 +578,14 @@ impl Core {
     }
 
     fn move_to(&mut self, host: usize, descriptor: i32, position: u64) -> io::Result<()> {
-        if let Open::File(file) = &mut self.hosts[host].descriptors.get(descriptor)?.what {
+        if let Open::File(file) = &mut self.hosts[host].descriptors.get(descriptor)?.object {
             file.position = position;
         }
         Ok(())
     }
 
     /// Reads at the file offset, and advances it.
-    pub(super) fn read_on(
+    pub(super) fn read_and_advance(
         &mut self,
         host: usize,
         descriptor: i32,
@@ -598,7 +598,7 @@ impl Core {
     }
 
     /// Writes at the file offset, and advances it.
-    pub(super) fn write_on(
+    pub(super) fn write_and_advance(
         &mut self,
         host: usize,
         descriptor: i32,
@@ -620,7 +620,7 @@ impl Core {
         if file.flags & O_ACCMODE == O_WRONLY {
             return Err(error(EBADF));
         }
-        self.keeps_to_blocks(file, offset, buffers.iter().map(|buffer| buffer.len()))?;
+        self.check_block_alignment(file, offset, buffers.iter().map(|buffer| buffer.len()))?;
         let files = &mut self.hosts[host].disk.files;
         files.world_ns = self.now_ns;
         files.write_back(file.inode);
@@ -632,7 +632,7 @@ impl Core {
                 break;
             }
         }
-        Ok(usize::try_from(offset - start).expect("it came from memory"))
+        Ok(usize::try_from(offset - start).expect("the length fits in the buffers"))
     }
 
     /// Returns the offset and length of the write.
@@ -653,7 +653,7 @@ impl Core {
         let appends = file.flags & O_APPEND != 0;
         let end = || self.hosts[host].disk.files.stat(file.inode).length;
         let offset = if appends { end() } else { offset };
-        self.keeps_to_blocks(file, offset, pieces.iter().map(|piece| piece.len()))?;
+        self.check_block_alignment(file, offset, pieces.iter().map(|piece| piece.len()))?;
         // A vectored write counts as a single write.
         let length = match pieces {
             [bytes] => self.write_file(host, file.inode, offset, bytes)?,
@@ -670,7 +670,7 @@ impl Core {
 
     /// `O_DIRECT` requires whole blocks. The alignment of buffers is not checked, because their
     /// addresses differ between runs.
-    fn keeps_to_blocks(
+    fn check_block_alignment(
         &self,
         file: OpenFile,
         offset: u64,
@@ -685,11 +685,11 @@ impl Core {
     }
 
     /// Releases the locks and the inode of a closed description.
-    pub(super) fn close_file(&mut self, host: usize, place: usize, file: OpenFile) {
+    pub(super) fn close_file(&mut self, host: usize, index: usize, file: OpenFile) {
         let files = &mut self.hosts[host].disk.files;
         files.world_ns = self.now_ns;
         // Closing any descriptor of a file releases the process's locks on it.
-        for owner in [Owner::Description(place), Owner::Process] {
+        for owner in [Owner::Description(index), Owner::Process] {
             files.file_locks.unlock(file.inode, owner, &(0..u64::MAX));
             files.range_locks.unlock(file.inode, owner, &(0..u64::MAX));
         }

@@ -30,7 +30,7 @@ pub type Answer<T> = Option<io::Result<T>>;
 
 /// Whether the caller is host code, as opposed to the engine or the test.
 pub fn is_on_host() -> bool {
-    context::if_free(|_, _| ()).is_some()
+    context::try_with_current(|_, _| ()).is_some()
 }
 
 /// Whether a descriptor belongs to a host, which its number alone shows.
@@ -39,6 +39,6 @@ pub fn is_simulated(descriptor: i32) -> bool {
 }
 
 /// Makes a call in the kernel of the calling host.
-fn ask<T>(call: impl FnOnce(&mut Core, usize) -> io::Result<T>) -> Answer<T> {
-    context::if_free(call)
+fn with_kernel<T>(call: impl FnOnce(&mut Core, usize) -> io::Result<T>) -> Answer<T> {
+    context::try_with_current(call)
 }

@@ -9,7 +9,7 @@ use libc::{
     ENOTSOCK,
 };
 
-use super::{Answer, ask};
+use super::{Answer, with_kernel};
 use crate::kernel::descriptor::Open;
 use crate::kernel::error;
 pub use crate::kernel::socket::{Ended, Family, Kind};
@@ -39,7 +39,7 @@ pub struct Arrived {
 
 /// `socket`.
 pub fn socket(kind: Kind, family: Family, is_nonblocking: bool) -> Answer<i32> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let id = core.sockets(host).open(kind, family);
         core.name_socket(host, id, is_nonblocking)
     })
@@ -47,7 +47,7 @@ pub fn socket(kind: Kind, family: Family, is_nonblocking: bool) -> Answer<i32> {
 
 /// `socketpair`.
 pub fn socket_pair(kind: Kind, is_nonblocking: bool) -> Answer<[i32; 2]> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let (one, other) = core.sockets(host).pair(kind)?;
         match [one, other].map(|id| core.name_socket(host, id, is_nonblocking)) {
             [Ok(one), Err(failure)] => core.close(host, one).and(Err(failure)),
@@ -60,7 +60,7 @@ pub fn socket_pair(kind: Kind, is_nonblocking: bool) -> Answer<[i32; 2]> {
 pub fn bind(descriptor: i32, address: &Address) -> Answer<()> {
     match address {
         Address::Network(address) => with(descriptor, |sockets, id| sockets.bind(id, *address)),
-        Address::Path(path) => ask(|core, host| core.bind_path(host, descriptor, path)),
+        Address::Path(path) => with_kernel(|core, host| core.bind_path(host, descriptor, path)),
     }
 }
 
@@ -71,7 +71,7 @@ pub fn listen(descriptor: i32, backlog: usize) -> Answer<()> {
 
 /// `connect`.
 pub fn connect(descriptor: i32, address: &Address) -> Answer<()> {
-    ask(|core, host| match address {
+    with_kernel(|core, host| match address {
         Address::Network(peer) => {
             core.hosts[host].has_dialled_loopback |= peer.ip().is_loopback();
             core.with_socket(host, descriptor, |sockets, id| sockets.connect(id, *peer))
@@ -101,13 +101,13 @@ pub fn disconnect(descriptor: i32) -> Answer<()> {
 
 /// `accept`: returns the next connection and its peer's address.
 pub fn accept(descriptor: i32, is_nonblocking: bool) -> Answer<(i32, Address)> {
-    ask(|core, host| {
+    with_kernel(|core, host| {
         let id = core.socket_of(host, descriptor)?;
         let is_blocking = core.is_blocking(host, descriptor)?;
         let sockets = core.sockets(host);
         let (accepted, peer) = if sockets.family(id)? == Family::Unix {
             let accepted = match sockets.accept_local(id) {
-                Err(failure) if is_blocking && waits_in_vain(sockets, id, &failure) => {
+                Err(failure) if is_blocking && blocks_after_shutdown(sockets, id, &failure) => {
                     Err(error(EINVAL))
                 }
                 accepted => accepted,
@@ -122,16 +122,12 @@ pub fn accept(descriptor: i32, is_nonblocking: bool) -> Answer<(i32, Address)> {
 
 /// `send`, `sendto`, `sendmsg`.
 pub fn send(descriptor: i32, buffers: &[IoSlice<'_>], target: Option<&Address>) -> Answer<usize> {
-    ask(|core, host| core.send(host, descriptor, buffers, target))
+    with_kernel(|core, host| core.send(host, descriptor, buffers, target))
 }
 
 /// `recv`, `recvfrom`, `recvmsg`.
-pub fn receive(
-    descriptor: i32,
-    buffers: &mut [IoSliceMut<'_>],
-    takes_nothing: bool,
-) -> Answer<Arrived> {
-    ask(|core, host| core.receive(host, descriptor, buffers, takes_nothing))
+pub fn receive(descriptor: i32, buffers: &mut [IoSliceMut<'_>], peek: bool) -> Answer<Arrived> {
+    with_kernel(|core, host| core.receive(host, descriptor, buffers, peek))
 }
 
 /// `shutdown`.
@@ -205,24 +201,24 @@ pub fn readable_bytes(descriptor: i32) -> Answer<usize> {
 
 /// A non-blocking `getaddrinfo`.
 pub fn resolve(name: &str) -> Option<Resolution> {
-    ask(|core, host| Ok(core.resolve(host, name)))?.ok()
+    with_kernel(|core, host| Ok(core.resolve(host, name)))?.ok()
 }
 
 /// Like [`resolve`], but unaffected by faults.
 pub fn lookup(name: &str) -> Option<Vec<IpAddr>> {
-    ask(|core, _| Ok(core.addresses_of(name)))?.ok()
+    with_kernel(|core, _| Ok(core.addresses_of(name)))?.ok()
 }
 
 /// `gethostname`.
 pub fn host_name() -> Option<String> {
-    ask(|core, host| Ok(core.hosts[host].name.to_string()))?.ok()
+    with_kernel(|core, host| Ok(core.hosts[host].name.to_string()))?.ok()
 }
 
 fn with<R>(
     descriptor: i32,
     call: impl FnOnce(&mut Sockets, SocketId) -> io::Result<R>,
 ) -> Answer<R> {
-    ask(|core, host| core.with_socket(host, descriptor, call))
+    with_kernel(|core, host| core.with_socket(host, descriptor, call))
 }
 
 /// Whether a Unix address is a file's path. An abstract name starts with a zero byte.
@@ -232,13 +228,13 @@ fn is_file(path: &[u8]) -> bool {
 
 /// Whether a read would wait on a socket that was shut down. Linux then ends a blocking call, but
 /// still fails a non-blocking one with `EAGAIN`.
-fn waits_in_vain(sockets: &Sockets, id: SocketId, failure: &io::Error) -> bool {
+fn blocks_after_shutdown(sockets: &Sockets, id: SocketId, failure: &io::Error) -> bool {
     failure.raw_os_error() == Some(EAGAIN) && sockets.ready(id).peer_has_ended
 }
 
 impl Core {
     fn socket_of(&mut self, host: usize, descriptor: i32) -> io::Result<SocketId> {
-        match self.hosts[host].descriptors.get(descriptor)?.what {
+        match self.hosts[host].descriptors.get(descriptor)?.object {
             Open::Socket(id) => Ok(id),
             _ => Err(error(ENOTSOCK)),
         }
@@ -277,9 +273,9 @@ impl Core {
         call: impl FnOnce(&mut Sockets, SocketId) -> io::Result<R>,
     ) -> io::Result<R> {
         let id = self.socket_of(host, descriptor)?;
-        let answer = call(self.sockets(host), id);
+        let result = call(self.sockets(host), id);
         self.note_sockets(host);
-        answer
+        result
     }
 
     pub(super) fn send(
@@ -314,24 +310,24 @@ impl Core {
         host: usize,
         descriptor: i32,
         buffers: &mut [IoSliceMut<'_>],
-        peeks: bool,
+        peek: bool,
     ) -> io::Result<Arrived> {
         let is_blocking = self.is_blocking(host, descriptor)?;
         let of_stream = |length| Arrived { length, sent_length: length, source: None };
         self.with_socket(host, descriptor, |sockets, id| {
             let arrived = match (sockets.family(id)?, sockets.kind(id)?) {
                 (Family::Unix, Kind::Stream) => {
-                    sockets.receive_local(id, buffers, peeks).map(of_stream)
+                    sockets.receive_local(id, buffers, peek).map(of_stream)
                 }
-                (_, Kind::Stream) => sockets.receive(id, buffers, peeks).map(of_stream),
+                (_, Kind::Stream) => sockets.receive(id, buffers, peek).map(of_stream),
                 (Family::Unix, Kind::Datagram) => sockets
-                    .receive_local_datagram(id, buffers, peeks)
+                    .receive_local_datagram(id, buffers, peek)
                     .map(|(length, sent_length, path)| Arrived {
                         length,
                         sent_length,
                         source: Some(Address::Path(path)),
                     }),
-                (_, Kind::Datagram) => sockets.receive_datagram(id, buffers, peeks).map(
+                (_, Kind::Datagram) => sockets.receive_datagram(id, buffers, peek).map(
                     |Received { length, sent_length, source }| Arrived {
                         length,
                         sent_length,
@@ -340,7 +336,7 @@ impl Core {
                 ),
             };
             match arrived {
-                Err(failure) if is_blocking && waits_in_vain(sockets, id, &failure) => {
+                Err(failure) if is_blocking && blocks_after_shutdown(sockets, id, &failure) => {
                     Ok(of_stream(0))
                 }
                 arrived => arrived,
@@ -353,8 +349,8 @@ impl Core {
         let named = state.descriptors.insert(Open::Socket(id), is_nonblocking);
         match &named {
             Ok(number) => {
-                let place = state.descriptors.index(*number)?;
-                state.sockets.watch(id, place);
+                let index = state.descriptors.index(*number)?;
+                state.sockets.watch(id, index);
             }
             Err(_) => state.sockets.close(id),
         }

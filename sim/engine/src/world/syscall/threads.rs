@@ -6,14 +6,14 @@ use std::time::Duration;
 use crate::kernel::threads::Threads;
 pub use crate::kernel::threads::{Awaits, Name, Waited};
 use crate::world::context::{self, Place as At};
-use crate::world::deferred::Later;
+use crate::world::deferred::Deferred;
 use crate::world::effect::SIGTERM_ADDRESS;
 use crate::world::machine;
 pub use crate::world::threads::{Place, Seat};
 
 /// Registers a thread that the caller has spawned, so that it gets turns.
 pub fn begin(name: Name, seat: Arc<dyn Seat>) {
-    context::if_free(|core, host| {
+    context::try_with_current(|core, host| {
         let random = core.stream_of(host, "threads");
         core.hosts[host].threads.begin(name, seat, || random);
     });
@@ -21,12 +21,12 @@ pub fn begin(name: Name, seat: Arc<dyn Seat>) {
 
 /// Records the calling thread's real id (`gettid`).
 pub fn introduce(number: i32) {
-    ask(|threads| threads.introduce(number));
+    with_threads(|threads| threads.introduce(number));
 }
 
 /// Whether a thread on any host of this world has [recorded](introduce) this real id.
 pub fn is_of_world(number: i32) -> Option<bool> {
-    context::if_free(|core, _| core.hosts.iter().any(|host| host.threads.has(number)))
+    context::try_with_current(|core, _| core.hosts.iter().any(|host| host.threads.has(number)))
 }
 
 /// Blocks the calling thread until `awaits` is met or the monotonic clock reaches `until`. Other
@@ -41,19 +41,19 @@ pub fn wait(awaits: Awaits, until: Option<Duration>) -> Option<Waited> {
     let seat = core.borrow_mut().hosts[host].threads.wait(awaits, until_ns);
     let Some(seat) = seat else {
         let waited = crate::world::threads::wait(core, host);
-        context::time_has_passed();
+        context::invalidate_cached_uptime();
         return Some(waited);
     };
     // A thread without the turn must hold no reference to the world.
     drop(place);
     seat.rest();
-    ask(Threads::waited)
+    with_threads(Threads::waited)
 }
 
 /// Like [`wait`], for `SIGTERM`. The signal no longer kills the process.
 pub fn wait_for_sigterm(until: Option<Duration>) -> Option<Waited> {
-    context::if_free(context::Core::handle_sigterm)?;
-    while !context::if_free(context::Core::take_sigterm)? {
+    context::try_with_current(context::Core::handle_sigterm)?;
+    while !context::try_with_current(context::Core::take_sigterm)? {
         let waited = wait(Awaits::Wake { address: SIGTERM_ADDRESS, bits: !0 }, until)?;
         if waited != Waited::Came {
             return Some(waited);
@@ -70,12 +70,13 @@ pub fn sleep(time: Duration) -> bool {
 
 /// Counts a clock read by the calling thread, and lets time pass if it is polling in a loop.
 pub fn count_clock_read() {
-    let pause_ns = context::if_free(|core, host| {
+    let pause_ns = context::try_with_current(|core, host| {
         let now_ns = core.monotonic_ns(host);
         let host = &mut core.hosts[host];
         // The runtime reads the clock between tasks. Charging for that would hide tasks that are
         // stuck.
-        host.polling.count(now_ns, || !host.threads.is_first() || tokio::task::try_id().is_some())
+        host.polling
+            .count(now_ns, || !host.threads.is_main_running() || tokio::task::try_id().is_some())
     });
     if let Some(Some(pause_ns)) = pause_ns {
         sleep(Duration::from_nanos(pause_ns));
@@ -91,28 +92,28 @@ pub fn missed_wake(address: usize) {
 /// This covers all hosts, because they may share memory. Outside host code it defers the wake-up
 /// and returns `None`.
 pub fn wake(address: usize, bits: u32, at_most: usize) -> Option<usize> {
-    let woken = context::if_free(|core, _| core.wake(address, bits, at_most));
+    let woken = context::try_with_current(|core, _| core.wake(address, bits, at_most));
     if woken.is_none() {
-        context::later(Later::Wake { address, bits, at_most });
+        context::defer(Deferred::Wake { address, bits, at_most });
     }
     woken
 }
 
 /// Whether the host has only one thread.
 pub fn is_alone() -> Option<bool> {
-    ask(|threads| threads.is_alone())
+    with_threads(|threads| threads.is_alone())
 }
 
 /// Whether the calling thread runs the host's runtime.
 pub fn is_first() -> Option<bool> {
-    ask(|threads| threads.is_first())
+    with_threads(|threads| threads.is_main_running())
 }
 
 /// Whether any thread of the host has [waited](Awaits::Wake) at this address before.
 pub fn knows(address: usize) -> Option<bool> {
-    ask(|threads| threads.knows(address))
+    with_threads(|threads| threads.knows(address))
 }
 
-fn ask<T>(question: impl FnOnce(&mut Threads<Arc<dyn Seat>>) -> T) -> Option<T> {
-    context::if_free(|core, host| question(&mut core.hosts[host].threads))
+fn with_threads<T>(call: impl FnOnce(&mut Threads<Arc<dyn Seat>>) -> T) -> Option<T> {
+    context::try_with_current(|core, host| call(&mut core.hosts[host].threads))
 }

@@ -9,7 +9,7 @@ use libc::{EAGAIN, EINVAL, EOPNOTSUPP};
 use super::{Phase, Stream};
 use crate::kernel::error;
 use crate::kernel::packet::{Packet, Payload, Signal};
-use crate::kernel::socket::{Direction, Ends, Kind, Socket, SocketId, Sockets, What};
+use crate::kernel::socket::{Direction, Ends, Kind, Socket, SocketId, SocketState, Sockets};
 use crate::random::{Seed, choose};
 
 /// The queues of a listening socket.
@@ -21,7 +21,7 @@ pub(in crate::kernel::socket) struct Listener {
     /// Granted connections that their peers have yet to confirm.
     opening: VecDeque<SocketId>,
     /// Requests that arrived while the backlog was full.
-    asking: VecDeque<Packet>,
+    overflow: VecDeque<Packet>,
 }
 
 impl Listener {
@@ -44,50 +44,51 @@ impl Listener {
 impl Sockets {
     /// `listen`.
     pub(crate) fn listen(&mut self, id: SocketId, backlog: usize) -> io::Result<()> {
-        match &mut self.get(id)?.what {
-            What::Listener(listener) => listener.backlog = backlog,
-            What::Unconnected => {
+        match &mut self.get(id)?.state {
+            SocketState::Listener(listener) => listener.backlog = backlog,
+            SocketState::Unconnected => {
                 self.bind_for_listening(id)?;
-                self.get(id)?.what = What::Listener(Listener { backlog, ..Listener::default() });
+                self.get(id)?.state =
+                    SocketState::Listener(Listener { backlog, ..Listener::default() });
             }
-            What::Local(_) => return self.listen_local(id, backlog),
-            What::Stream(_) => return Err(error(EINVAL)),
-            What::Datagrams(_) => return Err(error(EOPNOTSUPP)),
+            SocketState::Local(_) => return self.listen_local(id, backlog),
+            SocketState::Stream(_) => return Err(error(EINVAL)),
+            SocketState::Datagrams(_) => return Err(error(EOPNOTSUPP)),
         }
         Ok(())
     }
 
     /// `accept`: the next connection and its peer's address.
     pub(crate) fn accept(&mut self, id: SocketId) -> io::Result<(SocketId, SocketAddr)> {
-        let accepted = match &mut self.get(id)?.what {
-            What::Listener(listener) => listener.connected.pop_front(),
-            What::Datagrams(_) => return Err(error(EOPNOTSUPP)),
+        let accepted = match &mut self.get(id)?.state {
+            SocketState::Listener(listener) => listener.connected.pop_front(),
+            SocketState::Datagrams(_) => return Err(error(EOPNOTSUPP)),
             _ => return Err(error(EINVAL)),
         };
         let accepted = accepted.ok_or_else(|| error(EAGAIN))?;
         self.grant_next(id);
         let socket = self.get(accepted)?;
         let peer = socket.peer.ok_or_else(|| error(EINVAL))?;
-        Ok((accepted, socket.shown(peer)))
+        Ok((accepted, socket.to_user_address(peer)))
     }
 
     /// Resets the connections that were not accepted. The socket stays bound, and can listen again.
     pub(in crate::kernel::socket) fn stop_listening(&mut self, id: SocketId) {
         let Some(socket) = self.all.get_mut(id) else { return };
-        let What::Listener(listener) = &mut socket.what else { return };
-        let Listener { connected, asking, .. } = std::mem::take(listener);
-        socket.what = What::Unconnected;
+        let SocketState::Listener(listener) = &mut socket.state else { return };
+        let Listener { connected, overflow, .. } = std::mem::take(listener);
+        socket.state = SocketState::Unconnected;
         for connection in connected {
             self.signal(connection, Signal::Reset);
             self.remove(connection);
         }
-        self.outgoing.extend(asking.iter().filter_map(|packet| packet.refusal(Signal::Reset)));
-        self.tell(id, &[Direction::Read, Direction::Write]);
+        self.outgoing.extend(overflow.iter().filter_map(|packet| packet.refusal(Signal::Reset)));
+        self.notify(id, &[Direction::Read, Direction::Write]);
     }
 
     fn listener(&mut self, id: SocketId) -> Option<&mut Listener> {
-        match &mut self.all.get_mut(id)?.what {
-            What::Listener(listener) => Some(listener),
+        match &mut self.all.get_mut(id)?.state {
+            SocketState::Listener(listener) => Some(listener),
             _ => None,
         }
     }
@@ -96,7 +97,7 @@ impl Sockets {
     fn listener_for(&self, packet: &Packet) -> Option<(SocketId, &Socket)> {
         let mut listeners = self
             .bound_to(Kind::Stream, packet.target)
-            .filter(|(_, socket)| matches!(socket.what, What::Listener(_)));
+            .filter(|(_, socket)| matches!(socket.state, SocketState::Listener(_)));
         let first = listeners.next()?;
         let others: Vec<_> = listeners.filter(|(_, other)| other.local == first.1.local).collect();
         if others.is_empty() {
@@ -115,16 +116,16 @@ impl Sockets {
             return self.outgoing.extend(packet.refusal(Signal::Reset));
         };
         if let Some(listener) = self.listener(id).filter(|listener| !listener.has_room()) {
-            return listener.asking.push_back(packet);
+            return listener.overflow.push_back(packet);
         }
         let Payload::Segment(segment) = packet.payload else { return };
         let (local, peer) = (packet.target, packet.source);
-        let what = What::Stream(Stream::new(segment.connection, false, Phase::Granted(id)));
+        let state = SocketState::Stream(Stream::new(segment.connection, false, Phase::Granted(id)));
         let granted = self.all.insert(Socket {
             local: Some(local),
             peer: Some(peer),
             options,
-            ..Socket::new(family, what)
+            ..Socket::new(family, state)
         });
         if let Some(listener) = self.listener(id) {
             listener.opening.push_back(granted);
@@ -134,12 +135,12 @@ impl Sockets {
     }
 
     /// Queues a confirmed connection, or resets it if its listener has stopped since the grant.
-    pub(super) fn has_opened(&mut self, listener: SocketId, id: SocketId) {
+    pub(super) fn finish_handshake(&mut self, listener: SocketId, id: SocketId) {
         if let Some(listening) = self.listener(listener)
             && listening.take_opening(id)
         {
             listening.connected.push_back(id);
-            self.tell(listener, &[Direction::Read]);
+            self.notify(listener, &[Direction::Read]);
         } else {
             self.signal(id, Signal::Reset);
             self.remove(id);
@@ -147,7 +148,7 @@ impl Sockets {
     }
 
     /// Frees the room of a granted connection that has failed.
-    pub(super) fn has_not_opened(&mut self, listener: SocketId, id: SocketId) {
+    pub(super) fn abort_handshake(&mut self, listener: SocketId, id: SocketId) {
         if self.listener(listener).is_some_and(|listening| listening.take_opening(id)) {
             self.grant_next(listener);
         }
@@ -157,10 +158,10 @@ impl Sockets {
     fn grant_next(&mut self, listener: SocketId) {
         if let Some(listening) = self.listener(listener)
             && listening.has_room()
-            && let Some(asking) = listening.asking.pop_front()
+            && let Some(overflow) = listening.overflow.pop_front()
         {
-            let moves = self.listener_for(&asking).is_some_and(|(other, _)| other != listener);
-            self.deliver_segment(asking);
+            let moves = self.listener_for(&overflow).is_some_and(|(other, _)| other != listener);
+            self.deliver_segment(overflow);
             if moves {
                 self.grant_next(listener);
             }

@@ -5,12 +5,13 @@ use libc::ETIMEDOUT;
 use super::{Phase, Stream};
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 use crate::kernel::socket::timeout::Expiry;
-use crate::kernel::socket::{Ends, Socket, SocketId, Sockets, What};
+use crate::kernel::socket::{Ends, Socket, SocketId, SocketState, Sockets};
 
 impl Sockets {
     /// Requests a timer if the connection's next deadline precedes the scheduled one.
     pub(in crate::kernel::socket) fn arm_timer(&mut self, id: SocketId) {
-        let Some(Socket { what: What::Stream(stream), options, .. }) = self.all.get_mut(id) else {
+        let Some(Socket { state: SocketState::Stream(stream), options, .. }) = self.all.get_mut(id)
+        else {
             return;
         };
         let deadline_ns = match stream.phase {
@@ -36,7 +37,7 @@ impl Sockets {
     /// An empty segment from the socket to its peer, if its timer is due.
     pub(crate) fn due_probe(&self, id: SocketId) -> Option<Packet> {
         let socket = self.all.get(id)?;
-        let What::Stream(stream) = &socket.what else { return None };
+        let SocketState::Stream(stream) = &socket.state else { return None };
         stream.timeouts.scheduled_ns.filter(|at_ns| *at_ns <= self.now_ns)?;
         let Stream { connection, is_opener: is_from_opener, .. } = *stream;
         let payload =
@@ -46,7 +47,8 @@ impl Sockets {
 
     /// Fires a due timer. `is_reachable` says whether the peer's kernel would respond now.
     pub(crate) fn fire_timer(&mut self, id: SocketId, is_reachable: bool) -> Expiry {
-        let Some(Socket { what: What::Stream(stream), options, .. }) = self.all.get_mut(id) else {
+        let Some(Socket { state: SocketState::Stream(stream), options, .. }) = self.all.get_mut(id)
+        else {
             return Expiry::Wait;
         };
         stream.timeouts.scheduled_ns = None;
@@ -82,15 +84,17 @@ impl Sockets {
 
     /// The scheduled deadline of the socket at the sending end of a segment's connection.
     pub(crate) fn timer_of_sender(&self, sent: &Packet) -> Option<u64> {
-        let What::Stream(stream) = &self.all.get(self.sender_of(sent)?)?.what else { return None };
+        let SocketState::Stream(stream) = &self.all.get(self.sender_of(sent)?)?.state else {
+            return None;
+        };
         stream.timeouts.scheduled_ns
     }
 
     /// The socket at the sending end of a segment's connection, if it still exists.
     pub(crate) fn sender_of(&self, sent: &Packet) -> Option<SocketId> {
         let id = *self.connections.get(&Ends::new(sent.source, sent.target))?;
-        match (&self.all.get(id)?.what, &sent.payload) {
-            (What::Stream(stream), Payload::Segment(segment))
+        match (&self.all.get(id)?.state, &sent.payload) {
+            (SocketState::Stream(stream), Payload::Segment(segment))
                 if stream.connection == segment.connection =>
             {
                 Some(id)

@@ -67,7 +67,7 @@ impl World {
         {
             let core = &mut *self.core.borrow_mut();
             if !mem::replace(&mut core.hosts[host].lifecycle.has_guest_process, true) {
-                core.hosts[host].boots(core.now_ns);
+                core.hosts[host].record_boot(core.now_ns);
             }
         }
         let kernel = Kernel { core: Rc::clone(&self.core), host, pulse: Arc::clone(&self.pulse) };
@@ -78,7 +78,7 @@ impl World {
     }
 
     fn visitable_host(&mut self, name: &str) -> Result<usize, String> {
-        self.core.borrow().knows(&[name]).map_err(|unknown| unknown.to_string())?;
+        self.core.borrow().check_hosts(&[name]).map_err(|unknown| unknown.to_string())?;
         let host = self.core.borrow().host_of(name);
         if self.machines[host].guest.as_mut().is_some_and(|guest| guest.visitable().is_some()) {
             return Ok(host);
@@ -104,7 +104,7 @@ impl World {
             let (step, patience) = match need {
                 Need::Nothing(status) => return Ok(status),
                 Need::Turn => {
-                    self.core.borrow_mut().let_run(host);
+                    self.core.borrow_mut().mark_ready_unthrottled(host);
                     (Duration::ZERO, Duration::ZERO)
                 }
                 Need::Time => (until_next, Duration::ZERO),

@@ -1,6 +1,6 @@
 //! Bringing a world to a standstill, and waking its servers on demand.
 //!
-//! The run never continues, so whatever it would do next is discarded: faults, restarts, and all
+//! The run never continues, so all of its pending work is discarded: faults, restarts, and all
 //! data that no process has read yet.
 
 use std::collections::BTreeSet;
@@ -9,7 +9,7 @@ use std::mem;
 use super::state::{At, Stance, Visit};
 use crate::kernel::packet::Packet;
 use crate::world::active::State;
-use crate::world::engine::{Core, Happening};
+use crate::world::engine::{Core, ScheduledEvent};
 use crate::world::host::{Sigterm, Workload};
 use crate::world::network::Network;
 use crate::world::tap::Taps;
@@ -40,7 +40,8 @@ impl World {
         let mut stances = Vec::new();
         for (index, host) in core.hosts.iter_mut().enumerate() {
             visit.gaps.extend(host.sockets.discard_unread());
-            (host.crashes, host.frozen, host.frozen_for_good) = (0, u32::from(index != visited), 0);
+            (host.crashes, host.frozen, host.permanent_freezes) =
+                (0, u32::from(index != visited), 0);
             host.lifecycle.has_ended = !has_process[index] && index != visited;
             host.lifecycle.sigterm = Sigterm::default();
             host.lifecycle.awaits.clear();
@@ -71,7 +72,7 @@ impl World {
                 core.kill(host);
             }
         }
-        self.bury_crashed();
+        self.drop_crashed();
     }
 }
 
@@ -89,7 +90,7 @@ impl Core {
             host.frozen += 1;
         }
         // A stalled task stays stalled. It does not keep other tasks from responding.
-        let stalls = self.active.extract_if(.., |one| matches!(one.state, State::Stalls { .. }));
+        let stalls = self.active.extract_if(.., |one| matches!(one.state, State::Stall { .. }));
         let stalls = stalls.collect();
         self.flush();
         self.heal();
@@ -104,10 +105,11 @@ impl Core {
             let held = host.outbox.drain(..).chain(host.inbox.drain(..));
             packets.extend(held.map(|(_, packet)| packet));
         }
-        let is_timer =
-            |what: &Happening| matches!(what, Happening::Timers { .. } | Happening::Tick);
-        for (_, what) in self.queue.take(|what| !is_timer(what)) {
-            if let Happening::Arrival { packet, .. } = what {
+        let is_timer = |event: &ScheduledEvent| {
+            matches!(event, ScheduledEvent::Timers { .. } | ScheduledEvent::Tick)
+        };
+        for (_, event) in self.queue.take(|event| !is_timer(event)) {
+            if let ScheduledEvent::Arrival { packet, .. } = event {
                 packets.push(packet);
             }
         }
