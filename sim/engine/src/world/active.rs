@@ -5,6 +5,81 @@ use std::time::Duration;
 
 use crate::fault::Fault;
 
+/// The injected faults that have not ended. The network keeps those that wait for a packet.
+#[derive(Default)]
+pub(super) struct Faults {
+    pub(super) active: Vec<Active>,
+    /// The time of the latest heal.
+    pub(super) healed_ns: Option<u64>,
+    /// The latest retry that an exponential backoff may make after a fault that has ended.
+    pub(super) retried_by_ns: u64,
+    next_id: u64,
+    stalls: Vec<ArmedStall>,
+    messages: Vec<MessageFault>,
+}
+
+impl Faults {
+    /// The id that the next active fault will get.
+    pub(super) fn next_id(&self) -> u64 {
+        self.next_id
+    }
+
+    /// Registers an active fault without scheduling its end, and returns its id.
+    pub(super) fn activate(
+        &mut self,
+        fault: Fault,
+        state: State,
+        cause: Cause,
+        now_ns: u64,
+    ) -> u64 {
+        let id = self.next_id;
+        self.next_id += 1;
+        self.active.push(Active { id, fault, state, cause, since_ns: now_ns });
+        id
+    }
+
+    /// Removes a fault, if it is still active.
+    pub(super) fn deactivate(&mut self, id: u64, now_ns: u64) -> Option<Active> {
+        let active = self.active.remove(self.active.iter().position(|active| active.id == id)?);
+        let retry_ns = now_ns.saturating_add(now_ns - active.since_ns);
+        self.retried_by_ns = self.retried_by_ns.max(retry_ns);
+        Some(active)
+    }
+
+    pub(super) fn arm_stall(&mut self, host: usize, point: &str, fault: Fault) {
+        self.stalls.push(ArmedStall { host, point: point.into(), fault });
+    }
+
+    pub(super) fn take_stall(&mut self, host: usize, point: &str) -> Option<Fault> {
+        let index = self.stalls.iter().position(|stall| stall.host == host && stall.point == point);
+        Some(self.stalls.remove(index?).fault)
+    }
+
+    pub(super) fn arm_message(&mut self, fault: MessageFault) {
+        self.messages.push(fault);
+    }
+
+    /// Counts a message against the first matching fault, and returns how to deliver it.
+    pub(super) fn take_delivery(&mut self, is_match: impl Fn(&MessageFault) -> bool) -> Delivery {
+        let Some(index) = self.messages.iter().position(is_match) else { return Delivery::Once };
+        let fault = &mut self.messages[index];
+        fault.left -= 1;
+        if fault.left == 0 { self.messages.remove(index).delivery } else { fault.delivery }
+    }
+
+    /// Whether no fault is active or armed.
+    pub(super) fn is_empty(&self) -> bool {
+        self.active.is_empty() && self.stalls.is_empty() && self.messages.is_empty()
+    }
+
+    /// Cancels the armed faults, as part of a heal.
+    pub(super) fn disarm(&mut self, now_ns: u64) {
+        self.healed_ns = Some(now_ns);
+        self.stalls.clear();
+        self.messages.clear();
+    }
+}
+
 /// A fault that is in effect.
 pub(super) struct Active {
     pub(super) id: u64,
@@ -37,18 +112,11 @@ pub(super) enum State {
     BetweenCrashes,
 }
 
-/// Injected faults that wait for a task or message. The network keeps those that wait for a packet.
-#[derive(Default)]
-pub(super) struct Waiting {
-    pub(super) stalls: Vec<WaitingStall>,
-    pub(super) messages: Vec<MessageFault>,
-}
-
 /// A stall that waits for a task to reach its failpoint.
-pub(super) struct WaitingStall {
-    pub(super) host: usize,
-    pub(super) point: String,
-    pub(super) fault: Fault,
+struct ArmedStall {
+    host: usize,
+    point: String,
+    fault: Fault,
 }
 
 /// A fault that waits for messages of its kind.

@@ -37,7 +37,7 @@ impl World {
                 && lifecycle.policy.is_none_or(|policy| policy.has_default_delay());
             lifecycle.is_program
                 && !lifecycle.has_guest_process
-                && Some(lifecycle.stopped_ns) <= core.healed_ns
+                && Some(lifecycle.stopped_ns) <= core.faults.healed_ns
                 && (host.ready || lifecycle.start_ns.is_some() || backs_off)
         };
         core.guest_settings.start_delay_max.is_some() && core.hosts.iter().any(is_delayed)
@@ -86,7 +86,7 @@ impl Core {
     pub(super) fn with_backoff(&self, host: usize, policy: RestartPolicy) -> RestartPolicy {
         let backs_off = self.hosts[host].lifecycle.is_program
             && policy.has_default_delay()
-            && self.healed_ns.is_none();
+            && self.faults.healed_ns.is_none();
         let delay_max = self.guest_settings.start_delay_max.filter(|_| backs_off);
         delay_max.map_or(policy, |max| policy.backing_off_to(max.min(BACKOFF_MAX)))
     }

@@ -19,7 +19,7 @@ pub(super) enum Exceeded {
 impl Core {
     /// Returns the exceeded limit, if any.
     pub(super) fn check_budgets(&mut self, config: &WorldConfig) -> Option<Exceeded> {
-        if self.steps < self.memory_counted_at.min(config.steps_max) {
+        if self.scheduler.steps < self.scheduler.memory_counted_at.min(config.steps_max) {
             return None;
         }
         self.measure(config)
@@ -27,11 +27,11 @@ impl Core {
 
     #[cold]
     fn measure(&mut self, config: &WorldConfig) -> Option<Exceeded> {
-        if self.steps >= config.steps_max {
+        if self.scheduler.steps >= config.steps_max {
             let host = largest_share(self.hosts.iter().map(|host| host.poll_counts.polls));
             return Some(Exceeded::Steps { host });
         }
-        self.memory_counted_at = self.steps + STEPS_BETWEEN_COUNTS;
+        self.scheduler.memory_counted_at = self.scheduler.steps + STEPS_BETWEEN_COUNTS;
         let memory = self.memory();
         let is_exceeded = memory.iter().sum::<u64>() > config.memory_max_bytes;
         is_exceeded.then(|| Exceeded::Memory { host: largest_share(memory.into_iter()) })

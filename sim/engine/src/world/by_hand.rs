@@ -366,16 +366,14 @@ impl World {
     fn advance_to_free_microsecond(&mut self) -> Option<u64> {
         let at_us = {
             let core = &mut *self.core.borrow_mut();
-            let now_ns = core.has_started.then_some(core.now_ns)?;
-            let at_us = now_ns.div_ceil(1_000).max(core.next_manual_us);
-            core.next_manual_us = at_us + 1;
-            at_us
+            let now_ns = core.scheduler.has_started.then_some(core.now_ns)?;
+            core.plans.reserve_manual_us(now_ns)
         };
         let end = self.run_until_ns(at_us * 1_000);
         let core = &mut *self.core.borrow_mut();
         core.now_ns = at_us * 1_000;
         if !matches!(end, RunEnd::Deadline | RunEnd::Idle) {
-            core.broken = Some(end); // The next run returns it.
+            core.ending.broken = Some(end); // The next run returns it.
         }
         Some(at_us)
     }

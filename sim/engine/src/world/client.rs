@@ -178,9 +178,9 @@ impl World {
         if self.busy_clients().is_empty() {
             return RunEnd::Stopped;
         }
-        self.core.borrow_mut().ends_with_clients = true;
+        self.core.borrow_mut().ending.with_clients = true;
         let end = self.run_until_ns(nanoseconds(at));
-        self.core.borrow_mut().ends_with_clients = false;
+        self.core.borrow_mut().ending.with_clients = false;
         end
     }
 }
@@ -231,8 +231,8 @@ impl Core {
         }
         self.hosts[host].client = Some(Workload::Done);
         self.set_ready(host);
-        if self.ends_with_clients && !self.has_busy_client() {
-            self.stopped = true;
+        if self.ending.with_clients && !self.has_busy_client() {
+            self.ending.stopped = true;
             self.interrupt(host);
         }
     }
@@ -252,13 +252,13 @@ impl Core {
     pub(super) fn report_violation(&mut self, host: usize, rule: &str, explanation: String) {
         if self.accepts_violation(host) {
             let (name, rule) = (self.hosts[host].name.to_string(), rule.to_owned());
-            self.broken = Some(RunEnd::Broken { host: name, rule, explanation });
+            self.ending.broken = Some(RunEnd::Broken { host: name, rule, explanation });
             self.interrupt(host);
         }
     }
 
     /// Whether a violation on this host would be recorded.
     pub(super) fn accepts_violation(&self, host: usize) -> bool {
-        !self.hosts[host].is_down() && !self.stopped && self.broken.is_none()
+        !self.hosts[host].is_down() && !self.ending.is_due()
     }
 }

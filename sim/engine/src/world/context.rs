@@ -190,7 +190,7 @@ impl Place {
 
     /// Makes this the calling thread's current host.
     pub fn enter(self) {
-        listen_on_thread(self.0.borrow().listener.as_ref());
+        listen_on_thread(self.0.borrow().thread_reports.listener.as_ref());
         set_current(Some((self.0, self.1)));
     }
 
@@ -205,8 +205,8 @@ impl Place {
     pub fn report() {
         let (panic, deferred) = (take_panic(), take_deferred());
         with_current(|core, _| {
-            core.panic = core.panic.take().or(panic);
-            core.deferred.extend(deferred);
+            core.thread_reports.panic = core.thread_reports.panic.take().or(panic);
+            core.thread_reports.deferred.extend(deferred);
         });
     }
 }

@@ -1,5 +1,18 @@
 //! Panics and wake-ups that a thread records for the engine to handle later.
 
+use tracing::Dispatch;
+
+/// The state that a world exchanges with the extra threads of its hosts.
+#[derive(Default)]
+pub(super) struct ThreadReports {
+    /// The first panic on one of them.
+    pub(super) panic: Option<Panic>,
+    /// Their wake-ups that have yet to be applied.
+    pub(super) deferred: Vec<Deferred>,
+    /// The `tracing` subscriber that they install.
+    pub(super) listener: Option<Dispatch>,
+}
+
 /// A panic inside a host.
 pub(super) struct Panic {
     /// The message and its source location.

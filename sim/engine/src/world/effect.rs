@@ -14,7 +14,7 @@ mod stop;
 mod suspend;
 mod throttle;
 
-use super::active::{Active, Cause, State, Waiting};
+use super::active::{Active, Cause, State};
 use super::engine::{Core, ScheduledEvent};
 use super::host::{Sigterm, Workload};
 use super::link::remove_one;
@@ -87,17 +87,17 @@ impl Core {
             Cause::Host(host) => (None, Some(host)),
             Cause::Other => (None, None),
         };
-        let (at_ns, after_events) = (self.now_ns, self.records.len() as u64);
+        let (at_ns, after_events) = (self.now_ns, self.history.records.len() as u64);
         let fired = FiredFault { at_ns, after_events, plan_index, fault: fault.clone() };
-        self.digest.fault(host, &fired);
-        self.fired.push(fired);
+        self.history.digest.fault(host, &fired);
+        self.history.fired.push(fired);
         self.locate_fault(&fault, plan_index);
         self.halt_after_fault();
         if self.begin(&fault, cause) {
-            self.see(&Sight::Struck { at_ns: self.now_ns, fault: &fault });
+            self.observers.see(&Sight::Struck { at_ns: self.now_ns, fault: &fault });
             if let Some(lasts_us) = lasts_us(&fault) {
                 let is_manual = plan_index.is_some_and(|index| self.plans.is_by_hand(index));
-                let id = self.activate(fault, State::Plain, cause);
+                let id = self.faults.activate(fault, State::Plain, cause, self.now_ns);
                 self.schedule_end(id, lasts_us, is_manual);
             }
         }
@@ -112,7 +112,7 @@ impl Core {
 
     /// Registers an active fault that ends after `for_us`.
     fn activate_for(&mut self, fault: Fault, state: State, for_us: u64) -> u64 {
-        let id = self.activate(fault, state, Cause::Other);
+        let id = self.faults.activate(fault, state, Cause::Other, self.now_ns);
         self.schedule_end(id, for_us, false);
         id
     }
@@ -130,48 +130,33 @@ impl Core {
         }
     }
 
-    /// Registers an active fault without scheduling its end.
-    fn activate(&mut self, fault: Fault, state: State, cause: Cause) -> u64 {
-        let id = self.next_active;
-        self.next_active += 1;
-        self.active.push(Active { id, fault, state, cause, since_ns: self.now_ns });
-        id
-    }
-
     pub(super) fn end_fault(&mut self, id: u64) {
-        if let Some(index) = self.active.iter().position(|active| active.id == id) {
-            let active = self.active.remove(index);
-            let retry_ns = self.now_ns.saturating_add(self.now_ns - active.since_ns);
-            self.retried_by_ns = self.retried_by_ns.max(retry_ns);
-            let was_up = matches!(active.state, State::BetweenCrashes);
-            self.end(&active);
-            self.see(&Sight::Ended { at_ns: self.now_ns, fault: &active.fault });
-            if let Fault::CrashLoop { .. } = active.fault {
-                self.continue_crash_loop(active.fault, was_up);
-            }
+        let Some(active) = self.faults.deactivate(id, self.now_ns) else { return };
+        self.end(&active);
+        self.observers.see(&Sight::Ended { at_ns: self.now_ns, fault: &active.fault });
+        if let Fault::CrashLoop { .. } = active.fault {
+            self.continue_crash_loop(active.fault, matches!(active.state, State::BetweenCrashes));
         }
     }
 
     /// Ends all faults except permanent ones, and cancels those that are still armed.
     pub(super) fn heal(&mut self) {
-        if !self.unsent.is_empty() {
+        if !self.egress.unsent.is_empty() {
             self.flush();
         }
-        self.plans.disarm();
-        self.healed_ns = Some(self.now_ns);
-        self.healed_plans = self.plans.planned.len();
+        self.plans.cancel_all();
+        self.faults.disarm(self.now_ns);
         self.network.losses.clear();
         self.network.late.clear();
         self.network.proxies.armed.clear();
-        self.waiting = Waiting::default();
         self.heal_terminations();
-        let active = std::mem::take(&mut self.active).into_iter();
+        let active = std::mem::take(&mut self.faults.active).into_iter();
         let (kept, ended): (Vec<_>, Vec<_>) =
             active.partition(|active| self.outlasts_healing(active));
-        self.active = kept;
+        self.faults.active = kept;
         for active in ended {
             self.end(&active);
-            self.see(&Sight::Ended { at_ns: self.now_ns, fault: &active.fault });
+            self.observers.see(&Sight::Ended { at_ns: self.now_ns, fault: &active.fault });
         }
         for (from, to) in self.network.forget_late() {
             self.reschedule_delayed(from, to);
@@ -210,7 +195,9 @@ impl Core {
                 self.network.link(from, to).extra_ns += extra_ns(*extra_us);
             }
             Fault::Disk(fault) => self.begin_disk(fault),
-            Fault::Stall { host, point, .. } => self.await_stall(host, point, fault.clone()),
+            Fault::Stall { host, point, .. } => {
+                self.faults.arm_stall(self.host_of(host), point, fault.clone());
+            }
             Fault::CrashLoop { host, times, .. } => {
                 if *times == 0 {
                     return false;
@@ -358,7 +345,7 @@ impl Core {
             }
             GoneFault::CutOff { .. } => self.isolate(host),
             GoneFault::Stall { host, point } => {
-                self.await_stall(host, point, Fault::Gone(fault.clone()));
+                self.faults.arm_stall(self.host_of(host), point, Fault::Gone(fault.clone()));
             }
         }
         true
@@ -386,9 +373,9 @@ impl Core {
         }
         state.frozen += 1;
         let is_first = state.frozen == 1;
-        if self.running == Some(host) {
+        if self.scheduler.running() == Some(host) {
             state.cut_off = true;
-            self.cut_off.push(host);
+            self.egress.cut_off.push(host);
             self.interrupt(host);
         }
         if is_first {
@@ -448,7 +435,7 @@ impl Core {
         self.resume(host);
         // These faults end with the process that they affected.
         let name = self.hosts[host].name.clone();
-        self.active.retain(|active| {
+        self.faults.active.retain(|active| {
             !matches!(&active.fault, Fault::Freeze { host, .. }
                 | Fault::FreezeOne { host, .. }
                 | Fault::Suspend { host, .. }
@@ -480,7 +467,7 @@ impl Core {
             }
             unsent.extend(freeze.outbox);
         }
-        self.crashed.push(host);
+        self.scheduler.crashed.push(host);
         unsent
     }
 

@@ -29,12 +29,12 @@ impl Core {
             }
             return;
         }
-        let first = self.records.len();
+        let first = self.history.records.len();
         for event in events {
             self.record(host, event, unsaid.cloned());
         }
-        for index in first..self.records.len() {
-            let kind = self.records[index].event.kind();
+        for index in first..self.history.records.len() {
+            let kind = self.history.records[index].event.kind();
             for plan_index in self.plans.at_event(host, &kind) {
                 self.inject(plan_index);
             }
@@ -42,21 +42,17 @@ impl Core {
     }
 
     pub(super) fn record(&mut self, host: usize, event: Evidence, unsaid: Option<Arc<Unsaid>>) {
-        let sequence = self.records.len() as u64;
+        let sequence = self.history.records.len() as u64;
         let name = self.hosts[host].name.clone();
         let record = Record { at_ns: self.now_ns, sequence, host: name, event, unsaid };
-        let written = self.digest.event(host, &record);
+        let written = self.history.digest.event(host, &record);
         self.hosts[host].record_bytes += budget::record_bytes(written);
-        if !self.stopped {
-            for observer in &mut self.observers {
-                self.stopped |= observer(&record).is_break();
-            }
-            if self.stopped {
-                self.interrupt(host);
-            }
+        if !self.ending.stopped && self.observers.observe(&record) {
+            self.ending.stopped = true;
+            self.interrupt(host);
         }
-        self.see(&Sight::Event(&record));
-        self.records.push(record);
+        self.observers.see(&Sight::Event(&record));
+        self.history.records.push(record);
     }
 
     /// Fires the triggers of a failpoint, and returns the stall that blocks the task, if any.
@@ -98,11 +94,5 @@ impl Core {
 
     pub(crate) fn wake_at_thaw(&mut self, host: usize, waker: &Waker) {
         self.hosts[host].thaw_wakers.push(waker.clone());
-    }
-
-    pub(super) fn see(&mut self, sight: &Sight<'_>) {
-        for watcher in &mut self.watchers {
-            watcher(sight);
-        }
     }
 }

@@ -28,7 +28,7 @@ use crate::kernel::threads::{Name, Threads};
 pub(super) struct Host {
     pub(super) name: Arc<str>,
     pub(super) sockets: Sockets,
-    /// Whether the host is queued in `Core::unsent`.
+    /// Whether the host is queued in `Egress::unsent`.
     pub(super) is_unsent: bool,
     /// Whether its code uses tokio's timers directly, and so must run on every tick.
     pub(super) plain_timers: bool,
@@ -66,7 +66,7 @@ pub(super) struct Host {
     pub(super) frozen: u32,
     /// The number of permanent freezes, which outlast the process.
     pub(super) permanent_freezes: u32,
-    /// Whether the host is queued in `Core::ready`.
+    /// Whether the host is in the scheduler's run queue.
     pub(super) ready: bool,
     /// Whether it was frozen in the middle of a poll. Its sockets' next output then comes from the
     /// rest of that poll.

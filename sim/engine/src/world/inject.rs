@@ -82,9 +82,7 @@ impl World {
         let core = self.core.borrow();
         let is_armed = !(core.network.losses.is_empty()
             && core.network.late.is_empty()
-            && core.network.proxies.armed.is_empty()
-            && core.waiting.stalls.is_empty()
-            && core.waiting.messages.is_empty());
+            && core.network.proxies.armed.is_empty());
         let is_scheduled = core.queue.iter().any(|event| {
             matches!(
                 event,
@@ -93,13 +91,14 @@ impl World {
                     | ScheduledEvent::Start { .. }
             )
         });
-        let has_lost_host = core.fired.iter().any(|fired| fired.fault.takes_away().is_some());
-        if is_armed || is_scheduled || has_lost_host || !core.active.is_empty() {
+        let has_lost_host =
+            core.history.fired.iter().any(|fired| fired.fault.takes_away().is_some());
+        if is_armed || is_scheduled || has_lost_host || !core.faults.is_empty() {
             return None;
         }
         let starts_ns = core.hosts.iter().map(|host| host.lifecycle.started_ns);
-        let times_ns = starts_ns.chain(core.fired.last().map(|fired| fired.at_ns));
-        let ahead_ns = core.retried_by_ns.max(core.proxies_act_until_ns());
+        let times_ns = starts_ns.chain(core.history.fired.last().map(|fired| fired.at_ns));
+        let ahead_ns = core.faults.retried_by_ns.max(core.proxies_act_until_ns());
         let since = Duration::from_nanos(times_ns.fold(ahead_ns, u64::max));
         (!self.has_lingering_faults()).then_some(since)
     }
@@ -120,7 +119,9 @@ impl Core {
         let event = ScheduledEvent::Planned { plan_index };
         match trigger {
             Trigger::At { at_us } => self.queue.push(in_ns(at_us), event),
-            Trigger::After { at_us: None } if !self.has_started => self.inject(plan_index),
+            Trigger::After { at_us: None } if !self.scheduler.has_started => {
+                self.inject(plan_index);
+            }
             Trigger::After { at_us } => {
                 self.queue.push_last(in_ns(at_us.unwrap_or(0)), Last::Begins, event);
             }
@@ -144,7 +145,7 @@ impl Core {
     pub(super) fn back_up_for(&mut self, fault: &Fault) {
         if let Fault::Disk(DiskFault::Restore { host, .. }) = fault {
             let host = self.host_of(host);
-            self.hosts[host].disk.back_up(self.now_ns, self.backup_every_ns);
+            self.hosts[host].disk.back_up(self.now_ns, self.settings.backup_every_ns);
         }
     }
 }

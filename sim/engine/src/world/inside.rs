@@ -82,7 +82,7 @@ pub fn note_assertion() {
     // An isolated host pays a system call for each request, and has its own copy of this flag.
     static IS_NOTED: AtomicBool = AtomicBool::new(false);
     if !request::is_isolated() {
-        context::try_with_current(|core, _| core.has_assertion = true);
+        context::try_with_current(|core, _| core.history.has_assertion = true);
     } else if !IS_NOTED.swap(true, Ordering::Relaxed) {
         request::note_assertion();
     }

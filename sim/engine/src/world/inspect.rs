@@ -36,7 +36,7 @@ impl World {
     /// assert_eq!(world.now(), Duration::from_secs(3));
     /// ```
     pub fn observe(&mut self, observer: impl FnMut(&Record) -> ControlFlow<()> + 'static) {
-        self.core.borrow_mut().observers.push(Box::new(observer));
+        self.core.borrow_mut().observers.add(Box::new(observer));
     }
 
     /// Calls `watcher` for every [`Sight`]: events, faults, pauses, crashes and failpoints. Like an
@@ -48,21 +48,19 @@ impl World {
     /// Calls `tap` for every data packet and for the waits of unmodified in-process code.
     #[doc(hidden)]
     pub fn tap(&mut self, tap: impl FnMut(&super::Tapped) + 'static) {
-        self.core.borrow_mut().taps.senders.push(Box::new(tap));
+        self.core.borrow_mut().observers.taps.senders.push(Box::new(tap));
     }
 
     /// Calls `tap` for the data and the end of each connection between two hosts, as they arrive.
     #[doc(hidden)]
     pub fn tap_arrivals(&mut self, tap: impl FnMut(&super::ArrivedPacket) + 'static) {
-        self.core.borrow_mut().taps.arrivals.push(Box::new(tap));
+        self.core.borrow_mut().observers.taps.arrivals.push(Box::new(tap));
     }
 
     /// Like `watch`, but guarantees only the `wanted` kinds.
     #[doc(hidden)]
     pub fn watch_only(&mut self, wanted: Watches, watcher: impl FnMut(&Sight<'_>) + 'static) {
-        let core = &mut *self.core.borrow_mut();
-        core.watched = Watches::union(&[core.watched, wanted]);
-        core.watchers.push(Box::new(watcher));
+        self.core.borrow_mut().observers.add_watcher(wanted, Box::new(watcher));
     }
 
     /// Returns the simulated time since the start.
@@ -73,45 +71,45 @@ impl World {
     /// Returns a SHA-256 digest of every event, fault and packet so far, with their times. Equal
     /// digests mean that two runs agree on all of these.
     pub fn digest(&self) -> [u8; 32] {
-        self.core.borrow().digest.value()
+        self.core.borrow().history.digest.value()
     }
 
     /// Starts recording the digest's input, to find where two runs diverge. Uses much memory.
     pub fn record_trace(&mut self) {
-        self.core.borrow_mut().digest.record_trace();
+        self.core.borrow_mut().history.digest.record_trace();
     }
 
     /// Returns the moments recorded since [`record_trace`](Self::record_trace).
     pub fn trace(&self) -> Vec<Moment> {
         let core = self.core.borrow();
-        let mut moments = core.digest.trace_of(|host| core.hosts[host].name.clone());
+        let mut moments = core.history.digest.trace_of(|host| core.hosts[host].name.clone());
         self.mask_trace(&mut moments);
         moments
     }
 
     /// Returns every event so far, in order.
     pub fn records(&self) -> std::cell::Ref<'_, [Record]> {
-        std::cell::Ref::map(self.core.borrow(), |core| core.records.as_slice())
+        std::cell::Ref::map(self.core.borrow(), |core| core.history.records.as_slice())
     }
 
     /// Returns the faults injected so far, in order.
     pub fn faults_fired(&self) -> Vec<FiredFault> {
-        self.core.borrow().fired.clone()
+        self.core.borrow().history.fired.clone()
     }
 
     /// Returns the number of steps so far: queue entries processed plus host activations.
     pub fn steps(&self) -> u64 {
-        self.core.borrow().steps
+        self.core.borrow().scheduler.steps
     }
 
     /// Returns whether any host has evaluated an assertion.
     #[doc(hidden)]
     pub fn has_assertion(&self) -> bool {
-        self.core.borrow().has_assertion
+        self.core.borrow().history.has_assertion
     }
 
     /// Returns the number of packets sent so far.
     pub fn packets(&self) -> u64 {
-        self.core.borrow().packets
+        self.core.borrow().history.packets
     }
 }

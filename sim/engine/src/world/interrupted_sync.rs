@@ -14,11 +14,11 @@ impl Core {
     /// Fires the triggers before a sync of `inode`, and notes whether one of them ends the process.
     pub(super) fn before_sync_of(&mut self, host: usize, inode: Inode) {
         self.stop_collecting_events(host);
-        let (was_down, fired) = (self.hosts[host].is_down(), self.fired.len());
+        let (was_down, fired) = (self.hosts[host].is_down(), self.history.fired.len());
         self.flush_before_slow_sync(host);
         self.before_sync(host);
         // The other crashes never keep a whole unsynced write.
-        let can_survive = self.fired[fired..].iter().any(|fired| {
+        let can_survive = self.history.fired[fired..].iter().any(|fired| {
             matches!(
                 fired.fault.kind(),
                 FaultKind::Kill

@@ -25,7 +25,7 @@ impl World {
     #[doc(hidden)]
     pub fn set_isolator(&mut self, isolator: Isolator) {
         self.isolator = Some(isolator);
-        self.core.borrow_mut().decoders.add_strings();
+        self.core.borrow_mut().settings.decoders.add_strings();
     }
 
     /// Registers an event type, so that rules and situations can read it from isolated hosts.
@@ -33,7 +33,7 @@ impl World {
     /// Built-in events and strings need no registration. Reading any other unregistered type fails
     /// the run. In-process hosts are not affected.
     pub fn event<E: DeserializeOwned + Debug + Send + Sync + 'static>(&mut self) {
-        self.core.borrow_mut().decoders.add::<E>();
+        self.core.borrow_mut().settings.decoders.add::<E>();
     }
 
     /// Adds an isolated host that runs a blocking function, such as a `#[tokio::main]` one.

@@ -20,13 +20,13 @@ impl World {
     /// assert!(finding.explanation().ends_with("<env:API_KEY> has expired"));
     /// ```
     pub fn secret(&mut self, name: &str, value: &str) {
-        self.core.borrow_mut().secrets.add(name, value);
+        self.core.borrow_mut().settings.secrets.add(name, value);
     }
 
     /// Returns the secrets, for masking the observations of watchers and taps.
     #[doc(hidden)]
     pub fn secrets(&self) -> Secrets {
-        self.core.borrow().secrets.clone()
+        self.core.borrow().settings.secrets.clone()
     }
 
     /// Like [`record_trace`](Self::record_trace), for a caller that identifies payloads by their
@@ -38,7 +38,7 @@ impl World {
     }
 
     pub(super) fn mask_trace(&self, moments: &mut [Moment]) {
-        let secrets = &self.core.borrow().secrets;
+        let secrets = &self.core.borrow().settings.secrets;
         if secrets.is_empty() || !self.masks_trace {
             return;
         }
@@ -57,6 +57,6 @@ impl World {
 /// Masks the calling host's text before it is shortened, which could cut a secret in two.
 #[doc(hidden)]
 pub fn masked(text: &str) -> String {
-    context::with_current(|core, _| core.secrets.mask(text).into_owned())
+    context::with_current(|core, _| core.settings.secrets.mask(text).into_owned())
         .unwrap_or_else(|| text.into())
 }

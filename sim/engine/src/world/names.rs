@@ -66,7 +66,7 @@ impl Core {
         // The two local names come from `/etc/hosts`.
         let applies = |host: &str| host == own && name != own && name != "localhost";
         let (mut delay, mut fails) = (Duration::ZERO, false);
-        for active in &self.active {
+        for active in &self.faults.active {
             match &active.fault {
                 Fault::DnsFailure { host, .. } if applies(host) => fails = true,
                 Fault::DnsDelay { host, extra_us, .. } if applies(host) => {

@@ -19,6 +19,17 @@ use super::proxy::Proxies;
 use crate::kernel::packet::{Packet, Payload};
 use crate::random::{Seed, between};
 
+/// The hosts with packets that have yet to be collected from their sockets.
+#[derive(Default)]
+pub(super) struct Egress {
+    /// The hosts whose sockets may have packets to send, oldest first.
+    pub(super) unsent: VecDeque<usize>,
+    /// The hosts that were frozen in the middle of a poll, until its packets are collected.
+    pub(super) cut_off: Vec<usize>,
+    /// Reused by every flush.
+    pub(super) buffer: Vec<Packet>,
+}
+
 /// All links, and the network's state for the connections over them.
 pub(super) struct Network {
     seed: Seed,

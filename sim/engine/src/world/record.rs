@@ -39,6 +39,24 @@ pub struct FiredFault {
     pub fault: Fault,
 }
 
+/// Everything that a run has recorded so far.
+pub(super) struct History {
+    pub(super) records: Vec<Record>,
+    pub(super) fired: Vec<FiredFault>,
+    pub(super) digest: RunDigest,
+    pub(super) packets: u64,
+    /// Whether any host has evaluated an assertion.
+    pub(super) has_assertion: bool,
+}
+
+impl History {
+    pub(super) fn new() -> Self {
+        // Enough for most runs. Records are costly to move.
+        let (records, digest) = (Vec::with_capacity(128), RunDigest::new());
+        Self { records, fired: Vec::new(), digest, packets: 0, has_assertion: false }
+    }
+}
+
 /// SHA-256 over all events, faults and packets, with their times. The input is binary, so a
 /// formatting change cannot alter it.
 #[derive(Clone)]
@@ -52,7 +70,7 @@ impl RunDigest {
     /// The hash is fed in pieces of about this size.
     const FULL: usize = 4096;
 
-    pub(super) fn new() -> Self {
+    fn new() -> Self {
         Self { hash: Sha256::new(), buffer: Vec::with_capacity(2 * Self::FULL), trace: None }
     }
 

@@ -15,7 +15,7 @@ use crate::kernel::socket::Sockets;
 impl Core {
     pub(super) fn arrive(&mut self, from: usize, to: usize, packet: Packet) {
         // Until the first fault, all data is acknowledged.
-        if !self.fired.is_empty() || !self.hosts[to].has_power() {
+        if !self.history.fired.is_empty() || !self.hosts[to].has_power() {
             self.acknowledge((from, to), &packet);
         }
         let host = &mut self.hosts[to];
@@ -26,9 +26,9 @@ impl Core {
             }
             return self.schedule_connect_timeout(from, connect_timeout);
         }
-        if !self.taps.arrivals.is_empty() && from != to {
+        if !self.observers.taps.arrivals.is_empty() && from != to {
             let names = [&self.hosts[from].name, &self.hosts[to].name];
-            self.taps.report_arrival(self.now_ns, names, &packet);
+            self.observers.taps.report_arrival(self.now_ns, names, &packet);
         }
         self.sockets(to).deliver(packet);
         self.wake_for_sockets(to);
@@ -45,13 +45,13 @@ impl Core {
     /// Queues a host for the next flush.
     pub(super) fn mark_unsent(&mut self, host: usize) {
         if !std::mem::replace(&mut self.hosts[host].is_unsent, true) {
-            self.unsent.push_back(host);
+            self.egress.unsent.push_back(host);
         }
     }
 
     pub(crate) fn sockets(&mut self, host: usize) -> &mut Sockets {
         let state = &mut self.hosts[host];
-        let has_short_writes = self.active.iter().any(
+        let has_short_writes = self.faults.active.iter().any(
             |active| matches!(&active.fault, Fault::ShortWrites { host, .. } if **host == *state.name));
         state.sockets.set_conditions(self.now_ns, has_short_writes);
         &mut state.sockets
@@ -81,20 +81,20 @@ impl Core {
 
     /// Sends the pending packets of all hosts.
     pub(super) fn flush(&mut self) {
-        if let Some(host) = self.running {
+        if let Some(host) = self.scheduler.running() {
             self.mark_unsent(host);
         }
-        let mut egress = std::mem::take(&mut self.egress);
-        while let Some(from) = self.unsent.pop_front() {
+        let mut packets = std::mem::take(&mut self.egress.buffer);
+        while let Some(from) = self.egress.unsent.pop_front() {
             self.hosts[from].is_unsent = false;
-            self.sockets(from).take_outgoing(&mut egress);
-            for packet in egress.drain(..) {
+            self.sockets(from).take_outgoing(&mut packets);
+            for packet in packets.drain(..) {
                 self.route(from, packet);
             }
         }
-        self.egress = egress;
-        if self.running.is_none() {
-            for host in self.cut_off.drain(..) {
+        self.egress.buffer = packets;
+        if self.scheduler.running().is_none() {
+            for host in self.egress.cut_off.drain(..) {
                 self.hosts[host].cut_off = false;
             }
         }
@@ -129,9 +129,9 @@ impl Core {
         if from != to && packet.has_data() && !self.hosts[from].is_down() {
             let names = [&self.hosts[from].name, &self.hosts[to].name];
             let sent = || SentPacket::new(self.now_ns, names, &packet);
-            self.taps.report(|| Tapped::Packet(sent()));
+            self.observers.taps.report(|| Tapped::Packet(sent()));
             let due = self.plans.at_packet((from, to), sent);
-            if self.watched.overlaps(Watches::only(SightKind::Leaves)) {
+            if self.observers.wants(Watches::only(SightKind::Leaves)) {
                 let to = self.hosts[to].name.clone();
                 let (is_datagram, data) = (packet.can_be_lost(), packet.data());
                 see!(self, from, Leaves, to: &to, is_datagram: is_datagram, data: data);
@@ -165,7 +165,7 @@ impl Core {
     }
 
     pub(super) fn transmit(&mut self, ends: (usize, usize), packet: Packet) {
-        self.packets += 1;
+        self.history.packets += 1;
         match self.network.transmit(self.now_ns, ends, &packet) {
             Fate::Arrives { at_ns, again_at_ns } => {
                 if let Some(again_at_ns) = again_at_ns {
@@ -190,7 +190,7 @@ impl Core {
 
     /// The time over which the pieces of a packet arrive, if a fault splits it.
     fn split_over_ns(&self, ends: (usize, usize), packet: &Packet) -> Option<u64> {
-        let spreads_ns = self.active.iter().filter_map(|active| match &active.fault {
+        let spreads_ns = self.faults.active.iter().filter_map(|active| match &active.fault {
             Fault::ShortReads { from, to, extra_us, .. }
                 if from != to && (self.host_of(from), self.host_of(to)) == ends =>
             {
@@ -222,7 +222,7 @@ impl Core {
         if !self.admits((from, to), &packet) {
             return;
         }
-        self.digest.packet(at_ns, from, to, &packet);
+        self.history.digest.packet(at_ns, from, to, &packet);
         self.queue.push(at_ns, ScheduledEvent::Arrival { from, to, packet });
     }
 }

@@ -49,9 +49,9 @@ impl World {
         }
         let core = Rc::clone(&self.core);
         let (listener, _guard) = listener::listen();
-        core.borrow_mut().listener = Some(listener);
+        core.borrow_mut().thread_reports.listener = Some(listener);
         core.borrow_mut().start();
-        core.borrow_mut().stopped = false;
+        core.borrow_mut().ending.stopped = false;
         loop {
             if let Some(end) = self.settle() {
                 return end;
@@ -85,14 +85,14 @@ impl World {
             self.drop_crashed();
             let mut core = self.core.borrow_mut();
             core.apply_deferred();
-            if core.broken.is_some() {
-                return core.broken.take();
+            if core.ending.broken.is_some() {
+                return core.ending.broken.take();
             }
-            if core.stopped {
+            if core.ending.stopped {
                 return Some(RunEnd::Stopped);
             }
-            if core.ready.is_empty() {
-                if !std::mem::take(&mut core.has_run) && core.unsent.is_empty() {
+            if core.scheduler.is_empty() {
+                if !core.scheduler.take_has_run() && core.egress.unsent.is_empty() {
                     return None;
                 }
                 core.flush();
@@ -102,7 +102,8 @@ impl World {
             if let Some(exceeded) = core.check_budgets(&self.config) {
                 return Some(end_of(&core, &exceeded));
             }
-            let next = core.next_ready();
+            let Core { scheduler, hosts, .. } = &mut *core;
+            let next = scheduler.pop(hosts);
             drop(core);
             if let Some(end) = next.and_then(|host| self.run_host(host)) {
                 return Some(end);
@@ -144,19 +145,18 @@ impl World {
             };
             let core = &mut *self.core.borrow_mut();
             core.hosts[host].process = Some(view);
-            core.runtimes[host] = machine.process.as_ref().map(Process::metrics);
+            core.scheduler.set_runtime(host, machine.process.as_ref().map(Process::metrics));
         }
         let (polls_max, advance, plain_timers);
         let process = {
             let mut core = self.core.borrow_mut();
-            core.steps += 1;
+            core.scheduler.enter(host);
             let now_ns = core.now_ns;
             let process = machine.process.as_ref().expect("the process has been started");
             polls_max = self
                 .config
                 .polls_at_instant_max
                 .saturating_sub(core.hosts[host].poll_counts.at(now_ns));
-            core.running = Some(host);
             advance = (!is_main_frozen).then(|| core.enter_runtime(host));
             plain_timers = core.hosts[host].plain_timers;
             process
@@ -170,18 +170,16 @@ impl World {
             polls + threads::take_turns(&self.core, host, left, &self.pulse)
         };
         let mut core = self.core.borrow_mut();
-        core.running = None;
-        // A run that polled no task cannot have woken another host.
-        core.has_run |= polls > 0;
+        core.scheduler.leave(polls > 0);
         core.note_sockets(host);
-        if core.stopped || polls >= polls_max {
+        if core.ending.stopped || polls >= polls_max {
             // It was interrupted, and must continue if the run resumes.
             core.mark_ready_unthrottled(host);
         }
         let now_ns = core.now_ns;
         let state = &mut core.hosts[host];
         state.poll_counts.add(now_ns, polls);
-        let panic = context::take_panic().or(core.panic.take());
+        let panic = context::take_panic().or(core.thread_reports.panic.take());
         let state = &mut core.hosts[host];
         let name = || state.name.to_string();
         // A task's panic after its host has crashed does not count.

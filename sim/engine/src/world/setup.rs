@@ -35,7 +35,7 @@ impl World {
             START_TIMES_UNIX_S.contains(&since_1970.as_secs()),
             "the start time {time:?} is out of range; expected a year from 1971 to 2199"
         );
-        self.core.borrow_mut().start_unix_ns = nanoseconds(since_1970);
+        self.core.borrow_mut().settings.start_unix_ns = nanoseconds(since_1970);
     }
 
     /// Adds a host.
@@ -136,8 +136,7 @@ impl World {
     ///
     /// Applies only with `holdover-unchanged`; [`fs`](crate::fs) sees only the simulated disk.
     pub fn share(&mut self, path: &str) {
-        let path = path.trim_end_matches('/').as_bytes().to_vec();
-        self.core.borrow_mut().shared_paths.push(path);
+        self.core.borrow_mut().settings.share(path);
     }
 
     /// Adds a host that stays off until [`switch_on`](Self::switch_on), such as a replacement
@@ -190,9 +189,9 @@ impl World {
         let host = Host::new(name, index, sockets, options.plain_timers);
         self.pulse.add_host(host.name.clone());
         core.hosts.push(host);
-        core.runtimes.push(None);
+        core.scheduler.add_host();
         self.machines.push(Machine { boot, process: None, guest: None });
-        if core.has_started {
+        if core.scheduler.has_started {
             core.mark_ready(index);
             core.tick_if_needed();
         }

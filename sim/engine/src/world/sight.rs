@@ -260,16 +260,13 @@ impl Watches {
     }
 }
 
-/// A callback for every sight.
-pub(super) type Watcher = Box<dyn FnMut(&Sight<'_>)>;
-
 /// Reports an observation about a host. Costs nothing without watchers.
 macro_rules! see {
     ($core:expr, $host:expr, $kind:ident $(, $field:ident: $value:expr)*) => {
-        if $core.watched.overlaps(const { $crate::world::Watches::only($crate::world::SightKind::$kind) }) {
+        if $core.observers.wants(const { $crate::world::Watches::only($crate::world::SightKind::$kind) }) {
             let host: &str = &$core.hosts[$host].name.clone();
             let at_ns = $core.now_ns;
-            $core.see(&$crate::world::sight::Sight::$kind { at_ns, host $(, $field: $value)* });
+            $core.observers.see(&$crate::world::sight::Sight::$kind { at_ns, host $(, $field: $value)* });
         }
     };
 }

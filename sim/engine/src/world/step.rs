@@ -14,7 +14,7 @@ impl World {
     /// The time of the next event.
     fn next_ns(&self) -> u64 {
         let core = self.core.borrow();
-        let next = if core.has_started { core.queue.next() } else { None };
+        let next = if core.scheduler.has_started { core.queue.next() } else { None };
         next.map_or(core.now_ns, |batch| batch.at_ns)
     }
 

@@ -11,7 +11,7 @@ impl World {
     pub(super) fn drop_crashed(&mut self) {
         // This follows every fault, before a program runs again or is dropped.
         self.locate_stopped_programs();
-        if !self.core.borrow().crashed.is_empty() {
+        if !self.core.borrow().scheduler.crashed.is_empty() {
             self.drop_crashed_processes();
         }
     }
@@ -19,7 +19,7 @@ impl World {
     #[cold]
     fn drop_crashed_processes(&mut self) {
         loop {
-            let Some(host) = self.core.borrow_mut().crashed.pop() else { return };
+            let Some(host) = self.core.borrow_mut().scheduler.crashed.pop() else { return };
             self.stop_guest(host);
             self.core.borrow_mut().stop_collecting_events(host);
             // A host can also crash while it is down.
@@ -46,15 +46,16 @@ impl World {
         {
             // These keep the runtime's descriptors open, which have to be closed on their host.
             let core = &mut *self.core.borrow_mut();
-            (core.hosts[host].process, core.runtimes[host]) = (None, None);
+            core.hosts[host].process = None;
+            core.scheduler.set_runtime(host, None);
         }
         let _host = context::enter(&self.core, host);
         process.end();
         threads::end(&self.core, host);
         let mut core = self.core.borrow_mut();
-        let panic = context::take_panic().or(core.panic.take());
+        let panic = context::take_panic().or(core.thread_reports.panic.take());
         if let Some(Panic { message, is_in_engine: true }) = panic {
-            core.broken =
+            core.ending.broken =
                 Some(RunEnd::Panicked { host: core.hosts[host].name.to_string(), message });
         }
     }
@@ -64,7 +65,6 @@ impl Drop for World {
     fn drop(&mut self) {
         // The run is over, so events from destructors must not be observed.
         self.core.borrow_mut().observers.clear();
-        self.core.borrow_mut().watchers.clear();
         for host in 0..self.machines.len() {
             if let Some(process) = self.machines[host].process.take() {
                 self.drop_process(host, process);

@@ -56,8 +56,7 @@ pub(super) fn take_turns(
                 break;
             }
             core.end_thread_turn(host);
-            let is_held = core.stopped || core.broken.is_some() || !core.hosts[host].can_run();
-            if is_held {
+            if core.ending.is_due() || !core.hosts[host].can_run() {
                 break;
             }
             core.next_thread(host)
@@ -135,7 +134,7 @@ fn give_turn(core: &Rc<RefCell<Core>>, host: usize, name: Name, seat: &dyn Seat)
 impl Core {
     /// Whether a host has a woken task or a runnable thread.
     pub(super) fn is_runnable(&mut self, host: usize) -> bool {
-        if self.was_woken(host) {
+        if self.scheduler.was_woken(host) {
             return true;
         }
         // The fast path: this runs for every host at each instant, and most have one thread.
@@ -152,7 +151,7 @@ impl Core {
         let mut woken = 0;
         for host in 0..self.hosts.len() {
             let more = self.hosts[host].threads.wake(address, bits, at_most - woken);
-            if more > 0 && self.running != Some(host) {
+            if more > 0 && self.scheduler.running() != Some(host) {
                 self.mark_ready(host);
             }
             woken += more;
@@ -162,10 +161,10 @@ impl Core {
 
     /// Applies the deferred wake-ups.
     pub(super) fn apply_deferred(&mut self) {
-        if self.deferred.is_empty() && !context::has_deferred() {
+        if self.thread_reports.deferred.is_empty() && !context::has_deferred() {
             return; // The fast path.
         }
-        let mut deferred = std::mem::take(&mut self.deferred);
+        let mut deferred = std::mem::take(&mut self.thread_reports.deferred);
         deferred.extend(context::take_deferred());
         for wake_up in deferred {
             match wake_up {

@@ -49,7 +49,7 @@ impl Core {
     }
 
     pub(crate) fn wall_clock(&self, host: usize) -> Timestamp {
-        self.hosts[host].clock.wall(self.start_unix_ns, self.local_ns(host))
+        self.hosts[host].clock.wall(self.settings.start_unix_ns, self.local_ns(host))
     }
 
     pub(super) fn monotonic_ns(&self, host: usize) -> u64 {
@@ -107,7 +107,8 @@ impl Core {
     /// Parks a host's runtime for up to `at_most`, and ends its turn.
     pub(super) fn park_runtime(&mut self, host: usize, at_most: Option<Duration>) {
         if let Some(timeout) = at_most.filter(|_| !self.hosts[host].is_guest) {
-            self.taps
+            self.observers
+                .taps
                 .report(|| Tapped::RuntimeWait { host: self.hosts[host].name.clone(), timeout });
         }
         let until_ns =
@@ -123,7 +124,7 @@ impl Core {
     pub(super) fn note_thread_wait(&mut self, host: usize, until_ns: u64) {
         /// The time for which an idle thread of tokio's blocking pool waits for work.
         const KEEP_ALIVE: Duration = Duration::from_secs(10);
-        if self.taps.senders.is_empty() {
+        if self.observers.taps.senders.is_empty() {
             return;
         }
         let timeout = Duration::from_nanos(until_ns.saturating_sub(self.monotonic_ns(host)));
@@ -132,7 +133,7 @@ impl Core {
             && tokio::task::try_id().is_none();
         let Host { name, threads, .. } = &self.hosts[host];
         if !is_idle_pool {
-            self.taps.report(|| Tapped::ThreadWait {
+            self.observers.taps.report(|| Tapped::ThreadWait {
                 host: name.clone(),
                 timeout,
                 is_main: threads.is_main_running(),

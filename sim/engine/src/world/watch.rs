@@ -11,6 +11,10 @@ use crate::fault::{PlannedFault, Trigger};
 pub(super) struct Plans {
     pub(super) planned: Vec<PlannedFault>,
     armed: Vec<Armed>,
+    /// The number of planned faults at the latest heal.
+    cancelled: usize,
+    /// The earliest time for the next manually injected fault.
+    next_manual_us: u64,
 }
 
 /// A fault that waits for an action of the system under test.
@@ -77,9 +81,26 @@ impl Plans {
         )
     }
 
-    /// Cancels all triggers that have not fired.
+    /// Returns the next whole microsecond without a manual fault, and reserves it for one.
+    pub(super) fn reserve_manual_us(&mut self, now_ns: u64) -> u64 {
+        let at_us = now_ns.div_ceil(1_000).max(self.next_manual_us);
+        self.next_manual_us = at_us + 1;
+        at_us
+    }
+
+    /// Stops counting failpoints, packets and events.
     pub(super) fn disarm(&mut self) {
         self.armed.clear();
+    }
+
+    /// Cancels every fault that has not been injected, including those planned for a time.
+    pub(super) fn cancel_all(&mut self) {
+        self.disarm();
+        self.cancelled = self.planned.len();
+    }
+
+    pub(super) fn is_cancelled(&self, plan_index: usize) -> bool {
+        plan_index < self.cancelled
     }
 
     /// Counts a failpoint, and returns the faults that are due.

@@ -234,7 +234,7 @@ impl Core {
         }
         // A task that has blocked is ahead of the world, and may be past the end of a fault.
         let local_ns = self.local_ns(host);
-        let ended = self.active.iter().filter_map(|active| match &active.fault {
+        let ended = self.faults.active.iter().filter_map(|active| match &active.fault {
             Fault::Disk(DiskFault::Latency { host, by_us, for_us }) if **host == *state.name => {
                 ((local_ns - active.since_ns) / 1_000 > *for_us).then(|| slowed_ns(*by_us))
             }

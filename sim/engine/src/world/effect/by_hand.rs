@@ -25,7 +25,7 @@ impl Core {
     /// Ends the matching planned or manual faults. Returns whether there were any.
     pub(in crate::world) fn end_by_hand(&mut self, is_selected: &dyn Fn(&Fault) -> bool) -> bool {
         self.flush();
-        let can_end = self.active.iter().filter(|active| active.cause != Cause::Other);
+        let can_end = self.faults.active.iter().filter(|active| active.cause != Cause::Other);
         let selected = can_end.filter(|active| is_selected(&active.fault));
         let selected: Vec<_> =
             selected.map(|active| (active.id, active.cause, active.since_ns)).collect();
@@ -45,7 +45,7 @@ impl Core {
     }
 
     fn is_crash(&self, id: u64) -> bool {
-        self.active.iter().any(|active| active.id == id && active.fault.crashes().is_some())
+        self.faults.active.iter().any(|active| active.id == id && active.fault.crashes().is_some())
     }
 }
 

@@ -24,7 +24,7 @@ impl Core {
             ));
         let holds = if is_sender { HeldTraffic::NextPacket } else { HeldTraffic::None };
         let mut freeze = PartialFreeze {
-            id: self.next_active,
+            id: self.faults.next_id(),
             unit,
             nth,
             threads: Vec::new(),

@@ -21,7 +21,7 @@ impl Core {
         let (from, to) = (self.host_of(from), self.host_of(to));
         if left > 0 {
             let kind = kind.clone();
-            self.waiting.messages.push(MessageFault { from, to, kind, left, delivery });
+            self.faults.arm_message(MessageFault { from, to, kind, left, delivery });
         }
     }
 
@@ -30,22 +30,8 @@ impl Core {
         if !self.hosts[from].is_down() {
             see!(self, from, Sends, to: to, kind: kind);
         }
-        if self.waiting.messages.is_empty() {
-            return Delivery::Once;
-        }
-        let hosts = &self.hosts;
-        let is_match = |fault: &MessageFault| {
-            fault.from == from && *hosts[fault.to].name == *to && fault.kind == kind
-        };
-        let Some(index) = self.waiting.messages.iter().position(is_match) else {
-            return Delivery::Once;
-        };
-        let fault = &mut self.waiting.messages[index];
-        fault.left -= 1;
-        let delivery = fault.delivery;
-        if fault.left == 0 {
-            self.waiting.messages.remove(index);
-        }
-        delivery
+        self.faults.take_delivery(|fault| {
+            fault.from == from && *self.hosts[fault.to].name == *to && fault.kind == kind
+        })
     }
 }

@@ -36,7 +36,7 @@ impl Core {
     /// Ends the run. The harness rejects such a plan earlier, but `World::plan` has no error for it.
     pub(super) fn reject_proxy(&mut self, fault: &Fault, explanation: String) {
         let (host, rule) = (fault.hosts()[0].to_owned(), "valid-plan".to_owned());
-        self.broken.get_or_insert(RunEnd::Broken { host, rule, explanation });
+        self.ending.fail(RunEnd::Broken { host, rule, explanation });
     }
 
     /// Forgets the connections to `peer` that `host` considers established.

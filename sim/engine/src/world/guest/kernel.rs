@@ -83,7 +83,7 @@ impl Kernel {
 
     /// The wall-clock time at which the run started.
     pub fn start_unix_ns(&self) -> u64 {
-        self.core.borrow().start_unix_ns
+        self.core.borrow().settings.start_unix_ns
     }
 
     /// Reads the clocks.
@@ -110,7 +110,7 @@ impl Kernel {
     /// Whether the guest may go on. Any call can trigger a fault or end the run.
     pub fn can_run(&self) -> bool {
         let core = self.core.borrow();
-        core.hosts[self.host].can_run() && !core.stopped && core.broken.is_none()
+        core.hosts[self.host].can_run() && !core.ending.is_due()
     }
 
     /// Whether a fault has just ended the guest's processes.
@@ -125,7 +125,7 @@ impl Kernel {
 
     /// Whether the run has had a fault, on any host.
     pub fn has_injected_faults(&self) -> bool {
-        !self.core.borrow().fired.is_empty()
+        !self.core.borrow().history.fired.is_empty()
     }
 
     /// Whether the run has halted, and a command [visits](super::Visitable) any of its hosts.
@@ -167,7 +167,7 @@ impl Kernel {
 
     /// Replaces the world's [secrets](crate::world::World::secret) in text that is only displayed.
     pub fn mask<'a>(&self, text: &'a str) -> Cow<'a, str> {
-        self.core.borrow().secrets.mask(text)
+        self.core.borrow().settings.secrets.mask(text)
     }
 
     /// Passes a value to watchers.
@@ -177,7 +177,7 @@ impl Kernel {
 
     /// Records that the program has evaluated an assertion.
     pub fn note_assertion(&self) {
-        self.core.borrow_mut().has_assertion = true;
+        self.core.borrow_mut().history.has_assertion = true;
     }
 
     /// Records events that happened together.
@@ -215,7 +215,7 @@ impl Kernel {
     pub fn exit(&self, status: i32, detail: &str) {
         let core = &mut *self.core.borrow_mut();
         core.exit(self.host, status);
-        if let Some(RunEnd::Broken { rule, explanation, .. }) = &mut core.broken
+        if let Some(RunEnd::Broken { rule, explanation, .. }) = &mut core.ending.broken
             && rule == CLIENT_SUCCEEDS
         {
             explanation.push_str(detail);
@@ -226,6 +226,6 @@ impl Kernel {
     pub fn fail(&self, rule: &str, explanation: String) {
         let core = &mut *self.core.borrow_mut();
         let (host, rule) = (core.hosts[self.host].name.to_string(), rule.into());
-        core.broken.get_or_insert(RunEnd::Broken { host, rule, explanation });
+        core.ending.fail(RunEnd::Broken { host, rule, explanation });
     }
 }

@@ -224,7 +224,7 @@ impl World {
 
     /// Runs `guest` in place of the host's closure.
     pub(super) fn set_guest(&mut self, host: usize, mut guest: Box<dyn Guest>) {
-        let start_unix_ns = self.core.borrow().start_unix_ns;
+        let start_unix_ns = self.core.borrow().settings.start_unix_ns;
         guest.set_name(&self.core.borrow().hosts[host].name);
         guest.set_start_time(start_unix_ns);
         let state = &mut self.core.borrow_mut().hosts[host];
@@ -239,8 +239,7 @@ impl World {
         let kernel = Kernel { core: Rc::clone(&self.core), host, pulse: Arc::clone(&self.pulse) };
         let starts = {
             let core = &mut *self.core.borrow_mut();
-            core.steps += 1;
-            core.running = Some(host);
+            core.scheduler.enter(host);
             core.hosts[host].poll_counts.add(core.now_ns, 1);
             let starts =
                 !std::mem::replace(&mut core.hosts[host].lifecycle.has_guest_process, true);
@@ -256,7 +255,7 @@ impl World {
         }
         guest.run(&kernel);
         let mut core = self.core.borrow_mut();
-        (core.running, core.has_run) = (None, true);
+        core.scheduler.leave(true);
         core.note_sockets(host);
     }
 

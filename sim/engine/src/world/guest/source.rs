@@ -27,7 +27,7 @@ impl World {
         let locator = core.guest_settings.locator.as_ref();
         let mut locations = locator.map(|locator| locator.locations.clone()).unwrap_or_default();
         locations.sort_by_key(|FaultLocation { fired_index, host, .. }| {
-            (*fired_index, stopped_host(&core.fired[*fired_index].fault) != Some(host))
+            (*fired_index, stopped_host(&core.history.fired[*fired_index].fault) != Some(host))
         });
         locations
     }
@@ -52,9 +52,9 @@ impl World {
     #[cold]
     fn examine_programs(&mut self) {
         let pending = {
-            let Core { guest_settings, crashed, .. } = &mut *self.core.borrow_mut();
+            let Core { guest_settings, scheduler, .. } = &mut *self.core.borrow_mut();
             let Some(locator) = &mut guest_settings.locator else { return };
-            for host in crashed {
+            for host in &scheduler.crashed {
                 locator.forget(*host);
             }
             std::mem::take(&mut locator.pending)
@@ -110,7 +110,7 @@ impl Core {
     /// Locates the latest fault, or leaves that to the world. The fault has had no effect yet.
     pub(in crate::world) fn locate_fault(&mut self, fault: &Fault, plan_index: Option<usize>) {
         let Some(locator) = &self.guest_settings.locator else { return };
-        let fired_index = self.fired.len() - 1;
+        let fired_index = self.history.fired.len() - 1;
         let trigger = plan_index.map(|index| &self.plans.planned[index].trigger);
         let is_at_packet = matches!(trigger, Some(Trigger::BeforePacket { .. }));
         let packet = locator.packet.clone().filter(|_| is_at_packet);
@@ -133,7 +133,7 @@ impl Core {
         }
         if let Some((host, locator)) = stopped.zip(self.guest_settings.locator.as_mut()) {
             let part = match *fault {
-                Fault::FreezeOne { unit, nth, .. } => Some((self.next_active, unit, nth)),
+                Fault::FreezeOne { unit, nth, .. } => Some((self.faults.next_id(), unit, nth)),
                 _ => None,
             };
             locator.pending.push((fired_index, host, part));
@@ -148,7 +148,7 @@ impl Core {
     }
 
     fn mask_line(&self, mut line: SourceLine) -> SourceLine {
-        line.text = line.text.map(|text| self.secrets.mask(&text).into_owned());
+        line.text = line.text.map(|text| self.settings.secrets.mask(&text).into_owned());
         line
     }
 }

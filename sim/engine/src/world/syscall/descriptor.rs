@@ -23,7 +23,7 @@ pub fn write(descriptor: i32, buffers: &[IoSlice<'_>]) -> Answer<usize> {
         // Hosts that share a channel wake each other's runtimes.
         let owner = is_simulated(descriptor).then(|| host_of(descriptor));
         if owner.is_some_and(|owner| owner != host && owner < core.hosts.len()) {
-            core.deferred.push(Deferred::Write { descriptor });
+            core.thread_reports.deferred.push(Deferred::Write { descriptor });
             return Ok(buffers.iter().map(|buffer| buffer.len()).sum());
         }
         core.write(host, descriptor, buffers)

@@ -316,15 +316,7 @@ pub fn open_random() -> Answer<i32> {
 
 /// Whether the calling host may read this path on the real machine.
 pub fn is_shared(path: &[u8]) -> bool {
-    let is_shared = |core: &mut Core, _host| {
-        let climbs = path.split(|byte| *byte == b'/').any(|name| name == b"..");
-        !climbs
-            && core.shared_paths.iter().any(|shared| {
-                let rest = path.strip_prefix(&shared[..]);
-                rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(b"/"))
-            })
-    };
-    context::try_with_current(is_shared).unwrap_or(true)
+    context::try_with_current(|core, _| core.settings.is_shared(path)).unwrap_or(true)
 }
 
 /// A lock mode.
@@ -676,7 +668,7 @@ impl Core {
         offset: u64,
         mut lengths: impl Iterator<Item = usize>,
     ) -> io::Result<()> {
-        let is_whole = |bytes: u64| bytes.is_multiple_of(self.block_bytes);
+        let is_whole = |bytes: u64| bytes.is_multiple_of(self.settings.block_bytes);
         let is_direct = file.flags & O_DIRECT != 0;
         if is_direct && !(is_whole(offset) && lengths.all(|length| is_whole(length as u64))) {
             return Err(error(EINVAL));

@@ -99,7 +99,8 @@ impl Core {
             is_awaited |= poll.has_queued();
         }
         // A runtime thread that is running sees the change itself.
-        let is_busy = self.running == Some(host) && self.hosts[host].threads.is_main_running();
+        let is_busy =
+            self.scheduler.running() == Some(host) && self.hosts[host].threads.is_main_running();
         if !is_busy && (is_awaited || self.is_runnable(host)) {
             self.mark_ready(host);
         }

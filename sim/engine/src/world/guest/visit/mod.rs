@@ -46,7 +46,7 @@ impl World {
     pub fn plan_visit(&mut self, at: At, name: &str, command: &[OsString]) -> Result<(), String> {
         let host = self.visitable_host(name)?;
         self.visitable(host).expect_command(command);
-        self.core.borrow_mut().halt = at;
+        self.core.borrow_mut().ending.halt = Some(at);
         Ok(())
     }
 

@@ -6,14 +6,14 @@
 use std::collections::BTreeSet;
 use std::mem;
 
-use super::state::{At, Stance, Visit};
+use super::state::{Stance, Visit};
 use crate::kernel::packet::Packet;
 use crate::world::active::State;
 use crate::world::engine::{Core, ScheduledEvent};
 use crate::world::host::{Sigterm, Workload};
 use crate::world::network::Network;
-use crate::world::tap::Taps;
-use crate::world::{LinkProfile, Order, Watches, World};
+use crate::world::observers::Observers;
+use crate::world::{LinkProfile, Order, World};
 
 /// A fast network lets a command take little simulated time.
 const LINK: LinkProfile = LinkProfile { latency_us_min: 50, latency_us_max: 50 };
@@ -79,9 +79,7 @@ impl World {
 impl Core {
     fn stop_observing(&mut self) {
         self.plans.disarm();
-        self.observers.clear();
-        self.watchers.clear();
-        (self.halt, self.watched, self.taps) = (At::End, Watches::NOTHING, Taps::default());
+        (self.observers, self.ending.halt) = (Observers::new(), None);
     }
 
     /// Undoes the effects of faults on clocks, disks and links. Returns every undelivered packet.
@@ -90,11 +88,12 @@ impl Core {
             host.frozen += 1;
         }
         // A stalled task stays stalled. It does not keep other tasks from responding.
-        let stalls = self.active.extract_if(.., |one| matches!(one.state, State::Stall { .. }));
+        let stalls =
+            self.faults.active.extract_if(.., |one| matches!(one.state, State::Stall { .. }));
         let stalls = stalls.collect();
         self.flush();
         self.heal();
-        self.active = stalls;
+        self.faults.active = stalls;
 
         let fresh = Network::new(self.seed, LINK, Order::Uniform);
         let old = mem::replace(&mut self.network, fresh);

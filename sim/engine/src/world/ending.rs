@@ -1,0 +1,27 @@
+//! The conditions that end a run before its deadline.
+
+use super::RunEnd;
+use super::guest::At;
+
+#[derive(Default)]
+pub(super) struct Ending {
+    /// Whether an observer or the last client has stopped the run.
+    pub(super) stopped: bool,
+    /// The violation or panic that the run has yet to return.
+    pub(super) broken: Option<RunEnd>,
+    /// Whether the run ends with its last client.
+    pub(super) with_clients: bool,
+    /// The moment at which the run halts for a visit.
+    pub(super) halt: Option<At>,
+}
+
+impl Ending {
+    pub(super) fn is_due(&self) -> bool {
+        self.stopped || self.broken.is_some()
+    }
+
+    /// Records a failure, unless there is an earlier one.
+    pub(super) fn fail(&mut self, end: RunEnd) {
+        self.broken.get_or_insert(end);
+    }
+}
