@@ -32,9 +32,6 @@ const CRATES: &[(&str, Parents)] = &[
     ("unchanged/src", Parents::Ignore),
 ];
 
-/// The one recursive type: a world owns its hosts' threads, and each turn hands a thread the world.
-const EXEMPT_IMPORT: (&str, &str) = ("crate::world::host", "crate::world::threads::Seat");
-
 /// The code of every module, by its path: `crate::check::lens`.
 type Modules = BTreeMap<String, String>;
 
@@ -110,9 +107,7 @@ fn cycles(modules: &Modules, parents: Parents) -> BTreeSet<String> {
     let shortest_cycle = |start: &&str| {
         let (mut seen, mut queue) = (BTreeSet::new(), VecDeque::from([(*start, Vec::new())]));
         while let Some((module, steps)) = queue.pop_front() {
-            for path in
-                imports[module].iter().filter(|path| (module, path.as_str()) != EXEMPT_IMPORT)
-            {
+            for path in &imports[module] {
                 let Some(next) = defining_module(modules, &aliases, path) else { continue };
                 let is_ignored =
                     parents == Parents::Ignore && module.starts_with(&format!("{next}::"));

@@ -16,6 +16,7 @@ use tracing::dispatcher::{self, DefaultGuard, Dispatch};
 use super::deferred::{Deferred, Panic};
 pub(crate) use super::engine::Core;
 use super::own_panic;
+use super::seat::Place;
 
 /// A world, and one of its hosts.
 type Current = Option<(Rc<RefCell<Core>>, usize)>;
@@ -162,36 +163,23 @@ fn set_current(current: Current) {
     CURRENT.set(current);
 }
 
-/// A world and one of its hosts. It is handed from thread to thread together with the turn.
-pub struct Place(Rc<RefCell<Core>>, usize);
+/// Returns the calling code's world and host, unless the engine itself is running.
+pub(super) fn current() -> Current {
+    if !IS_ON_HOST.get() {
+        return None;
+    }
+    let current = |current: &RefCell<Current>| {
+        current.try_borrow().ok()?.clone().filter(|(core, _)| core.try_borrow_mut().is_ok())
+    };
+    CURRENT.try_with(current).ok().flatten()
+}
 
 impl Place {
-    pub(super) fn new(core: &Rc<RefCell<Core>>, host: usize) -> Self {
-        Self(Rc::clone(core), host)
-    }
-
-    /// Returns the location of the calling code, if it runs on a host.
-    pub(super) fn current() -> Option<Self> {
-        if !IS_ON_HOST.get() {
-            return None;
-        }
-        let current = |current: &RefCell<Current>| {
-            let current = current.try_borrow().ok()?;
-            let (core, host) = current.as_ref()?;
-            core.try_borrow_mut().ok()?;
-            Some(Self::new(core, *host))
-        };
-        CURRENT.try_with(current).ok().flatten()
-    }
-
-    pub(super) fn parts(&self) -> (&Rc<RefCell<Core>>, usize) {
-        (&self.0, self.1)
-    }
-
     /// Makes this the calling thread's current host.
     pub fn enter(self) {
-        listen_on_thread(self.0.borrow().thread_reports.listener.as_ref());
-        set_current(Some((self.0, self.1)));
+        let core: Rc<RefCell<Core>> = self.core.downcast().expect("a place holds a core");
+        listen_on_thread(core.borrow().thread_reports.listener.as_ref());
+        set_current(Some((core, self.host)));
     }
 
     /// Detaches the calling thread from its host.

@@ -14,7 +14,7 @@ use super::disk::Disk;
 use super::polling::ClockPolling;
 use super::process::ProcessView;
 use super::restart::{FailedExit, RestartPolicy};
-use super::threads::Seat;
+use super::seat::Seat;
 use crate::evidence::{Evidence, Unsaid};
 use crate::fault::ExecutionUnit;
 use crate::kernel::descriptor::Descriptors;

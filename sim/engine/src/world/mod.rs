@@ -129,6 +129,7 @@ mod restart;
 mod routing;
 mod run_loop;
 mod scheduler;
+mod seat;
 mod settings;
 mod setup;
 mod shutdown;

@@ -14,31 +14,19 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use super::context;
-pub use super::context::Place;
 use super::deferred::Deferred;
 use super::engine::Core;
 use super::host::Host;
 use super::orphans;
 use super::polling::ClockPolling;
 use super::pulse::Pulse;
+use super::seat::{Place, Seat};
 use super::syscall::is_any_ready;
 use crate::kernel::descriptor::host_of;
 use crate::kernel::threads::{Name, Waited};
 
 /// The number of turns that a thread gets to exit after its process has ended.
 const LAST_TURNS: u32 = 30;
-
-/// A handle on a thread that blocks until it gets a turn.
-pub trait Seat: Send + Sync {
-    /// Runs the thread at `place` until it yields. Returns `false` if it has exited.
-    fn take_turn(&self, place: Place) -> bool;
-
-    /// Yields the turn and waits for the next one. Only the thread itself calls this.
-    fn rest(&self);
-
-    /// Abandons the thread, which gets no further turn.
-    fn leave_behind(&self);
-}
 
 /// Runs a host's threads until none is runnable at this instant, for at most `turns_max` turns.
 /// Returns the number of turns.
@@ -123,7 +111,7 @@ pub(super) fn end(core: &Rc<RefCell<Core>>, host: usize) {
 }
 
 fn give_turn(core: &Rc<RefCell<Core>>, host: usize, name: Name, seat: &dyn Seat) {
-    let is_alive = seat.take_turn(Place::new(core, host));
+    let is_alive = seat.take_turn(Place { core: core.clone(), host });
     let threads = &mut core.borrow_mut().hosts[host].threads;
     if !is_alive {
         threads.end(name);

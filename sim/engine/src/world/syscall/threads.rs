@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use crate::kernel::threads::Threads;
 pub use crate::kernel::threads::{Awaits, Name, Waited};
-use crate::world::context::{self, Place as At};
+use crate::world::context;
 use crate::world::deferred::Deferred;
 use crate::world::effect::SIGTERM_ADDRESS;
 use crate::world::machine;
-pub use crate::world::threads::{Place, Seat};
+pub use crate::world::seat::{Place, Seat};
 
 /// Registers a thread that the caller has spawned, so that it gets turns.
 pub fn begin(name: Name, seat: Arc<dyn Seat>) {
@@ -32,20 +32,19 @@ pub fn is_of_world(number: i32) -> Option<bool> {
 /// Blocks the calling thread until `awaits` is met or the monotonic clock reaches `until`. Other
 /// threads run meanwhile. Returns `None` outside a host.
 pub fn wait(awaits: Awaits, until: Option<Duration>) -> Option<Waited> {
-    let place = At::current()?;
-    let (core, host) = place.parts();
+    let (core, host) = context::current()?;
     let until_ns = until.map(|until| core.borrow().hosts[host].clock.deadline_ns(until));
     if let Some(until_ns) = until_ns {
         core.borrow_mut().note_thread_wait(host, until_ns);
     }
     let seat = core.borrow_mut().hosts[host].threads.wait(awaits, until_ns);
     let Some(seat) = seat else {
-        let waited = crate::world::threads::wait(core, host);
+        let waited = crate::world::threads::wait(&core, host);
         context::invalidate_cached_uptime();
         return Some(waited);
     };
     // A thread without the turn must hold no reference to the world.
-    drop(place);
+    drop(core);
     seat.rest();
     with_threads(Threads::waited)
 }
