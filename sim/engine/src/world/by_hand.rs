@@ -119,8 +119,7 @@ pub fn lookup(name: &str) -> IpAddr {
 #[track_caller]
 pub fn connections(name: &str) -> usize {
     let count = on_host(|core, _| {
-        core.check_hosts(&[name])?;
-        Ok::<_, UnknownHost>(core.hosts[core.host_of(name)].sockets.connection_count())
+        core.find_host(name).map(|host| core.hosts[host].sockets.connection_count())
     });
     count.unwrap_or_else(|unknown| panic!("{unknown}"))
 }
@@ -429,18 +428,19 @@ impl World {
 
 impl Core {
     fn address_of(&self, name: &str) -> Result<IpAddr, UnknownHost> {
-        self.check_hosts(&[name])?;
-        Ok(self.lookup(name)[0])
+        self.find_host(name).map(|_| self.lookup(name)[0])
     }
 
     /// Fails if any of `names` is not a host.
     pub(super) fn check_hosts(&self, names: &[&str]) -> Result<(), UnknownHost> {
-        for name in names {
-            if self.hosts.iter().all(|host| *host.name != **name) {
-                let known: Vec<_> = self.hosts.iter().map(|host| &*host.name).collect();
-                return Err(UnknownHost { name: (*name).into(), known: known.join(", ") });
-            }
-        }
-        Ok(())
+        names.iter().try_for_each(|name| self.find_host(name).map(drop))
+    }
+
+    /// The index of a host whose name comes from the user.
+    pub(super) fn find_host(&self, name: &str) -> Result<usize, UnknownHost> {
+        self.hosts.iter().position(|host| *host.name == *name).ok_or_else(|| {
+            let known: Vec<_> = self.hosts.iter().map(|host| &*host.name).collect();
+            UnknownHost { name: name.into(), known: known.join(", ") }
+        })
     }
 }

@@ -212,6 +212,11 @@ pub fn nanoseconds(duration: std::time::Duration) -> u64 {
     u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)
 }
 
+/// Converts a fault's delay to nanoseconds, capped so that sums of many delays cannot overflow.
+pub(super) fn capped_ns(delay_us: u64) -> u64 {
+    delay_us.saturating_mul(1_000).min(u64::MAX >> 20)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

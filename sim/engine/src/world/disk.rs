@@ -34,6 +34,7 @@ pub const SYNC: &str = "sync";
 pub const WRITE: &str = "write";
 
 /// A host's disk.
+#[derive(Default)]
 pub(super) struct Disk {
     pub(super) files: Files,
     filesystem: Filesystem,
@@ -103,27 +104,7 @@ struct Backups {
 
 impl Disk {
     pub(super) fn new() -> Self {
-        let mut disk = Self {
-            files: Files::new(),
-            filesystem: Filesystem::default(),
-            is_external: false,
-            image: Vec::new(),
-            failing: 0,
-            failing_syncs: 0,
-            failing_metadata: 0,
-            full_metadata: 0,
-            latency_ns: 0,
-            delay_ns: 0,
-            slowed_ns: 0,
-            blocks_until_ns: 0,
-            fills: 0,
-            free_bytes: 0,
-            last_write: None,
-            at_death: None,
-            loss: None,
-            backups: None,
-            restores: 0,
-        };
+        let mut disk = Self::default();
         disk.write_image(0);
         disk
     }

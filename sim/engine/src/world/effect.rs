@@ -15,6 +15,7 @@ mod suspend;
 mod throttle;
 
 use super::active::{Active, Cause, State};
+use super::clock::capped_ns;
 use super::engine::{Core, ScheduledEvent};
 use super::host::{Sigterm, Workload};
 use super::link::remove_one;
@@ -192,7 +193,7 @@ impl Core {
             Fault::LoseResponse { from, to } => self.lose(from, to, Half::Response),
             Fault::Delay { from, to, extra_us, .. } => {
                 let (from, to) = (self.host_of(from), self.host_of(to));
-                self.network.link(from, to).extra_ns += extra_ns(*extra_us);
+                self.network.link(from, to).extra_ns += capped_ns(*extra_us);
             }
             Fault::Disk(fault) => self.begin_disk(fault),
             Fault::Stall { host, point, .. } => {
@@ -216,7 +217,7 @@ impl Core {
             Fault::PartitionGroups { groups, .. } => self.partition_groups(groups),
             Fault::Late { from, to, extra_us } => {
                 let (from, to) = (self.host_of(from), self.host_of(to));
-                self.network.late.push((from, to, extra_ns(*extra_us)));
+                self.network.late.push((from, to, capped_ns(*extra_us)));
             }
             Fault::Reset { a, b } => self.reset_connections(self.host_of(a), self.host_of(b)),
             Fault::SlowLink { from, to, bytes_per_s, .. } => {
@@ -229,7 +230,7 @@ impl Core {
                 self.link_between(from, to).datagrams.duplication.push(*percent);
             }
             Fault::ReorderDatagrams { from, to, percent, extra_us, .. } => {
-                let reordering = (*percent, extra_ns(*extra_us));
+                let reordering = (*percent, capped_ns(*extra_us));
                 self.link_between(from, to).datagrams.reordering.push(reordering);
             }
             Fault::LoseMessage { .. } | Fault::Redeliver { .. } => match fault.check_proxy() {
@@ -278,7 +279,7 @@ impl Core {
             }
             Fault::Delay { from, to, extra_us, .. } => {
                 let (from, to) = (self.host_of(from), self.host_of(to));
-                self.network.link(from, to).extra_ns -= extra_ns(*extra_us);
+                self.network.link(from, to).extra_ns -= capped_ns(*extra_us);
                 self.reschedule_delayed(from, to);
             }
             Fault::Disk(fault) => self.end_disk(fault),
@@ -301,7 +302,7 @@ impl Core {
                 remove_one(&mut self.link_between(from, to).datagrams.duplication, percent);
             }
             Fault::ReorderDatagrams { from, to, percent, extra_us, .. } => {
-                let reordering = (*percent, extra_ns(*extra_us));
+                let reordering = (*percent, capped_ns(*extra_us));
                 remove_one(&mut self.link_between(from, to).datagrams.reordering, &reordering);
                 self.reschedule_delayed(self.host_of(from), self.host_of(to));
             }
@@ -514,9 +515,4 @@ impl Core {
         }
         pairs
     }
-}
-
-/// Converts to nanoseconds, capped so that sums of many delays cannot overflow.
-fn extra_ns(extra_us: u64) -> u64 {
-    extra_us.saturating_mul(1_000).min(u64::MAX >> 20)
 }

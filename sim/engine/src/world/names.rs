@@ -49,10 +49,10 @@ impl World {
         assert!(core.lookup(name).is_empty(), "alias `{name}` is already the name of a host");
         let mut targets = Vec::new();
         for host in hosts {
-            if let Err(unknown) = core.check_hosts(&[host.as_ref()]) {
-                panic!("alias `{name}`: {unknown}");
+            match core.find_host(host.as_ref()) {
+                Ok(host) => targets.push(host),
+                Err(unknown) => panic!("alias `{name}`: {unknown}"),
             }
-            targets.push(core.host_of(host.as_ref()));
         }
         let random = core.seed.stream(&format!("alias {name}"));
         core.network.aliases.insert(name.to_owned(), Alias { hosts: targets, random });

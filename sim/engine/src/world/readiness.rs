@@ -21,8 +21,7 @@ impl World {
     /// Panics if host `name` is unknown.
     pub fn start_after(&mut self, name: &str, dependency: &str) {
         let core = &mut *self.core.borrow_mut();
-        core.check_hosts(&[name]).unwrap_or_else(|unknown| panic!("{unknown}"));
-        let host = core.host_of(name);
+        let host = core.find_host(name).unwrap_or_else(|unknown| panic!("{unknown}"));
         core.hosts[host].lifecycle.awaits.push(dependency.into());
     }
 }
@@ -63,9 +62,8 @@ impl Core {
         while let Some(state) = reached.get(visited).map(|next| &self.hosts[*next]) {
             visited += 1;
             for name in &state.lifecycle.awaits {
-                self.check_hosts(&[name])
-                    .map_err(|unknown| format!("`{}` cannot start: {unknown}", state.name))?;
-                match self.host_of(name) {
+                let explain = |unknown| format!("`{}` cannot start: {unknown}", state.name);
+                match self.find_host(name).map_err(explain)? {
                     other if other == host => {
                         return Err(format!(
                             "`{name}` and `{}` wait for each other to start",

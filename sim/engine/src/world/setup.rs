@@ -126,8 +126,7 @@ impl World {
     /// Panics if the host is unknown.
     pub fn restart_policy(&mut self, name: &str, policy: RestartPolicy) {
         let core = &mut *self.core.borrow_mut();
-        core.check_hosts(&[name]).unwrap_or_else(|unknown| panic!("{unknown}"));
-        let host = core.host_of(name);
+        let host = core.find_host(name).unwrap_or_else(|unknown| panic!("{unknown}"));
         core.hosts[host].lifecycle.policy = Some(policy);
     }
 

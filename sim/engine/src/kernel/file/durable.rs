@@ -384,7 +384,7 @@ mod tests {
         fn crashes_and_backups_restore_the_synced_state(
             steps in prop::collection::vec((0..10_u8, 0..PATHS.len(), 0..PATHS.len()), 1..80),
         ) {
-            let mut files = Files::new();
+            let mut files = Files::default();
             files.keep_history();
             let mut model = Model { directories: vec![Versions::default()], ..Model::default() };
             let mut backups = vec![Tree::new()];
@@ -446,7 +446,7 @@ mod tests {
     #[test]
     fn a_move_between_directories_is_atomic() {
         for synced in ["/old", "/new"] {
-            let mut files = Files::new();
+            let mut files = Files::default();
             files.put_directory(b"/old", 0o755, 0);
             files.put_directory(b"/new", 0o755, 0);
             files.put(b"/old/log", b"paid 7", 0);
@@ -460,7 +460,7 @@ mod tests {
 
     #[test]
     fn an_unlinked_file_is_freed_on_close() {
-        let mut files = Files::new();
+        let mut files = Files::default();
         let open = |files: &mut Files| files.open(ROOT, b"/a", O_RDONLY | O_CREAT, 0o644).unwrap();
         let file = open(&mut files);
         files.remove_file(ROOT, b"/a").unwrap();

@@ -144,8 +144,8 @@ pub(crate) fn writes(flags: i32) -> bool {
     flags & O_ACCMODE != O_RDONLY
 }
 
-impl Files {
-    pub(crate) fn new() -> Self {
+impl Default for Files {
+    fn default() -> Self {
         let mut root = Node::new(Kind::Directory(Directory::new(ROOT)), 0o755, 0);
         root.names = 1;
         let nodes = BTreeMap::from([(ROOT, root)]);
@@ -165,7 +165,9 @@ impl Files {
             image: BTreeMap::new(),
         }
     }
+}
 
+impl Files {
     /// Resolves a path. A final symbolic link is followed if `follows` is set.
     pub(crate) fn find(&self, from: Inode, path: &[u8], follows: bool) -> io::Result<Inode> {
         let at_end = if follows || path.ends_with(b"/") { AtEnd::Follow } else { AtEnd::Stay };

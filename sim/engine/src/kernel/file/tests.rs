@@ -41,7 +41,7 @@ fn random(seed: u64) -> Survivors {
 /// Every state of `paths` after `program` and a power loss. `/a` starts out as `old`.
 fn states(filesystem: Filesystem, paths: &[&str], program: impl Fn(&mut Files)) -> Vec<String> {
     let state = |survivors| {
-        let mut files = Files::new();
+        let mut files = Files::default();
         files.put(b"/a", b"old", 0);
         program(&mut files);
         files.lose_power(filesystem, survivors, files.world_ns);
@@ -207,7 +207,7 @@ fn pages_of_a_failed_sync_are_lost_unless_they_are_written_again() {
 
 #[test]
 fn a_program_that_never_syncs_uses_bounded_memory() {
-    let mut files = Files::new();
+    let mut files = Files::default();
     let file = open(&mut files, "/b");
     for round in 0..1_000 {
         replace(&mut files, "/tmp", round.to_string().as_bytes()).unwrap();
@@ -222,7 +222,7 @@ fn a_program_that_never_syncs_uses_bounded_memory() {
 
 #[test]
 fn a_dead_process_changes_nothing() {
-    let mut files = Files::new();
+    let mut files = Files::default();
     replace(&mut files, "/a", b"alive").unwrap();
     let snapshot = files.snapshot();
     replace(&mut files, "/a", b"dead").unwrap();
@@ -247,7 +247,7 @@ fn an_adopted_file_survives_a_power_loss_a_restore_and_a_wipe() {
         },
     ];
     for ending in endings {
-        let mut files = Files::new();
+        let mut files = Files::default();
         files.put_directory(b"/tmp", 0o755, 0);
         files.keep_history();
         replace(&mut files, "/tmp/new", b"new").unwrap();
@@ -271,7 +271,7 @@ proptest! {
     fn ext4_leaves_a_past_tree_and_no_inode_leaks(
         steps in prop::collection::vec((0..12_u8, 0..PATHS.len(), 0..PATHS.len()), 1..80),
     ) {
-        let mut files = Files::new();
+        let mut files = Files::default();
         let tree = |files: &Files| PATHS.map(|path| files.find(ROOT, path.as_bytes(), true).ok());
         let contents = |files: &Files| PATHS.map(|path| show(files, path));
         let mut past = Vec::new();

@@ -91,7 +91,7 @@ impl Default for Capacity {
 }
 
 /// All sockets of a machine.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Sockets {
     capacity: Capacity,
     addresses: Vec<IpAddr>,
@@ -213,22 +213,7 @@ impl Sockets {
     const FIRST_EPHEMERAL: u16 = 49_152;
 
     pub(crate) fn new(addresses: Vec<IpAddr>, capacity: Capacity) -> Self {
-        Self {
-            capacity,
-            addresses,
-            all: SlotMap::default(),
-            bound: BTreeMap::new(),
-            connections: BTreeMap::new(),
-            names: BTreeMap::new(),
-            next_port: Self::FIRST_EPHEMERAL,
-            next_connection: 0,
-            unsent: Vec::new(),
-            outgoing: Vec::new(),
-            changed: VecDeque::new(),
-            requested_timers: Vec::new(),
-            now_ns: 0,
-            has_short_writes: false,
-        }
+        Self { capacity, addresses, next_port: Self::FIRST_EPHEMERAL, ..Self::default() }
     }
 
     /// Sets the time and the fault that apply to the following calls.

@@ -13,6 +13,7 @@ use crate::kernel::error;
 use crate::kernel::file::{Files, Filesystem, Inode, ROOT, Survivors};
 use crate::random::Seed;
 use crate::world::World;
+use crate::world::clock::capped_ns;
 use crate::world::engine::Core;
 
 impl World {
@@ -47,7 +48,7 @@ impl Core {
             }
             DiskFault::FailMetadata { .. } => self.hosts[host].disk.failing_metadata += 1,
             DiskFault::Latency { by_us, .. } => {
-                self.hosts[host].disk.latency_ns += slowed_ns(*by_us);
+                self.hosts[host].disk.latency_ns += capped_ns(*by_us);
             }
             DiskFault::Restore { age_us, .. } => {
                 self.stop(host);
@@ -55,7 +56,7 @@ impl Core {
                 self.hosts[host].disk.restore(taken_by_ns);
             }
             DiskFault::Fail { .. } => self.hosts[host].disk.failing += 1,
-            DiskFault::Slow { by_us, .. } => self.hosts[host].disk.slowed_ns += slowed_ns(*by_us),
+            DiskFault::Slow { by_us, .. } => self.hosts[host].disk.slowed_ns += capped_ns(*by_us),
             DiskFault::Fill { free_bytes, .. } => {
                 let disk = &mut self.hosts[host].disk;
                 let room = if disk.fills == 0 { u64::MAX } else { disk.free_bytes };
@@ -75,9 +76,9 @@ impl Core {
             DiskFault::FailSync { .. } => disk.failing_syncs -= 1,
             DiskFault::FailMetadata { no_space: true, .. } => disk.full_metadata -= 1,
             DiskFault::FailMetadata { .. } => disk.failing_metadata -= 1,
-            DiskFault::Latency { by_us, .. } => disk.latency_ns -= slowed_ns(*by_us),
+            DiskFault::Latency { by_us, .. } => disk.latency_ns -= capped_ns(*by_us),
             DiskFault::Fail { .. } => disk.failing -= 1,
-            DiskFault::Slow { by_us, .. } => disk.slowed_ns -= slowed_ns(*by_us),
+            DiskFault::Slow { by_us, .. } => disk.slowed_ns -= capped_ns(*by_us),
             DiskFault::Fill { .. } => disk.fills -= 1,
         }
     }
@@ -236,7 +237,7 @@ impl Core {
         let local_ns = self.local_ns(host);
         let ended = self.faults.active.iter().filter_map(|active| match &active.fault {
             Fault::Disk(DiskFault::Latency { host, by_us, for_us }) if **host == *state.name => {
-                ((local_ns - active.since_ns) / 1_000 > *for_us).then(|| slowed_ns(*by_us))
+                ((local_ns - active.since_ns) / 1_000 > *for_us).then(|| capped_ns(*by_us))
             }
             _ => None,
         });
@@ -268,9 +269,4 @@ impl Core {
             self.activate_derived(Fault::Freeze { host, for_us });
         }
     }
-}
-
-/// Converts to nanoseconds, capped so that sums of many delays cannot overflow.
-fn slowed_ns(by_us: u64) -> u64 {
-    by_us.saturating_mul(1_000).min(u64::MAX >> 20)
 }

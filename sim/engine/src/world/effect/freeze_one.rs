@@ -1,6 +1,6 @@
 //! Freezing one thread or process while the rest of its host runs.
 
-use super::{Cause, Core, extra_ns};
+use super::{Cause, Core, capped_ns};
 use crate::fault::{ExecutionUnit, Fault, Trigger};
 use crate::kernel::packet::Packet;
 use crate::world::host::{HeldTraffic, Host, PartialFreeze};
@@ -32,7 +32,7 @@ impl Core {
             outbox: Vec::new(),
         };
         let state = &mut self.hosts[host];
-        let until_ns = state.clock.monotonic_ns(self.now_ns.saturating_add(extra_ns(for_us)));
+        let until_ns = state.clock.monotonic_ns(self.now_ns.saturating_add(capped_ns(for_us)));
         freeze.threads = match (freeze.unit, freeze.nth) {
             _ if state.is_guest => Vec::new(),
             (ExecutionUnit::Thread, None) => vec![state.threads.last()],

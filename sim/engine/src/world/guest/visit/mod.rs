@@ -78,8 +78,7 @@ impl World {
     }
 
     fn visitable_host(&mut self, name: &str) -> Result<usize, String> {
-        self.core.borrow().check_hosts(&[name]).map_err(|unknown| unknown.to_string())?;
-        let host = self.core.borrow().host_of(name);
+        let host = self.core.borrow().find_host(name).map_err(|unknown| unknown.to_string())?;
         if self.machines[host].guest.as_mut().is_some_and(|guest| guest.visitable().is_some()) {
             return Ok(host);
         }
