@@ -137,7 +137,7 @@ impl Poll {
         !self.queue.is_empty()
     }
 
-    /// A non-blocking `epoll_wait`: passes up to `max` events to `report`, and returns their number.
+    /// A non-blocking `epoll_wait`: passes up to `max` events to `report`, and counts them.
     pub(crate) fn take(
         &mut self,
         max: usize,

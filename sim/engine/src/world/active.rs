@@ -102,12 +102,10 @@ pub(super) enum Cause {
 
 /// State specific to the kind of an active fault.
 pub(super) enum State {
+    /// The fault needs no state.
     Plain,
     /// A stall, with the waker of the task that it blocks.
-    Stall {
-        host: usize,
-        task: Option<Waker>,
-    },
+    Stall { host: usize, task: Option<Waker> },
     /// A crash loop whose host is up between two crashes.
     BetweenCrashes,
 }

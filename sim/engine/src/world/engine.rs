@@ -20,7 +20,7 @@ use super::record::History;
 use super::scheduler::Scheduler;
 use super::settings::Settings;
 use super::watch::Plans;
-use super::{WorldConfig, guest, interposer};
+use super::{WorldConfig, interposer};
 use crate::kernel::packet::Packet;
 use crate::kernel::socket::SocketId;
 use crate::random::Seed;
@@ -28,41 +28,24 @@ use crate::random::Seed;
 /// An entry of the event queue.
 pub(super) enum ScheduledEvent {
     /// A packet arrives.
-    Arrival {
-        from: usize,
-        to: usize,
-        packet: Packet,
-    },
+    Arrival { from: usize, to: usize, packet: Packet },
     /// One of a host's deadlines may be due.
-    Timers {
-        host: usize,
-    },
+    Timers { host: usize },
     /// A connection's keepalive or retransmission timer may be due.
-    SocketTimer {
-        host: usize,
-        socket: SocketId,
-    },
+    SocketTimer { host: usize, socket: SocketId },
     /// Runs the hosts that use plain tokio timers.
     Tick,
     /// A throttled host gets its turn.
-    Turn {
-        host: usize,
-    },
+    Turn { host: usize },
     /// A process may be due to be killed, to exit or to restart.
-    Supervise {
-        host: usize,
-    },
+    Supervise { host: usize },
     /// A program's aligned start may be due.
-    Start {
-        host: usize,
-    },
+    Start { host: usize },
     /// A fault planned for this time.
-    Planned {
-        plan_index: usize,
-    },
-    FaultEnds {
-        id: u64,
-    },
+    Planned { plan_index: usize },
+    /// An active fault has lasted for its duration.
+    FaultEnds { id: u64 },
+    /// A heal that was scheduled for this time.
     Heal,
 }
 
@@ -84,8 +67,8 @@ pub(crate) struct Core {
     pub(super) ending: Ending,
     pub(super) thread_reports: ThreadReports,
     pub(super) settings: Settings,
-    pub(super) guest_settings: guest::Settings,
-    pub(super) visit: Option<guest::Visit>,
+    pub(super) guest_settings: super::guest::Settings,
+    pub(super) visit: Option<super::guest::Visit>,
 }
 
 impl Core {
@@ -105,7 +88,7 @@ impl Core {
             ending: Ending::default(),
             thread_reports: ThreadReports::default(),
             settings: Settings::new(config),
-            guest_settings: guest::Settings::default(),
+            guest_settings: super::guest::Settings::default(),
             visit: None,
         }
     }

@@ -117,7 +117,7 @@ impl Process {
         let _ = moved.poll(&mut Context::from_waker(Waker::noop()));
     }
 
-    /// Drops all tasks. Threads are told to end, but not waited for.
+    /// Drops all tasks. Threads are signalled to exit, but not joined.
     pub(super) fn end(self) {
         // Break the cycle: the runtime owns the hook, the hook the waker, and the waker the
         // runtime.

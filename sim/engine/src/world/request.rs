@@ -45,7 +45,7 @@ requests! { |core, host|
     fn delivery(to: &str, kind: &str) -> Delivery { core.delivery(host, to, kind) }
     fn reach_point(name: &str) -> Option<StallId> { core.reach_point(host, name) }
     fn fail_stop(restart_after_us: u64) -> () { core.fail_stop(host, restart_after_us) }
-    fn broken(rule: &str, explanation: String) -> () { core.report_violation(host, rule, explanation) }
+    fn broken(rule: &str, message: String) -> () { core.report_violation(host, rule, message) }
     fn note_assertion() -> () { core.history.has_assertion = true }
     fn host_fails(error: &str) -> () { core.host_fails(host, error) }
     fn client_returns(error: Option<String>) -> () { core.client_returns(host, error) }
@@ -67,7 +67,8 @@ requests! { |core, host|
     fn has_stall_ended(stall: StallId) -> bool { !core.is_stalled(stall, Waker::noop()) }
 
     fn emit_portable(events: Vec<Portable>, unsaid: Option<(Vec<&str>, String)>) -> () {
-        let events = events.into_iter().map(|event| event.import(&core.settings.decoders)).collect();
+        let decoders = &core.settings.decoders;
+        let events = events.into_iter().map(|event| event.import(decoders)).collect();
         let unsaid = unsaid.map(|(names, source)| {
             Arc::new(Unsaid { fields: names.into_iter().filter_map(Field::named).collect(), source })
         });

@@ -262,12 +262,12 @@ impl Watches {
 
 /// Reports an observation about a host. Costs nothing without watchers.
 macro_rules! see {
-    ($core:expr, $host:expr, $kind:ident $(, $field:ident: $value:expr)*) => {
-        if $core.observers.wants(const { $crate::world::Watches::only($crate::world::SightKind::$kind) }) {
+    ($core:expr, $host:expr, $kind:ident $(, $field:ident: $value:expr)*) => {{
+        use $crate::world::sight::{Sight, SightKind, Watches};
+        if $core.observers.wants(const { Watches::only(SightKind::$kind) }) {
             let host: &str = &$core.hosts[$host].name.clone();
-            let at_ns = $core.now_ns;
-            $core.observers.see(&$crate::world::sight::Sight::$kind { at_ns, host $(, $field: $value)* });
+            $core.observers.see(&Sight::$kind { at_ns: $core.now_ns, host $(, $field: $value)* });
         }
-    };
+    }};
 }
 pub(super) use see;

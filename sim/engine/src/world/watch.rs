@@ -20,7 +20,7 @@ pub(super) struct Plans {
 /// A fault that waits for an action of the system under test.
 struct Armed {
     plan_index: usize,
-    occurrence: Occurrence,
+    action: Action,
     /// The number of occurrences until the fault is injected.
     left: u64,
     /// Restricts the packets that count.
@@ -32,7 +32,7 @@ pub(super) type PacketFilter = Box<dyn FnMut(&SentPacket) -> bool>;
 
 /// The action that a trigger counts.
 #[derive(PartialEq, Eq)]
-enum Occurrence {
+enum Action {
     Point { host: usize, name: Arc<str> },
     Packet { from: usize, to: usize },
     Event { kind: EventName, host: Option<usize> },
@@ -45,19 +45,19 @@ impl Plans {
         let waits_for = match &planned.trigger {
             Trigger::At { .. } | Trigger::After { .. } => None,
             Trigger::Point { host, name, nth } => {
-                Some((Occurrence::Point { host: host_of(host), name: name.as_str().into() }, *nth))
+                Some((Action::Point { host: host_of(host), name: name.as_str().into() }, *nth))
             }
             Trigger::BeforePacket { from, to, nth } => {
-                Some((Occurrence::Packet { from: host_of(from), to: host_of(to) }, *nth))
+                Some((Action::Packet { from: host_of(from), to: host_of(to) }, *nth))
             }
             Trigger::Event { kind, nth, host } => {
                 let host = host.as_deref().map(host_of);
-                Some((Occurrence::Event { kind: kind.clone(), host }, *nth))
+                Some((Action::Event { kind: kind.clone(), host }, *nth))
             }
         };
         self.planned.push(planned);
-        if let Some((occurrence, nth)) = waits_for {
-            self.armed.push(Armed { plan_index, occurrence, left: nth.max(1), filter: None });
+        if let Some((action, nth)) = waits_for {
+            self.armed.push(Armed { plan_index, action, left: nth.max(1), filter: None });
         }
         plan_index
     }
@@ -76,9 +76,9 @@ impl Plans {
 
     /// Whether a fault still waits for a packet from or to a host.
     pub(super) fn awaits_packet(&self, host: usize) -> bool {
-        self.armed.iter().any(
-            |armed| matches!(armed.occurrence, Occurrence::Packet { from, to } if from == host || to == host),
-        )
+        self.armed.iter().any(|Armed { action, .. }| {
+matches!(*action, Action::Packet { from, to } if from == host || to == host)
+})
     }
 
     /// Returns the next whole microsecond without a manual fault, and reserves it for one.
@@ -105,8 +105,8 @@ impl Plans {
 
     /// Counts a failpoint, and returns the faults that are due.
     pub(super) fn at_point(&mut self, at: usize, reached: &str) -> Vec<usize> {
-        self.count(|Armed { occurrence, .. }| {
-            matches!(occurrence, Occurrence::Point { host, name } if *host == at && **name == *reached)
+        self.count(|Armed { action, .. }| {
+            matches!(action, Action::Point { host, name } if *host == at && **name == *reached)
         })
     }
 
@@ -116,19 +116,18 @@ impl Plans {
         (from, to): (usize, usize),
         packet: impl Fn() -> SentPacket,
     ) -> Vec<usize> {
-        self.count(|Armed { occurrence, filter, .. }| {
-            let is_outbound = *occurrence == Occurrence::Packet { from, to };
+        self.count(|Armed { action, filter, .. }| {
+            let is_outbound = *action == Action::Packet { from, to };
             let Some(filter) = filter else { return is_outbound };
-            let is_on_link =
-                is_outbound || *occurrence == Occurrence::Packet { from: to, to: from };
+            let is_on_link = is_outbound || *action == Action::Packet { from: to, to: from };
             is_on_link && filter(&packet()) && is_outbound
         })
     }
 
     /// Counts an event, and returns the faults that are due.
     pub(super) fn at_event(&mut self, at: usize, emitted: &EventName) -> Vec<usize> {
-        self.count(|Armed { occurrence, .. }| {
-            matches!(occurrence, Occurrence::Event { kind, host }
+        self.count(|Armed { action, .. }| {
+            matches!(action, Action::Event { kind, host }
                 if kind == emitted && host.is_none_or(|host| host == at))
         })
     }

@@ -7,7 +7,7 @@ use libc::{
     EADDRINUSE, EADDRNOTAVAIL, EAFNOSUPPORT, EBADF, EINVAL, SO_REUSEADDR, SO_REUSEPORT, SOL_SOCKET,
 };
 
-use super::{Ends, Family, Kind, Socket, SocketId, SocketState, Sockets, canonical, error};
+use super::{Ends, Family, Kind, Socket, SocketId, Sockets, State, canonical, error};
 
 impl Sockets {
     /// `bind`. Port 0 selects a free port.
@@ -18,7 +18,7 @@ impl Sockets {
         }
         let address = socket.admit(address)?;
         let ip = address.ip();
-        let is_group = ip.is_multicast() && matches!(socket.state, SocketState::Datagrams(_));
+        let is_group = ip.is_multicast() && matches!(socket.state, State::Datagrams(_));
         if !(ip.is_unspecified() || is_group || self.is_own(ip)) {
             return Err(error(EADDRNOTAVAIL));
         }
@@ -74,7 +74,9 @@ impl Sockets {
             .range(first..)
             .take_while(move |(ends, _)| kind == Kind::Stream && ends.own_port == port)
             .filter_map(|(_, id)| Some((*id, self.all.get(*id)?)))
-            .filter(|(_, socket)| matches!(&socket.state, SocketState::Stream(stream) if stream.holds_address()));
+            .filter(|(_, Socket { state, .. })| {
+matches!(state, State::Stream(stream) if stream.holds_address())
+});
         self.bound_at(kind, port).chain(connections)
     }
 
@@ -189,11 +191,9 @@ impl Sockets {
 impl Socket {
     pub(super) fn kind(&self) -> Kind {
         match &self.state {
-            SocketState::Local(local) => local.kind,
-            SocketState::Datagrams(_) => Kind::Datagram,
-            SocketState::Unconnected | SocketState::Listener(_) | SocketState::Stream(_) => {
-                Kind::Stream
-            }
+            State::Local(local) => local.kind,
+            State::Datagrams(_) => Kind::Datagram,
+            State::Unconnected | State::Listener(_) | State::Stream(_) => Kind::Stream,
         }
     }
 
@@ -209,8 +209,8 @@ impl Socket {
         let meet = |at: &IpAddr| self.receives_at(theirs, *at) && socket.receives_at(ip, *at);
         let both =
             |option| [self, socket].iter().all(|socket| socket.options.is_on(SOL_SOCKET, option));
-        let share = both(SO_REUSEPORT)
-            || both(SO_REUSEADDR) && !matches!(self.state, SocketState::Listener(_));
+        let share =
+            both(SO_REUSEPORT) || both(SO_REUSEADDR) && !matches!(self.state, State::Listener(_));
         contested.iter().any(meet) && !share
     }
 
@@ -243,7 +243,7 @@ impl Socket {
     pub(super) fn admit_target(&self, target: SocketAddr) -> io::Result<SocketAddr> {
         let accepts_plain_ipv4 = target.is_ipv4()
             && self.family == Family::V6
-            && matches!(self.state, SocketState::Datagrams(_))
+            && matches!(self.state, State::Datagrams(_))
             && !self.options.is_v6_only();
         if accepts_plain_ipv4 { Ok(target) } else { self.admit(target) }
     }

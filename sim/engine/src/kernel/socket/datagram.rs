@@ -8,9 +8,7 @@ use bytes::Bytes;
 use libc::{EACCES, EAGAIN, ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, ENOTCONN, EPIPE};
 
 use super::buffer::{fill, gather};
-use super::{
-    Direction, Ended, Kind, Ready, Shutdown, Socket, SocketId, SocketState, Sockets, error,
-};
+use super::{Direction, Ended, Kind, Ready, Shutdown, Socket, SocketId, Sockets, State, error};
 use crate::kernel::packet::{Packet, Payload};
 
 /// The largest payload of a UDP packet over IPv4.
@@ -61,7 +59,7 @@ impl Sockets {
     /// `shutdown`. On Linux it takes effect even if it fails because the socket has no peer.
     pub(super) fn end_datagrams(&mut self, id: SocketId, ended: Ended) -> io::Result<()> {
         let socket = self.get(id)?;
-        if let SocketState::Datagrams(datagrams) = &mut socket.state {
+        if let State::Datagrams(datagrams) = &mut socket.state {
             datagrams.shutdown.add(ended);
         }
         let result = socket.peer.map(drop).ok_or_else(|| error(ENOTCONN));
@@ -95,7 +93,7 @@ impl Sockets {
         if length > LENGTH_MAX {
             return Err(error(EMSGSIZE));
         }
-        if matches!(&socket.state, SocketState::Datagrams(datagrams) if datagrams.shutdown.writes) {
+        if matches!(&socket.state, State::Datagrams(datagrams) if datagrams.shutdown.writes) {
             return Err(error(EPIPE));
         }
         let source = self.bind_towards(id, target)?;
@@ -115,7 +113,7 @@ impl Sockets {
         if let Some(code) = socket.error.take() {
             return Err(error(code));
         }
-        let SocketState::Datagrams(datagrams) = &mut socket.state else {
+        let State::Datagrams(datagrams) = &mut socket.state else {
             return Err(error(EINVAL));
         };
         let (source, bytes) = datagrams.waiting.front().ok_or_else(|| error(EAGAIN))?;
@@ -134,7 +132,7 @@ impl Sockets {
         group: IpAddr,
         is_member: bool,
     ) -> io::Result<()> {
-        let SocketState::Datagrams(datagrams) = &mut self.get(id)?.state else {
+        let State::Datagrams(datagrams) = &mut self.get(id)?.state else {
             return Err(error(EINVAL));
         };
         if !group.is_multicast() {
@@ -169,7 +167,7 @@ impl Sockets {
     fn enqueue_datagram(&mut self, id: SocketId, source: SocketAddr, bytes: Bytes) {
         let capacity = self.capacity.datagrams;
         let state = self.all.get_mut(id).map(|socket| &mut socket.state);
-        if let Some(SocketState::Datagrams(datagrams)) = state
+        if let Some(State::Datagrams(datagrams)) = state
             && datagrams.waiting.len() < capacity
         {
             datagrams.waiting.push_back((source, bytes));
@@ -192,7 +190,7 @@ impl Sockets {
     /// The receivers of a broadcast or multicast datagram.
     fn listening_to(&self, target: SocketAddr) -> Vec<SocketId> {
         let listens = |(_, socket): &(SocketId, &Socket)| match &socket.state {
-            SocketState::Datagrams(datagrams) => {
+            State::Datagrams(datagrams) => {
                 !target.ip().is_multicast() || datagrams.groups.contains(&target.ip())
             }
             _ => false,

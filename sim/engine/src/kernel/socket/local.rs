@@ -14,9 +14,7 @@ use libc::{
 };
 
 use super::buffer::{fill, gather, take};
-use super::{
-    Direction, Ended, Family, Kind, Ready, Shutdown, SocketId, SocketState, Sockets, error,
-};
+use super::{Direction, Ended, Family, Kind, Ready, Shutdown, SocketId, Sockets, State, error};
 
 /// Linux's default send buffer, less its overhead.
 const DATAGRAM_BYTES_MAX: usize = 212_960;
@@ -115,7 +113,7 @@ impl Local {
 impl Sockets {
     fn local(&mut self, id: SocketId) -> io::Result<&mut Local> {
         match &mut self.get(id)?.state {
-            SocketState::Local(local) => Ok(local),
+            State::Local(local) => Ok(local),
             _ => Err(error(EAFNOSUPPORT)),
         }
     }
@@ -398,7 +396,7 @@ impl Sockets {
     /// `close`. The peer of a stream is reset if data was unread, or if it was never accepted.
     pub(super) fn close_local(&mut self, id: SocketId, was_accepted: bool) {
         let _ = self.end_local(id, Ended::Both);
-        let Some(SocketState::Local(local)) = self.all.remove(id).map(|socket| socket.state) else {
+        let Some(State::Local(local)) = self.all.remove(id).map(|socket| socket.state) else {
             return;
         };
         if let Some(name) = &local.name {
@@ -419,7 +417,8 @@ impl Sockets {
         let peer = local.peer_id().and_then(|peer| self.all.get(peer));
         let is_full = local.kind == Kind::Stream
             && peer.is_some_and(|peer| {
-                matches!(&peer.state, SocketState::Local(peer) if peer.received_bytes >= self.capacity.stream_bytes)
+                let capacity = self.capacity.stream_bytes;
+                matches!(&peer.state, State::Local(peer) if peer.received_bytes >= capacity)
             });
         let is_unconnected =
             local.kind == Kind::Stream && local.peer.is_none() && !local.is_listening();

@@ -139,7 +139,7 @@ struct Socket {
     /// The address to which it is connected.
     peer: Option<SocketAddr>,
     options: Options,
-    state: SocketState,
+    state: State,
     /// The pending error, which the next call returns.
     error: Option<i32>,
     /// The index of its description, if it has a descriptor.
@@ -152,7 +152,7 @@ struct Socket {
 type Waiting = SmallVec<[Waker; 1]>;
 
 #[derive(Debug)]
-enum SocketState {
+enum State {
     /// Neither connected nor listening.
     Unconnected,
     Listener(Listener),
@@ -235,9 +235,9 @@ impl Sockets {
     /// `socket`.
     pub(crate) fn open(&mut self, kind: Kind, family: Family) -> SocketId {
         let state = match kind {
-            _ if family == Family::Unix => SocketState::Local(Local::new(kind)),
-            Kind::Stream => SocketState::Unconnected,
-            Kind::Datagram => SocketState::Datagrams(Datagrams::default()),
+            _ if family == Family::Unix => State::Local(Local::new(kind)),
+            Kind::Stream => State::Unconnected,
+            Kind::Datagram => State::Datagrams(Datagrams::default()),
         };
         self.all.insert(Socket::new(family, state))
     }
@@ -252,13 +252,13 @@ impl Sockets {
         socket.watched_as = None;
         (socket.readers, socket.writers) = Default::default();
         match &socket.state {
-            SocketState::Stream(_) => self.close_stream(id),
-            SocketState::Listener(_) => {
+            State::Stream(_) => self.close_stream(id),
+            State::Listener(_) => {
                 self.stop_listening(id);
                 self.remove(id);
             }
-            SocketState::Local(_) => self.close_local(id, true),
-            SocketState::Unconnected | SocketState::Datagrams(_) => self.remove(id),
+            State::Local(_) => self.close_local(id, true),
+            State::Unconnected | State::Datagrams(_) => self.remove(id),
         }
     }
 
@@ -274,7 +274,7 @@ impl Sockets {
         // The ids themselves depend on the order in which an earlier process was dropped.
         ids.sort_by_key(|id| {
             self.all.get(*id).map(|Socket { state, local, peer, .. }| {
-                (!matches!(state, SocketState::Listener(_)), *local, *peer)
+                (!matches!(state, State::Listener(_)), *local, *peer)
             })
         });
         for id in ids {
@@ -327,9 +327,9 @@ impl Sockets {
     pub(crate) fn peer_address(&mut self, id: SocketId) -> io::Result<SocketAddr> {
         let socket = self.get(id)?;
         let is_open = match &socket.state {
-            SocketState::Stream(stream) => stream.has_peer(),
-            SocketState::Datagrams(_) => true,
-            SocketState::Unconnected | SocketState::Listener(_) | SocketState::Local(_) => false,
+            State::Stream(stream) => stream.has_peer(),
+            State::Datagrams(_) => true,
+            State::Unconnected | State::Listener(_) | State::Local(_) => false,
         };
         let peer = socket.peer.filter(|_| is_open).ok_or_else(|| error(ENOTCONN))?;
         Ok(socket.to_user_address(peer))
@@ -338,15 +338,13 @@ impl Sockets {
     pub(crate) fn ready(&self, id: SocketId) -> Ready {
         let Some(socket) = self.all.get(id) else { return Ready::default() };
         let ready = match &socket.state {
-            SocketState::Unconnected => {
-                Ready { is_writable: true, is_over: true, ..Ready::default() }
-            }
-            SocketState::Listener(listener) => {
+            State::Unconnected => Ready { is_writable: true, is_over: true, ..Ready::default() },
+            State::Listener(listener) => {
                 Ready { is_readable: listener.has_connections(), ..Ready::default() }
             }
-            SocketState::Stream(stream) => stream.ready(&self.capacity),
-            SocketState::Datagrams(datagrams) => datagrams.ready(),
-            SocketState::Local(local) => self.local_ready(local),
+            State::Stream(stream) => stream.ready(&self.capacity),
+            State::Datagrams(datagrams) => datagrams.ready(),
+            State::Local(local) => self.local_ready(local),
         };
         Ready { has_failed: socket.error.is_some(), ..ready }
     }
@@ -416,7 +414,7 @@ impl Sockets {
 }
 
 impl Socket {
-    fn new(family: Family, state: SocketState) -> Self {
+    fn new(family: Family, state: State) -> Self {
         Self {
             family,
             local: None,
@@ -433,8 +431,8 @@ impl Socket {
 
     fn is_listening(&self) -> bool {
         match &self.state {
-            SocketState::Local(local) => local.is_listening(),
-            state => matches!(state, SocketState::Listener(_)),
+            State::Local(local) => local.is_listening(),
+            state => matches!(state, State::Listener(_)),
         }
     }
 

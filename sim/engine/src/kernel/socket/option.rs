@@ -15,7 +15,7 @@ use libc::{
 };
 use smallvec::SmallVec;
 
-use super::{Family, Kind, Socket, SocketId, SocketState, Sockets, error};
+use super::{Family, Kind, Socket, SocketId, Sockets, State, error};
 
 // Linux's numbers, for options that `libc` lacks on other platforms.
 const SO_PROTOCOL: i32 = 38;
@@ -202,10 +202,10 @@ impl Sockets {
     /// `FIONREAD`.
     pub(crate) fn readable_bytes(&mut self, id: SocketId) -> io::Result<usize> {
         match &self.get(id)?.state {
-            SocketState::Listener(_) => Err(error(EINVAL)),
-            SocketState::Datagrams(datagrams) => Ok(datagrams.next_length()),
-            SocketState::Local(local) => local.readable_bytes(),
-            SocketState::Unconnected | SocketState::Stream(_) => Ok(self.received(id)),
+            State::Listener(_) => Err(error(EINVAL)),
+            State::Datagrams(datagrams) => Ok(datagrams.next_length()),
+            State::Local(local) => local.readable_bytes(),
+            State::Unconnected | State::Stream(_) => Ok(self.received(id)),
         }
     }
 

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use super::{SocketState, Sockets};
+use super::{Sockets, State};
 
 impl Sockets {
     /// The ports of the TCP listeners, and of the UDP sockets that have chosen theirs.
     pub(crate) fn served_ports(&self) -> BTreeSet<u16> {
         let served = self.all.values().filter_map(|socket| match socket.state {
-            SocketState::Listener(_) => socket.local,
-            SocketState::Datagrams(_) if socket.peer.is_none() => socket.bound_as,
+            State::Listener(_) => socket.local,
+            State::Datagrams(_) if socket.peer.is_none() => socket.bound_as,
             _ => None,
         });
         served.map(|address| address.port()).filter(|port| *port != 0).collect()
@@ -21,13 +21,13 @@ impl Sockets {
         let mut gaps = Vec::new();
         for socket in self.all.values_mut() {
             match &mut socket.state {
-                SocketState::Stream(stream) => {
+                State::Stream(stream) => {
                     if stream.discard_unread() {
                         gaps.extend(socket.peer.zip(socket.local));
                     }
                 }
-                SocketState::Datagrams(datagrams) => datagrams.discard_unread(),
-                SocketState::Unconnected | SocketState::Listener(_) | SocketState::Local(_) => {}
+                State::Datagrams(datagrams) => datagrams.discard_unread(),
+                State::Unconnected | State::Listener(_) | State::Local(_) => {}
             }
         }
         gaps

@@ -16,7 +16,7 @@ use libc::{
 pub(super) use self::listener::Listener;
 use super::buffer::{fill, take};
 use super::timeout::Timeouts;
-use super::{Capacity, Direction, Ends, Ready, Socket, SocketId, SocketState, Sockets, error};
+use super::{Capacity, Direction, Ends, Ready, Socket, SocketId, Sockets, State, error};
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 
 /// The maximum segment size over the network, and over loopback.
@@ -160,10 +160,10 @@ impl Sockets {
             });
         }
         match &socket.state {
-            SocketState::Datagrams(_) => return self.connect_datagrams(id, target),
-            SocketState::Unconnected => {}
-            SocketState::Stream(_) => return self.finish_connect(id),
-            SocketState::Listener(_) | SocketState::Local(_) => return Err(error(EISCONN)),
+            State::Datagrams(_) => return self.connect_datagrams(id, target),
+            State::Unconnected => {}
+            State::Stream(_) => return self.finish_connect(id),
+            State::Listener(_) | State::Local(_) => return Err(error(EISCONN)),
         }
         let source = self.bind_towards(id, target)?;
         if let Some(earlier) = self.connections.get(&Ends::new(source, target)).copied() {
@@ -176,7 +176,7 @@ impl Sockets {
         self.next_connection = connection.wrapping_add(1);
         let socket = self.get(id)?;
         (socket.local, socket.peer, socket.error) = (Some(source), Some(target), None);
-        socket.state = SocketState::Stream(Stream::new(connection, true, Phase::Opening));
+        socket.state = State::Stream(Stream::new(connection, true, Phase::Opening));
         self.connections.insert(Ends::new(source, target), id);
         self.signal(id, Signal::Open);
         self.arm_timer(id);
@@ -186,7 +186,7 @@ impl Sockets {
     /// The result of an earlier `connect`. After a failure, the socket can connect again.
     pub(crate) fn finish_connect(&mut self, id: SocketId) -> io::Result<()> {
         let socket = self.get(id)?;
-        if let SocketState::Stream(stream) = &mut socket.state {
+        if let State::Stream(stream) = &mut socket.state {
             match stream.connect_result {
                 ConnectResult::Returned => return Err(error(EISCONN)),
                 ConnectResult::Discarded => return Err(error(EINVAL)),
@@ -207,7 +207,7 @@ impl Sockets {
     fn make_unconnected(&mut self, id: SocketId) {
         self.forget_ends(id);
         let Some(socket) = self.all.get_mut(id) else { return };
-        (socket.state, socket.peer) = (SocketState::Unconnected, None);
+        (socket.state, socket.peer) = (State::Unconnected, None);
         self.restore_binding(id);
         self.notify(id, &[Direction::Read, Direction::Write]);
     }
@@ -224,7 +224,7 @@ impl Sockets {
     /// The connection of a socket, unless the socket has none or is gone.
     fn stream(&mut self, id: SocketId) -> Option<&mut Stream> {
         match &mut self.all.get_mut(id)?.state {
-            SocketState::Stream(stream) => Some(stream),
+            State::Stream(stream) => Some(stream),
             _ => None,
         }
     }
@@ -232,7 +232,7 @@ impl Sockets {
     /// The number of unread bytes of a connection.
     pub(crate) fn received(&self, id: SocketId) -> usize {
         match self.all.get(id).map(|socket| &socket.state) {
-            Some(SocketState::Stream(stream)) => stream.received.iter().map(Bytes::len).sum(),
+            Some(State::Stream(stream)) => stream.received.iter().map(Bytes::len).sum(),
             _ => 0,
         }
     }
@@ -246,7 +246,7 @@ impl Sockets {
     ) -> io::Result<usize> {
         let capacity = self.capacity.stream_bytes;
         let socket = self.get(id)?;
-        let SocketState::Stream(stream) = &mut socket.state else {
+        let State::Stream(stream) = &mut socket.state else {
             return Err(error(socket.error.take().unwrap_or(ENOTCONN)));
         };
         if buffers.iter().all(|buffer| buffer.is_empty()) {
@@ -285,7 +285,7 @@ impl Sockets {
         if let Some(code) = socket.error.take() {
             return Err(error(code));
         }
-        let SocketState::Stream(stream) = &mut socket.state else { return Err(error(EPIPE)) };
+        let State::Stream(stream) = &mut socket.state else { return Err(error(EPIPE)) };
         if stream.writes_ended || stream.phase == Phase::Over {
             return Err(error(EPIPE));
         }
@@ -322,11 +322,11 @@ impl Sockets {
     pub(crate) fn end(&mut self, id: SocketId, ended: Ended) -> io::Result<()> {
         let socket = self.get(id)?;
         let stream = match &mut socket.state {
-            SocketState::Stream(stream) => stream,
-            SocketState::Unconnected => return Err(error(ENOTCONN)),
-            SocketState::Datagrams(_) => return self.end_datagrams(id, ended),
-            SocketState::Local(_) => return self.end_local(id, ended),
-            SocketState::Listener(_) => {
+            State::Stream(stream) => stream,
+            State::Unconnected => return Err(error(ENOTCONN)),
+            State::Datagrams(_) => return self.end_datagrams(id, ended),
+            State::Local(_) => return self.end_local(id, ended),
+            State::Listener(_) => {
                 if ended != Ended::Writes {
                     self.stop_listening(id);
                 }
@@ -356,7 +356,7 @@ impl Sockets {
     pub(super) fn close_stream(&mut self, id: SocketId) {
         let Some(socket) = self.all.get_mut(id) else { return };
         let resets_on_close = socket.options.resets_on_close();
-        let SocketState::Stream(stream) = &mut socket.state else { return };
+        let State::Stream(stream) = &mut socket.state else { return };
         stream.is_abandoned = true;
         if !stream.is_open() {
             return self.remove(id);
@@ -391,7 +391,7 @@ impl Sockets {
 
     /// Whether any socket accepts TCP connections.
     pub(crate) fn listens(&self) -> bool {
-        self.all.values().any(|socket| matches!(socket.state, SocketState::Listener(_)))
+        self.all.values().any(|socket| matches!(socket.state, State::Listener(_)))
     }
 
     fn connections_where(
@@ -400,10 +400,7 @@ impl Sockets {
     ) -> impl Iterator<Item = (SocketAddr, SocketAddr, u32, bool)> + '_ {
         self.connections.values().filter_map(move |id| match self.all.get(*id)? {
             Socket {
-                local: Some(local),
-                peer: Some(peer),
-                state: SocketState::Stream(stream),
-                ..
+                local: Some(local), peer: Some(peer), state: State::Stream(stream), ..
             } if is_wanted(stream) => Some((*local, *peer, stream.connection, stream.is_opener)),
             _ => None,
         })
@@ -412,8 +409,8 @@ impl Sockets {
     /// The number of connections that the process has open.
     pub(crate) fn connection_count(&self) -> usize {
         let is_owned = |socket: &&Socket| match &socket.state {
-            SocketState::Stream(stream) => stream.is_open() && !stream.is_abandoned,
-            SocketState::Local(local) => local.is_connected_stream(),
+            State::Stream(stream) => stream.is_open() && !stream.is_abandoned,
+            State::Local(local) => local.is_connected_stream(),
             _ => false,
         };
         self.all.values().filter(is_owned).count()
@@ -430,7 +427,7 @@ impl Sockets {
     pub(super) fn send_written(&mut self, id: SocketId) {
         let Some(socket) = self.all.get_mut(id) else { return };
         let Some(target) = socket.peer else { return };
-        let SocketState::Stream(stream) = &mut socket.state else { return };
+        let State::Stream(stream) = &mut socket.state else { return };
         if !stream.is_open() {
             return;
         }
@@ -461,7 +458,7 @@ impl Sockets {
     /// Sends a segment on a socket's connection.
     fn signal(&mut self, id: SocketId, signal: Signal) {
         let Some(socket) = self.all.get_mut(id) else { return };
-        let (Some(source), Some(target), SocketState::Stream(stream)) =
+        let (Some(source), Some(target), State::Stream(stream)) =
             (socket.local, socket.peer, &mut socket.state)
         else {
             return;
@@ -496,7 +493,7 @@ impl Sockets {
 
     /// Handles a segment of an existing connection.
     fn receive_segment(&mut self, id: SocketId, packet: Packet) {
-        let Some(Socket { state: SocketState::Stream(stream), .. }) = self.all.get_mut(id) else {
+        let Some(Socket { state: State::Stream(stream), .. }) = self.all.get_mut(id) else {
             return;
         };
         let refuses_data = stream.is_abandoned || stream.reads_ended && stream.writes_ended;
@@ -548,7 +545,7 @@ impl Sockets {
     /// Aborts a connection with the error `code`.
     fn fail(&mut self, id: SocketId, code: i32) {
         let Some(socket) = self.all.get_mut(id) else { return };
-        let SocketState::Stream(stream) = &mut socket.state else { return };
+        let State::Stream(stream) = &mut socket.state else { return };
         if let Phase::Granted(listener) = stream.phase {
             self.remove(id);
             return self.abort_handshake(listener, id);

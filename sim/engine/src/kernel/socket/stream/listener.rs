@@ -9,7 +9,7 @@ use libc::{EAGAIN, EINVAL, EOPNOTSUPP};
 use super::{Phase, Stream};
 use crate::kernel::error;
 use crate::kernel::packet::{Packet, Payload, Signal};
-use crate::kernel::socket::{Direction, Ends, Kind, Socket, SocketId, SocketState, Sockets};
+use crate::kernel::socket::{Direction, Ends, Kind, Socket, SocketId, Sockets, State};
 use crate::random::{Seed, choose};
 
 /// The queues of a listening socket.
@@ -45,15 +45,14 @@ impl Sockets {
     /// `listen`.
     pub(crate) fn listen(&mut self, id: SocketId, backlog: usize) -> io::Result<()> {
         match &mut self.get(id)?.state {
-            SocketState::Listener(listener) => listener.backlog = backlog,
-            SocketState::Unconnected => {
+            State::Listener(listener) => listener.backlog = backlog,
+            State::Unconnected => {
                 self.bind_for_listening(id)?;
-                self.get(id)?.state =
-                    SocketState::Listener(Listener { backlog, ..Listener::default() });
+                self.get(id)?.state = State::Listener(Listener { backlog, ..Listener::default() });
             }
-            SocketState::Local(_) => return self.listen_local(id, backlog),
-            SocketState::Stream(_) => return Err(error(EINVAL)),
-            SocketState::Datagrams(_) => return Err(error(EOPNOTSUPP)),
+            State::Local(_) => return self.listen_local(id, backlog),
+            State::Stream(_) => return Err(error(EINVAL)),
+            State::Datagrams(_) => return Err(error(EOPNOTSUPP)),
         }
         Ok(())
     }
@@ -61,8 +60,8 @@ impl Sockets {
     /// `accept`: the next connection and its peer's address.
     pub(crate) fn accept(&mut self, id: SocketId) -> io::Result<(SocketId, SocketAddr)> {
         let accepted = match &mut self.get(id)?.state {
-            SocketState::Listener(listener) => listener.connected.pop_front(),
-            SocketState::Datagrams(_) => return Err(error(EOPNOTSUPP)),
+            State::Listener(listener) => listener.connected.pop_front(),
+            State::Datagrams(_) => return Err(error(EOPNOTSUPP)),
             _ => return Err(error(EINVAL)),
         };
         let accepted = accepted.ok_or_else(|| error(EAGAIN))?;
@@ -75,9 +74,9 @@ impl Sockets {
     /// Resets the connections that were not accepted. The socket stays bound, and can listen again.
     pub(in crate::kernel::socket) fn stop_listening(&mut self, id: SocketId) {
         let Some(socket) = self.all.get_mut(id) else { return };
-        let SocketState::Listener(listener) = &mut socket.state else { return };
+        let State::Listener(listener) = &mut socket.state else { return };
         let Listener { connected, overflow, .. } = std::mem::take(listener);
-        socket.state = SocketState::Unconnected;
+        socket.state = State::Unconnected;
         for connection in connected {
             self.signal(connection, Signal::Reset);
             self.remove(connection);
@@ -88,7 +87,7 @@ impl Sockets {
 
     fn listener(&mut self, id: SocketId) -> Option<&mut Listener> {
         match &mut self.all.get_mut(id)?.state {
-            SocketState::Listener(listener) => Some(listener),
+            State::Listener(listener) => Some(listener),
             _ => None,
         }
     }
@@ -97,7 +96,7 @@ impl Sockets {
     fn listener_for(&self, packet: &Packet) -> Option<(SocketId, &Socket)> {
         let mut listeners = self
             .bound_to(Kind::Stream, packet.target)
-            .filter(|(_, socket)| matches!(socket.state, SocketState::Listener(_)));
+            .filter(|(_, socket)| matches!(socket.state, State::Listener(_)));
         let first = listeners.next()?;
         let others: Vec<_> = listeners.filter(|(_, other)| other.local == first.1.local).collect();
         if others.is_empty() {
@@ -120,7 +119,7 @@ impl Sockets {
         }
         let Payload::Segment(segment) = packet.payload else { return };
         let (local, peer) = (packet.target, packet.source);
-        let state = SocketState::Stream(Stream::new(segment.connection, false, Phase::Granted(id)));
+        let state = State::Stream(Stream::new(segment.connection, false, Phase::Granted(id)));
         let granted = self.all.insert(Socket {
             local: Some(local),
             peer: Some(peer),

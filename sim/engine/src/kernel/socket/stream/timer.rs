@@ -5,12 +5,12 @@ use libc::ETIMEDOUT;
 use super::{Phase, Stream};
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 use crate::kernel::socket::timeout::Expiry;
-use crate::kernel::socket::{Ends, Socket, SocketId, SocketState, Sockets};
+use crate::kernel::socket::{Ends, Socket, SocketId, Sockets, State};
 
 impl Sockets {
     /// Requests a timer if the connection's next deadline precedes the scheduled one.
     pub(in crate::kernel::socket) fn arm_timer(&mut self, id: SocketId) {
-        let Some(Socket { state: SocketState::Stream(stream), options, .. }) = self.all.get_mut(id)
+        let Some(Socket { state: State::Stream(stream), options, .. }) = self.all.get_mut(id)
         else {
             return;
         };
@@ -37,7 +37,7 @@ impl Sockets {
     /// An empty segment from the socket to its peer, if its timer is due.
     pub(crate) fn due_probe(&self, id: SocketId) -> Option<Packet> {
         let socket = self.all.get(id)?;
-        let SocketState::Stream(stream) = &socket.state else { return None };
+        let State::Stream(stream) = &socket.state else { return None };
         stream.timeouts.scheduled_ns.filter(|at_ns| *at_ns <= self.now_ns)?;
         let Stream { connection, is_opener: is_from_opener, .. } = *stream;
         let payload =
@@ -47,7 +47,7 @@ impl Sockets {
 
     /// Fires a due timer. `is_reachable` says whether the peer's kernel would respond now.
     pub(crate) fn fire_timer(&mut self, id: SocketId, is_reachable: bool) -> Expiry {
-        let Some(Socket { state: SocketState::Stream(stream), options, .. }) = self.all.get_mut(id)
+        let Some(Socket { state: State::Stream(stream), options, .. }) = self.all.get_mut(id)
         else {
             return Expiry::Wait;
         };
@@ -84,7 +84,7 @@ impl Sockets {
 
     /// The scheduled deadline of the socket at the sending end of a segment's connection.
     pub(crate) fn timer_of_sender(&self, sent: &Packet) -> Option<u64> {
-        let SocketState::Stream(stream) = &self.all.get(self.sender_of(sent)?)?.state else {
+        let State::Stream(stream) = &self.all.get(self.sender_of(sent)?)?.state else {
             return None;
         };
         stream.timeouts.scheduled_ns
@@ -94,7 +94,7 @@ impl Sockets {
     pub(crate) fn sender_of(&self, sent: &Packet) -> Option<SocketId> {
         let id = *self.connections.get(&Ends::new(sent.source, sent.target))?;
         match (&self.all.get(id)?.state, &sent.payload) {
-            (SocketState::Stream(stream), Payload::Segment(segment))
+            (State::Stream(stream), Payload::Segment(segment))
                 if stream.connection == segment.connection =>
             {
                 Some(id)
