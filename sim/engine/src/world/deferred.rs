@@ -1,18 +1,32 @@
 //! Panics and wake-ups that a thread records for the engine to handle later.
 
-/// A panic inside a host.
-pub(super) struct Panic {
-    /// What it said, and where.
-    pub(super) message: String,
-    /// It was not code on the host, but the world that it asked, or somebody who looks on.
-    pub(super) is_of_world: bool,
+use tracing::Dispatch;
+
+/// The state that a world exchanges with the extra threads of its hosts.
+#[derive(Default)]
+pub(super) struct ThreadReports {
+    /// The first panic on one of them.
+    pub(super) panic: Option<Panic>,
+    /// Their wake-ups that have yet to be applied.
+    pub(super) deferred: Vec<Deferred>,
+    /// The `tracing` subscriber that they install.
+    pub(super) listener: Option<Dispatch>,
 }
 
-/// What the world, or whoever runs it, does to threads of hosts while no host can be asked: it calls a waker.
+/// A panic inside a host.
+pub(super) struct Panic {
+    /// The message and its source location.
+    pub(super) message: String,
+    /// Whether the engine or an observer panicked, rather than the host's code.
+    pub(super) is_in_engine: bool,
+}
+
+/// A wake-up that was requested while the engine could not be entered, typically by a waker that
+/// the engine or the test called.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Later {
-    /// Wakes so many at most of those who wait at an address.
+pub(super) enum Deferred {
+    /// Wakes up to `at_most` threads that wait on a futex address.
     Wake { address: usize, bits: u32, at_most: usize },
-    /// Writes to a counter.
+    /// Writes to an `eventfd`.
     Write { descriptor: i32 },
 }

@@ -13,8 +13,7 @@ use super::sight::{Sight, see};
 use crate::evidence::{Evidence, Unsaid};
 
 impl Core {
-    /// Records events that come true together, and then lets everybody act who waits for one of
-    /// them.
+    /// Records events that happened together, then injects the faults that they trigger.
     pub(super) fn emit(
         &mut self,
         host: usize,
@@ -30,59 +29,55 @@ impl Core {
             }
             return;
         }
-        let first = self.records.len();
+        let first = self.history.records.len();
         for event in events {
             self.record(host, event, unsaid.cloned());
         }
-        for place in first..self.records.len() {
-            let kind = self.records[place].event.kind();
+        for index in first..self.history.records.len() {
+            let kind = self.history.records[index].event.kind();
             for plan_index in self.plans.at_event(host, &kind) {
-                self.strike(plan_index);
+                self.inject(plan_index);
             }
         }
     }
 
     pub(super) fn record(&mut self, host: usize, event: Evidence, unsaid: Option<Arc<Unsaid>>) {
-        let sequence = self.records.len() as u64;
+        let sequence = self.history.records.len() as u64;
         let name = self.hosts[host].name.clone();
         let record = Record { at_ns: self.now_ns, sequence, host: name, event, unsaid };
-        let written = self.digest.event(host, &record);
+        let written = self.history.digest.event(host, &record);
         self.hosts[host].record_bytes += budget::record_bytes(written);
-        if !self.stopped {
-            for observer in &mut self.observers {
-                self.stopped |= observer(&record).is_break();
-            }
-            if self.stopped {
-                self.interrupt(host);
-            }
+        if !self.ending.stopped && self.observers.observe(&record) {
+            self.ending.stopped = true;
+            self.interrupt(host);
         }
-        self.see(&Sight::Event(&record));
-        self.records.push(record);
+        self.observers.see(&Sight::Event(&record));
+        self.history.records.push(record);
     }
 
-    /// Gives the stall that stops the task at the point, if one does.
+    /// Fires the triggers of a failpoint, and returns the stall that blocks the task, if any.
     pub(crate) fn reach_point(&mut self, host: usize, name: &str) -> Option<StallId> {
         if !self.hosts[host].is_down() {
             see!(self, host, Point, name: name);
         }
         for plan_index in self.plans.at_point(host, name) {
-            self.strike(plan_index);
+            self.inject(plan_index);
         }
         let stall = self.stall_at(host, name);
-        let is_frozen = !self.hosts[host].runs() && !self.hosts[host].is_down();
+        let is_frozen = !self.hosts[host].can_run() && !self.hosts[host].is_down();
         if is_frozen || stall.is_some() {
             see!(self, host, Held, point: name, is_alone: !is_frozen);
         }
         stall
     }
 
-    /// The same for a sync, at which no code can be held.
+    /// Fires the triggers of a sync. Unlike a failpoint, a sync cannot hold its task.
     pub(crate) fn before_sync(&mut self, host: usize) {
         if !self.hosts[host].is_down() {
             see!(self, host, Syncs);
         }
         for plan_index in self.plans.at_point(host, SYNC) {
-            self.strike(plan_index);
+            self.inject(plan_index);
         }
     }
 
@@ -92,18 +87,12 @@ impl Core {
         }
     }
 
-    /// Whether nothing on the host gets any further for now.
+    /// Whether the calling code must wait, because its host or thread is stopped.
     pub(crate) fn is_halted(&self, host: usize) -> bool {
-        !self.hosts[host].runs() || self.is_thread_frozen(host)
+        !self.hosts[host].can_run() || self.is_thread_frozen(host)
     }
 
     pub(crate) fn wake_at_thaw(&mut self, host: usize, waker: &Waker) {
         self.hosts[host].thaw_wakers.push(waker.clone());
-    }
-
-    pub(super) fn see(&mut self, sight: &Sight<'_>) {
-        for watcher in &mut self.watchers {
-            watcher(sight);
-        }
     }
 }

@@ -90,6 +90,7 @@ pub(crate) mod context;
 mod deferred;
 mod disk;
 mod effect;
+mod ending;
 mod engine;
 mod error;
 mod failed_exits;
@@ -111,6 +112,7 @@ pub mod machine;
 mod masking;
 mod names;
 mod network;
+mod observers;
 mod order;
 mod orphans;
 #[doc(hidden)]
@@ -126,6 +128,9 @@ pub(crate) mod request;
 mod restart;
 mod routing;
 mod run_loop;
+mod scheduler;
+mod seat;
+mod settings;
 mod setup;
 mod shutdown;
 mod sight;
@@ -145,7 +150,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::random::Seed;
-use context::Lives;
+use context::ThreadClaim;
 use engine::Core;
 use process::{Boot, Process};
 
@@ -219,12 +224,12 @@ pub struct World {
     machines: Vec<Machine>,
     pulse: Arc<Pulse>,
     core: Rc<RefCell<Core>>,
-    lives: Option<Lives>,
+    thread_claim: Option<ThreadClaim>,
     isolator: Option<isolation::Isolator>,
     masks_trace: bool,
 }
 
-/// What a host runs each time it boots, and what runs there now.
+/// A host's boot function and its current process.
 struct Machine {
     boot: Boot,
     process: Option<Process>,
@@ -245,14 +250,14 @@ impl World {
             "the smallest latency, {latency_us_min} us, exceeds the largest, {latency_us_max} us",
         );
         context::watch_panics();
-        machine::world_begins(seed);
+        machine::seed_thread(seed);
         let core = Core::new(seed, &config);
         Self {
             config,
             machines: Vec::new(),
             pulse: Arc::default(),
             core: Rc::new(RefCell::new(core)),
-            lives: None,
+            thread_claim: None,
             isolator: None,
             masks_trace: true,
         }

@@ -11,10 +11,10 @@ impl World {
         self.run_until_ns(self.next_ns())
     }
 
-    /// When something happens next.
+    /// The time of the next event.
     fn next_ns(&self) -> u64 {
         let core = self.core.borrow();
-        let next = if core.has_started { core.queue.next() } else { None };
+        let next = if core.scheduler.has_started { core.queue.next() } else { None };
         next.map_or(core.now_ns, |batch| batch.at_ns)
     }
 

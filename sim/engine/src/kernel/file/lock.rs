@@ -1,7 +1,7 @@
-//! Locks on files, which keep nobody from reading and writing, but others from having the same lock.
+//! Advisory file locks, which exclude other locks but not reads or writes.
 //!
-//! There are two kinds that do not know of each other: on a whole file (`flock`), and on ranges of its bytes
-//! (`fcntl`). A lock belongs to whoever has opened the file, or to the process.
+//! There are two independent kinds: on a whole file (`flock`) and on byte ranges (`fcntl`). A lock
+//! belongs to an open file description or to the process.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -12,12 +12,12 @@ use libc::EAGAIN;
 use super::Inode;
 use crate::kernel::error;
 
-/// To whom a lock belongs.
+/// The owner of a lock.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Owner {
-    /// To the process. There is one on each host, so its locks are in nobody's way.
+    /// The process. A host has only one, so these locks never conflict with each other.
     Process,
-    /// To the description at this place.
+    /// The open file description with this index.
     Description(usize),
 }
 
@@ -33,8 +33,8 @@ pub(crate) struct Lock {
 pub(crate) struct Locks(BTreeMap<Inode, Vec<Lock>>);
 
 impl Locks {
-    /// A lock of somebody else that this one cannot be beside.
-    pub(crate) fn in_the_way(&self, inode: Inode, wanted: &Lock) -> Option<&Lock> {
+    /// Another owner's lock that conflicts with `wanted`.
+    pub(crate) fn conflict(&self, inode: Inode, wanted: &Lock) -> Option<&Lock> {
         self.0.get(&inode)?.iter().find(|lock| {
             lock.owner != wanted.owner
                 && lock.range.start < wanted.range.end
@@ -43,9 +43,9 @@ impl Locks {
         })
     }
 
-    /// Gives a lock to its owner, in the place of what he has there; `EAGAIN` if another one is in the way.
+    /// Takes a lock, replacing its owner's locks in that range. Fails with `EAGAIN` on a conflict.
     pub(crate) fn lock(&mut self, inode: Inode, wanted: Lock) -> io::Result<()> {
-        if self.in_the_way(inode, &wanted).is_some() {
+        if self.conflict(inode, &wanted).is_some() {
             return Err(error(EAGAIN));
         }
         self.unlock(inode, wanted.owner, &wanted.range);
@@ -53,7 +53,7 @@ impl Locks {
         Ok(())
     }
 
-    /// Takes away what somebody has locked there.
+    /// Releases an owner's locks within a range.
     pub(crate) fn unlock(&mut self, inode: Inode, owner: Owner, range: &Range<u64>) {
         let Some(locks) = self.0.get_mut(&inode) else { return };
         let (own, mut left): (Vec<_>, Vec<_>) =
@@ -83,22 +83,25 @@ mod tests {
     }
 
     #[test]
-    fn only_those_who_read_share_a_range() {
+    fn only_shared_locks_may_overlap() {
         let mut locks = Locks::default();
         locks.lock(FILE, lock(1, 0..10, false)).unwrap();
         locks.lock(FILE, lock(2, 5..15, false)).unwrap();
-        assert!(locks.lock(FILE, lock(1, 0..10, true)).is_err(), "2 reads there, too");
+        assert!(
+            locks.lock(FILE, lock(1, 0..10, true)).is_err(),
+            "owner 2 holds a shared lock there"
+        );
         locks.lock(FILE, lock(1, 0..5, true)).unwrap();
         assert!(locks.lock(FILE, lock(2, 4..5, false)).is_err());
         locks.lock(Inode(8), lock(2, 4..5, true)).unwrap();
     }
 
     #[test]
-    fn a_hole_in_a_lock_leaves_two() {
+    fn unlocking_the_middle_splits_a_lock() {
         let mut locks = Locks::default();
         locks.lock(FILE, lock(1, 0..10, true)).unwrap();
         locks.unlock(FILE, Owner::Description(1), &(4..6));
-        let is_free = |range| locks.in_the_way(FILE, &lock(2, range, false)).is_none();
+        let is_free = |range| locks.conflict(FILE, &lock(2, range, false)).is_none();
         assert_eq!([0..4, 4..6, 6..10, 10..20].map(is_free), [false, true, false, true]);
     }
 }

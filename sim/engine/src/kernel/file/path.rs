@@ -1,4 +1,4 @@
-//! Where a path leads to.
+//! Path resolution.
 
 use std::io;
 
@@ -8,23 +8,23 @@ use super::node::{Kind, Name};
 use super::{Files, Inode, ROOT};
 use crate::kernel::error;
 
-/// The longest path, with the zero at its end, and the longest name.
+/// The maximum lengths of a path, including its NUL terminator, and of a name.
 const PATH_MAX: usize = 4_096;
 const NAME_MAX: usize = 255;
-/// How many links a path can lead through.
+/// The maximum number of symbolic links in one resolution.
 const LINKS_MAX: u32 = 40;
 
-/// Where a path leads to, whether there is something or not.
-pub(super) struct Place {
-    /// The folder in which its last part was looked for.
-    pub(super) folder: Inode,
+/// A resolved path, whose last component may not exist.
+pub(super) struct Resolved {
+    /// The directory in which the last component was looked up.
+    pub(super) directory: Inode,
     pub(super) last: Last,
     pub(super) inode: Option<Inode>,
-    /// It ends with a slash, so only a folder can be meant.
-    pub(super) is_folder: bool,
+    /// Whether the path ends with a slash, and so must name a directory.
+    pub(super) is_directory: bool,
 }
 
-/// The last part of a path.
+/// The last component of a path.
 pub(super) enum Last {
     Name(Name),
     /// `.`
@@ -35,20 +35,20 @@ pub(super) enum Last {
     Root,
 }
 
-/// What to do at the last name of a path.
+/// The treatment of a symbolic link in the last component.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum AtEnd {
-    /// If it is that of a link, the link is meant.
+    /// Do not follow it.
     Stay,
-    /// If it is that of a link, what that leads to is meant.
+    /// Follow it.
     Follow,
-    /// The same, to make a file there, which has no slash after its name.
+    /// Follow it in order to create a file, so a trailing slash is an error.
     FollowToMake,
 }
 
 impl Files {
-    /// Follows a path from a folder.
-    pub(super) fn walk(&self, from: Inode, path: &[u8], at_end: AtEnd) -> io::Result<Place> {
+    /// Resolves a path, starting at the directory `from`.
+    pub(super) fn walk(&self, from: Inode, path: &[u8], at_end: AtEnd) -> io::Result<Resolved> {
         if path.len() >= PATH_MAX {
             return Err(error(ENAMETOOLONG));
         }
@@ -61,23 +61,23 @@ impl Files {
         path: &[u8],
         at_end: AtEnd,
         links: &mut u32,
-    ) -> io::Result<Place> {
+    ) -> io::Result<Resolved> {
         if path.is_empty() {
             return Err(error(ENOENT));
         }
-        let is_folder = path.ends_with(b"/");
-        let mut folder = if path.starts_with(b"/") { ROOT } else { from };
+        let is_directory = path.ends_with(b"/");
+        let mut directory = if path.starts_with(b"/") { ROOT } else { from };
         let mut names = path.split(|byte| *byte == b'/').filter(|name| !name.is_empty()).peekable();
         while let Some(name) = names.next() {
             if name.len() > NAME_MAX {
                 return Err(error(ENAMETOOLONG));
             }
             let is_last = names.peek().is_none();
-            let within = self.folder(folder)?;
+            let within = self.directory(directory)?;
             let (last, inode) = match name {
-                b"." => (Last::Itself, Some(folder)),
+                b"." => (Last::Itself, Some(directory)),
                 b".." => (Last::Parent, Some(within.parent)),
-                _ if is_last && is_folder && at_end == AtEnd::FollowToMake => {
+                _ if is_last && is_directory && at_end == AtEnd::FollowToMake => {
                     return Err(error(EISDIR));
                 }
                 name => (Last::Name(name.into()), within.entries.get(name).copied()),
@@ -90,40 +90,40 @@ impl Files {
                     return Err(error(ELOOP));
                 }
                 let then = if is_last { at_end } else { AtEnd::Follow };
-                let mut place = self.walk_on(folder, target, then, links)?;
+                let mut resolved = self.walk_on(directory, target, then, links)?;
                 if is_last {
-                    place.is_folder |= is_folder;
-                    return Ok(place);
+                    resolved.is_directory |= is_directory;
+                    return Ok(resolved);
                 }
-                folder = place.inode.ok_or_else(|| error(ENOENT))?;
+                directory = resolved.inode.ok_or_else(|| error(ENOENT))?;
             } else if is_last {
-                return Ok(Place { folder, last, inode, is_folder });
+                return Ok(Resolved { directory, last, inode, is_directory });
             } else {
-                folder = inode.ok_or_else(|| error(ENOENT))?;
+                directory = inode.ok_or_else(|| error(ENOENT))?;
             }
         }
-        Ok(Place { folder: ROOT, last: Last::Root, inode: Some(ROOT), is_folder })
+        Ok(Resolved { directory: ROOT, last: Last::Root, inode: Some(ROOT), is_directory })
     }
 
-    /// The path of a folder, without links; `None` if it was removed.
-    pub(crate) fn path_of(&self, mut folder: Inode) -> Option<Vec<u8>> {
+    /// The canonical path of a directory, or `None` if it was removed.
+    pub(crate) fn path_of(&self, mut directory: Inode) -> Option<Vec<u8>> {
         let mut names = Vec::new();
-        while folder != ROOT {
-            let parent = self.folder(folder).ok()?.parent;
-            let mut entries = self.folder(parent).ok()?.entries.iter();
-            names.push(&entries.find(|(_, inode)| **inode == folder)?.0[..]);
-            folder = parent;
+        while directory != ROOT {
+            let parent = self.directory(directory).ok()?.parent;
+            let mut entries = self.directory(parent).ok()?.entries.iter();
+            names.push(&entries.find(|(_, inode)| **inode == directory)?.0[..]);
+            directory = parent;
         }
         names.reverse();
         Some([b"/", &names.join(&b'/')[..]].concat())
     }
 
-    /// The path of what a path leads to, without links (`realpath`).
+    /// `realpath`.
     pub(crate) fn real_path(&self, from: Inode, path: &[u8]) -> io::Result<Vec<u8>> {
-        let place = self.walk(from, path, AtEnd::Follow)?;
-        let inode = self.existing(&place)?;
-        let path = match place.last {
-            Last::Name(name) => self.path_of(place.folder).map(|mut path| {
+        let resolved = self.walk(from, path, AtEnd::Follow)?;
+        let inode = self.existing(&resolved)?;
+        let path = match resolved.last {
+            Last::Name(name) => self.path_of(resolved.directory).map(|mut path| {
                 if path != b"/" {
                     path.push(b'/');
                 }

@@ -41,7 +41,7 @@ fn random(seed: u64) -> Survivors {
 /// Every state of `paths` after `program` and a power loss. `/a` starts out as `old`.
 fn states(filesystem: Filesystem, paths: &[&str], program: impl Fn(&mut Files)) -> Vec<String> {
     let state = |survivors| {
-        let mut files = Files::new();
+        let mut files = Files::default();
         files.put(b"/a", b"old", 0);
         program(&mut files);
         files.lose_power(filesystem, survivors, files.world_ns);
@@ -55,9 +55,9 @@ fn states(filesystem: Filesystem, paths: &[&str], program: impl Fn(&mut Files)) 
 }
 
 proptest! {
-    #![proptest_config(tries(200))]
+    #![proptest_config(property_config(200))]
 
-    /// Compared with copies of the whole file. A step writes, resizes or syncs a page.
+    /// The model is a copy of the whole file. A step writes, resizes or syncs a page.
     #[test]
     fn a_sync_of_a_range_makes_only_its_pages_durable(
         steps in prop::collection::vec((0..4_u8, 0..3 * content::PAGE, 1..2 * content::PAGE), 1..20),
@@ -120,7 +120,7 @@ fn only_ext4_orders_data_before_a_rename_and_only_if_it_replaces_a_file() {
 #[test]
 fn only_ext4_orders_changes_to_different_names() {
     let program = |files: &mut Files| {
-        files.make_folder(ROOT, b"/b", 0o755).unwrap();
+        files.make_directory(ROOT, b"/b", 0o755).unwrap();
         files.remove_file(ROOT, b"/a").unwrap();
     };
     assert_eq!(states(Posix, &["/a", "/b"], program), ["- -", "- /", "old -", "old /"]);
@@ -130,7 +130,7 @@ fn only_ext4_orders_changes_to_different_names() {
 #[test]
 fn a_move_into_a_new_directory_never_loses_the_file() {
     let program = |files: &mut Files| {
-        files.make_folder(ROOT, b"/b", 0o755).unwrap();
+        files.make_directory(ROOT, b"/b", 0o755).unwrap();
         rename(files, "/a", "/b/a").unwrap();
     };
     assert_eq!(states(Posix, &["/a", "/b/a"], program), ["- old", "old -"]);
@@ -164,7 +164,7 @@ fn sectors_are_atomic_and_unordered() {
 #[test]
 fn only_ext4_keeps_the_path_of_a_synced_file() {
     let program = |files: &mut Files| {
-        files.make_folder(ROOT, b"/b", 0o755).unwrap();
+        files.make_directory(ROOT, b"/b", 0o755).unwrap();
         let file = open(files, "/b/a");
         files.write(file, 0, b"new").unwrap();
         files.sync(file, 0);
@@ -207,7 +207,7 @@ fn pages_of_a_failed_sync_are_lost_unless_they_are_written_again() {
 
 #[test]
 fn a_program_that_never_syncs_uses_bounded_memory() {
-    let mut files = Files::new();
+    let mut files = Files::default();
     let file = open(&mut files, "/b");
     for round in 0..1_000 {
         replace(&mut files, "/tmp", round.to_string().as_bytes()).unwrap();
@@ -222,7 +222,7 @@ fn a_program_that_never_syncs_uses_bounded_memory() {
 
 #[test]
 fn a_dead_process_changes_nothing() {
-    let mut files = Files::new();
+    let mut files = Files::default();
     replace(&mut files, "/a", b"alive").unwrap();
     let snapshot = files.snapshot();
     replace(&mut files, "/a", b"dead").unwrap();
@@ -239,7 +239,7 @@ fn an_adopted_file_survives_a_power_loss_a_restore_and_a_wipe() {
         Files::lose_unsynced,
         |files| {
             files.sync_all(2);
-            files.go_back(1, 3);
+            files.restore_backup(1, 3);
         },
         |files| {
             files.sync_all(2);
@@ -247,8 +247,8 @@ fn an_adopted_file_survives_a_power_loss_a_restore_and_a_wipe() {
         },
     ];
     for ending in endings {
-        let mut files = Files::new();
-        files.put_folder(b"/tmp", 0o755, 0);
+        let mut files = Files::default();
+        files.put_directory(b"/tmp", 0o755, 0);
         files.keep_history();
         replace(&mut files, "/tmp/new", b"new").unwrap();
         files.adopt((ROOT, b"/tmp/db"), Type::Folder, 0o700, b"").unwrap();
@@ -265,13 +265,13 @@ fn an_adopted_file_survives_a_power_loss_a_restore_and_a_wipe() {
 const PATHS: [&str; 6] = ["/a", "/b", "/c", "/a/a", "/a/b", "/b/a"];
 
 proptest! {
-    #![proptest_config(tries(300))]
+    #![proptest_config(property_config(300))]
 
     #[test]
     fn ext4_leaves_a_past_tree_and_no_inode_leaks(
         steps in prop::collection::vec((0..12_u8, 0..PATHS.len(), 0..PATHS.len()), 1..80),
     ) {
-        let mut files = Files::new();
+        let mut files = Files::default();
         let tree = |files: &Files| PATHS.map(|path| files.find(ROOT, path.as_bytes(), true).ok());
         let contents = |files: &Files| PATHS.map(|path| show(files, path));
         let mut past = Vec::new();
@@ -280,9 +280,9 @@ proptest! {
             let path = PATHS[one].as_bytes();
             let _may_fail = match kind {
                 0 | 1 => replace(&mut files, PATHS[one], number.to_string().as_bytes()),
-                2 | 3 => files.make_folder(ROOT, path, 0o755),
+                2 | 3 => files.make_directory(ROOT, path, 0o755),
                 4..=6 => rename(&mut files, PATHS[one], PATHS[other]),
-                7 => files.remove_file(ROOT, path).or_else(|_| files.remove_folder(ROOT, path)),
+                7 => files.remove_file(ROOT, path).or_else(|_| files.remove_directory(ROOT, path)),
                 8 | 9 => files.find(ROOT, path, true).map(|inode| files.sync(inode, 0)),
                 _ => Ok(()),
             };
