@@ -1,4 +1,4 @@
-//! Addresses of sockets, as C has them.
+//! Conversion between socket addresses and their C representations.
 
 use std::ffi::c_void;
 use std::mem::{offset_of, size_of};
@@ -10,61 +10,74 @@ use libc::{
     sockaddr_un, socklen_t,
 };
 
-/// Reads an address; `None` if it is of a kind that hosts do not have.
+/// Reads an address. Returns `None` if the simulation does not support its family.
 ///
 /// # Safety
 ///
-/// `length` bytes can be read at `address`.
+/// `address` must be null or readable for `length` bytes. The family, IP address, port and path must be initialised.
 pub(crate) unsafe fn read(address: *const sockaddr, length: socklen_t) -> Option<Address> {
     let length = length as usize;
     if address.is_null() || length < size_of::<sa_family_t>() {
         return None;
     }
-    // SAFETY: there are that many bytes. They may be aligned to nothing.
+    // SAFETY: `address` is not null and `length` covers the family. The read needs no alignment.
     let family = c_int::from(unsafe { address.cast::<sa_family_t>().read_unaligned() });
     match family {
         AF_INET if length >= size_of::<sockaddr_in>() => {
-            // SAFETY: there are that many bytes, and every value of them is one of the type.
-            let address = unsafe { address.cast::<sockaddr_in>().read_unaligned() };
-            let ip = Ipv4Addr::from(address.sin_addr.s_addr.to_ne_bytes());
-            Some(Address::Network(SocketAddrV4::new(ip, u16::from_be(address.sin_port)).into()))
+            // SAFETY: `length` covers a `sockaddr_in`. `sin_zero` may be uninitialised, so only these fields are read.
+            let (ip, port): ([u8; 4], _) = unsafe {
+                (
+                    field(address, offset_of!(sockaddr_in, sin_addr)),
+                    field(address, offset_of!(sockaddr_in, sin_port)),
+                )
+            };
+            Some(Address::Network(
+                SocketAddrV4::new(Ipv4Addr::from(ip), u16::from_be_bytes(port)).into(),
+            ))
         }
         AF_INET6 if length >= size_of::<sockaddr_in6>() => {
-            // SAFETY: as above.
-            let address = unsafe { address.cast::<sockaddr_in6>().read_unaligned() };
-            let ip = Ipv6Addr::from(address.sin6_addr.s6_addr);
-            let port = u16::from_be(address.sin6_port);
+            // SAFETY: `length` covers a `sockaddr_in6`, and only its initialised fields are read.
+            let (ip, port): ([u8; 16], _) = unsafe {
+                (
+                    field(address, offset_of!(sockaddr_in6, sin6_addr)),
+                    field(address, offset_of!(sockaddr_in6, sin6_port)),
+                )
+            };
+            let (ip, port) = (Ipv6Addr::from(ip), u16::from_be_bytes(port));
             Some(Address::Network(SocketAddrV6::new(ip, port, 0, 0).into()))
         }
         AF_UNIX => {
             let start = offset_of!(sockaddr_un, sun_path);
-            // SAFETY: there are that many bytes.
-            let path = unsafe {
-                let path = address.cast::<u8>().add(start.min(length));
-                std::slice::from_raw_parts(path, length.saturating_sub(start))
-            };
-            // A path ends with a zero; a name that begins with one is not a path, and can have any bytes.
-            let end = path.iter().skip(1).position(|byte| *byte == 0).map(|end| end + 1);
-            let is_name = path.first() == Some(&0);
-            let end = end.filter(|_| !is_name).unwrap_or(path.len());
-            Some(Address::Path(path[..end].to_vec()))
+            // SAFETY: the index is below `length`, and no byte after a path's terminator is read.
+            let byte = |index| unsafe { address.cast::<u8>().add(index).read() };
+            // A path ends at its first NUL. An abstract name starts with one and may contain more.
+            let is_abstract = start < length && byte(start) == 0;
+            let path = (start..length).map(byte).take_while(|byte| is_abstract || *byte != 0);
+            Some(Address::Path(path.collect()))
         }
         _ => None,
     }
 }
 
-/// Writes as much of an address as there is room for, and how long it is.
+/// # Safety
+///
+/// The `N` bytes at `offset` in `address` must be readable and initialised.
+unsafe fn field<const N: usize>(address: *const sockaddr, offset: usize) -> [u8; N] {
+    // SAFETY: the bytes are readable and initialised, and a byte array needs no alignment.
+    unsafe { address.byte_add(offset).cast::<[u8; N]>().read() }
+}
+
+/// Writes an address, truncated to `*length` bytes, and stores its full size in `length`.
 ///
 /// # Safety
 ///
-/// Both can be null; else `length` can be read and written, and as many bytes as it says can be written at
-/// `address`.
-pub(crate) unsafe fn write(given: &Address, address: *mut sockaddr, length: *mut socklen_t) {
+/// Unless either is null, `length` must be readable and writable, and `address` writable for `*length` bytes.
+pub(crate) unsafe fn write(value: &Address, address: *mut sockaddr, length: *mut socklen_t) {
     if address.is_null() || length.is_null() {
         return;
     }
     let mut bytes = Vec::with_capacity(size_of::<sockaddr_un>());
-    match given {
+    match value {
         Address::Network(SocketAddr::V4(v4)) => {
             bytes.extend(family(AF_INET));
             bytes.extend(v4.port().to_be_bytes());
@@ -86,10 +99,9 @@ pub(crate) unsafe fn write(given: &Address, address: *mut sockaddr, length: *mut
             }
         }
     }
-    // SAFETY: the caller says so, and neither is null.
+    // SAFETY: neither pointer is null, and at most `*length` bytes are copied, from a separate allocation.
     unsafe {
-        let room = length.read() as usize;
-        let size = bytes.len().min(room);
+        let size = bytes.len().min(length.read() as usize);
         address.cast::<u8>().copy_from_nonoverlapping(bytes.as_ptr(), size);
         length.write(socklen_t::try_from(bytes.len()).unwrap_or(socklen_t::MAX));
     }
@@ -99,32 +111,31 @@ fn family(family: c_int) -> [u8; size_of::<sa_family_t>()] {
     sa_family_t::try_from(family).unwrap_or_default().to_ne_bytes()
 }
 
-/// Reads a number, or whatever begins with one.
+/// Reads an integer socket option. A value shorter than an `int` is read as one byte.
 ///
 /// # Safety
 ///
-/// `length` bytes can be read at `value`.
-pub(crate) unsafe fn number(value: *const c_void, length: socklen_t) -> Option<c_int> {
+/// `value` must be readable for `length` bytes.
+pub(crate) unsafe fn read_int_option(value: *const c_void, length: socklen_t) -> Option<c_int> {
     match length as usize {
         0 => None,
-        // SAFETY: there is one byte.
+        // SAFETY: `length` is at least 1.
         length if length < size_of::<c_int>() => Some(unsafe { value.cast::<u8>().read() }.into()),
-        // SAFETY: there are enough bytes, and every value of them is a number.
+        // SAFETY: `length` covers an `int`, for which every bit pattern is valid.
         _ => Some(unsafe { value.cast::<c_int>().read_unaligned() }),
     }
 }
 
-/// Writes a value, or as much of it as there is room for, and how long that is.
+/// Writes a socket option, truncated to `*length` bytes, and stores the number of bytes written in `length`.
 ///
 /// # Safety
 ///
-/// `length` can be read and written, and as many bytes as it says can be written at `room`.
-pub(crate) unsafe fn give<T: Copy>(value: T, room: *mut c_void, length: *mut socklen_t) {
-    // SAFETY: the caller says so; a value can be read as bytes as long as nobody looks at what is between
-    // its fields, and here they are only copied.
+/// `length` must be readable and writable, and `out` writable for `*length` bytes.
+pub(crate) unsafe fn write_option<T: Copy>(value: T, out: *mut c_void, length: *mut socklen_t) {
+    // SAFETY: `size` exceeds neither `*length` nor the size of `value`. The copy is untyped, so padding is allowed.
     unsafe {
         let size = size_of::<T>().min(length.read() as usize);
-        room.cast::<u8>().copy_from_nonoverlapping((&raw const value).cast::<u8>(), size);
+        out.cast::<u8>().copy_from_nonoverlapping((&raw const value).cast::<u8>(), size);
         length.write(socklen_t::try_from(size).unwrap_or_default());
     }
 }

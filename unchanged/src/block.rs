@@ -1,5 +1,5 @@
-//! What a call does that has to wait. On a thread of its own it gives the turn away. On that of the host's runtime it
-//! is refused, because nothing can arrive there before the runtime has a turn.
+//! Blocking calls. A spawned thread gives up its turn. On the runtime's thread the call is refused, because nothing can
+//! arrive until the runtime runs again.
 
 use std::io::{self, ErrorKind};
 use std::time::Duration;
@@ -12,12 +12,12 @@ use libc::{
     c_short,
 };
 
-/// What a call waits for.
+/// The readiness that a blocking call waits for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Awaited {
-    /// Something to read.
+    /// Data or an incoming connection.
     Read,
-    /// Room to write, or a connection.
+    /// Buffer space, or the end of a `connect`.
     Write,
 }
 
@@ -26,20 +26,20 @@ impl Awaited {
         bits(if self == Self::Read { POLLIN } else { POLLOUT })
     }
 
-    /// For how long a call on this descriptor waits, if there is a limit.
-    fn limit(self, descriptor: c_int) -> Option<Duration> {
+    /// The socket's timeout for this direction, if it has one.
+    fn timeout(self, descriptor: c_int) -> Option<Duration> {
         let option = if self == Self::Read { SO_RCVTIMEO } else { SO_SNDTIMEO };
         let milliseconds = syscall::option(descriptor, SOL_SOCKET, option)?.ok()?;
         u64::try_from(milliseconds).ok().filter(|ms| *ms > 0).map(Duration::from_millis)
     }
 }
 
-/// The bits of `poll`, which are those of `epoll`, too.
+/// Converts `poll` events to `epoll` events, which use the same bits.
 pub(crate) fn bits(events: c_short) -> u32 {
     u32::from(events.cast_unsigned())
 }
 
-/// When so much time will have passed by the monotonic clock of the host.
+/// Converts a timeout to a deadline on the host's monotonic clock.
 pub(crate) fn deadline(time: Option<Duration>) -> Option<Duration> {
     Some(machine::monotonic()?.saturating_add(time?))
 }
@@ -49,21 +49,21 @@ pub(crate) fn is_connecting(error: &io::Error) -> bool {
     matches!(error.raw_os_error(), Some(EINPROGRESS | EALREADY))
 }
 
-/// Calls again and again until the call has not to wait, if it may wait at all.
-pub(crate) fn patiently<T>(
+/// Retries `call` until it completes or times out. A non-blocking call is made once.
+pub(crate) fn retry_blocking<T>(
     name: &str,
     descriptor: c_int,
     awaited: Awaited,
-    is_impatient: bool,
+    dont_wait: bool,
     mut call: impl FnMut() -> Answer<T>,
 ) -> Answer<T> {
-    let has_to_wait =
+    let would_block =
         |error: &io::Error| error.kind() == ErrorKind::WouldBlock || is_connecting(error);
     let mut until = None;
     loop {
         let answer = call()?;
-        if !matches!(&answer, Err(error) if has_to_wait(error))
-            || is_impatient
+        if !matches!(&answer, Err(error) if would_block(error))
+            || dont_wait
             || matches!(syscall::is_nonblocking(descriptor), Some(Ok(true)))
         {
             return Some(answer);
@@ -73,7 +73,7 @@ pub(crate) fn patiently<T>(
             machine::refuse(&what, "tokio's sockets or `spawn_blocking`");
             return Some(Err(io::Error::from_raw_os_error(EDEADLK)));
         }
-        until = until.or_else(|| deadline(awaited.limit(descriptor)));
+        until = until.or_else(|| deadline(awaited.timeout(descriptor)));
         let awaits = Awaits::Events(vec![(descriptor, awaited.events())]);
         if threads::wait(awaits, until)? == Waited::TimedOut {
             return Some(answer);
@@ -81,24 +81,23 @@ pub(crate) fn patiently<T>(
     }
 }
 
-/// Asks again and again until something is told, if it may take so long; for ever without a limit. `wanted` says of
-/// which descriptors that is, and what about them.
-pub(crate) fn until_any(
+/// Calls `poll` until it reports an event or `timeout` expires. `wanted` lists the descriptors and events to wait for.
+pub(crate) fn poll_until_ready(
     name: &str,
-    at_most: Option<Duration>,
+    timeout: Option<Duration>,
     wanted: &[(c_int, u32)],
-    mut ask: impl FnMut() -> c_int,
+    mut poll: impl FnMut() -> c_int,
 ) -> Option<c_int> {
-    let until = deadline(at_most);
+    let until = deadline(timeout);
     loop {
-        let told = ask();
-        if told != 0 || at_most == Some(Duration::ZERO) {
-            return Some(told);
+        let ready = poll();
+        if ready != 0 || timeout == Some(Duration::ZERO) {
+            return Some(ready);
         }
         if threads::is_first()? {
             let what = format!("a blocking `{name}` on the runtime's thread");
             machine::refuse(&what, "tokio or `spawn_blocking`");
-            return Some(told);
+            return Some(ready);
         }
         if threads::wait(Awaits::Events(wanted.to_vec()), until)? == Waited::TimedOut {
             return Some(0);

@@ -1,4 +1,4 @@
-//! What code on hosts has called: told when the process ends, if `HOLDOVER_SYSCALLS` is set.
+//! Per-host call counts, which are printed at exit if `HOLDOVER_SYSCALLS` is set.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -13,40 +13,39 @@ use crate::call::{errno, set_errno};
 /// Set once, before `main`.
 static IS_ON: AtomicBool = AtomicBool::new(false);
 
-/// How often each function was answered, and how often passed on, by host and name.
+/// The numbers of simulated and forwarded calls, by host and function.
 static COUNTS: Mutex<BTreeMap<(String, &str), [u64; 2]>> = Mutex::new(BTreeMap::new());
 
-/// Counts from now on, if somebody wants to know.
+/// Starts counting if `HOLDOVER_SYSCALLS` is set.
 pub(crate) fn begin() {
     if std::env::var_os("HOLDOVER_SYSCALLS").is_some() {
-        // SAFETY: the function can be called at any time before the process has ended.
-        if unsafe { libc::atexit(tell) } == 0 {
+        // SAFETY: `print_counts` uses only statics, which are still valid at exit.
+        if unsafe { libc::atexit(print_counts) } == 0 {
             IS_ON.store(true, Ordering::Relaxed);
         }
     }
 }
 
-/// A function of libc was called, and answered by the world or passed on.
-pub(crate) fn note(name: &'static str, is_answered: bool) {
+/// Records a call to a libc function.
+pub(crate) fn note(name: &'static str, is_simulated: bool) {
     if IS_ON.load(Ordering::Relaxed) {
-        count(name, is_answered);
+        count(name, is_simulated);
     }
 }
 
 #[cold]
-fn count(name: &'static str, is_answered: bool) {
-    // Whoever is on no host is none of our business.
+fn count(name: &'static str, is_simulated: bool) {
     let Some(host) = host_name() else { return };
-    let reason = errno();
-    // Not as the host: else who waits for the lock gives his turn away, and the run is another one.
+    let saved_errno = errno();
+    // Lock outside the simulation. Otherwise contention would give up the turn and change the run.
     machine::aside(|| {
         let mut counts = COUNTS.lock().unwrap_or_else(PoisonError::into_inner);
-        counts.entry((host, name)).or_default()[usize::from(!is_answered)] += 1;
+        counts.entry((host, name)).or_default()[usize::from(!is_simulated)] += 1;
     });
-    set_errno(reason);
+    set_errno(saved_errno);
 }
 
-extern "C" fn tell() {
+extern "C" fn print_counts() {
     IS_ON.store(false, Ordering::Relaxed);
     let counts = COUNTS.lock().unwrap_or_else(PoisonError::into_inner);
     let mut table =

@@ -1,4 +1,4 @@
-//! Waiting to be woken by another thread: what mutexes, condition variables, channels and `park` end in.
+//! Futexes, which underlie mutexes, condition variables, channels and `park`.
 
 use std::ptr::{null, null_mut};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -14,21 +14,20 @@ use crate::contention::{Contended, contended};
 use crate::real::real;
 use crate::runnable::RunnableThreads;
 
-/// Which waits end with a call that names no bits.
+/// The bitset that matches every waiter.
 pub(crate) const ANY: u32 = !0;
 
-/// For so long somebody outside of the world is given to let go of a lock, before it is looked who else could. Such a one
-/// holds it for moments only: it is around what all the process has in common, such as standard output.
-pub(crate) const A_MOMENT: Duration = Duration::from_millis(10);
+/// The real time to wait for a lock's holder outside the world before simulated threads run. Such locks guard
+/// process-wide state, such as standard output, and are held briefly.
+pub(crate) const NATIVE_WAIT: Duration = Duration::from_millis(10);
 
-/// After so many moments in vain nobody outside holds the lock: the threads of the host keep each other from going on.
-const MOMENTS_MAX: u32 = 20;
+/// After this many real waits, the holder is assumed to be inside the world.
+const NATIVE_WAITS_MAX: u32 = 20;
 
 /// The command and expected value with which `parking_lot` parks a thread.
 const PARKING_LOT_WAIT: (c_int, u32) = (libc::FUTEX_WAIT, 1);
 
-/// The real call.
-fn really(
+fn native_futex(
     address: *const AtomicU32,
     operation: c_int,
     value: u32,
@@ -39,28 +38,27 @@ fn really(
         as unsafe extern "C" fn(c_long, ...) -> c_long)
 }
 
-/// Waits in real time while there is this value. Returns `false` if the wait timed out.
-pub(crate) fn wait_really(word: &AtomicU32, value: u32, at_most: Option<Duration>) -> bool {
+/// Waits in real time while `word` holds `value`. Returns `false` if the wait timed out.
+pub(crate) fn native_wait(word: &AtomicU32, value: u32, at_most: Option<Duration>) -> bool {
     let timeout = at_most.map(|time| timespec {
         tv_sec: time.as_secs().try_into().unwrap_or(libc::time_t::MAX),
         tv_nsec: time.subsec_nanos().into(),
     });
     let timeout = timeout.as_ref().map_or(null(), |timeout| &raw const *timeout);
-    really(word, libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG, value, timeout, 0) == 0
+    native_futex(word, libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG, value, timeout, 0) == 0
         || errno() != ETIMEDOUT
 }
 
-/// Wakes who waits so.
-pub(crate) fn wake_really(word: &AtomicU32) {
-    really(word, libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG, 1, null(), 0);
+/// Wakes one thread in [`native_wait`].
+pub(crate) fn native_wake(word: &AtomicU32) {
+    native_futex(word, libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG, 1, null(), 0);
 }
 
-/// A futex call of code on a host; `None` if the real one has to be made.
+/// Simulates a futex call. Returns `None` if the real call must be made.
 ///
 /// # Safety
 ///
-/// As for the system call: there is a number at `address`, and what waits waits until a time at `timeout`, or that is
-/// null.
+/// `address` must point to a live futex word. For a wait, `timeout` must be null or readable.
 pub(crate) unsafe fn futex(
     address: *const AtomicU32,
     operation: c_int,
@@ -77,9 +75,10 @@ pub(crate) unsafe fn futex(
     if matches!(command, libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET) {
         let at_most = usize::try_from(value).unwrap_or(usize::MAX);
         let woken = threads::wake(address.addr(), bits, at_most)?;
-        // Somebody outside of the world may wait there, too.
+        // Threads outside the world may be waiting too.
         let left = u32::try_from(at_most - woken).unwrap_or(0);
-        let others = if left > 0 { really(address, operation, left, null(), bits) } else { 0 };
+        let others =
+            if left > 0 { native_futex(address, operation, left, null(), bits) } else { 0 };
         if woken == 0 && others == 0 {
             threads::missed_wake(address.addr());
         }
@@ -89,7 +88,7 @@ pub(crate) unsafe fn futex(
     let until = if timeout.is_null() {
         None
     } else {
-        // SAFETY: the caller says so, and it is not null.
+        // SAFETY: this is a wait and `timeout` is not null, so it is readable.
         let time = duration(unsafe { timeout.read() })?;
         Some(match (command, operation & libc::FUTEX_CLOCK_REALTIME) {
             (libc::FUTEX_WAIT, _) => now.saturating_add(time),
@@ -97,10 +96,10 @@ pub(crate) unsafe fn futex(
             _ => now.saturating_add(time.saturating_sub(machine::wall()?)),
         })
     };
-    // SAFETY: the caller says that there is a number, and that others may change it at any time.
+    // SAFETY: a futex word is aligned, outlives the wait, and is only accessed atomically.
     let word = unsafe { &*address };
-    let failed = |reason| {
-        set_errno(reason);
+    let failed = |code| {
+        set_errno(code);
         Some(-1)
     };
     if word.load(Ordering::SeqCst) != value {
@@ -108,9 +107,9 @@ pub(crate) unsafe fn futex(
     }
     if until.is_none() {
         if threads::is_alone()? {
-            return None; // Only somebody outside of the world can wake him.
+            return None; // Only a thread outside the world can wake this one.
         }
-        if is_of_a_lock(value) {
+        if is_lock_value(value) {
             return wait_for_lock(word, value, bits, threads::knows(address.addr())?);
         }
         if (command, value) == PARKING_LOT_WAIT {
@@ -125,24 +124,26 @@ pub(crate) unsafe fn futex(
     match threads::wait(Awaits::Wake { address: address.addr(), bits }, until)? {
         Waited::Came => Some(0),
         Waited::TimedOut => failed(ETIMEDOUT),
-        Waited::CannotEnd => None, // It is a real deadlock, which a sweep notices from outside.
+        Waited::CannotEnd => None, // A real deadlock, which the sweep's watchdog detects.
     }
 }
 
-/// Waits until a lock has another value. Nobody knows who holds it: a thread of this world, which lets go in simulated
-/// time, or somebody outside, who does so in real time and wakes nobody here. So it waits in both, by turns.
-/// A lock that `is_known` was held inside this world before, so the simulated wait comes first.
+/// Waits until a lock's word changes. The holder may be a simulated thread, which releases it in simulated time, or an
+/// outside thread, which releases it in real time without waking simulated waiters. So the two kinds of wait alternate.
+///
+/// If `is_known`, the lock was held inside this world before, and the simulated wait comes first.
 fn wait_for_lock(word: &AtomicU32, value: u32, bits: u32, mut is_known: bool) -> Option<c_long> {
     let address = word.as_ptr().addr();
     // A condition variable's counter can look like a lock. Waiting for its holder would only waste real time.
-    let mut moments = if contended() == Some(Contended::Condition) { MOMENTS_MAX } else { 0 };
-    let mut patience = Duration::from_millis(1);
+    let mut native_waits =
+        if contended() == Some(Contended::Condition) { NATIVE_WAITS_MAX } else { 0 };
+    let mut backoff = Duration::from_millis(1);
     loop {
         if !std::mem::take(&mut is_known) {
-            if moments < MOMENTS_MAX {
-                moments += 1;
-                if wait_really(word, value, Some(A_MOMENT))
-                    || moments == 1 && wait_for_preempted_holder(word, value)
+            if native_waits < NATIVE_WAITS_MAX {
+                native_waits += 1;
+                if native_wait(word, value, Some(NATIVE_WAIT))
+                    || native_waits == 1 && wait_for_preempted_holder(word, value)
                 {
                     return Some(0);
                 }
@@ -151,11 +152,11 @@ fn wait_for_lock(word: &AtomicU32, value: u32, bits: u32, mut is_known: bool) ->
                 return Some(0);
             }
         }
-        let until = machine::monotonic()?.saturating_add(patience);
+        let until = machine::monotonic()?.saturating_add(backoff);
         if threads::wait(Awaits::Wake { address, bits }, Some(until))? != Waited::TimedOut {
             return Some(0);
         }
-        patience = patience.saturating_mul(2);
+        backoff = backoff.saturating_mul(2);
     }
 }
 
@@ -165,7 +166,7 @@ fn wait_for_preempted_holder(word: &AtomicU32, value: u32) -> bool {
     for _ in 0..2 {
         let mut others = RunnableThreads::now();
         while !others.have_progressed() {
-            if wait_really(word, value, Some(Duration::from_millis(1))) {
+            if native_wait(word, value, Some(Duration::from_millis(1))) {
                 return true;
             }
         }
@@ -173,9 +174,8 @@ fn wait_for_preempted_holder(word: &AtomicU32, value: u32) -> bool {
     false
 }
 
-/// Whether whoever waits while there is this value waits for a lock of `std`: a mutex for which others wait, something
-/// that is being initialised, or a lock for reading and writing. Others can have the same value by chance.
-fn is_of_a_lock(value: u32) -> bool {
+/// Whether `value` looks like a contended `Mutex`, `Once` or `RwLock` of `std`. Other futexes can match by chance.
+fn is_lock_value(value: u32) -> bool {
     const MUTEX: u32 = 2;
     const ONCE: u32 = 5;
     const WAITING: u32 = 3 << 30;

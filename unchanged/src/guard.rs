@@ -97,9 +97,10 @@ pub(crate) fn ioctl_has_effect(request: c_ulong) -> bool {
 pub(crate) unsafe fn fcntl_has_effect(command: c_int, argument: c_long) -> bool {
     match command {
         libc::F_SETLK | libc::F_SETLKW | libc::F_OFD_SETLK | libc::F_OFD_SETLKW => {
-            // SAFETY: these commands take a pointer to a lock.
-            let lock = unsafe { <*const libc::flock>::of(argument).as_ref() };
-            lock.is_some_and(|lock| c_int::from(lock.l_type) == libc::F_WRLCK)
+            // SAFETY: these commands take a pointer to a lock, whose type is initialised.
+            argument != 0
+                && c_int::from(unsafe { (*<*const libc::flock>::of(argument)).l_type })
+                    == libc::F_WRLCK
         }
         libc::F_DUPFD
         | libc::F_DUPFD_CLOEXEC

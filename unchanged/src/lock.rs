@@ -1,5 +1,5 @@
-//! Locks of pthreads, which libraries have that are written in C: who waits for one that another thread of the host
-//! holds gives his turn away. The locks of `std` are no such ones: see [`futex`](crate::futex).
+//! The pthread mutexes and condition variables that C libraries use. A thread that blocks on one gives up its turn. The
+//! locks of `std` use a [`futex`](crate::futex) instead.
 
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::Duration;
@@ -9,44 +9,53 @@ use holdover_engine::world::syscall::threads::{self, Awaits, Waited};
 use libc::{EBUSY, ETIMEDOUT, c_int, clockid_t, pthread_cond_t, pthread_mutex_t, timespec};
 
 use crate::clock::{duration, seconds};
-use crate::futex::{A_MOMENT, ANY};
+use crate::futex::{ANY, NATIVE_WAIT};
 use crate::real::real;
 use crate::stand_in::stand_in;
 
-type OnMutex = unsafe extern "C" fn(*mut pthread_mutex_t) -> c_int;
+type MutexFunction = unsafe extern "C" fn(*mut pthread_mutex_t) -> c_int;
 
-/// Takes a lock on a host; `None` if the real call has to be made.
-fn lock(mutex: *mut pthread_mutex_t) -> Option<c_int> {
+/// Locks a mutex on a host. Returns `None` if the real call must be made.
+///
+/// # Safety
+///
+/// `mutex` must point to an initialised mutex.
+unsafe fn lock(mutex: *mut pthread_mutex_t) -> Option<c_int> {
     if threads::is_alone()? {
         return None;
     }
     loop {
-        let taken = real!(pthread_mutex_trylock(mutex) as OnMutex);
-        if taken != EBUSY {
-            return Some(taken);
+        let status = real!(pthread_mutex_trylock(mutex) as MutexFunction);
+        if status != EBUSY {
+            return Some(status);
         }
-        // Whoever is outside of the world goes on in real time, and no time of the world may pass meanwhile.
-        if !threads::is_of_world(holder(mutex))? {
-            let taken = lock_within(mutex, A_MOMENT);
-            if taken != ETIMEDOUT {
-                return Some(taken);
+        // SAFETY: `mutex` points to an initialised mutex.
+        let holder = unsafe { holder(mutex) };
+        // A holder outside the world runs in real time, so simulated time must not pass.
+        if !threads::is_of_world(holder)? {
+            let status = lock_within(mutex, NATIVE_WAIT);
+            if status != ETIMEDOUT {
+                return Some(status);
             }
         } else if threads::wait(Awaits::Wake { address: mutex.addr(), bits: ANY }, None)?
             == Waited::CannotEnd
         {
-            return None; // It is a real deadlock, which a sweep notices from outside.
+            return None; // A real deadlock, which the sweep's watchdog detects.
         }
     }
 }
 
-/// The number of the thread that holds a lock; 0 if none does.
-fn holder(mutex: *mut pthread_mutex_t) -> c_int {
-    // SAFETY: it is a mutex, as whoever wants to lock it says. In glibc the third number in it names its holder, which is
-    // what debuggers go by. Others may change it at any time, so it is read at once.
+/// The id of the thread that holds a mutex, or 0.
+///
+/// # Safety
+///
+/// `mutex` must point to an initialised mutex.
+unsafe fn holder(mutex: *mut pthread_mutex_t) -> c_int {
+    // SAFETY: glibc's mutex has the owner's id as its third `int`. Other threads write it, so the load is atomic.
     unsafe { AtomicI32::from_ptr(mutex.cast::<c_int>().add(2)) }.load(Ordering::Relaxed)
 }
 
-/// Waits for a lock in real time.
+/// Locks a mutex with a timeout in real time.
 fn lock_within(mutex: *mut pthread_mutex_t, time: Duration) -> c_int {
     let mut now = timespec { tv_sec: 0, tv_nsec: 0 };
     real!(clock_gettime(libc::CLOCK_REALTIME, &raw mut now)
@@ -57,59 +66,59 @@ fn lock_within(mutex: *mut pthread_mutex_t, time: Duration) -> c_int {
         as unsafe extern "C" fn(*mut pthread_mutex_t, *const timespec) -> c_int)
 }
 
-/// Gives a lock back, and wakes who waits for it on any host.
+/// Unlocks a mutex and wakes a simulated waiter on any host.
 fn unlock(mutex: *mut pthread_mutex_t) -> c_int {
-    let result = real!(pthread_mutex_unlock(mutex) as OnMutex);
+    let result = real!(pthread_mutex_unlock(mutex) as MutexFunction);
     threads::wake(mutex.addr(), ANY, 1);
     result
 }
 
-/// Waits on a host; `None` if the real call has to be made.
+/// Waits on a condition variable. Returns `None` if the real call must be made.
 ///
 /// # Safety
 ///
-/// `mutex` is one.
+/// `mutex` must point to a mutex that this thread holds.
 unsafe fn wait_for(
     condition: *mut pthread_cond_t,
     mutex: *mut pthread_mutex_t,
     until: Option<Duration>,
 ) -> Option<c_int> {
     if threads::is_alone()? && until.is_none() {
-        return None; // Only somebody outside of the world can wake him.
+        return None; // Only a thread outside the world can wake this one.
     }
-    // Nobody else has a turn between the two, so no signal can get lost.
+    // No other thread runs between the unlock and the wait, so no signal is lost.
     unlock(mutex);
     let waited = threads::wait(Awaits::Wake { address: condition.addr(), bits: ANY }, until);
-    // SAFETY: the caller says that it is a mutex.
+    // SAFETY: `mutex` is valid, and this thread has just released it.
     let locked = unsafe { pthread_mutex_lock(mutex) };
     match waited? {
         Waited::Came => Some(locked),
         Waited::TimedOut => Some(ETIMEDOUT),
-        Waited::CannotEnd => None, // It is a real deadlock, which a sweep notices from outside.
+        Waited::CannotEnd => None, // A real deadlock, which the sweep's watchdog detects.
     }
 }
 
-/// The same until a time. By which clock that is, only the condition itself knows. But one shows millions of seconds and
-/// the other billions.
+/// Like [`wait_for`], with a deadline. The condition variable's clock is opaque, so the deadline is taken to refer to
+/// the clock that it is closer to.
 ///
 /// # Safety
 ///
-/// `mutex` is one, and `time` can be read.
+/// `mutex` must point to a mutex that this thread holds, and `time` must be readable.
 unsafe fn wait_until(
     condition: *mut pthread_cond_t,
     mutex: *mut pthread_mutex_t,
     time: *const timespec,
 ) -> Option<c_int> {
     let (monotonic, wall) = (machine::monotonic()?, machine::wall()?);
-    // SAFETY: the caller says that it can be read.
+    // SAFETY: `time` points to a readable `timespec`.
     let time = duration(unsafe { time.read() })?;
     let is_wall = time.abs_diff(wall) < time.abs_diff(monotonic);
     let until = if is_wall { monotonic + time.saturating_sub(wall) } else { time };
-    // SAFETY: the caller says so.
+    // SAFETY: this thread holds `mutex`.
     unsafe { wait_for(condition, mutex, Some(until)) }
 }
 
-/// Somebody outside of the world may wait there, too, so the real call is always made.
+/// Wakes simulated waiters. The real call is always made too, for threads outside the world.
 fn wake(condition: *mut pthread_cond_t, at_most: usize) -> Option<c_int> {
     threads::wake(condition.addr(), ANY, at_most);
     None

@@ -1,4 +1,4 @@
-//! Names of hosts.
+//! Host names and name resolution.
 
 use std::ffi::{CStr, c_char, c_void};
 use std::mem::size_of;
@@ -14,27 +14,27 @@ use libc::{
 
 use crate::address;
 use crate::process::refuse;
-use crate::stand_in::{fails, stand_in};
+use crate::stand_in::{fail_with, stand_in};
 
-/// What an answer is made of: libc frees each entry in one piece.
+/// One result of `getaddrinfo`. `freeaddrinfo` frees it as a single allocation.
 #[repr(C)]
 struct Entry {
     info: addrinfo,
     address: sockaddr_storage,
 }
 
-/// A host knows the names of all hosts.
+/// Simulates `getaddrinfo`. Every host can resolve every other.
 ///
 /// # Safety
 ///
-/// Names are strings that end, or null; the hints can be read or are null; the answer can be written.
+/// `node` and `service` must be C strings or null, `hints` readable or null, and `result` writable.
 unsafe fn look_up(
     node: *const c_char,
     service: *const c_char,
     hints: *const addrinfo,
-    answer: *mut *mut addrinfo,
+    result: *mut *mut addrinfo,
 ) -> Option<c_int> {
-    // SAFETY: the caller says so.
+    // SAFETY: this is called only with `node` and `service`, which are C strings unless they are null.
     let text = |text: *const c_char| unsafe {
         (!text.is_null()).then(|| CStr::from_ptr(text).to_string_lossy().into_owned())
     };
@@ -42,7 +42,7 @@ unsafe fn look_up(
         return None;
     }
     let node = text(node);
-    // SAFETY: the caller says so.
+    // SAFETY: `hints` is null or readable, and POSIX requires its unused fields to be zeroed.
     let (family, kind, flags) = unsafe { hints.as_ref() }
         .map_or((AF_UNSPEC, 0, 0), |hints| (hints.ai_family, hints.ai_socktype, hints.ai_flags));
     let port = match text(service).map(|service| service.parse::<u16>()) {
@@ -87,41 +87,41 @@ unsafe fn look_up(
         };
         first = entry;
     }
-    // SAFETY: the caller says that it can be written.
-    unsafe { answer.write(first) };
+    // SAFETY: `result` is writable.
+    unsafe { result.write(first) };
     Some(0)
 }
 
-/// One entry of an answer, before all others.
+/// Allocates a list entry in front of `next`.
 fn entry(address: SocketAddr, kind: c_int, next: *mut addrinfo) -> Option<*mut addrinfo> {
-    // SAFETY: it takes a size. All zeros are a value of either type.
+    // SAFETY: `calloc` has no preconditions.
     let entry = unsafe { libc::calloc(1, size_of::<Entry>()) }.cast::<Entry>();
-    // SAFETY: calloc gives as much as was asked for, aligned for everything, or null.
-    let Entry { info, address: room } = unsafe { entry.as_mut()? };
+    // SAFETY: the allocation is null, or large enough, aligned and zeroed, which is a valid `Entry`.
+    let Entry { info, address: storage } = unsafe { entry.as_mut()? };
     let mut length = socklen_t::try_from(size_of::<sockaddr_storage>()).unwrap_or_default();
-    // SAFETY: that is how much room there is.
+    // SAFETY: `length` is the size of `storage`.
     unsafe {
-        address::write(&Address::Network(address), (&raw mut *room).cast(), &raw mut length);
+        address::write(&Address::Network(address), (&raw mut *storage).cast(), &raw mut length);
     }
     info.ai_family = if address.is_ipv4() { AF_INET } else { AF_INET6 };
     info.ai_socktype = kind;
     info.ai_protocol = if kind == SOCK_DGRAM { libc::IPPROTO_UDP } else { libc::IPPROTO_TCP };
     info.ai_addrlen = length;
-    info.ai_addr = (&raw mut *room).cast();
+    info.ai_addr = (&raw mut *storage).cast();
     info.ai_next = next;
-    // The entry begins with it, so it is freed with it.
+    // `info` is the first field, so freeing it frees the whole entry.
     Some(entry.cast())
 }
 
 /// # Safety
 ///
-/// So many bytes can be written to the name.
-unsafe fn tell_own(name: *mut c_char, size: size_t) -> Option<c_int> {
+/// `name` must be writable for `size` bytes.
+unsafe fn write_host_name(name: *mut c_char, size: size_t) -> Option<c_int> {
     let host = syscall::host_name()?;
     if host.len() >= size {
-        return fails(ENAMETOOLONG);
+        return fail_with(ENAMETOOLONG);
     }
-    // SAFETY: there is room for the name and the zero behind it.
+    // SAFETY: `host.len() < size`, so the name and its terminator fit.
     unsafe {
         name.cast::<u8>().copy_from_nonoverlapping(host.as_ptr(), host.len());
         name.add(host.len()).write(0);
@@ -132,9 +132,9 @@ unsafe fn tell_own(name: *mut c_char, size: size_t) -> Option<c_int> {
 stand_in! {
     getaddrinfo(
         node: *const c_char, service: *const c_char, hints: *const addrinfo,
-        answer: *mut *mut addrinfo
-    ) -> c_int = look_up(node, service, hints, answer);
-    gethostname(name: *mut c_char, size: size_t) -> c_int = tell_own(name, size);
+        result: *mut *mut addrinfo
+    ) -> c_int = look_up(node, service, hints, result);
+    gethostname(name: *mut c_char, size: size_t) -> c_int = write_host_name(name, size);
 
     // These would use the machine's resolver.
     gethostbyname(_name: *const c_char) -> *mut hostent =

@@ -1,4 +1,4 @@
-//! What can be set on a socket.
+//! Socket options.
 
 use std::ffi::c_void;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -11,13 +11,13 @@ use libc::{
     socklen_t, timeval,
 };
 
-use crate::address::{give, number};
-use crate::call::done;
-use crate::stand_in::{about, fails, stand_in};
+use crate::address::{read_int_option, write_option};
+use crate::call::to_libc_status;
+use crate::stand_in::{fail_with, if_simulated, stand_in};
 
 /// # Safety
 ///
-/// The length can be read and written, and as many bytes as it says can be written at `value`.
+/// `length` must be readable and writable, and `value` writable for `*length` bytes.
 unsafe fn get(
     descriptor: c_int,
     level: c_int,
@@ -25,32 +25,36 @@ unsafe fn get(
     value: *mut c_void,
     length: *mut socklen_t,
 ) -> Option<c_int> {
-    let lasts = |time: Option<Duration>| {
+    let write_linger = |time: Option<Duration>| {
         let seconds = time.map_or(0, |time| time.as_secs());
         let l_linger = c_int::try_from(seconds).unwrap_or(c_int::MAX);
-        // SAFETY: the caller says so.
-        unsafe { give(linger { l_onoff: time.is_some().into(), l_linger }, value, length) }
+        // SAFETY: `length` is valid, and `value` is writable for `*length` bytes.
+        unsafe { write_option(linger { l_onoff: time.is_some().into(), l_linger }, value, length) }
     };
-    let waits = |milliseconds: c_int| {
+    let write_timeout = |milliseconds: c_int| {
         let (seconds, rest) = (milliseconds / 1_000, milliseconds % 1_000);
         let time = timeval { tv_sec: seconds.into(), tv_usec: (rest * 1_000).into() };
-        // SAFETY: the caller says so.
-        unsafe { give(time, value, length) }
+        // SAFETY: `length` is valid, and `value` is writable for `*length` bytes.
+        unsafe { write_option(time, value, length) }
     };
-    // SAFETY: the caller says so.
-    let is = |number: c_int| unsafe { give(number, value, length) };
-    about(descriptor, || match (level, name) {
-        (SOL_SOCKET, SO_LINGER) => done(syscall::linger(descriptor).map(|time| time.map(lasts))),
-        (SOL_SOCKET, SO_RCVTIMEO | SO_SNDTIMEO) => {
-            done(syscall::option(descriptor, level, name).map(|time| time.map(waits)))
+    // SAFETY: `length` is valid, and `value` is writable for `*length` bytes.
+    let write_int = |number: c_int| unsafe { write_option(number, value, length) };
+    if_simulated(descriptor, || match (level, name) {
+        (SOL_SOCKET, SO_LINGER) => {
+            to_libc_status(syscall::linger(descriptor).map(|time| time.map(write_linger)))
         }
-        _ => done(syscall::option(descriptor, level, name).map(|number| number.map(is))),
+        (SOL_SOCKET, SO_RCVTIMEO | SO_SNDTIMEO) => to_libc_status(
+            syscall::option(descriptor, level, name).map(|time| time.map(write_timeout)),
+        ),
+        _ => to_libc_status(
+            syscall::option(descriptor, level, name).map(|number| number.map(write_int)),
+        ),
     })
 }
 
 /// # Safety
 ///
-/// So many bytes can be read at `value`.
+/// `value` must be readable for `length` bytes.
 unsafe fn set(
     descriptor: c_int,
     level: c_int,
@@ -58,37 +62,37 @@ unsafe fn set(
     value: *const c_void,
     length: socklen_t,
 ) -> Option<c_int> {
-    let has = |size: usize| length as usize >= size;
-    about(descriptor, || match (level, name) {
-        (SOL_SOCKET, SO_LINGER) if has(size_of::<linger>()) => {
-            // SAFETY: there are enough bytes, and every value of them is one of the type.
+    let fits = |size: usize| length as usize >= size;
+    if_simulated(descriptor, || match (level, name) {
+        (SOL_SOCKET, SO_LINGER) if fits(size_of::<linger>()) => {
+            // SAFETY: `length` covers a `linger`, for which every bit pattern is valid.
             let linger { l_onoff, l_linger } = unsafe { value.cast::<linger>().read_unaligned() };
             let time = Duration::from_secs(l_linger.try_into().unwrap_or(0));
-            done(syscall::set_linger(descriptor, (l_onoff != 0).then_some(time)))
+            to_libc_status(syscall::set_linger(descriptor, (l_onoff != 0).then_some(time)))
         }
-        (SOL_SOCKET, SO_RCVTIMEO | SO_SNDTIMEO) if has(size_of::<timeval>()) => {
-            // SAFETY: as above.
+        (SOL_SOCKET, SO_RCVTIMEO | SO_SNDTIMEO) if fits(size_of::<timeval>()) => {
+            // SAFETY: `length` covers a `timeval`, for which every bit pattern is valid.
             let time = unsafe { value.cast::<timeval>().read_unaligned() };
             let milliseconds = time.tv_sec.saturating_mul(1_000) + (time.tv_usec + 999) / 1_000;
             let milliseconds = c_int::try_from(milliseconds).unwrap_or(c_int::MAX);
-            done(syscall::set_option(descriptor, level, name, milliseconds))
+            to_libc_status(syscall::set_option(descriptor, level, name, milliseconds))
         }
-        (IPPROTO_IP, IP_ADD_MEMBERSHIP | IP_DROP_MEMBERSHIP) if has(size_of::<Ipv4Addr>()) => {
-            // SAFETY: there are enough bytes; all that say so begin with the group.
+        (IPPROTO_IP, IP_ADD_MEMBERSHIP | IP_DROP_MEMBERSHIP) if fits(size_of::<Ipv4Addr>()) => {
+            // SAFETY: `length` covers the group address, with which `ip_mreq` and `ip_mreqn` both start.
             let group = Ipv4Addr::from(unsafe { value.cast::<[u8; 4]>().read_unaligned() });
-            done(syscall::set_member(descriptor, group.into(), name == IP_ADD_MEMBERSHIP))
+            to_libc_status(syscall::set_member(descriptor, group.into(), name == IP_ADD_MEMBERSHIP))
         }
         (IPPROTO_IPV6, IPV6_ADD_MEMBERSHIP | IPV6_DROP_MEMBERSHIP)
-            if has(size_of::<Ipv6Addr>() + size_of::<c_uint>()) =>
+            if fits(size_of::<Ipv6Addr>() + size_of::<c_uint>()) =>
         {
-            // SAFETY: as above.
+            // SAFETY: `length` covers an `ipv6_mreq`, which starts with the group address.
             let group = IpAddr::from(unsafe { value.cast::<[u8; 16]>().read_unaligned() });
-            done(syscall::set_member(descriptor, group, name == IPV6_ADD_MEMBERSHIP))
+            to_libc_status(syscall::set_member(descriptor, group, name == IPV6_ADD_MEMBERSHIP))
         }
-        // SAFETY: the caller says so.
-        _ => match unsafe { number(value, length) } {
-            Some(number) => done(syscall::set_option(descriptor, level, name, number)),
-            None => fails(EINVAL),
+        // SAFETY: `value` is readable for `length` bytes.
+        _ => match unsafe { read_int_option(value, length) } {
+            Some(number) => to_libc_status(syscall::set_option(descriptor, level, name, number)),
+            None => fail_with(EINVAL),
         },
     })
 }

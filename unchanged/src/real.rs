@@ -1,10 +1,10 @@
-//! The functions that would be called without this crate.
+//! Access to the libc functions that this crate replaces.
 
 use std::ffi::{CStr, c_void};
 use std::ptr::null_mut;
 use std::sync::atomic::{AtomicPtr, Ordering};
 
-/// A function of libc, looked up when it is called first.
+/// A libc function, resolved on first use.
 pub(crate) struct Real {
     name: &'static CStr,
     address: AtomicPtr<c_void>,
@@ -15,14 +15,13 @@ impl Real {
         Self { name, address: AtomicPtr::new(null_mut()) }
     }
 
-    /// Where it is.
     pub(crate) fn address(&self) -> *mut c_void {
-        let known = self.address.load(Ordering::Relaxed);
-        if !known.is_null() {
-            return known;
+        let cached = self.address.load(Ordering::Relaxed);
+        if !cached.is_null() {
+            return cached;
         }
         let found = find(self.name);
-        // Nothing can be said here by a panic: whoever called is written in C.
+        // A panic must not unwind into a C caller.
         if found.is_null() {
             std::process::abort();
         }
@@ -31,31 +30,31 @@ impl Real {
     }
 }
 
-/// Where the next function with this name is.
+/// Finds the next definition of `name` after this crate's.
 fn find(name: &CStr) -> *mut c_void {
-    // ThreadSanitizer puts functions before libc's, too, and misses threads and locks that pass them by.
+    // ThreadSanitizer interposes libc too, and would miss threads and locks that bypass it.
     if cfg!(holdover_tsan) {
         let name = [b"__interceptor_".as_slice(), name.to_bytes_with_nul()].concat();
-        // SAFETY: as below.
+        // SAFETY: `name` ends with a NUL, and `dlsym` is thread-safe.
         let found = unsafe { libc::dlsym(libc::RTLD_DEFAULT, name.as_ptr().cast()) };
         if !found.is_null() {
             return found;
         }
     }
-    // SAFETY: the name is a string that ends; `dlsym` may be called at any time and by any thread.
+    // SAFETY: `name` is a C string, and `dlsym` is thread-safe.
     unsafe { libc::dlsym(libc::RTLD_NEXT, name.as_ptr()) }
 }
 
-/// Calls the function of libc that has the name and the type of the one that this stands in.
+/// Calls the real libc function. The type must match its declaration, and the arguments must be valid for it.
 macro_rules! real {
     ($name:ident($($argument:expr),*) as $type:ty) => {{
         static REAL: $crate::real::Real = $crate::real::Real::new(
-            // SAFETY: a literal with a zero at its end, and none before.
+            // SAFETY: an identifier contains no NUL, and one is appended.
             unsafe { ::std::ffi::CStr::from_bytes_with_nul_unchecked(concat!(stringify!($name), "\0").as_bytes()) },
         );
         ::holdover_engine::world::machine::natively(|| {
-            // SAFETY: libc declares the function of this name with this type. What it demands of its arguments,
-            // our caller has to keep as well: they are passed on as they came.
+            // SAFETY: the address is that of libc's function, and each use of this macro gives its declared type and
+            // arguments that are valid for it.
             unsafe { ::std::mem::transmute::<*mut ::std::ffi::c_void, $type>(REAL.address())($($argument),*) }
         })
     }};

@@ -1,36 +1,35 @@
-//! How a function stands in for that of libc with the same name and type.
+//! The macro and helpers that define replacements for libc functions.
 
 use holdover_engine::world::syscall::is_simulated;
 use libc::{EBADF, c_int};
 
 use crate::call::set_errno;
 
-/// Defines functions that stand in for those of libc with the same names and types. Where one has no answer,
-/// the real one is called.
+/// Defines replacements for libc functions. If a body returns `None`, the real function is called.
 ///
 /// The real call bypasses the kernel's trap, so a function that can change the machine must say when, with
 /// `has_effect`; on a host such a call is blocked. `through` wraps the real call.
 macro_rules! stand_in {
-    ($($name:ident($($argument:ident: $type:ty),* $(,)?) -> $gives:ty = $answer:expr
+    ($($name:ident($($argument:ident: $type:ty),* $(,)?) -> $returns:ty = $answer:expr
         $(, has_effect = $has_effect:expr)? $(, through = $wrapper:path)?;)+) => {$(
-        /// Stands in for libc's.
+        /// Replaces the libc function of the same name.
         ///
         /// # Safety
         ///
-        /// As for libc's.
+        /// The arguments must be valid for libc's function.
         #[unsafe(no_mangle)]
-        pub unsafe extern "C" fn $name($($argument: $type),*) -> $gives {
-            // SAFETY: the answer demands of the arguments what libc does: that its strings end, that what is
-            // read can be read, and what is written can be written.
-            #[allow(unused_unsafe, reason = "some take and give numbers only")]
-            let answer: Option<$gives> = unsafe {
+        pub unsafe extern "C" fn $name($($argument: $type),*) -> $returns {
+            // SAFETY: the body requires no more than libc's function does: strings are terminated, inputs are readable
+            // and outputs are writable.
+            #[allow(unused_unsafe, reason = "some bodies use no pointers")]
+            let answer: Option<$returns> = unsafe {
                 $answer $(.or_else(|| {
                     $crate::guard::blocks(stringify!($name), || $has_effect).then(|| $crate::call::Word::of(-1))
                 }))?
             };
             $crate::count::note(stringify!($name), answer.is_some());
             let real = || {
-                $crate::real::real!($name($($argument),*) as unsafe extern "C" fn($($type),*) -> $gives)
+                $crate::real::real!($name($($argument),*) as unsafe extern "C" fn($($type),*) -> $returns)
             };
             $(let real = || $wrapper(real);)?
             answer.unwrap_or_else(real)
@@ -39,23 +38,23 @@ macro_rules! stand_in {
 }
 pub(crate) use stand_in;
 
-/// Answers a call about a descriptor, if it is a host's.
-pub(crate) fn about<T: From<i8>>(
+/// Runs `answer` if `descriptor` is simulated.
+pub(crate) fn if_simulated<T: From<i8>>(
     descriptor: c_int,
     answer: impl FnOnce() -> Option<T>,
 ) -> Option<T> {
-    is_simulated(descriptor).then(|| answer().unwrap_or_else(of_nobody))
+    is_simulated(descriptor).then(|| answer().unwrap_or_else(bad_descriptor))
 }
 
-/// What a call gives for a descriptor of a host when there is no host, such as after the end of its world.
-pub(crate) fn of_nobody<T: From<i8>>() -> T {
+/// Fails with `EBADF`, for a simulated descriptor that is used outside a host, such as after its world has ended.
+pub(crate) fn bad_descriptor<T: From<i8>>() -> T {
     set_errno(EBADF);
     T::from(-1)
 }
 
-/// Refuses a call for this reason.
-#[expect(clippy::unnecessary_wraps, reason = "it is the answer to a call")]
-pub(crate) fn fails<T: From<i8>>(code: c_int) -> Option<T> {
+/// Fails with `errno` set to `code`.
+#[expect(clippy::unnecessary_wraps, reason = "`Some` means that the call is simulated")]
+pub(crate) fn fail_with<T: From<i8>>(code: c_int) -> Option<T> {
     set_errno(code);
     Some(T::from(-1))
 }

@@ -1,6 +1,6 @@
-//! System calls that are made by number: the same answers as by name.
+//! System calls by number, which behave like the libc functions of the same name.
 
-#![expect(clippy::many_single_char_names, reason = "a call has up to six words, from `a` to `f`")]
+#![expect(clippy::many_single_char_names, code = "system call arguments are `a` to `f`")]
 
 use holdover_engine::world::machine;
 use holdover_engine::world::syscall::{is_on_host, is_simulated};
@@ -14,10 +14,9 @@ use crate::futex::futex;
 use crate::guard::{is_fault, is_harmless};
 use crate::process::refuse;
 use crate::real::real;
-use crate::stand_in::fails;
+use crate::stand_in::fail_with;
 
-/// Makes the call of this number by the function of libc that does the same, for which this crate stands in; `None` if
-/// there is none in the table.
+/// Dispatches a system call number to the equivalent libc function. Evaluates to `None` if the number is not listed.
 macro_rules! by_name {
     ($number:expr; $($call:ident => $function:ident($($word:expr),*);)+) => {
         match $number {
@@ -27,13 +26,13 @@ macro_rules! by_name {
     };
 }
 
-/// A call on a host.
+/// Simulates or refuses a system call on a host.
 ///
 /// # Safety
 ///
-/// These are the arguments of the call. So it is for all that follow.
-unsafe fn answer(number: c_long, [a, b, c, d, e, f]: [c_long; 6]) -> Option<c_long> {
-    // SAFETY: the caller says so, and they mean the same to the function of its name.
+/// The arguments must be valid for the call.
+unsafe fn dispatch(number: c_long, [a, b, c, d, e, f]: [c_long; 6]) -> Option<c_long> {
+    // SAFETY: the arguments are valid for the call, and each listed function takes the same ones.
     let by_name = unsafe {
         by_name! { number;
             SYS_clock_gettime => clock_gettime(a, b);
@@ -132,48 +131,52 @@ unsafe fn answer(number: c_long, [a, b, c, d, e, f]: [c_long; 6]) -> Option<c_lo
             SYS_setitimer => setitimer(a, b, c);
         }
     };
-    // SAFETY: the same.
+    // SAFETY: the arguments are valid for the call.
     by_name
-        .or_else(|| unsafe { differently(number, [a, b, c, d, e]) })
-        .or_else(|| unsafe { by_older_name(number, [a, b, c, d]) })
+        .or_else(|| unsafe { dispatch_adapted(number, [a, b, c, d, e]) })
+        .or_else(|| unsafe { dispatch_legacy(number, [a, b, c, d]) })
         .or_else(|| unsupported(number, [a, b, c, d, e, f]))
 }
 
-/// Calls that say or take something else than the function of their name.
-unsafe fn differently(number: c_long, [a, b, c, d, e]: [c_long; 5]) -> Option<c_long> {
-    /// These functions give the reason for which they fail.
-    fn unless_failed(reason: c_int) -> Option<c_long> {
-        if reason == 0 { Some(0) } else { fails::<c_int>(reason).map(Word::word) }
+/// Handles calls whose arguments or results differ from those of their libc wrappers.
+///
+/// # Safety
+///
+/// The arguments must be valid for the call.
+unsafe fn dispatch_adapted(number: c_long, [a, b, c, d, e]: [c_long; 5]) -> Option<c_long> {
+    /// Converts the result of a function that returns its error code.
+    fn from_error_code(code: c_int) -> Option<c_long> {
+        if code == 0 { Some(0) } else { fail_with::<c_int>(code).map(Word::word) }
     }
     if number == libc::SYS_rt_sigaction && b != 0 && !is_fault(Word::of(a)) {
-        // The kernel has a type of its own for what is to be done at a signal. A host's is forgotten, as by name.
+        // The kernel's `sigaction` has its own layout. Discard the new action, as the libc replacement does.
         return Some(real!(
             syscall(number, a, 0, c, d) as unsafe extern "C" fn(c_long, ...) -> c_long
         ));
     }
-    // SAFETY: the caller says that these are the arguments.
+    // SAFETY: the arguments are valid for the call, and each arm converts them for the wrapper.
     unsafe {
         match number {
-            libc::SYS_clock_nanosleep => unless_failed(libc::clock_nanosleep(
+            libc::SYS_clock_nanosleep => from_error_code(libc::clock_nanosleep(
                 Word::of(a),
                 Word::of(b),
                 Word::of(c),
                 Word::of(d),
             )),
             libc::SYS_fadvise64 => {
-                unless_failed(libc::posix_fadvise(Word::of(a), b, c, Word::of(d)))
+                from_error_code(libc::posix_fadvise(Word::of(a), b, c, Word::of(d)))
             }
             libc::SYS_getcwd => {
                 let text = libc::getcwd(Word::of(a), Word::of(b));
                 Some(if text.is_null() { -1 } else { (libc::strlen(text) + 1).word() })
             }
-            // Here it is how much was written: as many bits as there can be processors, in whole words.
+            // The system call returns the size of the mask that it wrote, in whole words.
             libc::SYS_sched_getaffinity => {
                 let size = usize::of(b).min(size_of::<c_ulong>());
                 let failed = libc::sched_getaffinity(Word::of(a), size, Word::of(c)) != 0;
                 Some(if failed { -1 } else { size.word() })
             }
-            // To libc the last argument may be missing, and so its type is.
+            // libc declares these as variadic, so call this crate's typed definitions.
             libc::SYS_mremap => {
                 Some(mremap(Word::of(a), Word::of(b), Word::of(c), Word::of(d), Word::of(e)).word())
             }
@@ -194,9 +197,13 @@ unsafe fn differently(number: c_long, [a, b, c, d, e]: [c_long; 5]) -> Option<c_
     }
 }
 
-/// Calls that newer machines do not have, because another one does the same and more.
-unsafe fn by_older_name(number: c_long, [a, b, c, d]: [c_long; 4]) -> Option<c_long> {
-    // SAFETY: the caller says that these are the arguments.
+/// Handles legacy calls that newer architectures omit.
+///
+/// # Safety
+///
+/// The arguments must be valid for the call.
+unsafe fn dispatch_legacy(number: c_long, [a, b, c, d]: [c_long; 4]) -> Option<c_long> {
+    // SAFETY: the arguments are valid for the call, and each listed function takes the same ones.
     unsafe {
         by_name! { number;
             SYS_gettimeofday => gettimeofday(a, b);
@@ -241,7 +248,7 @@ fn unsupported(number: c_long, arguments: [c_long; 6]) -> Option<c_long> {
     if [SYS_close_range, SYS_epoll_pwait2, SYS_fchmodat2, SYS_openat2, SYS_preadv2, SYS_pwritev2]
         .contains(&number)
     {
-        return fails(ENOSYS);
+        return fail_with(ENOSYS);
     }
     let lists_host_directory =
         number == libc::SYS_getdents64 && is_simulated(Word::of(arguments[0]));
@@ -253,13 +260,12 @@ fn unsupported(number: c_long, arguments: [c_long; 6]) -> Option<c_long> {
     refuse(&format!("syscall({name})"), "a call that `holdover-unchanged` supports", -1)
 }
 
-/// Stands in for libc's, which takes as many arguments as the call has. On the machines that Rust has Linux for, a call
-/// with a variable number of arguments passes them like any other, and there are never more than six. Who gives fewer
-/// has the rest read from registers or from its own stack, where there always is something.
+/// Replaces libc's variadic `syscall`. On x86-64, variadic arguments are passed like fixed ones. If the caller passes
+/// fewer than six, the rest are arbitrary values from registers or its stack.
 ///
 /// # Safety
 ///
-/// As for libc's: the arguments are those of this call.
+/// The arguments must be valid for the call.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn syscall(
     number: c_long,
@@ -270,7 +276,7 @@ pub unsafe extern "C" fn syscall(
     e: c_long,
     f: c_long,
 ) -> c_long {
-    // SAFETY: guaranteed by the caller.
+    // SAFETY: the arguments are valid for call `number`.
     unsafe { simulate(number, [a, b, c, d, e, f]) }
 }
 
@@ -281,10 +287,10 @@ pub unsafe extern "C" fn syscall(
 /// The arguments must be valid for the call.
 pub(crate) unsafe fn simulate(number: c_long, arguments: [c_long; 6]) -> c_long {
     let [a, b, c, d, _, f] = arguments;
-    // SAFETY: guaranteed by the caller.
+    // SAFETY: the arguments are valid for call `number`. `futex` takes them in the kernel's order.
     let answer = unsafe {
         match number {
-            // The first asked, because all locks of `std` are made of it.
+            // Checked first, because every `std` lock uses it.
             libc::SYS_futex => {
                 let answer = futex(Word::of(a), Word::of(b), Word::of(c), Word::of(d), Word::of(f));
                 crate::count::note("futex", answer.is_some());
@@ -292,7 +298,7 @@ pub(crate) unsafe fn simulate(number: c_long, arguments: [c_long; 6]) -> c_long 
             }
             _ if !is_on_host() => None,
             _ => {
-                let answer = answer(number, arguments);
+                let answer = dispatch(number, arguments);
                 if answer.is_none() {
                     crate::count::note("syscall", false);
                 }
@@ -300,7 +306,7 @@ pub(crate) unsafe fn simulate(number: c_long, arguments: [c_long; 6]) -> c_long 
             }
         }
     };
-    // SAFETY: guaranteed by the caller.
+    // SAFETY: the arguments are valid for call `number`, and are forwarded unchanged.
     answer.unwrap_or_else(|| unsafe { pass_on(number, arguments) })
 }
 

@@ -1,8 +1,8 @@
-//! Threads that code on a host starts: real ones, of which only who has the turn runs.
+//! Threads that host code spawns. They are real threads, but only the one that has the turn runs.
 //!
-//! The turn goes from the world's own thread to one of the host's, and back when that waits. Whoever has it may
-//! touch the world, and nobody else: that is all on which the `unsafe` code here rests. With the turn goes the
-//! [`Place`], by which the thread finds its world; it is taken away before the turn is given back.
+//! The world's thread passes the turn to a spawned thread, which passes it back when it blocks. The `unsafe` code here
+//! relies on one invariant: only the thread with the turn accesses the world. A thread reaches the world through a
+//! [`Place`], which it receives with the turn and gives up before it returns the turn.
 
 use std::cell::{OnceCell, UnsafeCell};
 use std::ffi::c_void;
@@ -22,104 +22,101 @@ use crate::real::real;
 use crate::stand_in::stand_in;
 use crate::trap::timestamp::untrapped;
 
-/// The thread holds still, and the world's has the turn.
-const HOLDS_STILL: u32 = 0;
-/// It has the turn.
-const RUNS: u32 = 1;
-/// It has ended.
-const HAS_ENDED: u32 = 2;
-/// It gets no turn any more.
-const IS_LEFT_BEHIND: u32 = 3;
+/// The thread is parked, and the world's thread has the turn.
+const PARKED: u32 = 0;
+/// The thread has the turn.
+const RUNNING: u32 = 1;
+const EXITED: u32 = 2;
+/// The thread will never get another turn.
+const ABANDONED: u32 = 3;
 
-/// What passes between the world's thread and another one.
-struct Baton {
+/// Passes the turn between the world's thread and one spawned thread.
+struct Handoff {
     state: AtomicU32,
-    /// Where the thread is to run. Written by the world's thread while this one holds still, and taken by this one
-    /// while it runs.
+    /// Written by the world's thread while the spawned thread is parked, and taken by the spawned thread when it runs.
     place: UnsafeCell<Option<Place>>,
 }
 
-// SAFETY: `state` says who may touch `place`, and each who passes it on does so last (`Release`, then `Acquire`); only
-// the world's thread calls `take_turn`, and only this one `rest`. What is in `place` refers to a world by counters that
-// are not atomic, and the world, with all who look at it, has parts that are made for one thread. But its own thread
-// waits while another one has the turn, and the other one has no reference to it when it waits (`Place::leave`, or the
-// end of its thread-locals). So all of them together are to the world like one thread, but for what is thread-local:
-// there it finds less than on its own, and nothing that would be another's.
-unsafe impl Send for Baton {}
-// SAFETY: the same.
-unsafe impl Sync for Baton {}
+// SAFETY: a `Place` holds non-atomic reference counts to a world that is not thread-safe. The world's thread is blocked
+// while a spawned thread has the turn, and the spawned thread drops its references before it returns the turn, in
+// `Place::leave` or its thread-local destructors. So all accesses to the world are ordered, as on a single thread.
+// Thread-local state is not shared: a spawned thread sees only its own.
+unsafe impl Send for Handoff {}
+// SAFETY: `state` decides which thread may access `place`. Each stores `state` with `Release` after its last access,
+// and the other loads it with `Acquire`. Only the world's thread calls `take_turn`, and only the spawned one `rest`.
+unsafe impl Sync for Handoff {}
 
-impl Baton {
-    /// Passes the turn on.
+impl Handoff {
+    /// Publishes `state` and wakes the other thread.
     fn pass(&self, state: u32) {
         self.state.store(state, Ordering::Release);
-        futex::wake_really(&self.state);
+        futex::native_wake(&self.state);
     }
 
-    /// Waits in real time until this is not so any more, and says what is.
+    /// Blocks in real time until the state differs from `state`, and returns the new one.
     fn wait_while(&self, state: u32) -> u32 {
         loop {
             let now = self.state.load(Ordering::Acquire);
             if now != state {
                 return now;
             }
-            futex::wait_really(&self.state, state, None);
+            futex::native_wait(&self.state, state, None);
         }
     }
 
-    /// On the thread itself: waits for a turn, and begins it.
+    /// Blocks the spawned thread until it has the turn, then enters the world.
     fn begin_turn(&self) {
-        if self.wait_while(HOLDS_STILL) == IS_LEFT_BEHIND {
-            vanish();
+        if self.wait_while(PARKED) == ABANDONED {
+            exit_abandoned();
         }
-        // SAFETY: this thread has the turn, so the other one does not touch it.
+        // SAFETY: the state is `RUNNING`, so the world's thread does not access `place`.
         let place = unsafe { (*self.place.get()).take() };
-        place.expect("the turn comes with a place").enter();
+        place.expect("`take_turn` stores a place before it passes the turn").enter();
     }
 }
 
-impl Seat for Baton {
+impl Seat for Handoff {
     fn take_turn(&self, place: Place) -> bool {
-        // SAFETY: the thread holds still, so it does not touch it.
+        // SAFETY: the state is `PARKED`, so the spawned thread does not access `place`.
         unsafe { *self.place.get() = Some(place) };
-        self.pass(RUNS);
-        self.wait_while(RUNS) == HOLDS_STILL
+        self.pass(RUNNING);
+        self.wait_while(RUNNING) == PARKED
     }
 
     fn rest(&self) {
         Place::leave();
-        self.pass(HOLDS_STILL);
+        self.pass(PARKED);
         self.begin_turn();
     }
 
     fn leave_behind(&self) {
-        self.pass(IS_LEFT_BEHIND);
+        self.pass(ABANDONED);
     }
 }
 
-/// So many threads are left behind at most. Each keeps two mappings of memory, of which a process can have 65,530.
-const LEFT_BEHIND_MAX: u32 = 30_000;
+/// The limit on abandoned threads. Each keeps two memory mappings, and a process can have 65,530.
+const ABANDONED_MAX: u32 = 30_000;
 
-/// How many were. That decides about nothing but when it is enough.
-static LEFT_BEHIND: AtomicU32 = AtomicU32::new(0);
+/// The number of abandoned threads. It affects nothing but the limit.
+static ABANDONED_COUNT: AtomicU32 = AtomicU32::new(0);
 
-/// Ends the calling thread without a word. Its stack stays as it is, for there may be those who know of something on
-/// it: to all others it is as if the thread waited for ever, but it costs no more than the memory that it uses.
-fn vanish() -> ! {
-    LEFT_BEHIND.fetch_add(1, Ordering::Relaxed);
+/// Ends the calling thread without unwinding. Its stack stays mapped, because other threads may hold references into
+/// it.
+fn exit_abandoned() -> ! {
+    ABANDONED_COUNT.fetch_add(1, Ordering::Relaxed);
     release_unused_stack();
-    // This ends the calling thread and nothing else. No destructor runs and no memory is freed, which is as sound as
-    // to wait for ever.
+    // `SYS_exit` ends only this thread. It runs no destructor and frees no memory, so it is as sound as blocking
+    // forever.
     real!(syscall(libc::SYS_exit, 0) as unsafe extern "C" fn(libc::c_long, ...) -> libc::c_long);
-    unreachable!("the thread has ended")
+    unreachable!("`SYS_exit` does not return")
 }
 
-/// Gives back the memory of the stack that nothing is on any more, though earlier calls have used it.
+/// Releases the stack pages below the current frame.
 fn release_unused_stack() {
-    /// What this and the last call may still need.
+    /// Headroom for this function and the final system call.
     const KEPT: usize = 16 << 10;
-    // SAFETY: the attributes are read after they were set, and then destroyed. The stack grows down, so there is nothing
-    // between its lower end and a place well below this call; that is whole pages, which read as zero afterwards.
+    // SAFETY: `attributes` is used only between its initialisation and its destruction. The stack grows down, so the
+    // pages from its lowest address to `KEPT` bytes below this frame hold no live data.
     unsafe {
         let mut attributes = std::mem::zeroed::<pthread_attr_t>();
         if libc::pthread_getattr_np(libc::pthread_self(), &raw mut attributes) != 0 {
@@ -134,69 +131,72 @@ fn release_unused_stack() {
     }
 }
 
-/// Where signals are handled on a thread. `std` makes room for that with two mappings of its own, but not where
-/// there is some already.
+/// A thread's alternate signal stack. Without one, `std` would create its own, at the cost of two more mappings.
 struct SignalStack(Box<[MaybeUninit<u8>]>);
 
 impl SignalStack {
     fn new() -> Self {
-        let mut room = Box::new_uninit_slice(32 << 10);
-        let stack = stack_t { ss_sp: room.as_mut_ptr().cast(), ss_flags: 0, ss_size: room.len() };
-        // SAFETY: nobody else uses the room, and it is there until the thread has another stack for signals, or none.
+        let mut memory = Box::new_uninit_slice(32 << 10);
+        let stack =
+            stack_t { ss_sp: memory.as_mut_ptr().cast(), ss_flags: 0, ss_size: memory.len() };
+        // SAFETY: the memory is used for nothing else, and `drop` unregisters it before it is freed.
         unsafe { libc::sigaltstack(&raw const stack, null_mut()) };
-        Self(room)
+        Self(memory)
     }
 }
 
 impl Drop for SignalStack {
     fn drop(&mut self) {
         let none = stack_t { ss_sp: null_mut(), ss_flags: libc::SS_DISABLE, ss_size: self.0.len() };
-        // SAFETY: from now on signals are handled on the stack of the thread itself.
+        // SAFETY: disabling the alternate stack passes no memory to the kernel.
         unsafe { libc::sigaltstack(&raw const none, null_mut()) };
     }
 }
 
-/// The last that happens on a thread.
-struct Last {
-    baton: Arc<Baton>,
+/// Returns the turn for the last time when the thread exits.
+struct ExitGuard {
+    handoff: Arc<Handoff>,
     _signal_stack: SignalStack,
 }
 
-impl Drop for Last {
+impl Drop for ExitGuard {
     fn drop(&mut self) {
         machine::finish_thread();
-        self.baton.pass(HAS_ENDED);
+        self.handoff.pass(EXITED);
     }
 }
 
 thread_local! {
-    /// Of what is thread-local, what came first is dropped last: so this thread has its turn until all else is gone.
-    static LAST: OnceCell<Last> = const { OnceCell::new() };
+    /// Initialised first and so dropped last: the thread keeps its turn through all other thread-local destructors.
+    static EXIT_GUARD: OnceCell<ExitGuard> = const { OnceCell::new() };
 }
 
-/// With what a thread begins.
+/// The argument of [`begin`].
 struct Start {
-    baton: Arc<Baton>,
+    handoff: Arc<Handoff>,
     routine: Routine,
     argument: *mut c_void,
 }
 
 type Routine = extern "C-unwind" fn(*mut c_void) -> *mut c_void;
 
-/// What a thread of a host does.
+/// The entry point of a spawned thread.
 ///
 /// # Safety
 ///
-/// `start` is a [`Start`] from a box, and nobody else has it.
+/// `start` must come from `Box::<Start>::into_raw`, and this call takes ownership of it.
 unsafe extern "C-unwind" fn begin(start: *mut c_void) -> *mut c_void {
-    // SAFETY: the caller says so.
-    let Start { baton, routine, argument } = *unsafe { Box::from_raw(start.cast::<Start>()) };
-    LAST.with(|last| {
-        last.get_or_init(|| Last { baton, _signal_stack: SignalStack::new() }).baton.begin_turn();
+    // SAFETY: `start` comes from `Box::into_raw`, and only this thread owns it.
+    let Start { handoff, routine, argument } = *unsafe { Box::from_raw(start.cast::<Start>()) };
+    EXIT_GUARD.with(|guard| {
+        guard
+            .get_or_init(|| ExitGuard { handoff, _signal_stack: SignalStack::new() })
+            .handoff
+            .begin_turn();
     });
     machine::prepare_thread(None);
-    threads::introduce(number());
-    // A thread of C may end in the middle of it. So nothing is left here that would have to be dropped.
+    threads::introduce(thread_id());
+    // `pthread_exit` may unwind through this frame, so it must hold nothing that needs dropping.
     let result = routine(argument);
     Place::report();
     result
@@ -204,7 +204,7 @@ unsafe extern "C-unwind" fn begin(start: *mut c_void) -> *mut c_void {
 
 /// # Safety
 ///
-/// `thread` can be written to, `attributes` are some or null, and `routine` can be called with `argument` on another
+/// `thread` must be writable, `attributes` null or initialised, and `routine` safe to call with `argument` on another
 /// thread.
 unsafe fn start(
     thread: *mut pthread_t,
@@ -221,42 +221,41 @@ unsafe fn start(
     if !is_on_host() {
         return None;
     }
-    let left_behind = LEFT_BEHIND.load(Ordering::Relaxed);
-    if left_behind >= LEFT_BEHIND_MAX {
+    let abandoned = ABANDONED_COUNT.load(Ordering::Relaxed);
+    if abandoned >= ABANDONED_MAX {
         let explanation = format!(
-            "{left_behind} threads outlived their hosts, so no more can be started; \
+            "{abandoned} threads outlived their hosts, so no more can be started; \
              make each thread exit when it is no longer needed, for example when its channel closes"
         );
         holdover_engine::world::broken("threads-end", explanation);
         return Some(libc::EAGAIN);
     }
-    let baton =
-        Arc::new(Baton { state: AtomicU32::new(HOLDS_STILL), place: UnsafeCell::new(None) });
-    let start = Box::new(Start { baton: Arc::clone(&baton), routine, argument });
+    let handoff = Arc::new(Handoff { state: AtomicU32::new(PARKED), place: UnsafeCell::new(None) });
+    let start = Box::new(Start { handoff: Arc::clone(&handoff), routine, argument });
     let start = Box::into_raw(start).cast::<c_void>();
-    let failure = real!(pthread_create(thread, attributes, begin, start) as Create);
-    if failure == 0 {
-        threads::introduce(number());
-        // SAFETY: the caller says that it can be written to, and now it was.
-        threads::begin(name(unsafe { thread.read() }), baton);
+    let status = real!(pthread_create(thread, attributes, begin, start) as Create);
+    if status == 0 {
+        threads::introduce(thread_id());
+        // SAFETY: `pthread_create` succeeded, so it initialised `thread`.
+        threads::begin(name(unsafe { thread.read() }), handoff);
     } else {
-        // SAFETY: it comes from a box, and there is no thread that could have taken it.
+        // SAFETY: `start` comes from `Box::into_raw`, and no thread was created to take it.
         drop(unsafe { Box::from_raw(start.cast::<Start>()) });
     }
-    Some(failure)
+    Some(status)
 }
 
-/// By which the machine knows the calling thread.
-fn number() -> c_int {
-    // SAFETY: it only says that.
+/// The kernel's id for the calling thread.
+fn thread_id() -> c_int {
+    // SAFETY: `gettid` has no preconditions.
     machine::natively(|| unsafe { libc::gettid() })
 }
 
 fn name(thread: pthread_t) -> threads::Name {
-    usize::try_from(thread).expect("it is an address")
+    usize::try_from(thread).expect("a `pthread_t` is an address")
 }
 
-/// When a thread has given its last turn back it is about to end, and that is all for which the real call waits.
+/// Waits in simulated time for the thread's last turn. The real join then only waits for it to exit.
 fn join(thread: pthread_t, result: *mut *mut c_void) -> Option<c_int> {
     threads::wait(Awaits::End(name(thread)), None)?;
     Some(real!(

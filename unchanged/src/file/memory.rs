@@ -1,7 +1,7 @@
-//! Files that are seen in memory: `mmap` and its kin.
+//! Memory-mapped files.
 //!
-//! The memory is the machine's own, and the kernel of the simulated host copies what changes, in either
-//! direction. So what one part of a program writes there, others read from the file, and the other way round.
+//! A mapping is real anonymous memory. The simulated kernel copies changes in both directions, so the mapping and the
+//! file stay coherent.
 
 use std::collections::BTreeMap;
 use std::ffi::c_void;
@@ -18,30 +18,29 @@ use libc::{
 
 use super::delayed;
 use super::stand_in;
-use crate::call::{done, set_errno};
+use crate::call::{set_errno, to_libc_status};
 use crate::guard::map_has_effect;
 use crate::real::real;
 
-/// Memory of the machine. It can be read and written for as long as this is there.
+/// An anonymous mapping, which is readable and writable until it is dropped.
 #[derive(Debug)]
 struct Region {
     address: NonNull<u8>,
     length: usize,
 }
 
-// SAFETY: it is an address and a length, and whoever has it may read and write there. Whoever writes there at the
-// same time as others has the same race as with a real mapping; the threads of a host run one at a time.
+// SAFETY: a `Region` owns its mapping, which any thread may access or unmap.
 unsafe impl Send for Region {}
-// SAFETY: the same.
+// SAFETY: `load` and `store` run only on the thread that has the turn, so they cannot race with the host's code.
 unsafe impl Sync for Region {}
 
-/// What the kernel of a host and the process each hold.
+/// The simulated kernel's reference to a region.
 #[derive(Debug)]
 struct Shared(Arc<Region>);
 
-/// What processes still have, by its address. What a crashed one has left behind stays: somebody may look there.
-static HELD: Mutex<BTreeMap<usize, Arc<Region>>> = Mutex::new(BTreeMap::new());
-/// How many there are, for those who ask about other memory.
+/// The mapped regions by address. Those of a crashed process stay, because pointers into them may survive.
+static REGIONS: Mutex<BTreeMap<usize, Arc<Region>>> = Mutex::new(BTreeMap::new());
+/// The size of `REGIONS`, which lets calls on other memory skip the lock.
 static COUNT: AtomicUsize = AtomicUsize::new(0);
 
 impl Region {
@@ -67,38 +66,38 @@ impl Memory for Shared {
         self.0.address.addr().get()
     }
 
-    fn length(&self) -> usize {
+    fn to_libc_length(&self) -> usize {
         self.0.length
     }
 
     fn load(&self, bytes: &mut [u8]) {
-        assert!(bytes.len() <= self.0.length, "nothing lies beyond the end");
+        assert!(bytes.len() <= self.0.length, "access beyond the end of the mapping");
         let from = self.0.address.as_ptr();
-        // SAFETY: the memory is there as long as `self`, and long enough; nobody else has `bytes`.
+        // SAFETY: the mapping lives as long as `self`, the assertion bounds the copy, and `bytes` is exclusive.
         unsafe { bytes.as_mut_ptr().copy_from_nonoverlapping(from, bytes.len()) };
     }
 
     fn store(&self, from: usize, bytes: &[u8]) {
-        assert!(from + bytes.len() <= self.0.length, "nothing lies beyond the end");
-        // SAFETY: the same.
+        assert!(from + bytes.len() <= self.0.length, "access beyond the end of the mapping");
+        // SAFETY: the mapping lives as long as `self`, the assertion bounds the copy, and `bytes` is the kernel's
+        // memory.
         unsafe {
             self.0.address.as_ptr().add(from).copy_from_nonoverlapping(bytes.as_ptr(), bytes.len());
         };
     }
 }
 
-fn held<T>(ask: impl FnOnce(&mut BTreeMap<usize, Arc<Region>>) -> T) -> Option<T> {
+fn with_regions<T>(call: impl FnOnce(&mut BTreeMap<usize, Arc<Region>>) -> T) -> Option<T> {
     if COUNT.load(Ordering::Acquire) == 0 {
         return None;
     }
-    // Nobody panics while having it.
-    Some(ask(&mut HELD.lock().unwrap_or_else(PoisonError::into_inner)))
+    Some(call(&mut REGIONS.lock().unwrap_or_else(PoisonError::into_inner)))
 }
 
-/// The beginning of the file's memory in which an address lies.
-fn beginning(address: *mut c_void) -> Option<usize> {
-    held(|held| {
-        let (from, region) = held.range(..=address.addr()).next_back()?;
+/// The start of the file mapping that contains `address`.
+fn region_start(address: *mut c_void) -> Option<usize> {
+    with_regions(|regions| {
+        let (from, region) = regions.range(..=address.addr()).next_back()?;
         (address.addr() < from + region.length).then_some(*from)
     })?
 }
@@ -133,24 +132,26 @@ fn map(length: size_t, flags: c_int, descriptor: c_int, offset: off_t) -> Option
     let address: *mut c_void = region.address.as_ptr().cast();
     let is_shared = flags & MAP_SHARED != 0;
     let mapped = file::map(descriptor, offset, is_shared, Box::new(Shared(Arc::clone(&region))));
-    if done(mapped) != Some(0) {
+    if to_libc_status(mapped) != Some(0) {
         return Some(MAP_FAILED);
     }
-    HELD.lock().unwrap_or_else(PoisonError::into_inner).insert(address.addr(), region);
+    REGIONS.lock().unwrap_or_else(PoisonError::into_inner).insert(address.addr(), region);
     COUNT.fetch_add(1, Ordering::Release);
     Some(address)
 }
 
 fn unmap(address: *mut c_void, length: size_t) -> Option<c_int> {
-    let from = beginning(address)?;
-    let whole = held(|held| held.get(&from).map(|region| region.length.next_multiple_of(4_096)))??;
+    let from = region_start(address)?;
+    let whole = with_regions(|regions| {
+        regions.get(&from).map(|region| region.length.next_multiple_of(4_096))
+    })??;
     if from != address.addr() || length.next_multiple_of(4_096) != whole {
-        set_errno(EINVAL); // A part of it alone cannot go.
+        set_errno(EINVAL); // Partial unmapping is not supported.
         return Some(-1);
     }
-    // Where there is no host any more, nobody looks at the file again.
+    // If the host is gone, there is no file to write back to.
     let _written_back = file::unmap(from);
-    let region = held(|held| held.remove(&from))?;
+    let region = with_regions(|regions| regions.remove(&from))?;
     COUNT.fetch_sub(1, Ordering::Release);
     drop(region);
     Some(0)
@@ -169,17 +170,17 @@ stand_in! {
         has_effect = map_has_effect(flags, descriptor);
     munmap(address: *mut c_void, length: size_t) -> c_int = unmap(address, length);
     msync(address: *mut c_void, _length: size_t, flags: c_int) -> c_int =
-        beginning(address).map(|from| {
-            done(delayed(file::sync_mapped(from, flags & MS_SYNC != 0))).unwrap_or(0)
+        region_start(address).map(|from| {
+            to_libc_status(delayed(file::sync_mapped(from, flags & MS_SYNC != 0))).unwrap_or(0)
         });
-    // It can always be read and written, because the kernel of the host does.
+    // The region must stay readable and writable, because the simulated kernel accesses it.
     mprotect(address: *mut c_void, _length: size_t, _access: c_int) -> c_int =
-        beginning(address).map(|_| 0);
+        region_start(address).map(|_| 0);
     madvise(address: *mut c_void, _length: size_t, _advice: c_int) -> c_int =
-        beginning(address).map(|_| 0);
-    // Whoever asks for more maps it anew.
+        region_start(address).map(|_| 0);
+    // Callers fall back to a new mapping.
     mremap(
         address: *mut c_void, _old_length: size_t, _new_length: size_t, _flags: c_int,
         _new_address: *mut c_void
-    ) -> *mut c_void = beginning(address).map(|_| failed(ENOMEM));
+    ) -> *mut c_void = region_start(address).map(|_| failed(ENOMEM));
 }

@@ -1,10 +1,10 @@
-//! Files, folders and links: those of the host, on its simulated disk.
+//! Files, directories and links on the host's simulated disk.
 //!
-//! What a host does not have, and what of the machine may be read from any host, is read there: `/usr`, `/proc`,
-//! certificates, and what [`World::share`](holdover_engine::world::World::share) adds. Nothing is ever written there.
+//! A shared path that the host lacks is read from the real machine: `/usr`, `/proc`, certificates, and any path passed
+//! to [`World::share`](holdover_engine::world::World::share). Nothing is written there.
 
 mod content;
-mod folder;
+mod directory;
 mod lock;
 mod memory;
 mod name;
@@ -22,15 +22,15 @@ use holdover_engine::world::syscall::file::{HERE, is_shared, serve_delay, stat_a
 use holdover_engine::world::syscall::{Answer, is_simulated};
 use libc::{ENOENT, c_int};
 
-use crate::stand_in::{about, fails, stand_in};
-pub(crate) use lock::{is_about_locks, lock_range};
+use crate::stand_in::{fail_with, if_simulated, stand_in};
+pub(crate) use lock::{is_lock_command, lock_range};
 pub(crate) use memory::mremap;
 pub(crate) use open::openat;
 
-/// What becomes of a path that only the machine has.
+/// The treatment of a shared path that the host lacks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Use {
-    /// It can be read there.
+enum SharedPath {
+    /// The real file is read.
     Read,
     /// The call is meant for the real file, so it gets no answer here and the guard blocks it.
     Change,
@@ -38,33 +38,33 @@ enum Use {
     HostOnly,
 }
 
-/// Asks the host about a path. There is no answer where the real call has to be made.
+/// Runs `call` on a path. Returns `None` if the real call must be made.
 ///
 /// # Safety
 ///
-/// The path is a string that ends, or null.
-unsafe fn ask<T>(
+/// `path` must be a C string or null.
+unsafe fn with_path<T>(
     from: c_int,
     path: *const c_char,
-    used: Use,
+    shared: SharedPath,
     call: impl FnOnce(&[u8]) -> Answer<T>,
 ) -> Answer<T> {
     if path.is_null() {
         return None;
     }
-    // SAFETY: the caller says so, and it is not null.
+    // SAFETY: `path` is not null, so it is a C string.
     let path = unsafe { CStr::from_ptr(path) }.to_bytes();
     if from != HERE && !is_simulated(from) && !path.starts_with(b"/") {
-        return None; // It begins at a folder of the machine.
+        return None; // The path is relative to a real directory.
     }
     let answer = call(path)?;
     let is_missing = matches!(&answer, Err(error) if error.raw_os_error() == Some(ENOENT));
     let is_real = is_missing
         && is_shared(path)
-        && match used {
-            Use::Read => true,
-            Use::Change => would_change_real_file(Path::new(OsStr::from_bytes(path))),
-            Use::HostOnly => false,
+        && match shared {
+            SharedPath::Read => true,
+            SharedPath::Change => would_change_real_file(Path::new(OsStr::from_bytes(path))),
+            SharedPath::HostOnly => false,
         };
     (!is_real).then_some(answer)
 }

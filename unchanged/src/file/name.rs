@@ -1,4 +1,4 @@
-//! What has a name: it is made, linked, renamed, removed, and who may do what with it is changed.
+//! Calls on paths: creating, linking, renaming and removing files, and changing their metadata.
 
 use std::ffi::{CStr, c_char};
 use std::io;
@@ -12,24 +12,26 @@ use libc::{
     timespec, timeval, uid_t,
 };
 
-use super::{Use, about, ask, error, stand_in};
-use crate::call::{done, length, output, set_errno};
+use super::{SharedPath, error, if_simulated, stand_in, with_path};
+use crate::call::{set_errno, to_libc_length, to_libc_status};
 
 /// # Safety
 ///
-/// The path is a string that ends, or null. So it is for all that follow.
-unsafe fn make_folder(from: c_int, path: *const c_char, mode: mode_t) -> Option<c_int> {
-    // SAFETY: the caller says so.
-    done(unsafe { ask(from, path, Use::HostOnly, |path| file::make_folder(from, path, mode)) })
+/// `path` must be a C string or null. This applies to every path argument in this module.
+unsafe fn make_directory(from: c_int, path: *const c_char, mode: mode_t) -> Option<c_int> {
+    // SAFETY: `path` is a C string or null.
+    to_libc_status(unsafe {
+        with_path(from, path, SharedPath::HostOnly, |path| file::make_folder(from, path, mode))
+    })
 }
 
 unsafe fn remove_at(from: c_int, path: *const c_char, flags: c_int) -> Option<c_int> {
     let remove = if flags & AT_REMOVEDIR != 0 { file::remove_folder } else { file::remove_file };
-    // SAFETY: the caller says so.
-    done(unsafe { ask(from, path, Use::Change, |path| remove(from, path)) })
+    // SAFETY: `path` is a C string or null.
+    to_libc_status(unsafe { with_path(from, path, SharedPath::Change, |path| remove(from, path)) })
 }
 
-/// `remove` takes both.
+/// `remove` accepts both files and directories.
 unsafe fn remove_any(path: *const c_char) -> Option<c_int> {
     let remove = |path: &[u8]| match file::remove_file(HERE, path) {
         Some(Err(error)) if error.raw_os_error() == Some(libc::EISDIR) => {
@@ -37,8 +39,8 @@ unsafe fn remove_any(path: *const c_char) -> Option<c_int> {
         }
         removed => removed,
     };
-    // SAFETY: the caller says so.
-    done(unsafe { ask(HERE, path, Use::Change, remove) })
+    // SAFETY: `path` is a C string or null.
+    to_libc_status(unsafe { with_path(HERE, path, SharedPath::Change, remove) })
 }
 
 unsafe fn rename_at(
@@ -50,14 +52,18 @@ unsafe fn rename_at(
 ) -> Option<c_int> {
     let rename = |old: &[u8]| -> Answer<()> {
         if flags & !RENAME_NOREPLACE != 0 {
-            return Some(Err(error(EINVAL))); // As on a disk that cannot exchange two names.
+            return Some(Err(error(EINVAL))); // As on a file system without `RENAME_EXCHANGE`.
         }
         let is_new = flags == RENAME_NOREPLACE;
-        // SAFETY: the caller says so.
-        unsafe { ask(to, new, Use::Change, |new| file::rename((from, old), (to, new), is_new)) }
+        // SAFETY: `new` is a C string or null.
+        unsafe {
+            with_path(to, new, SharedPath::Change, |new| {
+                file::rename((from, old), (to, new), is_new)
+            })
+        }
     };
-    // SAFETY: the same.
-    done(unsafe { ask(from, old, Use::Change, rename) })
+    // SAFETY: `old` is a C string or null.
+    to_libc_status(unsafe { with_path(from, old, SharedPath::Change, rename) })
 }
 
 unsafe fn link_at(
@@ -69,47 +75,59 @@ unsafe fn link_at(
 ) -> Option<c_int> {
     let follows = flags & AT_SYMLINK_FOLLOW != 0;
     let link = |old: &[u8]| {
-        // SAFETY: the caller says so.
-        unsafe { ask(to, new, Use::Change, |new| file::link((from, old), (to, new), follows)) }
+        // SAFETY: `new` is a C string or null.
+        unsafe {
+            with_path(to, new, SharedPath::Change, |new| {
+                file::link((from, old), (to, new), follows)
+            })
+        }
     };
-    // SAFETY: the same.
-    done(unsafe { ask(from, old, Use::Change, link) })
+    // SAFETY: `old` is a C string or null.
+    to_libc_status(unsafe { with_path(from, old, SharedPath::Change, link) })
 }
 
 unsafe fn make_link(target: *const c_char, from: c_int, path: *const c_char) -> Option<c_int> {
     let link = |path: &[u8]| {
-        // SAFETY: the caller says so, and libc takes no null here.
+        // SAFETY: `symlink` requires `target` to be a C string.
         file::make_link(unsafe { CStr::from_ptr(target) }.to_bytes(), from, path)
     };
-    // SAFETY: the same.
-    done(unsafe { ask(from, path, Use::Change, link) })
+    // SAFETY: `path` is a C string or null.
+    to_libc_status(unsafe { with_path(from, path, SharedPath::Change, link) })
 }
 
 /// # Safety
 ///
-/// And the buffer has room for so much.
+/// `buffer` must be writable for `size` bytes.
 unsafe fn read_link(
     from: c_int,
     path: *const c_char,
     buffer: *mut c_char,
     size: size_t,
 ) -> Option<ssize_t> {
-    // SAFETY: the caller says so.
-    let target = unsafe { ask(from, path, Use::Read, |path| file::read_link(from, path)) }?;
-    length(Some(target.map(|target| {
+    // SAFETY: `path` is a C string or null.
+    let target =
+        unsafe { with_path(from, path, SharedPath::Read, |path| file::read_link(from, path)) }?;
+    to_libc_length(Some(target.and_then(|target| {
+        if buffer.is_null() {
+            return Err(error(libc::EFAULT));
+        }
         let length = target.len().min(size);
-        // SAFETY: the same.
-        unsafe { output(buffer.cast(), length) }.copy_from_slice(&target[..length]);
-        length
+        // SAFETY: `buffer` is not null, so it is writable for `size` bytes, and `length` is at most `size`.
+        unsafe { buffer.cast::<u8>().copy_from_nonoverlapping(target.as_ptr(), length) };
+        Ok(length)
     })))
 }
 
-/// Gives a string as libc does: in the buffer, or in one that the caller has to free.
+/// Returns a C string in `buffer` or, if that is null, in an allocation that the caller must free.
 ///
 /// # Safety
 ///
-/// The buffer is null, or has room for so much.
-unsafe fn text(text: io::Result<Vec<u8>>, buffer: *mut c_char, size: size_t) -> *mut c_char {
+/// `buffer` must be null or writable for `size` bytes.
+unsafe fn return_string(
+    text: io::Result<Vec<u8>>,
+    buffer: *mut c_char,
+    size: size_t,
+) -> *mut c_char {
     let mut text = match text {
         Ok(text) => text,
         Err(error) => {
@@ -122,49 +140,56 @@ unsafe fn text(text: io::Result<Vec<u8>>, buffer: *mut c_char, size: size_t) -> 
         set_errno(ERANGE);
         return null_mut();
     }
-    // SAFETY: any size can be asked for.
-    let room = if buffer.is_null() { unsafe { libc::malloc(text.len()) } } else { buffer.cast() };
-    if !room.is_null() {
-        // SAFETY: there is room for it, as was seen above.
-        unsafe { output(room, text.len()) }.copy_from_slice(&text);
+    // SAFETY: `malloc` has no preconditions.
+    let out = if buffer.is_null() { unsafe { libc::malloc(text.len()) } } else { buffer.cast() };
+    if !out.is_null() {
+        // SAFETY: `out` is a new allocation of `text.len()` bytes, or `buffer`, whose size was checked above.
+        unsafe { out.cast::<u8>().copy_from_nonoverlapping(text.as_ptr(), text.len()) };
     }
-    room.cast()
+    out.cast()
 }
 
 unsafe fn real_path(path: *const c_char, buffer: *mut c_char) -> Option<*mut c_char> {
     if path.is_null() {
         return None;
     }
-    // SAFETY: the caller says so; a buffer for a path has room for the longest one.
-    unsafe { ask(HERE, path, Use::Read, file::real_path).map(|path| text(path, buffer, 4_096)) }
+    // SAFETY: `path` is a C string, and `realpath` requires `buffer` to be null or to hold `PATH_MAX` bytes.
+    unsafe {
+        with_path(HERE, path, SharedPath::Read, file::real_path)
+            .map(|path| return_string(path, buffer, 4_096))
+    }
 }
 
-unsafe fn may_use(from: c_int, path: *const c_char, mode: c_int) -> Option<c_int> {
-    // SAFETY: the caller says so.
-    done(unsafe {
-        ask(from, path, Use::Read, |path| file::may_use(from, path, mode & libc::X_OK != 0))
+unsafe fn check_access(from: c_int, path: *const c_char, mode: c_int) -> Option<c_int> {
+    // SAFETY: `path` is a C string or null.
+    to_libc_status(unsafe {
+        with_path(from, path, SharedPath::Read, |path| {
+            file::may_use(from, path, mode & libc::X_OK != 0)
+        })
     })
 }
 
 unsafe fn set_permissions(from: c_int, path: *const c_char, mode: mode_t) -> Option<c_int> {
-    // SAFETY: the caller says so.
-    done(unsafe { ask(from, path, Use::Change, |path| file::set_permissions_at(from, path, mode)) })
+    // SAFETY: `path` is a C string or null.
+    to_libc_status(unsafe {
+        with_path(from, path, SharedPath::Change, |path| file::set_permissions_at(from, path, mode))
+    })
 }
 
-/// Everything belongs to root, whoever it is given to.
-unsafe fn give_away(from: c_int, path: *const c_char, flags: c_int) -> Option<c_int> {
+/// Only checks that the file exists: every file belongs to root.
+unsafe fn change_owner(from: c_int, path: *const c_char, flags: c_int) -> Option<c_int> {
     let follows = flags & AT_SYMLINK_NOFOLLOW == 0;
-    let give = |path: &[u8]| {
+    let check = |path: &[u8]| {
         if path.is_empty() && flags & AT_EMPTY_PATH != 0 {
             return Some(Ok(()));
         }
         file::stat_at(from, path, follows).map(|found| found.map(drop))
     };
-    // SAFETY: the caller says so.
-    done(unsafe { ask(from, path, Use::Change, give) })
+    // SAFETY: `path` is a C string or null.
+    to_libc_status(unsafe { with_path(from, path, SharedPath::Change, check) })
 }
 
-/// What `utimensat` says about one time: `None` is to stay.
+/// Converts one timestamp of `utimensat`. `None` leaves the time unchanged.
 fn time(time: timespec) -> io::Result<Option<u64>> {
     if time.tv_nsec == UTIME_OMIT {
         return Ok(None);
@@ -184,12 +209,12 @@ fn now() -> Option<u64> {
 
 /// # Safety
 ///
-/// There are two, or it is null.
+/// `times` must be null or point to two timestamps.
 unsafe fn times(times: *const timespec) -> io::Result<(Option<u64>, Option<u64>)> {
     if times.is_null() {
         return Ok((now(), now()));
     }
-    // SAFETY: the caller says so.
+    // SAFETY: `times` is not null, so it points to two timestamps.
     let [accessed, modified] = unsafe { times.cast::<[timespec; 2]>().read() };
     Ok((time(accessed)?, time(modified)?))
 }
@@ -197,49 +222,49 @@ unsafe fn times(times: *const timespec) -> io::Result<(Option<u64>, Option<u64>)
 unsafe fn set_times(
     from: c_int,
     path: *const c_char,
-    wanted: *const timespec,
+    requested: *const timespec,
     flags: c_int,
 ) -> Option<c_int> {
     let follows = flags & AT_SYMLINK_NOFOLLOW == 0;
-    // SAFETY: the caller says so.
-    let set = |path: &[u8]| match unsafe { times(wanted) } {
+    // SAFETY: `requested` is null or points to two timestamps.
+    let set = |path: &[u8]| match unsafe { times(requested) } {
         Ok((accessed, modified)) => file::set_times_at(from, path, follows, accessed, modified),
         Err(error) => Some(Err(error)),
     };
-    // SAFETY: the same.
-    done(unsafe { ask(from, path, Use::Change, set) })
+    // SAFETY: `path` is a C string or null.
+    to_libc_status(unsafe { with_path(from, path, SharedPath::Change, set) })
 }
 
 /// # Safety
 ///
-/// There are two, or it is null.
-unsafe fn set_times_of(descriptor: c_int, wanted: *const timespec) -> Option<c_int> {
-    // SAFETY: the caller says so.
-    about(descriptor, || match unsafe { times(wanted) } {
-        Ok((accessed, modified)) => done(file::set_times(descriptor, accessed, modified)),
-        Err(error) => done(Some(Err(error))),
+/// `requested` must be null or point to two timestamps.
+unsafe fn set_descriptor_times(descriptor: c_int, requested: *const timespec) -> Option<c_int> {
+    // SAFETY: `requested` is null or points to two timestamps.
+    if_simulated(descriptor, || match unsafe { times(requested) } {
+        Ok((accessed, modified)) => to_libc_status(file::set_times(descriptor, accessed, modified)),
+        Err(error) => to_libc_status(Some(Err(error))),
     })
 }
 
-/// `utimes` has microseconds.
-unsafe fn set_coarse_times(path: *const c_char, wanted: *const timeval) -> Option<c_int> {
-    if wanted.is_null() {
-        // SAFETY: the caller says so.
+/// `utimes`, whose timestamps are in microseconds.
+unsafe fn set_coarse_times(path: *const c_char, requested: *const timeval) -> Option<c_int> {
+    if requested.is_null() {
+        // SAFETY: `path` is a C string or null, and the timestamps may be null.
         return unsafe { set_times(HERE, path, std::ptr::null(), 0) };
     }
-    // SAFETY: the caller says that there are two.
-    let wanted = unsafe { wanted.cast::<[timeval; 2]>().read() };
-    let wanted = wanted
+    // SAFETY: `requested` is not null, so it points to two timestamps.
+    let requested = unsafe { requested.cast::<[timeval; 2]>().read() };
+    let requested = requested
         .map(|time| timespec { tv_sec: time.tv_sec, tv_nsec: time.tv_usec.saturating_mul(1_000) });
-    // SAFETY: the same.
-    unsafe { set_times(HERE, path, wanted.as_ptr(), 0) }
+    // SAFETY: `path` is a C string or null, and `requested` is an array of two timestamps.
+    unsafe { set_times(HERE, path, requested.as_ptr(), 0) }
 }
 
 stand_in! {
-    mkdir(path: *const c_char, mode: mode_t) -> c_int = make_folder(HERE, path, mode),
+    mkdir(path: *const c_char, mode: mode_t) -> c_int = make_directory(HERE, path, mode),
         has_effect = true;
     mkdirat(from: c_int, path: *const c_char, mode: mode_t) -> c_int =
-        make_folder(from, path, mode),
+        make_directory(from, path, mode),
         has_effect = true;
     rmdir(path: *const c_char) -> c_int = remove_at(HERE, path, AT_REMOVEDIR),
         has_effect = true;
@@ -279,44 +304,44 @@ stand_in! {
         real_path(path, buffer);
     canonicalize_file_name(path: *const c_char) -> *mut c_char = real_path(path, null_mut());
 
-    access(path: *const c_char, mode: c_int) -> c_int = may_use(HERE, path, mode);
+    access(path: *const c_char, mode: c_int) -> c_int = check_access(HERE, path, mode);
     faccessat(from: c_int, path: *const c_char, mode: c_int, _flags: c_int) -> c_int =
-        may_use(from, path, mode);
+        check_access(from, path, mode);
     chmod(path: *const c_char, mode: mode_t) -> c_int = set_permissions(HERE, path, mode),
         has_effect = true;
     fchmodat(from: c_int, path: *const c_char, mode: mode_t, _flags: c_int) -> c_int =
         set_permissions(from, path, mode),
         has_effect = true;
     fchmod(descriptor: c_int, mode: mode_t) -> c_int =
-        about(descriptor, || done(file::set_permissions(descriptor, mode))),
+        if_simulated(descriptor, || to_libc_status(file::set_permissions(descriptor, mode))),
         has_effect = true;
-    chown(path: *const c_char, _user: uid_t, _group: gid_t) -> c_int = give_away(HERE, path, 0),
+    chown(path: *const c_char, _user: uid_t, _group: gid_t) -> c_int = change_owner(HERE, path, 0),
         has_effect = true;
     lchown(path: *const c_char, _user: uid_t, _group: gid_t) -> c_int =
-        give_away(HERE, path, AT_SYMLINK_NOFOLLOW),
+        change_owner(HERE, path, AT_SYMLINK_NOFOLLOW),
         has_effect = true;
     fchownat(
         from: c_int, path: *const c_char, _user: uid_t, _group: gid_t, flags: c_int
-    ) -> c_int = give_away(from, path, flags),
+    ) -> c_int = change_owner(from, path, flags),
         has_effect = true;
     fchown(descriptor: c_int, _user: uid_t, _group: gid_t) -> c_int =
-        about(descriptor, || done(file::stat(descriptor).map(|known| known.map(drop)))),
+        if_simulated(descriptor, || to_libc_status(file::stat(descriptor).map(|known| known.map(drop)))),
         has_effect = true;
 
     utimensat(from: c_int, path: *const c_char, times: *const timespec, flags: c_int) -> c_int =
-        if path.is_null() { set_times_of(from, times) } else { set_times(from, path, times, flags) },
+        if path.is_null() { set_descriptor_times(from, times) } else { set_times(from, path, times, flags) },
         has_effect = true;
-    futimens(descriptor: c_int, times: *const timespec) -> c_int = set_times_of(descriptor, times),
+    futimens(descriptor: c_int, times: *const timespec) -> c_int = set_descriptor_times(descriptor, times),
         has_effect = true;
     utimes(path: *const c_char, times: *const timeval) -> c_int = set_coarse_times(path, times),
         has_effect = true;
 
     chdir(path: *const c_char) -> c_int =
-        done(ask(HERE, path, Use::HostOnly, file::change_folder)),
+        to_libc_status(with_path(HERE, path, SharedPath::HostOnly, file::change_folder)),
         has_effect = true;
     fchdir(descriptor: c_int) -> c_int =
-        about(descriptor, || done(file::change_folder_to(descriptor))),
+        if_simulated(descriptor, || to_libc_status(file::change_folder_to(descriptor))),
         has_effect = true;
     getcwd(buffer: *mut c_char, size: size_t) -> *mut c_char =
-        file::current_folder().map(|path| text(path, buffer, size));
+        file::current_folder().map(|path| return_string(path, buffer, size));
 }

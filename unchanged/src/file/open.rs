@@ -1,4 +1,4 @@
-//! Opening.
+//! Opening files.
 
 use std::ffi::{CStr, c_char};
 use std::io;
@@ -7,21 +7,21 @@ use holdover_engine::world::syscall::Answer;
 use holdover_engine::world::syscall::file::{self, HERE};
 use libc::{O_CREAT, O_TRUNC, O_WRONLY, c_int, mode_t};
 
-use super::{Use, ask, stand_in};
-use crate::call::given;
+use super::{SharedPath, stand_in, with_path};
+use crate::call::to_libc_result;
 use crate::guard::open_has_effect;
 
-/// What every machine has, and everybody may write to: nothing of it stays.
+/// Real devices that hosts may write to, because writes have no effect.
 const DEVICES: [&[u8]; 3] = [b"/dev/null", b"/dev/zero", b"/dev/full"];
-/// These give what the seed gives.
+/// Devices whose contents derive from the seed.
 const RANDOM: [&[u8]; 2] = [b"/dev/urandom", b"/dev/random"];
 
 /// # Safety
 ///
-/// The path is a string that ends, or null.
+/// `path` must be a C string or null.
 unsafe fn open_at(from: c_int, path: *const c_char, flags: c_int, mode: mode_t) -> Option<c_int> {
     let only_reads = !open_has_effect(flags);
-    // SAFETY: guaranteed by the caller.
+    // SAFETY: `path` is a C string or null.
     let is_device = unsafe { is_device(path) };
     let open = |path: &[u8]| -> Answer<c_int> {
         if RANDOM.contains(&path) {
@@ -29,18 +29,18 @@ unsafe fn open_at(from: c_int, path: *const c_char, flags: c_int, mode: mode_t) 
         }
         file::open(from, path, flags, mode)
     };
-    let used = if only_reads { Use::Read } else { Use::Change };
-    // SAFETY: the caller says so.
-    let opened: Answer<c_int> = unsafe { ask(from, path, used, open) };
+    let shared = if only_reads { SharedPath::Read } else { SharedPath::Change };
+    // SAFETY: `path` is a C string or null.
+    let opened: Answer<c_int> = unsafe { with_path(from, path, shared, open) };
     let is_missing = |answer: &io::Result<c_int>| answer.is_err();
-    given(opened.filter(|answer| !(is_device && is_missing(answer))))
+    to_libc_result(opened.filter(|answer| !(is_device && is_missing(answer))))
 }
 
 /// # Safety
 ///
 /// `path` must be a C string or null.
 pub(super) unsafe fn is_device(path: *const c_char) -> bool {
-    // SAFETY: guaranteed by the caller.
+    // SAFETY: `path` is not null, so it is a C string.
     !path.is_null() && DEVICES.contains(&unsafe { CStr::from_ptr(path) }.to_bytes())
 }
 
@@ -63,7 +63,7 @@ stand_in! {
     creat64(path: *const c_char, mode: mode_t) -> c_int =
         open_at(HERE, path, O_WRONLY | O_CREAT | O_TRUNC, mode),
         has_effect = !is_device(path);
-    // What C calls that was compiled with checks of its own.
+    // The variants that `_FORTIFY_SOURCE` calls.
     __open_2(path: *const c_char, flags: c_int) -> c_int = open_at(HERE, path, flags, 0),
         has_effect = open_has_effect(flags) && !is_device(path);
     __open64_2(path: *const c_char, flags: c_int) -> c_int = open_at(HERE, path, flags, 0),

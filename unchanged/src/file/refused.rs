@@ -1,5 +1,5 @@
-//! Functions of libc that open files by themselves, past all that stands in for `open`: refused by name, unless
-//! what they read is the machine's.
+//! libc functions that open files without calling the interposed `open`. They are refused, unless they only read a
+//! shared path or use a harmless device.
 
 use std::ffi::{CStr, c_char, c_void};
 use std::ptr::null_mut;
@@ -9,7 +9,7 @@ use holdover_engine::world::syscall::file::is_shared;
 use libc::{EACCES, EOPNOTSUPP, FILE, c_int, mode_t, size_t, ssize_t};
 
 use super::open::is_device;
-use super::{Use, ask, fails, stand_in};
+use super::{SharedPath, fail_with, stand_in, with_path};
 use crate::call::set_errno;
 
 fn is_refused(name: &str) -> bool {
@@ -23,56 +23,57 @@ fn is_refused(name: &str) -> bool {
 /// # Safety
 ///
 /// `path` must be a C string or null, and `mode` a C string.
-unsafe fn stream(name: &str, path: *const c_char, mode: *const c_char) -> Option<*mut FILE> {
-    // SAFETY: guaranteed by the caller.
+unsafe fn open_stream(name: &str, path: *const c_char, mode: *const c_char) -> Option<*mut FILE> {
+    // SAFETY: `mode` is a C string, and so is `path` unless it is null.
     let is_harmless = unsafe {
         let mode = CStr::from_ptr(mode).to_bytes();
         let only_reads = mode.starts_with(b"r") && !mode.contains(&b'+');
         is_device(path)
             || only_reads && !path.is_null() && is_shared(CStr::from_ptr(path).to_bytes())
     };
-    if is_harmless { None } else { pointer(name) }
+    if is_harmless { None } else { refuse_pointer(name) }
 }
 
-fn pointer<T>(name: &str) -> Option<*mut T> {
+fn refuse_pointer<T>(name: &str) -> Option<*mut T> {
     is_refused(name).then(null_mut)
 }
 
-fn number(name: &str) -> Option<c_int> {
+fn refuse_int(name: &str) -> Option<c_int> {
     is_refused(name).then_some(-1)
 }
 
-/// No file of a host has extended attributes.
+/// Simulated files have no extended attributes.
 ///
 /// # Safety
 ///
-/// The path is a string that ends, or null.
+/// `path` must be a C string or null.
 unsafe fn attribute<T: From<i8>>(path: *const c_char) -> Option<T> {
     let stat =
         |path: &[u8]| holdover_engine::world::syscall::file::stat_at(super::HERE, path, false);
-    // SAFETY: the caller says so.
-    unsafe { ask(super::HERE, path, Use::Read, stat) }.and_then(|_| fails(EOPNOTSUPP))
+    // SAFETY: `path` is a C string or null.
+    unsafe { with_path(super::HERE, path, SharedPath::Read, stat) }
+        .and_then(|_| fail_with(EOPNOTSUPP))
 }
 
 stand_in! {
-    fopen(path: *const c_char, mode: *const c_char) -> *mut FILE = stream("fopen", path, mode);
-    fopen64(path: *const c_char, mode: *const c_char) -> *mut FILE = stream("fopen", path, mode);
+    fopen(path: *const c_char, mode: *const c_char) -> *mut FILE = open_stream("fopen", path, mode);
+    fopen64(path: *const c_char, mode: *const c_char) -> *mut FILE = open_stream("fopen", path, mode);
     freopen(path: *const c_char, mode: *const c_char, _file: *mut FILE) -> *mut FILE =
-        stream("freopen", path, mode);
+        open_stream("freopen", path, mode);
     freopen64(path: *const c_char, mode: *const c_char, _file: *mut FILE) -> *mut FILE =
-        stream("freopen", path, mode);
-    tmpfile() -> *mut FILE = pointer("tmpfile");
-    tmpfile64() -> *mut FILE = pointer("tmpfile");
-    mkdtemp(_template: *mut c_char) -> *mut c_char = pointer("mkdtemp");
-    mkstemp(_template: *mut c_char) -> c_int = number("mkstemp");
-    mkstemp64(_template: *mut c_char) -> c_int = number("mkstemp");
-    mkostemp(_template: *mut c_char, _flags: c_int) -> c_int = number("mkostemp");
-    mkostemp64(_template: *mut c_char, _flags: c_int) -> c_int = number("mkostemp");
-    mkfifo(_path: *const c_char, _mode: mode_t) -> c_int = number("mkfifo");
-    shm_open(_name: *const c_char, _flags: c_int, _mode: mode_t) -> c_int = number("shm_open");
-    shm_unlink(_name: *const c_char) -> c_int = number("shm_unlink");
-    inotify_init() -> c_int = number("inotify_init");
-    inotify_init1(_flags: c_int) -> c_int = number("inotify_init1");
+        open_stream("freopen", path, mode);
+    tmpfile() -> *mut FILE = refuse_pointer("tmpfile");
+    tmpfile64() -> *mut FILE = refuse_pointer("tmpfile");
+    mkdtemp(_template: *mut c_char) -> *mut c_char = refuse_pointer("mkdtemp");
+    mkstemp(_template: *mut c_char) -> c_int = refuse_int("mkstemp");
+    mkstemp64(_template: *mut c_char) -> c_int = refuse_int("mkstemp");
+    mkostemp(_template: *mut c_char, _flags: c_int) -> c_int = refuse_int("mkostemp");
+    mkostemp64(_template: *mut c_char, _flags: c_int) -> c_int = refuse_int("mkostemp");
+    mkfifo(_path: *const c_char, _mode: mode_t) -> c_int = refuse_int("mkfifo");
+    shm_open(_name: *const c_char, _flags: c_int, _mode: mode_t) -> c_int = refuse_int("shm_open");
+    shm_unlink(_name: *const c_char) -> c_int = refuse_int("shm_unlink");
+    inotify_init() -> c_int = refuse_int("inotify_init");
+    inotify_init1(_flags: c_int) -> c_int = refuse_int("inotify_init1");
 
     getxattr(path: *const c_char, _name: *const c_char, _value: *mut c_void, _size: size_t) -> ssize_t =
         attribute(path);

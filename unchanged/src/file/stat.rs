@@ -1,4 +1,4 @@
-//! What is known of files.
+//! File metadata.
 
 use std::ffi::{CStr, c_char};
 use std::mem::MaybeUninit;
@@ -10,11 +10,11 @@ use libc::{
     STATX_BASIC_STATS, STATX_BTIME, c_int, c_uint, mode_t, statx_timestamp,
 };
 
-use super::{Use, about, ask, fails, stand_in};
-use crate::call::done;
+use super::{SharedPath, fail_with, if_simulated, stand_in, with_path};
+use crate::call::to_libc_status;
 
 const SECOND_NS: u64 = 1_000_000_000;
-/// The smallest piece of a disk that is counted.
+/// The unit of `st_blocks`.
 const SECTOR: u64 = 512;
 
 fn mode(stat: &Stat) -> mode_t {
@@ -27,39 +27,39 @@ fn mode(stat: &Stat) -> mode_t {
     kind | stat.permissions
 }
 
-/// Writes down what is known, if something is. The types for small and large files are the same.
+/// Writes a successful result to `out`.
 ///
 /// # Safety
 ///
-/// There is room for it.
-unsafe fn tell<T>(answer: Answer<Stat>, room: *mut T) -> Option<c_int> {
+/// `out` must point to a writable `stat` or `stat64`, which have the same layout.
+unsafe fn write_stat<T>(answer: Answer<Stat>, out: *mut T) -> Option<c_int> {
     const { assert!(size_of::<libc::stat>() == size_of::<libc::stat64>()) };
-    let tell = |known: Stat| {
-        // SAFETY: it is made of numbers, for which zeros are fine.
-        let mut told: libc::stat64 = unsafe { MaybeUninit::zeroed().assume_init() };
-        told.st_dev = known.disk;
-        told.st_ino = known.inode();
-        told.st_mode = mode(&known);
-        told.st_nlink = known.links.into();
-        told.st_size = known.length.cast_signed();
-        told.st_blksize = 4_096;
-        told.st_blocks = known.length.div_ceil(SECTOR).cast_signed();
-        told.st_atime = (known.accessed_ns / SECOND_NS).cast_signed();
-        told.st_atime_nsec = (known.accessed_ns % SECOND_NS).cast_signed();
-        told.st_mtime = (known.modified_ns / SECOND_NS).cast_signed();
-        told.st_mtime_nsec = (known.modified_ns % SECOND_NS).cast_signed();
-        told.st_ctime = (known.changed_ns / SECOND_NS).cast_signed();
-        told.st_ctime_nsec = (known.changed_ns % SECOND_NS).cast_signed();
-        // SAFETY: the caller says that there is room.
-        unsafe { room.cast::<libc::stat64>().write(told) };
+    let write = |stat: Stat| {
+        // SAFETY: `stat64` contains only integers, so all-zero bytes are valid.
+        let mut raw: libc::stat64 = unsafe { MaybeUninit::zeroed().assume_init() };
+        raw.st_dev = stat.disk;
+        raw.st_ino = stat.inode();
+        raw.st_mode = mode(&stat);
+        raw.st_nlink = stat.links.into();
+        raw.st_size = stat.length.cast_signed();
+        raw.st_blksize = 4_096;
+        raw.st_blocks = stat.length.div_ceil(SECTOR).cast_signed();
+        raw.st_atime = (stat.accessed_ns / SECOND_NS).cast_signed();
+        raw.st_atime_nsec = (stat.accessed_ns % SECOND_NS).cast_signed();
+        raw.st_mtime = (stat.modified_ns / SECOND_NS).cast_signed();
+        raw.st_mtime_nsec = (stat.modified_ns % SECOND_NS).cast_signed();
+        raw.st_ctime = (stat.changed_ns / SECOND_NS).cast_signed();
+        raw.st_ctime_nsec = (stat.changed_ns % SECOND_NS).cast_signed();
+        // SAFETY: `out` is writable and has the layout of `stat64`.
+        unsafe { out.cast::<libc::stat64>().write(raw) };
     };
-    done(answer.map(|answer| answer.map(tell)))
+    to_libc_status(answer.map(|answer| answer.map(write)))
 }
 
 /// # Safety
 ///
-/// The path is a string that ends, or null.
-unsafe fn known(from: c_int, path: *const c_char, flags: c_int) -> Answer<Stat> {
+/// `path` must be a C string or null.
+unsafe fn stat_path(from: c_int, path: *const c_char, flags: c_int) -> Answer<Stat> {
     let follows = flags & AT_SYMLINK_NOFOLLOW == 0;
     let stat = |path: &[u8]| {
         if path.is_empty() && flags & AT_EMPTY_PATH != 0 && from != HERE {
@@ -67,12 +67,12 @@ unsafe fn known(from: c_int, path: *const c_char, flags: c_int) -> Answer<Stat> 
         }
         file::stat_at(from, path, follows)
     };
-    // SAFETY: the caller says so.
-    unsafe { ask(from, path, Use::Read, stat) }
+    // SAFETY: `path` is a C string or null.
+    unsafe { with_path(from, path, SharedPath::Read, stat) }
 }
 
 fn time(ns: u64) -> statx_timestamp {
-    // SAFETY: it is made of numbers, for which zeros are fine.
+    // SAFETY: `statx_timestamp` contains only integers, so all-zero bytes are valid.
     let mut time: statx_timestamp = unsafe { MaybeUninit::zeroed().assume_init() };
     time.tv_sec = (ns / SECOND_NS).cast_signed();
     time.tv_nsec = u32::try_from(ns % SECOND_NS).unwrap_or(0);
@@ -81,85 +81,89 @@ fn time(ns: u64) -> statx_timestamp {
 
 /// # Safety
 ///
-/// As for [`known`], and there is room for the answer.
-unsafe fn tell_more(
+/// `path` must be a C string or null, and `out` writable or null.
+unsafe fn write_statx(
     from: c_int,
     path: *const c_char,
     flags: c_int,
-    room: *mut libc::statx,
+    out: *mut libc::statx,
 ) -> Option<c_int> {
-    if path.is_null() || room.is_null() {
-        // So `std` finds out whether there is such a call.
-        return file::current_folder().and_then(|_| fails(EFAULT));
+    if path.is_null() || out.is_null() {
+        // `std` probes for `statx` with null pointers and expects `EFAULT`.
+        return file::current_folder().and_then(|_| fail_with(EFAULT));
     }
-    // SAFETY: it is not null, and the caller says that it ends.
-    let is_itself = flags & AT_EMPTY_PATH != 0 && unsafe { CStr::from_ptr(path) }.is_empty();
-    let answer = if is_itself && from != HERE {
+    // SAFETY: `path` is not null, so it is a C string.
+    let is_descriptor = flags & AT_EMPTY_PATH != 0 && unsafe { CStr::from_ptr(path) }.is_empty();
+    let answer = if is_descriptor && from != HERE {
         if !holdover_engine::world::syscall::is_simulated(from) {
             return None;
         }
         file::stat(from)
     } else {
-        // SAFETY: the caller says so.
-        unsafe { known(from, path, flags) }
+        // SAFETY: `path` is a C string.
+        unsafe { stat_path(from, path, flags) }
     };
-    let tell = |known: Stat| {
-        // SAFETY: it is made of numbers, for which zeros are fine.
-        let mut told: libc::statx = unsafe { MaybeUninit::zeroed().assume_init() };
-        told.stx_mask = STATX_BASIC_STATS | STATX_BTIME;
-        told.stx_blksize = 4_096;
-        told.stx_nlink = known.links;
-        told.stx_mode = u16::try_from(mode(&known)).unwrap_or(0);
-        told.stx_ino = known.inode();
-        told.stx_size = known.length;
-        told.stx_blocks = known.length.div_ceil(SECTOR);
-        told.stx_atime = time(known.accessed_ns);
-        told.stx_btime = time(known.created_ns);
-        told.stx_ctime = time(known.changed_ns);
-        told.stx_mtime = time(known.modified_ns);
-        // As the number in `stat` is put together.
-        told.stx_dev_major = libc::major(known.disk);
-        told.stx_dev_minor = libc::minor(known.disk);
-        // SAFETY: the caller says that there is room.
-        unsafe { room.write(told) };
+    let write = |stat: Stat| {
+        // SAFETY: `statx` contains only integers, so all-zero bytes are valid.
+        let mut raw: libc::statx = unsafe { MaybeUninit::zeroed().assume_init() };
+        raw.stx_mask = STATX_BASIC_STATS | STATX_BTIME;
+        raw.stx_blksize = 4_096;
+        raw.stx_nlink = stat.links;
+        raw.stx_mode = u16::try_from(mode(&stat)).unwrap_or(0);
+        raw.stx_ino = stat.inode();
+        raw.stx_size = stat.length;
+        raw.stx_blocks = stat.length.div_ceil(SECTOR);
+        raw.stx_atime = time(stat.accessed_ns);
+        raw.stx_btime = time(stat.created_ns);
+        raw.stx_ctime = time(stat.changed_ns);
+        raw.stx_mtime = time(stat.modified_ns);
+        raw.stx_dev_major = libc::major(stat.disk);
+        raw.stx_dev_minor = libc::minor(stat.disk);
+        // SAFETY: `out` is not null, so it is writable.
+        unsafe { out.write(raw) };
     };
-    done(answer.map(|answer| answer.map(tell)))
+    to_libc_status(answer.map(|answer| answer.map(write)))
 }
 
-/// How much room there is on a simulated disk is not known.
-unsafe fn has_no_answer(path: *const c_char) -> Option<c_int> {
-    // SAFETY: the caller says that it is a string that ends, or null.
-    let found = unsafe { ask(HERE, path, Use::Read, |path| file::stat_at(HERE, path, true)) };
-    found.and_then(|_| fails(ENOSYS))
+/// File system statistics are not simulated.
+///
+/// # Safety
+///
+/// `path` must be a C string or null.
+unsafe fn unsupported(path: *const c_char) -> Option<c_int> {
+    // SAFETY: `path` is a C string or null.
+    let found =
+        unsafe { with_path(HERE, path, SharedPath::Read, |path| file::stat_at(HERE, path, true)) };
+    found.and_then(|_| fail_with(ENOSYS))
 }
 
 stand_in! {
-    stat(path: *const c_char, room: *mut libc::stat) -> c_int = tell(known(HERE, path, 0), room);
-    stat64(path: *const c_char, room: *mut libc::stat64) -> c_int = tell(known(HERE, path, 0), room);
-    lstat(path: *const c_char, room: *mut libc::stat) -> c_int =
-        tell(known(HERE, path, AT_SYMLINK_NOFOLLOW), room);
-    lstat64(path: *const c_char, room: *mut libc::stat64) -> c_int =
-        tell(known(HERE, path, AT_SYMLINK_NOFOLLOW), room);
-    fstat(descriptor: c_int, room: *mut libc::stat) -> c_int =
-        about(descriptor, || tell(file::stat(descriptor), room));
-    fstat64(descriptor: c_int, room: *mut libc::stat64) -> c_int =
-        about(descriptor, || tell(file::stat(descriptor), room));
-    fstatat(from: c_int, path: *const c_char, room: *mut libc::stat, flags: c_int) -> c_int =
-        tell(known(from, path, flags), room);
-    fstatat64(from: c_int, path: *const c_char, room: *mut libc::stat64, flags: c_int) -> c_int =
-        tell(known(from, path, flags), room);
-    statx(from: c_int, path: *const c_char, flags: c_int, _mask: c_uint, room: *mut libc::statx) -> c_int =
-        tell_more(from, path, flags, room);
+    stat(path: *const c_char, out: *mut libc::stat) -> c_int = write_stat(stat_path(HERE, path, 0), out);
+    stat64(path: *const c_char, out: *mut libc::stat64) -> c_int = write_stat(stat_path(HERE, path, 0), out);
+    lstat(path: *const c_char, out: *mut libc::stat) -> c_int =
+        write_stat(stat_path(HERE, path, AT_SYMLINK_NOFOLLOW), out);
+    lstat64(path: *const c_char, out: *mut libc::stat64) -> c_int =
+        write_stat(stat_path(HERE, path, AT_SYMLINK_NOFOLLOW), out);
+    fstat(descriptor: c_int, out: *mut libc::stat) -> c_int =
+        if_simulated(descriptor, || write_stat(file::stat(descriptor), out));
+    fstat64(descriptor: c_int, out: *mut libc::stat64) -> c_int =
+        if_simulated(descriptor, || write_stat(file::stat(descriptor), out));
+    fstatat(from: c_int, path: *const c_char, out: *mut libc::stat, flags: c_int) -> c_int =
+        write_stat(stat_path(from, path, flags), out);
+    fstatat64(from: c_int, path: *const c_char, out: *mut libc::stat64, flags: c_int) -> c_int =
+        write_stat(stat_path(from, path, flags), out);
+    statx(from: c_int, path: *const c_char, flags: c_int, _mask: c_uint, out: *mut libc::statx) -> c_int =
+        write_statx(from, path, flags, out);
 
-    statfs(path: *const c_char, _room: *mut libc::statfs) -> c_int = has_no_answer(path);
-    statfs64(path: *const c_char, _room: *mut libc::statfs64) -> c_int = has_no_answer(path);
-    statvfs(path: *const c_char, _room: *mut libc::statvfs) -> c_int = has_no_answer(path);
-    statvfs64(path: *const c_char, _room: *mut libc::statvfs64) -> c_int = has_no_answer(path);
-    fstatfs(descriptor: c_int, _room: *mut libc::statfs) -> c_int = about(descriptor, || fails(ENOSYS));
-    fstatfs64(descriptor: c_int, _room: *mut libc::statfs64) -> c_int =
-        about(descriptor, || fails(ENOSYS));
-    fstatvfs(descriptor: c_int, _room: *mut libc::statvfs) -> c_int =
-        about(descriptor, || fails(ENOSYS));
-    fstatvfs64(descriptor: c_int, _room: *mut libc::statvfs64) -> c_int =
-        about(descriptor, || fails(ENOSYS));
+    statfs(path: *const c_char, _out: *mut libc::statfs) -> c_int = unsupported(path);
+    statfs64(path: *const c_char, _out: *mut libc::statfs64) -> c_int = unsupported(path);
+    statvfs(path: *const c_char, _out: *mut libc::statvfs) -> c_int = unsupported(path);
+    statvfs64(path: *const c_char, _out: *mut libc::statvfs64) -> c_int = unsupported(path);
+    fstatfs(descriptor: c_int, _out: *mut libc::statfs) -> c_int = if_simulated(descriptor, || fail_with(ENOSYS));
+    fstatfs64(descriptor: c_int, _out: *mut libc::statfs64) -> c_int =
+        if_simulated(descriptor, || fail_with(ENOSYS));
+    fstatvfs(descriptor: c_int, _out: *mut libc::statvfs) -> c_int =
+        if_simulated(descriptor, || fail_with(ENOSYS));
+    fstatvfs64(descriptor: c_int, _out: *mut libc::statvfs64) -> c_int =
+        if_simulated(descriptor, || fail_with(ENOSYS));
 }

@@ -1,11 +1,12 @@
 //! Stream calls that transfer a whole buffer: a blocking send, and `MSG_WAITALL`.
 
-use std::io::{IoSlice, IoSliceMut};
+use std::io::IoSlice;
 
 use holdover_engine::world::syscall::{self, Answer, Kind};
 use libc::{POLLERR, c_int};
 
-use crate::block::{Awaited, bits, patiently};
+use crate::block::{Awaited, bits, retry_blocking};
+use crate::call::{Output, read_into};
 
 /// Sends the rest of `buffers` after a short first send, if the descriptor is a blocking stream.
 pub(crate) fn finish_send(
@@ -24,15 +25,23 @@ pub(crate) fn finish_send(
 /// Fills the rest of `buffers` after a short first read, if the descriptor is a blocking stream.
 pub(super) fn finish_receive(
     descriptor: c_int,
-    buffers: &mut [IoSliceMut<'_>],
+    buffers: &mut [Output<'_>],
     first: Answer<usize>,
 ) -> Answer<usize> {
     let total = buffers.iter().map(|buffer| buffer.len()).sum();
-    finish(descriptor, Awaited::Read, first, total, |done| {
-        let mut all: Vec<_> = buffers.iter_mut().map(|buffer| IoSliceMut::new(buffer)).collect();
-        let mut rest = &mut all[..];
-        IoSliceMut::advance_slices(&mut rest, done);
-        syscall::read(descriptor, rest)
+    finish(descriptor, Awaited::Read, first, total, |mut done| {
+        let mut rest = Vec::new();
+        for buffer in &mut *buffers {
+            let filled = done.min(buffer.len());
+            done -= filled;
+            rest.push(&mut buffer[filled..]);
+        }
+        read_into(
+            descriptor,
+            &mut rest,
+            |scratch| syscall::read(descriptor, scratch),
+            |count| *count,
+        )
     })
 }
 
@@ -50,7 +59,7 @@ fn finish(
         _ => return first,
     };
     let name = if awaited == Awaited::Read { "recv" } else { "send" };
-    patiently(name, descriptor, awaited, false, || {
+    retry_blocking(name, descriptor, awaited, false, || {
         // A pending error is left for the application's next call.
         while done < total && !would_fail(descriptor, awaited) {
             match transfer_from(done)? {

@@ -73,8 +73,14 @@ impl Handler {
 }
 
 /// The saved value of a register, which the kernel restores when the handler returns.
-pub(super) fn register(context: &mut ucontext_t, name: c_int) -> &mut i64 {
-    &mut context.uc_mcontext.gregs[name.cast_unsigned() as usize]
+///
+/// # Safety
+///
+/// `context` must be the one that the kernel passed to the handler. It is not borrowed, because the kernel's structure
+/// is shorter than libc's and only partly initialised.
+pub(super) unsafe fn register(context: *mut ucontext_t, name: c_int) -> *mut i64 {
+    // SAFETY: the kernel's context includes the general registers.
+    unsafe { &raw mut (*context).uc_mcontext.gregs[name.cast_unsigned() as usize] }
 }
 
 /// Whether an instruction belongs to the executable, as opposed to a shared library or the vDSO.

@@ -51,7 +51,6 @@ unsafe extern "C" fn handle(_signal: c_int, info: *mut siginfo_t, context: *mut 
         if (*info).si_code != SYS_USER_DISPATCH {
             return HANDLER.forward(info, context);
         }
-        let context = &mut *context;
         let number = *register(context, REG_RAX);
         let arguments = [REG_RDI, REG_RSI, REG_RDX, REG_R10, REG_R8, REG_R9]
             .map(|name| *register(context, name));
@@ -77,7 +76,7 @@ unsafe fn dispatch(number: c_long, arguments: [c_long; 6], instruction: usize) -
     let is_libc_internal = !is_in_program(instruction)
         && !uses_simulated_descriptor(number, arguments[0])
         && machine::natively(|| is_harmless(number, arguments));
-    // SAFETY: guaranteed by the caller.
+    // SAFETY: the arguments are those of the trapped call, which was about to pass them to the kernel.
     unsafe {
         if is_libc_internal {
             syscall::pass_on(number, arguments)
@@ -94,17 +93,21 @@ fn uses_simulated_descriptor(number: c_long, first: c_long) -> bool {
 }
 
 /// Returning from a handler restores the signal mask and stack, which would undo a call that changed them.
-fn keep_signal_state(number: c_long, context: &mut ucontext_t) {
-    // SAFETY: these calls only write the current state into the context.
+///
+/// # Safety
+///
+/// `context` must be the one that the kernel passed to the handler.
+unsafe fn keep_signal_state(number: c_long, context: *mut ucontext_t) {
+    // SAFETY: `context` is writable, and these calls only store the current state in it.
     unsafe {
         if number == libc::SYS_rt_sigprocmask {
-            let mask = &raw mut context.uc_sigmask;
+            let mask = &raw mut (*context).uc_sigmask;
             libc::pthread_sigmask(libc::SIG_BLOCK, null(), mask);
             // The kernel kills a process that traps while the trap's signal is blocked.
             libc::sigdelset(mask, libc::SIGSYS);
             libc::sigdelset(mask, libc::SIGSEGV);
         } else if number == libc::SYS_sigaltstack {
-            libc::sigaltstack(null(), &raw mut context.uc_stack);
+            libc::sigaltstack(null(), &raw mut (*context).uc_stack);
         }
     }
 }

@@ -72,7 +72,7 @@ unsafe extern "C" fn handle(_signal: c_int, info: *mut siginfo_t, context: *mut 
     // SAFETY: the kernel passes valid pointers. After a protection fault the instruction is readable, and each byte is
     // read only if the bytes before it show that the instruction goes on.
     unsafe {
-        let code = <*const u8>::of(*register(&mut *context, REG_RIP));
+        let code = <*const u8>::of(*register(context, REG_RIP));
         let is_next = |bytes: &&[u8]| {
             (*info).si_code == libc::SI_KERNEL
                 && bytes.iter().enumerate().all(|(offset, byte)| code.add(offset).read() == *byte)
@@ -80,7 +80,7 @@ unsafe extern "C" fn handle(_signal: c_int, info: *mut siginfo_t, context: *mut 
         let Some(instruction) = [RDTSC, RDTSCP].into_iter().find(is_next) else {
             return HANDLER.forward(info, context);
         };
-        let (context, ticks) = (&mut *context, ticks(code.addr()));
+        let ticks = ticks(code.addr());
         *register(context, REG_RAX) = (ticks & 0xffff_ffff).word();
         *register(context, REG_RDX) = (ticks >> 32).word();
         if instruction == RDTSCP {
