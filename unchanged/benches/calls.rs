@@ -1,4 +1,4 @@
-//! What a call costs that is passed on, beside the real function. `cargo bench -p holdover-unchanged`.
+//! The overhead of a forwarded call over the real function. `cargo bench -p holdover-unchanged`.
 
 use std::hint::black_box;
 use std::time::Instant;
@@ -8,12 +8,12 @@ const ROUNDS: u32 = 10;
 
 type ClockGettime = unsafe extern "C" fn(libc::clockid_t, *mut libc::timespec) -> libc::c_int;
 
-/// How many nanoseconds a call takes.
+/// Nanoseconds per call.
 fn cost(clock_gettime: ClockGettime) -> f64 {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     let began = Instant::now();
     for _ in 0..CALLS {
-        // SAFETY: the time can be written to.
+        // SAFETY: `time` is writable.
         unsafe { clock_gettime(libc::CLOCK_MONOTONIC, &raw mut time) };
         black_box(&time);
     }
@@ -22,7 +22,7 @@ fn cost(clock_gettime: ClockGettime) -> f64 {
 
 fn main() {
     use holdover_unchanged as _;
-    // SAFETY: the name is a string that ends, and libc declares its function with this type.
+    // SAFETY: the name is a C string, and `ClockGettime` is the function's declared type.
     let real = unsafe {
         let address = libc::dlsym(libc::RTLD_NEXT, c"clock_gettime".as_ptr());
         std::mem::transmute::<*mut libc::c_void, ClockGettime>(address)

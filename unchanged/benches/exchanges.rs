@@ -1,9 +1,8 @@
-//! What a run costs whose code was not changed. `cargo bench -p holdover-unchanged --bench exchanges`.
+//! Runs per second of unmodified code. `cargo bench -p holdover-unchanged --bench exchanges`.
 //!
-//! * *tokio*: as in `sim/benches/engine.rs`, with the sockets and timers of tokio: five servers and a client, 30
-//!   simulated seconds, a request and its reply each second over a new connection.
-//! * *axum and reqwest*: 30 requests to an HTTP service, one each 100 ms, each handled in 3 ms, over a connection
-//!   that is kept.
+//! * *tokio*: the workload of `sim/benches/engine.rs` on tokio's sockets and timers. A client sends one request per
+//!   second to one of five servers, over a new connection, for 30 simulated seconds.
+//! * *axum and reqwest*: 30 HTTP requests over one connection, 100 ms apart, each handled in 3 ms.
 
 use std::cell::Cell;
 use std::net::Ipv4Addr;
@@ -20,7 +19,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 const EXCHANGES: u32 = 30;
 const SERVERS: u8 = 5;
-/// How long each is measured, in slices that take turns.
+/// The two workloads alternate in slices of this length.
 const SLICE: Duration = Duration::from_millis(900);
 const ROUNDS: usize = 5;
 
@@ -34,7 +33,7 @@ async fn echo() -> std::io::Result<()> {
     }
 }
 
-async fn ask(done: Rc<Cell<u32>>) -> std::io::Result<()> {
+async fn tcp_client(done: Rc<Cell<u32>>) -> std::io::Result<()> {
     let started = tokio::time::Instant::now();
     for (exchange, server) in (1..=EXCHANGES).zip((1..=SERVERS).cycle()) {
         let mut stream = TcpStream::connect((Ipv4Addr::new(192, 168, 0, server), 80)).await?;
@@ -55,10 +54,10 @@ async fn serve() {
         format!("hello {}", uuid::Uuid::new_v4())
     };
     let listener = TcpListener::bind("0.0.0.0:80").await.expect("the port is free");
-    axum::serve(listener, Router::new().route("/", get(greet))).await.expect("it serves");
+    axum::serve(listener, Router::new().route("/", get(greet))).await.expect("the server runs");
 }
 
-async fn visit(done: Rc<Cell<u32>>) -> Result<(), reqwest::Error> {
+async fn http_client(done: Rc<Cell<u32>>) -> Result<(), reqwest::Error> {
     let client = reqwest::Client::builder().timeout(Duration::from_secs(2)).build()?;
     for _ in 0..EXCHANGES {
         let greeting = client.get("http://192.168.0.1/").send().await?.text().await?;
@@ -77,7 +76,9 @@ fn run(seed: u64, is_http: bool) {
         world.host("service", serve);
     } else {
         for server in 0..SERVERS {
-            world.host(&format!("server-{server}"), || async { echo().await.expect("it serves") });
+            world.host(&format!("server-{server}"), || async {
+                echo().await.expect("the server runs")
+            });
         }
     }
     let counter = Rc::clone(&done);
@@ -85,9 +86,9 @@ fn run(seed: u64, is_http: bool) {
         let done = Rc::clone(&counter);
         async move {
             if is_http {
-                visit(done).await.map_err(|error| error.to_string())
+                http_client(done).await.map_err(|error| error.to_string())
             } else {
-                ask(done).await.map_err(|error| error.to_string())
+                tcp_client(done).await.map_err(|error| error.to_string())
             }
         }
     });
@@ -97,7 +98,7 @@ fn run(seed: u64, is_http: bool) {
 
 fn main() {
     let (mut runs, mut spent, mut seed) = ([0_u32; 2], [Duration::ZERO; 2], 0);
-    // `-- http` or `-- tokio` measures one of them alone, for a profile.
+    // `-- http` or `-- tokio` selects one workload, for profiling.
     let only = std::env::args().skip(1).find(|argument| !argument.starts_with('-'));
     let is_wanted = |is_http: bool| {
         only.as_deref().is_none_or(|only| only == if is_http { "http" } else { "tokio" })
@@ -106,7 +107,7 @@ fn main() {
         for is_http in [false, true].into_iter().filter(|is_http| is_wanted(*is_http)) {
             let (began, index) = (Instant::now(), usize::from(is_http));
             while began.elapsed() < SLICE {
-                // As in a sweep: the order of a hash map depends on its thread.
+                // A fresh thread, as in a sweep, because hash order depends on the thread.
                 std::thread::scope(|scope| scope.spawn(|| run(seed, is_http)).join())
                     .expect("every exchange succeeds");
                 seed += 1;

@@ -1,4 +1,4 @@
-//! What it costs to give the turn to another thread and get it back, and to start one and see it end.
+//! The cost of switching to a simulated thread and back, and of spawning and joining one.
 //! `cargo bench -p holdover-unchanged --bench turns`.
 
 use std::thread;
@@ -12,7 +12,7 @@ use tokio::task::spawn_blocking;
 const TIMES: u32 = 100_000;
 const THREADS: u32 = 5_000;
 
-/// How many microseconds of real time it takes, divided by how often it happens.
+/// Microseconds of real time per repetition.
 fn cost(times: u32, code: fn()) -> f64 {
     let mut world = World::new(Seed(1), WorldConfig::default());
     world.client("host", move || async move { spawn_blocking(code).await });

@@ -1,4 +1,4 @@
-//! Threads of code that knows nothing of a simulation: one at a time, in an order that the seed gives.
+//! Threads of unmodified code run one at a time, in an order that the seed determines.
 
 use std::cell::{RefCell, UnsafeCell};
 use std::collections::HashMap;
@@ -23,7 +23,7 @@ use tokio::task::spawn_blocking;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// A system of one host, which does this.
+/// A system with one client that runs `code`.
 fn host<F: Future<Output = ()> + 'static>(code: fn() -> F) -> Closure {
     system("host", move |world| world.client("host", code))
 }
@@ -38,66 +38,66 @@ fn at(at: Duration, fault: Fault) -> Vec<PlannedFault> {
     vec![PlannedFault { trigger: Trigger::At { at_us: at.as_micros().try_into().unwrap() }, fault }]
 }
 
-fn say(what: impl Into<String>) {
-    emit(what.into());
+fn emit_text(text: impl Into<String>) {
+    emit(text.into());
 }
 
-/// What was emitted, and after how many seconds.
-fn said(run: &Run) -> Vec<(u64, String)> {
+/// The emitted strings, each with its time in seconds.
+fn emitted(run: &Run) -> Vec<(u64, String)> {
     assert_eq!(run.finding, None);
     let text = |event: &Evidence| event.get::<String>().unwrap().clone();
     run.records.iter().map(|record| (record.at_ns / 1_000_000_000, text(&record.event))).collect()
 }
 
-fn expected(said: &[(u64, &str)]) -> Vec<(u64, String)> {
-    said.iter().map(|(second, what)| (*second, (*what).to_owned())).collect()
+fn expected(emitted: &[(u64, &str)]) -> Vec<(u64, String)> {
+    emitted.iter().map(|(second, text)| (*second, (*text).to_owned())).collect()
 }
 
 #[test]
-fn hosts_with_something_in_common_wake_each_other() {
+fn hosts_that_share_a_notify_wake_each_other() {
     let system = system("two", |world| {
-        let rung = Arc::new(Notify::new());
-        let heard = Arc::clone(&rung);
+        let notify = Arc::new(Notify::new());
+        let notified = Arc::clone(&notify);
         world.client("listener", move || {
-            let heard = Arc::clone(&heard);
+            let notified = Arc::clone(&notified);
             async move {
-                heard.notified().await;
-                say("heard");
+                notified.notified().await;
+                emit_text("heard");
             }
         });
         world.client("ringer", move || {
-            let rung = Arc::clone(&rung);
+            let notify = Arc::clone(&notify);
             async move {
                 tokio::time::sleep(SECOND).await;
-                rung.notify_one();
+                notify.notify_one();
             }
         });
     });
-    assert_eq!(said(&run_with(system, Vec::new())), expected(&[(1, "heard")]));
+    assert_eq!(emitted(&run_with(system, Vec::new())), expected(&[(1, "heard")]));
 }
 
 #[test]
-fn a_thread_that_sleeps_does_not_hold_up_the_others() {
+fn a_sleeping_thread_does_not_block_others() {
     let code = || async {
         let slow = spawn_blocking(|| {
             thread::sleep(3 * SECOND);
-            say("slow");
+            emit_text("slow");
         });
         let other = thread::spawn(|| {
             thread::sleep(2 * SECOND);
-            say("other");
+            emit_text("other");
         });
         tokio::time::sleep(SECOND).await;
-        say("runtime");
+        emit_text("runtime");
         slow.await.unwrap();
         other.join().unwrap();
-        say("all");
+        emit_text("all");
     };
     let run = run_with(host(code), Vec::new());
-    assert_eq!(said(&run), expected(&[(1, "runtime"), (2, "other"), (3, "slow"), (3, "all")]));
+    assert_eq!(emitted(&run), expected(&[(1, "runtime"), (2, "other"), (3, "slow"), (3, "all")]));
 }
 
-/// All that could be another in each run: who comes first, hash keys, who is woken.
+/// Natively, its scheduling, hash keys and wake-ups would differ in every run.
 fn workshop() -> Closure {
     system("workshop", |world| {
         for name in ["one", "two"] {
@@ -113,14 +113,14 @@ fn workshop() -> Closure {
                                 thread::yield_now();
                             }
                             thread::sleep(Duration::from_millis(worker));
-                            say("done");
+                            emit_text("done");
                         })
                     })
                     .collect();
                 drop(sender);
                 let all = spawn_blocking(move || parts.iter().collect::<Vec<_>>()).await.unwrap();
                 assert_eq!(all.len(), 36);
-                say(format!("{all:?}"));
+                emit_text(format!("{all:?}"));
                 for worker in workers {
                     worker.await.unwrap();
                 }
@@ -130,7 +130,7 @@ fn workshop() -> Closure {
 }
 
 #[test]
-fn a_seed_is_the_same_run_whatever_its_threads_do() {
+fn threaded_runs_are_deterministic() {
     let runs = u64::from(many_runs(40, 1_000));
     let outcome = workshop().sweep().seeds(0..runs).jobs(1).check_determinism().run();
     assert_eq!(outcome.divergences, []);
@@ -140,8 +140,8 @@ fn a_seed_is_the_same_run_whatever_its_threads_do() {
     assert_ne!(orders(1), orders(2));
 }
 
-/// Fails in some order of threads; so it has to be found, and found again.
-fn is_found(broken: Closure, class: &str) {
+/// Asserts that a sweep finds a bug that depends on the schedule, and that its plan replays.
+fn assert_found(broken: Closure, class: &str) {
     let system = AnySystem::from(broken.clone());
     let failure = broken.sweep().runs(50).first_failure().expect("50 runs are enough");
     assert_eq!(failure.finding.class(), class, "{:?}", failure.finding);
@@ -166,11 +166,11 @@ fn a_lost_update_is_found_and_replays() {
         let balance = balance.load(Ordering::SeqCst);
         holdover::ensure!("no-lost-update", balance == 2, "two deposits of 1 make {balance}");
     };
-    is_found(host(code), "no-lost-update");
+    assert_found(host(code), "no-lost-update");
 }
 
 #[test]
-fn locks_that_are_taken_in_two_orders_are_found_and_replay() {
+fn a_lock_order_inversion_is_found_and_replays() {
     let code = || async {
         let locks = Arc::new([Mutex::new(()), Mutex::new(())]);
         let take = |first: usize| {
@@ -185,33 +185,32 @@ fn locks_that_are_taken_in_two_orders_are_found_and_replay() {
         one.await.unwrap();
         other.await.unwrap();
     };
-    is_found(host(code), "everything-settles");
+    assert_found(host(code), "everything-settles");
 }
 
-/// On a thread of its own and on that of the runtime.
+/// Checked on a blocking thread and on the runtime's thread.
 #[test]
-fn timeouts_of_locks_and_channels_are_simulated_time() {
-    fn wait_in_vain() {
+fn lock_and_channel_timeouts_use_simulated_time() {
+    fn time_out() {
         let began = Instant::now();
         let (_sender, parts) = mpsc::channel::<()>();
         assert!(parts.recv_timeout(3 * SECOND).is_err());
         let (never, lock) = (Condvar::new(), Mutex::new(()));
         assert!(never.wait_timeout(lock.lock().unwrap(), 2 * SECOND).unwrap().1.timed_out());
         thread::park_timeout(SECOND);
-        say(format!("{:?}", began.elapsed()));
+        emit_text(format!("{:?}", began.elapsed()));
     }
     let code = || async {
-        spawn_blocking(wait_in_vain).await.unwrap();
-        wait_in_vain();
+        spawn_blocking(time_out).await.unwrap();
+        time_out();
     };
     let real = Instant::now();
-    assert_eq!(said(&run_with(host(code), Vec::new())), expected(&[(6, "6s"), (6, "6s")]));
+    assert_eq!(emitted(&run_with(host(code), Vec::new())), expected(&[(6, "6s"), (6, "6s")]));
     assert!(real.elapsed() < 5 * SECOND);
 }
 
-/// The runtime's thread can wait for others, too, for as long as they take.
 #[test]
-fn whoever_blocks_the_runtime_stands_still_until_the_others_are_done() {
+fn the_runtime_thread_can_block_on_other_threads() {
     let code = || async {
         let began = Instant::now();
         let (sender, parts) = mpsc::channel();
@@ -236,9 +235,9 @@ fn whoever_blocks_the_runtime_stands_still_until_the_others_are_done() {
     assert_eq!(run_with(host(code), Vec::new()).finding, None);
 }
 
-/// A pool of threads, each with work of its own, and a runtime of several threads on one of the host's.
+/// Covers a rayon pool and a multi-threaded tokio runtime.
 #[test]
-fn what_starts_threads_of_its_own_finds_them_on_its_host() {
+fn thread_pools_run_on_their_host() {
     let code = || async {
         let pool = || {
             let pool = rayon::ThreadPoolBuilder::new().build().unwrap();
@@ -246,7 +245,7 @@ fn what_starts_threads_of_its_own_finds_them_on_its_host() {
                 let (one, other) = pool.join(|| pool.current_num_threads(), || 5);
                 one + other
             };
-            say(format!("{} on rayon's", sum(&pool)));
+            emit_text(format!("{} on rayon's", sum(&pool)));
         };
         spawn_blocking(pool).await.unwrap();
         let runtime = || {
@@ -267,16 +266,16 @@ fn what_starts_threads_of_its_own_finds_them_on_its_host() {
                 }
                 sum
             });
-            say(format!("{sum} on tokio's"));
+            emit_text(format!("{sum} on tokio's"));
         };
         spawn_blocking(runtime).await.unwrap();
     };
     let (one, same) = (run_with(host(code), Vec::new()), run_with(host(code), Vec::new()));
-    assert_eq!(said(&one), expected(&[(0, "7 on rayon's"), (3, "6 on tokio's")]));
+    assert_eq!(emitted(&one), expected(&[(0, "7 on rayon's"), (3, "6 on tokio's")]));
     assert_eq!(one.digest, same.digest);
 }
 
-/// What the world itself wakes: timers of `holdover::time`, and points at which a fault holds somebody.
+/// The engine wakes `holdover::time` timers and tasks that are stalled at a failpoint.
 #[test]
 fn the_world_wakes_tasks_on_any_thread() {
     let code = || async {
@@ -288,7 +287,7 @@ fn the_world_wakes_tasks_on_any_thread() {
                 runtime.unwrap().block_on(async {
                     holdover::time::sleep(SECOND).await;
                     holdover::point("halfway").await;
-                    say("halfway");
+                    emit_text("halfway");
                 });
             };
             spawn_blocking(alone).await.unwrap();
@@ -296,12 +295,12 @@ fn the_world_wakes_tasks_on_any_thread() {
     };
     let stall = Fault::Stall { host: "host".into(), point: "halfway".into(), for_us: 3_000_000 };
     let run = run_with(host(code), at(Duration::ZERO, stall));
-    assert_eq!(said(&run), expected(&[(4, "halfway"), (5, "halfway")]));
+    assert_eq!(emitted(&run), expected(&[(4, "halfway"), (5, "halfway")]));
 }
 
-/// Sockets that wait, and a runtime with sockets of its own: the other host notices no difference.
+/// Covers blocking sockets and a nested runtime.
 #[test]
-fn threads_wait_for_what_comes_from_other_hosts() {
+fn threads_can_block_on_the_network() {
     let code = || {
         system("post", |world| {
             world.host("office", || async {
@@ -318,7 +317,7 @@ fn threads_wait_for_what_comes_from_other_hosts() {
                 });
             });
             world.client("anna", || async {
-                let ask = || {
+                let request = || {
                     let mut stream = std::net::TcpStream::connect("office:80").unwrap();
                     stream.set_read_timeout(Some(Duration::from_millis(500))).unwrap();
                     stream.write_all(b"hello").unwrap();
@@ -329,14 +328,14 @@ fn threads_wait_for_what_comes_from_other_hosts() {
                     stream.read_exact(&mut letter).unwrap();
                     assert_eq!(letter, *b"hello");
                 };
-                spawn_blocking(ask).await.unwrap();
-                say("anna");
+                spawn_blocking(request).await.unwrap();
+                emit_text("anna");
             });
             world.client("ben", || async {
-                let ask = || {
+                let request = || {
                     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
                     runtime.unwrap().block_on(async {
-                        let asks = (0..3).map(|_| {
+                        let requests = (0..3).map(|_| {
                             tokio::spawn(async {
                                 let stream = tokio::net::TcpStream::connect("office:80").await;
                                 let mut stream = stream.unwrap();
@@ -346,49 +345,48 @@ fn threads_wait_for_what_comes_from_other_hosts() {
                                 assert_eq!(letter, b"hello");
                             })
                         });
-                        for ask in asks.collect::<Vec<_>>() {
-                            ask.await.unwrap();
+                        for request in requests.collect::<Vec<_>>() {
+                            request.await.unwrap();
                         }
                     });
                 };
-                spawn_blocking(ask).await.unwrap();
-                say("ben");
+                spawn_blocking(request).await.unwrap();
+                emit_text("ben");
             });
         })
     };
     let (one, same) = (run_with(code(), Vec::new()), run_with(code(), Vec::new()));
-    let mut said = said(&one);
-    said.sort();
-    assert_eq!(said, expected(&[(1, "anna"), (1, "ben")]));
+    let mut emitted = emitted(&one);
+    emitted.sort();
+    assert_eq!(emitted, expected(&[(1, "anna"), (1, "ben")]));
     assert_eq!(one.digest, same.digest);
 }
 
-/// Tokio has threads for these.
+/// tokio runs these on its blocking pool.
 #[test]
-fn files_and_names_of_tokio_are_those_of_the_host() {
+fn tokio_files_and_lookups_are_simulated() {
     let code = || async {
         tokio::fs::write("/letter", "hello").await.unwrap();
-        say(tokio::fs::read_to_string("/letter").await.unwrap());
+        emit_text(tokio::fs::read_to_string("/letter").await.unwrap());
         let addresses = tokio::net::lookup_host("host:80").await.unwrap();
-        say(format!("{:?}", addresses.collect::<Vec<_>>()));
+        emit_text(format!("{:?}", addresses.collect::<Vec<_>>()));
     };
-    let said = said(&run_with(host(code), Vec::new()));
-    assert_eq!(said, expected(&[(0, "hello"), (0, "[192.168.0.1:80]")]));
-    assert!(!fs::exists("/letter").unwrap(), "it is on the disk of the host only");
+    let emitted = emitted(&run_with(host(code), Vec::new()));
+    assert_eq!(emitted, expected(&[(0, "hello"), (0, "[192.168.0.1:80]")]));
+    assert!(!fs::exists("/letter").unwrap(), "the file exists on the real machine");
 }
 
-/// Libraries that are written in C have them.
 #[test]
-fn locks_and_conditions_of_pthreads_give_the_turn_away() {
+fn pthread_waits_give_up_the_turn() {
     struct Shared(UnsafeCell<(libc::pthread_mutex_t, libc::pthread_cond_t)>);
-    // SAFETY: what is in it is made to be used by several threads.
+    // SAFETY: pthread mutexes and condition variables are designed for concurrent use.
     unsafe impl Sync for Shared {}
-    // SAFETY: the same.
+    // SAFETY: the values are moved only before their first use, and any thread may drop them.
     unsafe impl Send for Shared {}
     impl Shared {
         fn parts(&self) -> (*mut libc::pthread_mutex_t, *mut libc::pthread_cond_t) {
             let both = self.0.get();
-            // SAFETY: it is where they are, and nothing is read.
+            // SAFETY: the pointer comes from a live cell, and only field addresses are computed.
             unsafe { (&raw mut (*both).0, &raw mut (*both).1) }
         }
     }
@@ -396,10 +394,10 @@ fn locks_and_conditions_of_pthreads_give_the_turn_away() {
         let made = (libc::PTHREAD_MUTEX_INITIALIZER, libc::PTHREAD_COND_INITIALIZER);
         let shared = Arc::new(Shared(UnsafeCell::new(made)));
         let is_ready = Arc::new(AtomicBool::new(false));
-        let (other, tells) = (Arc::clone(&shared), Arc::clone(&is_ready));
-        let waits = spawn_blocking(move || {
+        let (other, ready_flag) = (Arc::clone(&shared), Arc::clone(&is_ready));
+        let waiter = spawn_blocking(move || {
             let (mutex, condition) = shared.parts();
-            // SAFETY: they are what they have to be, and live until the end of this.
+            // SAFETY: both objects are initialised and kept alive by `shared`, and each wait holds the mutex.
             unsafe {
                 assert_eq!(libc::pthread_mutex_lock(mutex), 0);
                 let mut until = libc::timespec { tv_sec: 0, tv_nsec: 0 };
@@ -407,31 +405,31 @@ fn locks_and_conditions_of_pthreads_give_the_turn_away() {
                 until.tv_sec += 1;
                 let waited = libc::pthread_cond_timedwait(condition, mutex, &raw const until);
                 assert_eq!(waited, libc::ETIMEDOUT);
-                say("too early");
+                emit_text("too early");
                 while !is_ready.load(Ordering::Relaxed) {
                     assert_eq!(libc::pthread_cond_wait(condition, mutex), 0);
                 }
-                say("ready");
+                emit_text("ready");
                 assert_eq!(libc::pthread_mutex_unlock(mutex), 0);
             }
         });
         let holds = spawn_blocking(move || {
             let (mutex, condition) = other.parts();
             thread::sleep(2 * SECOND);
-            // SAFETY: the same.
+            // SAFETY: both objects are initialised and kept alive by `other`, and this thread unlocks what it locked.
             unsafe {
                 assert_eq!(libc::pthread_mutex_lock(mutex), 0);
-                tells.store(true, Ordering::Relaxed);
+                ready_flag.store(true, Ordering::Relaxed);
                 assert_eq!(libc::pthread_cond_signal(condition), 0);
-                thread::sleep(2 * SECOND); // The other one cannot go on as long as this has the lock.
+                thread::sleep(2 * SECOND); // The waiter cannot resume while this thread holds the mutex.
                 assert_eq!(libc::pthread_mutex_unlock(mutex), 0);
             }
         });
-        waits.await.unwrap();
+        waiter.await.unwrap();
         holds.await.unwrap();
     };
     let run = run_with(host(code), Vec::new());
-    assert_eq!(said(&run), expected(&[(1, "too early"), (4, "ready")]));
+    assert_eq!(emitted(&run), expected(&[(1, "too early"), (4, "ready")]));
 }
 
 #[test]
@@ -444,13 +442,12 @@ fn a_panic_on_a_thread_is_a_finding() {
     assert!(finding.explanation().contains("no paper"), "{finding:?}");
 }
 
-/// As anywhere: names, what is thread-local, and what that does at its end.
 #[test]
-fn a_thread_is_a_thread() {
+fn thread_names_and_thread_local_destructors_work() {
     struct Farewell(&'static str);
     impl Drop for Farewell {
         fn drop(&mut self) {
-            say(self.0);
+            emit_text(self.0);
         }
     }
     thread_local! {
@@ -460,41 +457,41 @@ fn a_thread_is_a_thread() {
         let clerk = thread::Builder::new().name("clerk".into());
         let clerk = clerk.spawn(|| {
             FAREWELL.set(Some(Farewell("goodbye")));
-            say(thread::current().name().unwrap());
+            emit_text(thread::current().name().unwrap());
             thread::available_parallelism().unwrap().get()
         });
-        say(format!("{} processors", clerk.unwrap().join().unwrap()));
+        emit_text(format!("{} processors", clerk.unwrap().join().unwrap()));
     };
-    let said = said(&run_with(host(code), Vec::new()));
-    assert_eq!(said, expected(&[(0, "clerk"), (0, "goodbye"), (0, "2 processors")]));
+    let emitted = emitted(&run_with(host(code), Vec::new()));
+    assert_eq!(emitted, expected(&[(0, "clerk"), (0, "goodbye"), (0, "2 processors")]));
 }
 
 #[test]
-fn a_freeze_holds_all_threads_of_a_host() {
+fn a_freeze_stops_all_threads_of_a_host() {
     let code = || async {
         let clock = thread::spawn(|| {
             for _ in 0..4 {
                 thread::sleep(SECOND);
-                say("tick");
+                emit_text("tick");
             }
         });
         spawn_blocking(|| clock.join().unwrap()).await.unwrap();
     };
     let freeze = Fault::Freeze { host: "host".into(), for_us: 5_000_000 };
     let run = run_with(host(code), at(Duration::from_millis(2_500), freeze));
-    let seconds: Vec<_> = said(&run).into_iter().map(|(second, _)| second).collect();
+    let seconds: Vec<_> = emitted(&run).into_iter().map(|(second, _)| second).collect();
     assert_eq!(seconds, [1, 2, 7, 8]);
 }
 
-/// It gets as far as its next wait, and all that it still does until then comes to nothing.
+/// The thread runs on to its next wait, but its calls have no effect.
 #[test]
-fn a_thread_that_runs_when_its_host_crashes_has_no_effect_any_more() {
+fn a_running_thread_has_no_effect_after_a_crash() {
     let code = || async {
         let work = || {
-            say(if fs::exists("/done").unwrap() { "done" } else { "begins" });
+            emit_text(if fs::exists("/done").unwrap() { "done" } else { "begins" });
             fs::write("/done", "").unwrap();
             fs::File::open("/").unwrap().sync_all().unwrap();
-            say("ends");
+            emit_text("ends");
             thread::sleep(SECOND);
         };
         spawn_blocking(work).await.unwrap();
@@ -502,18 +499,16 @@ fn a_thread_that_runs_when_its_host_crashes_has_no_effect_any_more() {
     let trigger = Trigger::Event { kind: "string".into(), nth: 1, host: None };
     let crash = Fault::Crash { host: "host".into(), restart_after_us: 2_000_000 };
     let run = run_with(host(code), vec![PlannedFault { trigger, fault: crash }]);
-    assert_eq!(said(&run), expected(&[(0, "begins"), (2, "begins"), (2, "ends")]));
+    assert_eq!(emitted(&run), expected(&[(0, "begins"), (2, "begins"), (2, "ends")]));
 }
 
-/// How many threads there are of this name.
-fn threads_called(name: &str) -> usize {
+fn count_threads(name: &str) -> usize {
     let names = fs::read_dir("/proc/self/task").unwrap();
     let names =
         names.filter_map(|thread| fs::read_to_string(thread.ok()?.path().join("comm")).ok());
     names.filter(|other| other.trim() == name).count()
 }
 
-/// A crash of the host, and a restart.
 fn crash() -> Vec<PlannedFault> {
     let crash = Fault::Crash { host: "host".into(), restart_after_us: 2_000_000 };
     at(Duration::from_millis(1_500), crash)
@@ -523,9 +518,9 @@ fn many_runs(few: u32, many: u32) -> u32 {
     if std::env::var_os("HOLDOVER_LONG").is_some() { many } else { few }
 }
 
-/// Its threads are told that it is over as they would be by its end: a runtime is dropped, a channel closed.
+/// A crash drops the runtime and closes channels, which lets these threads exit.
 #[test]
-fn threads_that_can_end_do_so_when_their_process_crashes() {
+fn threads_exit_after_a_crash_if_they_can() {
     static BEGUN: AtomicU64 = AtomicU64::new(0);
     static ENDED: AtomicU64 = AtomicU64::new(0);
     struct Counted;
@@ -560,7 +555,7 @@ fn threads_that_can_end_do_so_when_their_process_crashes() {
     assert_eq!((begun, ended), (u64::from(runs) * 4, begun));
 }
 
-/// Also those that wait for what never comes, and those without an end.
+/// This includes threads that block or loop forever.
 #[test]
 fn no_thread_outlives_its_process() {
     let code = || async {
@@ -571,27 +566,26 @@ fn no_thread_outlives_its_process() {
         let clock = || {
             loop {
                 thread::sleep(SECOND);
-                say("tick");
+                emit_text("tick");
             }
         };
         named().spawn(clock).unwrap();
         tokio::time::sleep(3 * SECOND).await;
     };
     for _ in 0..many_runs(50, 5_000) {
-        let said = said(&run_with(host(code), crash()));
-        let seconds: Vec<_> = said.iter().map(|(second, _)| *second).collect();
+        let emitted = emitted(&run_with(host(code), crash()));
+        let seconds: Vec<_> = emitted.iter().map(|(second, _)| *second).collect();
         assert_eq!(seconds[..3], [1, 4, 5]);
     }
     let began = Instant::now();
-    while threads_called("left-behind") > 0 {
-        assert!(began.elapsed() < 10 * SECOND, "{} are left", threads_called("left-behind"));
+    while count_threads("left-behind") > 0 {
+        assert!(began.elapsed() < 10 * SECOND, "{} are left", count_threads("left-behind"));
         thread::sleep(Duration::from_millis(1));
     }
 }
 
-/// Who is not on a host has real threads, locks and timeouts, also while worlds run beside.
 #[test]
-fn outside_of_a_world_threads_are_real() {
+fn threads_outside_a_world_are_real() {
     let is_over = AtomicBool::new(false);
     thread::scope(|scope| {
         let checked = scope.spawn(|| {
@@ -616,39 +610,38 @@ fn outside_of_a_world_threads_are_real() {
     });
 }
 
-/// What all the process has in common is locked by others, too, and they take their time.
 #[test]
-fn a_lock_that_somebody_outside_holds_is_waited_for_in_real_time() {
-    static OF_STD: Mutex<()> = Mutex::new(());
-    /// One of C, which names its holder.
-    struct OfC(UnsafeCell<libc::pthread_mutex_t>);
-    // SAFETY: it is there to be shared.
-    unsafe impl Sync for OfC {}
-    static OF_C: OfC = OfC(UnsafeCell::new(libc::PTHREAD_MUTEX_INITIALIZER));
+fn a_lock_held_outside_the_world_is_awaited_in_real_time() {
+    static STD_MUTEX: Mutex<()> = Mutex::new(());
+    /// A pthread mutex records its holder.
+    struct CMutex(UnsafeCell<libc::pthread_mutex_t>);
+    // SAFETY: a pthread mutex is designed for concurrent use.
+    unsafe impl Sync for CMutex {}
+    static C_MUTEX: CMutex = CMutex(UnsafeCell::new(libc::PTHREAD_MUTEX_INITIALIZER));
 
     let (is_held, held) = std::sync::mpsc::channel();
     let outside = thread::spawn(move || {
-        let _guard = OF_STD.lock().unwrap();
-        // SAFETY: it is a mutex, and this thread does not have it.
-        unsafe { libc::pthread_mutex_lock(OF_C.0.get()) };
+        let _guard = STD_MUTEX.lock().unwrap();
+        // SAFETY: the mutex is initialised and this thread does not hold it.
+        unsafe { libc::pthread_mutex_lock(C_MUTEX.0.get()) };
         is_held.send(()).unwrap();
         thread::sleep(Duration::from_millis(100));
-        // SAFETY: this thread has it.
-        unsafe { libc::pthread_mutex_unlock(OF_C.0.get()) };
+        // SAFETY: this thread holds the mutex.
+        unsafe { libc::pthread_mutex_unlock(C_MUTEX.0.get()) };
     });
     held.recv().unwrap();
     let run = run_with(
         host(|| async {
             let began = Instant::now();
             spawn_blocking(move || {
-                // SAFETY: it is a mutex, and this thread does not have it.
+                // SAFETY: the mutex is initialised, and this thread unlocks it only after locking it.
                 unsafe {
-                    libc::pthread_mutex_lock(OF_C.0.get());
-                    libc::pthread_mutex_unlock(OF_C.0.get());
+                    libc::pthread_mutex_lock(C_MUTEX.0.get());
+                    libc::pthread_mutex_unlock(C_MUTEX.0.get());
                 }
-                say(format!("{:?}", began.elapsed()));
-                drop(OF_STD.lock().unwrap());
-                say("both");
+                emit_text(format!("{:?}", began.elapsed()));
+                drop(STD_MUTEX.lock().unwrap());
+                emit_text("both");
             })
             .await
             .unwrap();
@@ -656,19 +649,19 @@ fn a_lock_that_somebody_outside_holds_is_waited_for_in_real_time() {
         Vec::new(),
     );
     assert_eq!(run.finding, None);
-    let said: Vec<_> = said(&run).into_iter().map(|(_, what)| what).collect();
-    assert_eq!(said, ["0ns", "both"]);
+    let emitted: Vec<_> = emitted(&run).into_iter().map(|(_, text)| text).collect();
+    assert_eq!(emitted, ["0ns", "both"]);
     outside.join().unwrap();
 }
 
 #[test]
-fn what_a_thread_logs_is_evidence() {
+fn logs_of_spawned_threads_are_evidence() {
     let run = run_with(
         host(|| async {
-            let says =
+            let log =
                 || tracing::info!(target: "holdover", operation_id = "op-7", "outcome-unknown");
-            thread::spawn(says).join().unwrap();
-            spawn_blocking(says).await.unwrap();
+            thread::spawn(log).join().unwrap();
+            spawn_blocking(log).await.unwrap();
         }),
         Vec::new(),
     );

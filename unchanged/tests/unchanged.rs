@@ -1,4 +1,4 @@
-//! Code that knows nothing of a simulation asks for the time, sleeps, draws, and iterates over hash maps.
+//! Clocks, sleeps, randomness and hash order in unmodified code.
 
 use std::collections::HashMap;
 use std::io::ErrorKind;
@@ -19,9 +19,9 @@ use uuid::Uuid;
 const HOUR: Duration = Duration::from_secs(3_600);
 
 #[derive(Debug, Serialize)]
-struct Said(String);
+struct Text(String);
 
-/// Everything in it would be another one in each run.
+/// Natively, its ids, hash order and times would differ in every run.
 fn shop() -> Closure {
     system("shop", |world| {
         for name in ["shoes", "books"] {
@@ -38,14 +38,14 @@ fn shop() -> Closure {
                 }
                 tokio::time::sleep(Duration::from_millis(3)).await;
                 thread::sleep(Duration::from_millis(5));
-                emit(Said(format!("{orders:?} {:?} {:?}", SystemTime::now(), opened.elapsed())));
+                emit(Text(format!("{orders:?} {:?} {:?}", SystemTime::now(), opened.elapsed())));
             });
         }
     })
 }
 
 #[test]
-fn a_seed_is_the_same_run_whatever_the_code_draws() {
+fn runs_with_randomness_are_deterministic() {
     let runs = if std::env::var_os("HOLDOVER_LONG").is_some() { 1_000 } else { 60 };
     let outcome = shop().sweep().seeds(0..runs).check_determinism().run();
     assert_eq!(outcome.divergences, []);
@@ -54,34 +54,33 @@ fn a_seed_is_the_same_run_whatever_the_code_draws() {
     assert!(digests.iter().all(|digest| *digest == outcome.digest));
 }
 
-/// What one host says in a run with these faults.
-fn said(code: fn() -> String, faults: Vec<PlannedFault>) -> (Run, String) {
+/// Runs `code` on a host with these faults, and returns the run and the code's result.
+fn evaluate(code: fn() -> String, faults: Vec<PlannedFault>) -> (Run, String) {
     let system = AnySystem::from(system("host", move |world| {
         world.client("host", move || async move {
             tokio::time::sleep(Duration::from_millis(1)).await;
-            emit(Said(code()));
+            emit(Text(code()));
         });
     }));
     let run = run(&system, &Plan { faults, ..quiet(system.simplest()) }).unwrap();
-    let said = run.records[0].event.get::<Said>().expect("it says something").0.clone();
-    (run, said)
+    let text = run.records[0].event.get::<Text>().expect("the host emits its result").0.clone();
+    (run, text)
 }
 
 #[test]
-fn clocks_are_those_of_the_host() {
+fn the_wall_clock_is_simulated() {
     let unix = || format!("{:?}", SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs());
-    let (_, now) = said(unix, Vec::new());
+    let (_, now) = evaluate(unix, Vec::new());
     assert_eq!(now, "1767225600", "a run begins in 2026");
     let by_us = i64::try_from(HOUR.as_micros()).unwrap();
     let step = Fault::ClockStep { host: "host".into(), by_us };
     let (_, later) =
-        said(unix, vec![PlannedFault { trigger: Trigger::At { at_us: 0 }, fault: step }]);
+        evaluate(unix, vec![PlannedFault { trigger: Trigger::At { at_us: 0 }, fault: step }]);
     assert_eq!(later, "1767229200");
 }
 
-/// A thread that sleeps does nothing else, and neither does a host that has no other.
 #[test]
-fn whoever_sleeps_stands_still_with_his_whole_host() {
+fn sleeping_on_the_runtime_thread_pauses_the_host() {
     let nap = || {
         let began = Instant::now();
         thread::sleep(HOUR);
@@ -89,9 +88,9 @@ fn whoever_sleeps_stands_still_with_his_whole_host() {
         format!("{:?}", began.elapsed())
     };
     let real = Instant::now();
-    let (run, slept) = said(nap, Vec::new());
+    let (run, slept) = evaluate(nap, Vec::new());
     assert_eq!(slept, "7200s");
-    assert!(real.elapsed() < Duration::from_secs(60), "nobody waits for it");
+    assert!(real.elapsed() < Duration::from_secs(60), "the sleep took real time");
     assert_eq!(run.finding, None);
 
     let busy = AnySystem::from(system("host", |world| {
@@ -106,7 +105,7 @@ fn whoever_sleeps_stands_still_with_his_whole_host() {
             holdover::ensure!(
                 "late",
                 woke - began >= Duration::from_millis(70),
-                "it was not held up"
+                "the other task ran during the sleep"
             );
         });
     }));
@@ -117,56 +116,54 @@ fn run_quietly(system: &AnySystem) -> Run {
     run(system, &quiet(system.simplest())).unwrap()
 }
 
-/// Timers of tokio's own come when they are due, and the time between them costs nothing.
+/// tokio's timers fire on time, and the idle time between them takes no steps.
 #[test]
-fn a_runtime_says_when_it_has_something_to_do() {
-    let patient = AnySystem::from(system("patient", |world| {
+fn idle_time_is_skipped() {
+    let sleeper = AnySystem::from(system("patient", |world| {
         world.client("patient", || async {
             for _ in 0..3 {
                 let other = tokio::time::sleep(Duration::from_secs(11));
                 let first = tokio::time::timeout(Duration::from_secs(10), other).await;
-                holdover::ensure!("in-order", first.is_err(), "the later one came first");
+                holdover::ensure!("in-order", first.is_err(), "the later timer fired first");
             }
         });
     }));
-    let run = run_quietly(&patient);
+    let run = run_quietly(&sleeper);
     assert_eq!(run.finding, None);
     let off = run.settled_at.abs_diff(Duration::from_secs(30));
     assert!(off < Duration::from_millis(5), "{:?}", run.settled_at);
     assert!(run.steps < 100, "{} steps", run.steps);
 }
 
-/// They drift with the clock of their host, also if that begins in the middle.
+/// The drift starts while the timer is pending.
 #[test]
-fn timers_of_tokio_drift_with_their_host() {
+fn tokio_timers_drift_with_their_host() {
     let drift = Fault::ClockDrift { host: "patient".into(), ppm: 1_000_000, for_us: 60_000_000 };
     let faults = vec![PlannedFault { trigger: Trigger::At { at_us: 1_000_000 }, fault: drift }];
-    let patient = AnySystem::from(system("patient", |world| {
+    let sleeper = AnySystem::from(system("patient", |world| {
         world.client("patient", || tokio::time::sleep(Duration::from_secs(2)));
     }));
-    let run = run(&patient, &Plan { faults, ..quiet(patient.simplest()) }).unwrap();
+    let run = run(&sleeper, &Plan { faults, ..quiet(sleeper.simplest()) }).unwrap();
     let off = run.settled_at.abs_diff(Duration::from_millis(1_500));
     assert!(off < Duration::from_millis(5), "{:?}", run.settled_at);
 }
 
-/// There is one thread, and it has other things to do.
 #[test]
-fn what_would_stop_the_whole_host_is_refused_by_name() {
-    let careless = AnySystem::from(system("careless", |world| {
+fn a_blocking_call_on_the_runtime_thread_is_refused() {
+    let blocking = AnySystem::from(system("careless", |world| {
         world.client("careless", || async {
             let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
             let _ = socket.recv(&mut [0; 8]);
         });
     }));
-    let finding = run_quietly(&careless).finding.expect("nothing will ever come");
+    let finding = run_quietly(&blocking).finding.expect("the call is refused");
     assert_eq!(finding.class(), "all-is-simulated");
     assert!(finding.explanation().contains("a blocking `recv`"), "{finding:?}");
 }
 
-/// With sockets of `std` that were told not to, and again to.
 #[test]
-fn whoever_does_not_want_to_wait_does_not() {
-    let impatient = AnySystem::from(system("impatient", |world| {
+fn nonblocking_mode_can_be_switched_on_and_off() {
+    let polling = AnySystem::from(system("impatient", |world| {
         world.client("impatient", || async {
             let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
             listener.set_nonblocking(true).unwrap();
@@ -176,6 +173,6 @@ fn whoever_does_not_want_to_wait_does_not() {
             let _ = listener.accept();
         });
     }));
-    let finding = run_quietly(&impatient).finding.expect("nobody will ever come");
+    let finding = run_quietly(&polling).finding.expect("the call is refused");
     assert!(finding.explanation().contains("a blocking `accept`"), "{finding:?}");
 }

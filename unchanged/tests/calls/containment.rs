@@ -15,7 +15,7 @@ use holdover::random::Seed;
 use holdover::world::{RunEnd, World, WorldConfig, machine};
 use rustix::fs::{AtFlags, Mode, OFlags, XattrFlags};
 
-use crate::{run_host, start};
+use crate::{run_host, run_subprocess};
 
 /// Real resources that the test made, for a host to use.
 struct Real {
@@ -167,8 +167,10 @@ fn changes_through_libc_are_findings() {
 
 #[test]
 fn changes_through_libc_are_findings_without_the_backstop() {
-    let output =
-        start("containment::changes_through_libc_are_findings", &[("HOLDOVER_TRAPS", "off")]);
+    let output = run_subprocess(
+        "containment::changes_through_libc_are_findings",
+        &[("HOLDOVER_TRAPS", "off")],
+    );
     assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"), "{output:?}");
 }
 

@@ -1,4 +1,4 @@
-//! `HOLDOVER_SYSCALLS` says what hosts have called, and changes nothing.
+//! `HOLDOVER_SYSCALLS` counts the calls of hosts without changing their runs.
 
 use std::fs;
 use std::sync::{Arc, Mutex};
@@ -8,12 +8,11 @@ use std::time::{Duration, Instant};
 use holdover::system::{Closure, system};
 use tokio::task::spawn_blocking;
 
-use crate::{is_started, start};
+use crate::{is_subprocess, run_subprocess};
 
 const RUNS: u64 = 20;
 
-/// Two hosts with threads that meet at a lock, on as many threads of the machine: all that a lock of the count could get
-/// between.
+/// Simulated threads contend for a lock while sweep workers contend for the counters.
 fn shop() -> Closure {
     system("shop", |world| {
         world.client("shop", || async {
@@ -37,7 +36,7 @@ fn shop() -> Closure {
         world.client("clerk", || async {
             let began = Instant::now();
             thread::sleep(Duration::from_millis(3));
-            // SAFETY: it takes nothing.
+            // SAFETY: `getppid` takes no arguments.
             let process = unsafe { libc::syscall(libc::SYS_getppid) };
             assert!(process >= 0);
             holdover::emit(format!("{:?}", began.elapsed()));
@@ -45,7 +44,7 @@ fn shop() -> Closure {
     })
 }
 
-/// How often a host's call of a function was answered, and how often passed on.
+/// The numbers of simulated and forwarded calls of a function on a host.
 fn counts(table: &str, host: &str, call: &str) -> Option<(u64, u64)> {
     let mut lines = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
     let line = lines.find(|line| line.len() == 4 && line[..2] == [host, call])?;
@@ -53,16 +52,16 @@ fn counts(table: &str, host: &str, call: &str) -> Option<(u64, u64)> {
 }
 
 #[test]
-fn calls_are_told_by_name_and_host_and_runs_are_the_same() {
-    if is_started() {
+fn calls_are_counted_per_host_without_changing_runs() {
+    if is_subprocess() {
         println!("digest {:?}", shop().sweep().seeds(0..RUNS).jobs(2).run().digest);
         return;
     }
-    let test = "count::calls_are_told_by_name_and_host_and_runs_are_the_same";
-    let output = start(test, &[("HOLDOVER_SYSCALLS", "1")]);
+    let test = "count::calls_are_counted_per_host_without_changing_runs";
+    let output = run_subprocess(test, &[("HOLDOVER_SYSCALLS", "1")]);
     let table = String::from_utf8(output.stderr).unwrap();
     let of = |host, call| counts(&table, host, call).unwrap_or_default();
-    // A sweep first tries a few runs more, to learn what there is.
+    // A sweep adds a few fault-free runs to observe the system.
     let (_, runs) = of("clerk", "syscall");
     assert!((RUNS..2 * RUNS).contains(&runs), "{table}");
     assert_eq!(of("clerk", "clock_nanosleep"), (runs, 0), "{table}");
@@ -76,7 +75,7 @@ fn calls_are_told_by_name_and_host_and_runs_are_the_same() {
         let line = printed.lines().find(|line| line.starts_with("digest ")).map(str::to_owned);
         line.unwrap_or_else(|| panic!("{printed}"))
     };
-    let silent = start(test, &[]);
+    let silent = run_subprocess(test, &[]);
     assert_eq!(String::from_utf8(silent.stderr).unwrap(), "");
     assert_eq!(digest(output.stdout), digest(silent.stdout));
 }

@@ -1,4 +1,4 @@
-//! Calls of libc that are answered, refused, passed on and counted.
+//! Tests of simulated, refused, forwarded and counted libc calls.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
@@ -22,36 +22,36 @@ use holdover::search::quiet;
 use holdover::system::{AnySystem, Closure, system};
 use holdover_unchanged as _;
 
-/// A system of one host, which does this.
+/// A system with one client that runs `code`.
 fn host<F: Future<Output = ()> + 'static>(code: fn() -> F) -> Closure {
     system("shop", move |world| world.client("shop", code))
 }
 
-/// One run of such a system.
+/// Runs `code` on a host, without faults.
 fn run_host<F: Future<Output = ()> + 'static>(code: fn() -> F) -> Run {
     let system = AnySystem::from(host(code));
     run(&system, &quiet(system.simplest())).unwrap()
 }
 
-/// What the only finding says, which has to be that something is not simulated.
+/// The explanation of the `all-is-simulated` finding that `code` must produce.
 fn refusal<F: Future<Output = ()> + 'static>(code: fn() -> F) -> String {
-    let finding = run_host(code).finding.expect("it is refused");
+    let finding = run_host(code).finding.expect("the call is refused");
     assert_eq!(finding.class(), "all-is-simulated");
     finding.explanation()
 }
 
-/// Says to a test that it is another process, started by itself.
-const IS_STARTED: &str = "HOLDOVER_TEST_IS_STARTED";
+/// Set when a test runs as its own subprocess.
+const SUBPROCESS_VARIABLE: &str = "HOLDOVER_TEST_IS_STARTED";
 
-fn is_started() -> bool {
-    env::var_os(IS_STARTED).is_some()
+fn is_subprocess() -> bool {
+    env::var_os(SUBPROCESS_VARIABLE).is_some()
 }
 
-/// Starts this test as another process.
-fn start(test: &str, variables: &[(&str, &str)]) -> Output {
+/// Runs one test of this binary in a subprocess.
+fn run_subprocess(test: &str, variables: &[(&str, &str)]) -> Output {
     Command::new(env::current_exe().unwrap())
         .args(["--exact", test, "--nocapture"])
-        .env(IS_STARTED, "yes")
+        .env(SUBPROCESS_VARIABLE, "yes")
         .envs(variables.iter().copied())
         .output()
         .unwrap()

@@ -1,4 +1,4 @@
-//! What is called by its number is answered as by name. So what one of them does, the other sees.
+//! System calls by number share their state with the libc functions of the same name.
 
 use std::ffi::{CStr, c_int};
 use std::fs;
@@ -13,17 +13,16 @@ use tokio::task::spawn_blocking;
 
 use crate::{refusal, run_host};
 
-/// Makes a call by its number.
 macro_rules! call {
     ($number:ident $(, $argument:expr)*) => {{
-        // SAFETY: each test gives the arguments of this call, and room for what it writes.
-        let answer = unsafe { libc::syscall(libc::$number, $($argument),*) };
-        if answer == -1 { Err(Error::last_os_error()) } else { Ok(answer) }
+        // SAFETY: each test passes valid arguments and buffers for its call.
+        let result = unsafe { libc::syscall(libc::$number, $($argument),*) };
+        if result == -1 { Err(Error::last_os_error()) } else { Ok(result) }
     }};
 }
 
-fn descriptor(answer: std::io::Result<libc::c_long>) -> c_int {
-    answer.unwrap().try_into().unwrap()
+fn descriptor(result: std::io::Result<libc::c_long>) -> c_int {
+    result.unwrap().try_into().unwrap()
 }
 
 #[test]
@@ -53,9 +52,9 @@ fn files() {
         call!(SYS_unlinkat, here, c"/old/orders".as_ptr(), 0).unwrap();
         assert_eq!(fs::read_dir("/old").unwrap().count(), 0);
         std::env::set_current_dir("/old").unwrap();
-        let mut folder = [0_u8; 16];
-        assert_eq!(call!(SYS_getcwd, folder.as_mut_ptr(), folder.len()).unwrap(), 5);
-        assert_eq!(CStr::from_bytes_until_nul(&folder).unwrap(), c"/old");
+        let mut directory = [0_u8; 16];
+        assert_eq!(call!(SYS_getcwd, directory.as_mut_ptr(), directory.len()).unwrap(), 5);
+        assert_eq!(CStr::from_bytes_until_nul(&directory).unwrap(), c"/old");
     };
     assert_eq!(run_host(code).finding, None);
 }
@@ -73,9 +72,9 @@ fn clocks_and_randomness() {
         let hour = libc::timespec { tv_sec: 3_600, tv_nsec: 0 };
         call!(SYS_nanosleep, &raw const hour, null_mut::<libc::timespec>()).unwrap();
         assert_eq!(began.elapsed().as_secs(), 3_600);
-        let mut drawn = [0_u8; 8];
-        assert_eq!(call!(SYS_getrandom, drawn.as_mut_ptr(), drawn.len(), 0).unwrap(), 8);
-        holdover::emit(drawn);
+        let mut random = [0_u8; 8];
+        assert_eq!(call!(SYS_getrandom, random.as_mut_ptr(), random.len(), 0).unwrap(), 8);
+        holdover::emit(random);
     };
     let (one, other) = (run_host(code), run_host(code));
     assert_eq!(one.finding, None);
@@ -84,10 +83,10 @@ fn clocks_and_randomness() {
 
 #[test]
 fn sockets_and_events() {
-    fn talk() {
+    fn exchange() {
         let mut pair = [0; 2];
         call!(SYS_socketpair, libc::AF_UNIX, libc::SOCK_STREAM, 0, pair.as_mut_ptr()).unwrap();
-        // SAFETY: they were just opened, and nobody else has them.
+        // SAFETY: the descriptors are new and have no other owner.
         let [one, mut other] = pair.map(|end| unsafe { UnixStream::from_raw_fd(end) });
         let none = null_mut::<u8>();
         call!(SYS_sendto, one.as_raw_fd(), c"tea".as_ptr(), 3_usize, 0, none, 0).unwrap();
@@ -100,10 +99,10 @@ fn sockets_and_events() {
         let end = one.as_raw_fd();
         call!(SYS_epoll_ctl, epoll, libc::EPOLL_CTL_ADD, end, &raw mut event).unwrap();
         event.u64 = 0;
-        let room = &raw mut event;
-        assert_eq!(call!(SYS_epoll_pwait, epoll, room, 1, 0, none, 0).unwrap(), 0);
+        let events = &raw mut event;
+        assert_eq!(call!(SYS_epoll_pwait, epoll, events, 1, 0, none, 0).unwrap(), 0);
         other.write_all(b"sold").unwrap();
-        assert_eq!(call!(SYS_epoll_pwait, epoll, room, 1, -1, none, 0).unwrap(), 1);
+        assert_eq!(call!(SYS_epoll_pwait, epoll, events, 1, -1, none, 0).unwrap(), 1);
         assert_eq!({ event.u64 }, 7);
 
         let listener = TcpListener::bind("127.0.0.1:80").unwrap();
@@ -112,16 +111,16 @@ fn sockets_and_events() {
         call!(SYS_getsockname, socket, address.as_mut_ptr(), &raw mut size).unwrap();
         assert_eq!(address[2..8], [0, 80, 127, 0, 0, 1]);
     }
-    // On a thread of its own, because it waits.
-    assert_eq!(run_host(|| async { spawn_blocking(talk).await.unwrap() }).finding, None);
+    // It blocks, so it needs its own thread.
+    assert_eq!(run_host(|| async { spawn_blocking(exchange).await.unwrap() }).finding, None);
 }
 
 #[test]
-fn what_would_leave_the_simulation_is_refused_and_what_is_harmless_is_not() {
+fn unsupported_calls_are_refused_unless_harmless() {
     let harmless = || async {
         assert_eq!(call!(SYS_getpid).unwrap(), i64::from(std::process::id()));
         call!(SYS_membarrier, 0, 0, 0).unwrap();
-        // As on an older system, so that whoever asks takes what there was before.
+        // Callers fall back to the older call on `ENOSYS`.
         let error = call!(SYS_openat2, libc::AT_FDCWD, c"/".as_ptr(), null_mut::<u8>(), 0);
         assert_eq!(error.unwrap_err().raw_os_error(), Some(libc::ENOSYS));
     };

@@ -1,5 +1,5 @@
-//! Whoever is on no host gets what the machine has, also while worlds run on other threads, and between two runs on the
-//! same one. That it is the machine's say the functions of libc itself, past all that stands in for them.
+//! Code outside a host uses the real machine, both beside running worlds and between runs. Results are checked against
+//! libc's own functions, which bypass the interposer.
 
 use std::ffi::{CStr, c_int, c_void};
 use std::fs;
@@ -16,7 +16,7 @@ use holdover::system::{Closure, system};
 use holdover::world::syscall::is_simulated;
 use uuid::Uuid;
 
-/// Hosts that ask for all of it, so that there are answers that could be given to others.
+/// Uses sockets, files, clocks and randomness, so that simulated state exists and could leak.
 fn shop() -> Closure {
     system("shop", |world| {
         world.host("shop", || async {
@@ -28,7 +28,7 @@ fn shop() -> Closure {
         world.client("buyer", || async {
             let mut shop = tokio::net::TcpStream::connect("shop:80").await.unwrap();
             let mut read = Vec::new();
-            // It may come to nothing, as everything on a network.
+            // A fault may break the connection.
             let _ = tokio::io::AsyncReadExt::read_to_end(&mut shop, &mut read).await;
             fs::write("/tmp/order", &read).unwrap();
             thread::sleep(Duration::from_secs(60));
@@ -37,13 +37,13 @@ fn shop() -> Closure {
     })
 }
 
-/// The function of libc that has this name.
+/// Looks up a function in libc.
 ///
 /// # Safety
 ///
-/// It has this type, too.
+/// `F` must be the function's pointer type.
 unsafe fn real<F>(name: &CStr) -> F {
-    // SAFETY: the name is a string that ends; a function is known by its address, and the caller knows its type.
+    // SAFETY: `name` is a C string, and `F` is the pointer type of the function that it names.
     unsafe {
         let address = libc::dlsym(libc::RTLD_NEXT, name.as_ptr());
         assert!(!address.is_null());
@@ -55,19 +55,19 @@ type ReadClock = unsafe extern "C" fn(libc::clockid_t, *mut libc::timespec) -> c
 
 fn real_time(clock: libc::clockid_t) -> Duration {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-    // SAFETY: that is its type, and there is room for the time.
+    // SAFETY: `ReadClock` is the function's type, and `time` is writable.
     unsafe { real::<ReadClock>(c"clock_gettime")(clock, &raw mut time) };
     Duration::new(time.tv_sec.try_into().unwrap(), time.tv_nsec.try_into().unwrap())
 }
 
-fn really_read(path: &Path) -> Vec<u8> {
+fn native_read(path: &Path) -> Vec<u8> {
     type Open = unsafe extern "C" fn(*const i8, c_int, ...) -> c_int;
     type Read = unsafe extern "C" fn(c_int, *mut c_void, usize) -> isize;
     type Close = unsafe extern "C" fn(c_int) -> c_int;
 
     let path = [path.as_os_str().as_bytes(), &[0]].concat();
     let mut bytes = vec![0; 100];
-    // SAFETY: these are their types. The path ends, and there is room for as many bytes as are asked for.
+    // SAFETY: the types match libc's declarations, `path` ends with a NUL, and `read` is given the buffer's length.
     let length = unsafe {
         let file = real::<Open>(c"open")(path.as_ptr().cast(), libc::O_RDONLY);
         assert!(file >= 0, "the machine has no such file");
@@ -81,12 +81,12 @@ fn really_read(path: &Path) -> Vec<u8> {
 
 fn clocks_are_real() {
     let before = real_time(libc::CLOCK_REALTIME);
-    let shown = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-    assert!((before..=real_time(libc::CLOCK_REALTIME)).contains(&shown), "{shown:?}");
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
+    assert!((before..=real_time(libc::CLOCK_REALTIME)).contains(&now), "{now:?}");
     let (began, before) = (Instant::now(), real_time(libc::CLOCK_MONOTONIC));
     thread::sleep(Duration::from_micros(100));
     let real = real_time(libc::CLOCK_MONOTONIC).saturating_sub(before);
-    assert!(real >= Duration::from_micros(100), "nobody has slept");
+    assert!(real >= Duration::from_micros(100), "the sleep took no real time");
     assert!(began.elapsed() >= real);
 }
 
@@ -96,7 +96,7 @@ fn sockets_are_real() {
     let mut buyer = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
     let (mut shop, peer) = listener.accept().unwrap();
     assert_eq!(peer, buyer.local_addr().unwrap());
-    // The kernel knows the port.
+    // The real kernel lists the port.
     let port = format!(":{:04X} ", peer.port());
     let known = fs::read_to_string("/proc/net/tcp").unwrap();
     assert!(known.contains(&port), "{port} is not in {known}");
@@ -106,45 +106,45 @@ fn sockets_are_real() {
     assert_eq!(&read, b"tea");
 }
 
-fn files_are_real(folder: &Path) {
-    let path = folder.join("order");
+fn files_are_real(directory: &Path) {
+    let path = directory.join("order");
     let order = Uuid::new_v4();
     fs::write(&path, order.as_bytes()).unwrap();
-    assert_eq!(really_read(&path), order.as_bytes());
+    assert_eq!(native_read(&path), order.as_bytes());
     fs::remove_file(&path).unwrap();
-    assert_eq!(fs::read_dir(folder).unwrap().count(), 0);
+    assert_eq!(fs::read_dir(directory).unwrap().count(), 0);
 }
 
-fn all_is_real(drawn: &mut Vec<Uuid>) {
-    let folder = tempfile::tempdir().unwrap();
+fn assert_all_real(ids: &mut Vec<Uuid>) {
+    let directory = tempfile::tempdir().unwrap();
     clocks_are_real();
     sockets_are_real();
-    files_are_real(folder.path());
-    drawn.push(Uuid::new_v4());
+    files_are_real(directory.path());
+    ids.push(Uuid::new_v4());
 }
 
 #[test]
-fn everything_is_real_beside_a_world_and_between_two() {
+fn calls_are_real_during_and_between_runs() {
     let is_over = AtomicBool::new(false);
-    let mut drawn = thread::scope(|scope| {
+    let mut ids = thread::scope(|scope| {
         let beside = scope.spawn(|| {
-            let mut drawn = Vec::new();
-            while !is_over.load(Ordering::Relaxed) || drawn.len() < 20 {
-                all_is_real(&mut drawn);
+            let mut ids = Vec::new();
+            while !is_over.load(Ordering::Relaxed) || ids.len() < 20 {
+                assert_all_real(&mut ids);
             }
-            drawn
+            ids
         });
         let mut between = Vec::new();
         for seed in 0..10 {
             shop().sweep().seeds(seed..seed + 3).run();
-            all_is_real(&mut between);
+            assert_all_real(&mut between);
         }
         is_over.store(true, Ordering::Relaxed);
         between.extend(beside.join().unwrap());
         between
     });
-    let all = drawn.len();
-    drawn.sort();
-    drawn.dedup();
-    assert_eq!(drawn.len(), all, "somebody has drawn what others have");
+    let all = ids.len();
+    ids.sort();
+    ids.dedup();
+    assert_eq!(ids.len(), all, "random values repeat");
 }

@@ -1,4 +1,4 @@
-//! No host starts another program, and none ends the process of all.
+//! Hosts can neither spawn programs nor silently exit the test process.
 
 use std::ffi::c_int;
 use std::fs::File;
@@ -7,7 +7,7 @@ use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::process::{self, Command, Stdio};
 use std::ptr::null_mut;
 
-use crate::{host, is_started, refusal, run_host, start};
+use crate::{host, is_subprocess, refusal, run_host, run_subprocess};
 
 #[inline(never)]
 fn print_receipt() {
@@ -15,21 +15,21 @@ fn print_receipt() {
 }
 
 #[test]
-fn a_program_is_refused_with_the_function_that_wants_it() {
+fn spawning_is_refused_and_names_its_caller() {
     let explanation = refusal(|| async { print_receipt() });
     assert!(explanation.starts_with("on shop: the code uses `posix_spawn"), "{explanation}");
     assert!(explanation.contains("called from calls::process::print_receipt"), "{explanation}");
-    // It is the same in every run.
+    // The explanation is deterministic.
     assert_eq!(refusal(|| async { print_receipt() }), explanation);
     let on_a_thread = || async { tokio::task::spawn_blocking(print_receipt).await.unwrap() };
     assert_eq!(refusal(on_a_thread), explanation);
 }
 
 #[test]
-fn no_other_way_leads_to_a_program_either() {
+fn fork_exec_system_and_popen_are_refused() {
     let fork = || async {
         let mut command = Command::new("lpr");
-        // SAFETY: it does nothing. With it `std` has to fork.
+        // SAFETY: the hook does nothing. It only forces `std` to fork.
         unsafe { command.pre_exec(|| Ok(())) };
         command.status().unwrap_err();
     };
@@ -40,32 +40,32 @@ fn no_other_way_leads_to_a_program_either() {
     };
     assert!(refusal(with_file).contains("`posix_spawn"));
     assert!(refusal(|| async { drop(Command::new("lpr").exec()) }).contains("`execvp`"));
-    // SAFETY: these are strings that end.
+    // SAFETY: the command is a C string.
     let system = || async { assert_eq!(unsafe { libc::system(c"lpr".as_ptr()) }, -1) };
     assert!(refusal(system).contains("`system`"));
     let popen = || async {
-        // SAFETY: the same.
+        // SAFETY: both arguments are C strings.
         let receipt = unsafe { libc::popen(c"lpr".as_ptr(), c"r".as_ptr()) };
         assert!(receipt.is_null());
     };
     assert!(refusal(popen).contains("`popen`"));
 }
 
-/// Who runs the world is none of its hosts, also where nobody else is known.
+/// The code that runs the world is never reported as the caller, even if no other frame is known.
 #[test]
-fn whoever_tries_a_host_has_not_asked() {
-    // SAFETY: it takes nothing.
+fn a_refusal_does_not_blame_the_test() {
+    // SAFETY: on a host the call is refused, so no child exists.
     let explanation = refusal(|| async { assert_eq!(unsafe { libc::fork() }, -1) });
     assert!(!explanation.contains("calls::refusal"), "{explanation}");
     assert!(!explanation.contains("calls::run_host"), "{explanation}");
 }
 
-/// Also while others outside have some.
+/// This holds even while the test process has a real child.
 #[test]
 fn a_host_has_no_children() {
     let mut child = Command::new("sleep").arg("60").spawn().unwrap();
     let code = || async {
-        // SAFETY: nobody wants to know how it has ended.
+        // SAFETY: `wait` accepts a null status.
         assert_eq!(unsafe { libc::wait(null_mut::<c_int>()) }, -1);
         assert_eq!(Error::last_os_error().raw_os_error(), Some(libc::ECHILD));
     };
@@ -74,13 +74,13 @@ fn a_host_has_no_children() {
     assert_eq!(child.wait().unwrap().signal(), Some(libc::SIGKILL));
 }
 
-/// A service that gives up with `exit(0)` would be a test that has passed.
+/// Otherwise `exit(0)` in a service would make the test pass.
 #[test]
-fn whoever_ends_the_process_of_all_hosts_is_named() {
-    if is_started() {
+fn exit_fails_the_test_and_names_its_caller() {
+    if is_subprocess() {
         host(|| async { process::exit(0) }).sweep().runs(1).run();
     }
-    let output = start("process::whoever_ends_the_process_of_all_hosts_is_named", &[]);
+    let output = run_subprocess("process::exit_fails_the_test_and_names_its_caller", &[]);
     assert_eq!(output.status.code(), Some(101));
     let printed = String::from_utf8(output.stderr).unwrap();
     assert!(printed.contains("on shop: the code calls `exit(0)` from calls::"), "{printed}");

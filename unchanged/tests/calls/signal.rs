@@ -1,4 +1,4 @@
-//! No signal reaches a host, and those who wait for one do no harm.
+//! Signal handlers never run on a host, and waiting for a signal is harmless.
 
 use std::mem::MaybeUninit;
 use std::os::unix::process::ExitStatusExt as _;
@@ -9,20 +9,20 @@ use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 
-use crate::{is_started, refusal, run_host, start};
+use crate::{is_subprocess, refusal, run_host, run_subprocess};
 
-/// What this process does at a signal.
+/// This process's handler for a signal.
 fn action(signal: i32) -> libc::sighandler_t {
     let mut action = MaybeUninit::<libc::sigaction>::uninit();
-    // SAFETY: there is room for what is told, and then it was.
+    // SAFETY: `sigaction` initialises the handler when it succeeds, and only that field is read.
     unsafe {
         assert_eq!(libc::sigaction(signal, null(), action.as_mut_ptr()), 0);
-        action.assume_init().sa_sigaction
+        (*action.as_ptr()).sa_sigaction
     }
 }
 
 #[test]
-fn a_service_that_waits_for_a_signal_beside_its_work_just_works() {
+fn a_service_can_listen_for_signals_while_it_works() {
     let code = || async {
         let mut ended = signal(SignalKind::terminate()).unwrap();
         let work = async {
@@ -36,21 +36,21 @@ fn a_service_that_waits_for_a_signal_beside_its_work_just_works() {
         }
     };
     let actions = || [libc::SIGINT, libc::SIGTERM].map(action);
-    // Where this runs in the background, a shell may have had some ignored.
+    // A shell may have set some signals to be ignored in a background job.
     let before = actions();
     let run = run_host(code);
     assert_eq!(run.finding, None);
-    let said: Vec<_> = run.records.iter().map(|record| record.event.get::<&str>()).collect();
-    assert_eq!(said, [Some(&"sold")]);
-    // Whoever runs this can still end it.
+    let events: Vec<_> = run.records.iter().map(|record| record.event.get::<&str>()).collect();
+    assert_eq!(events, [Some(&"sold")]);
+    // The test process still responds to signals.
     assert_eq!(actions(), before);
 }
 
 #[test]
-fn a_thread_that_does_nothing_else_waits_for_ever() {
+fn pause_never_returns() {
     let code = || async {
         std::thread::spawn(|| {
-            // SAFETY: it takes nothing.
+            // SAFETY: `pause` has no preconditions.
             unsafe { libc::pause() };
             holdover::emit("interrupted");
         });
@@ -61,41 +61,40 @@ fn a_thread_that_does_nothing_else_waits_for_ever() {
 }
 
 #[test]
-fn a_signal_that_is_sent_is_refused() {
-    // SAFETY: these take numbers.
+fn sending_a_signal_is_refused() {
+    // SAFETY: `kill` takes no pointers.
     let kill = || async { assert_eq!(unsafe { libc::kill(1, libc::SIGTERM) }, -1) };
     assert!(refusal(kill).contains("`kill`"));
-    // SAFETY: the same.
+    // SAFETY: `raise` takes no pointers.
     let raise = || async { assert_eq!(unsafe { libc::raise(libc::SIGTERM) }, -1) };
     assert!(refusal(raise).contains("`raise`"));
-    // SAFETY: the same.
-    let ask = || async { assert_eq!(unsafe { libc::kill(libc::getpid(), 0) }, 0) };
-    assert_eq!(run_host(ask).finding, None);
+    // SAFETY: neither call takes a pointer.
+    let probe = || async { assert_eq!(unsafe { libc::kill(libc::getpid(), 0) }, 0) };
+    assert_eq!(run_host(probe).finding, None);
 }
 
-/// On a host and elsewhere.
 #[test]
-fn a_process_that_has_to_die_dies() {
+fn fatal_signals_end_the_process() {
     const HOW: &str = "HOLDOVER_TEST_HOW";
 
     let end = || match std::env::var(HOW).as_deref() {
-        // SAFETY: it takes a number.
+        // SAFETY: `raise` takes no pointers.
         Ok("raise") => assert_eq!(unsafe { libc::raise(libc::SIGTERM) }, 0),
-        // SAFETY: the same.
+        // SAFETY: `raise` takes no pointers.
         Ok("fault") => assert_eq!(unsafe { libc::raise(libc::SIGABRT) }, 0),
         Ok("fault on a host") => {
-            // SAFETY: the same.
+            // SAFETY: `raise` takes no pointers.
             run_host(|| async { assert_eq!(unsafe { libc::raise(libc::SIGABRT) }, 0) });
         }
         Ok("abort on a host") => drop(run_host(|| async { process::abort() })),
         _ => process::abort(),
     };
-    if is_started() {
+    if is_subprocess() {
         end();
     }
     let ended_by = |how| {
-        let test = "signal::a_process_that_has_to_die_dies";
-        start(test, &[(HOW, how)]).status.signal()
+        let test = "signal::fatal_signals_end_the_process";
+        run_subprocess(test, &[(HOW, how)]).status.signal()
     };
     assert_eq!(ended_by("raise"), Some(libc::SIGTERM));
     for how in ["fault", "fault on a host", "abort", "abort on a host"] {

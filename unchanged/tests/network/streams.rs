@@ -37,6 +37,20 @@ fn msg_waitall_fills_the_buffer_until_the_end_of_the_stream() {
     });
 }
 
+#[test]
+fn a_short_read_preserves_the_rest_of_its_buffers() {
+    on_both_kernels(|| {
+        let (mut reader, mut writer) = connection();
+        let (mut head, mut tail) = ([b'.'; 2], vec![b'.'; 100_000]);
+        writer.write_all(b"1234").unwrap();
+        let buffers = &mut [&mut head[..], &mut tail[..]].map(std::io::IoSliceMut::new);
+        assert_eq!(reader.read_vectored(buffers).unwrap(), 4);
+        reader.set_nonblocking(true).unwrap();
+        assert_eq!(reader.read(&mut tail).unwrap_err().kind(), std::io::ErrorKind::WouldBlock);
+        assert_eq!([&head[..], &tail[..4]].concat(), b"1234..");
+    });
+}
+
 /// A small send buffer does on Linux what the fault does in simulation.
 #[test]
 fn only_a_nonblocking_write_is_short() {
