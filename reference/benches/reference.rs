@@ -1,5 +1,5 @@
-//! The reference system under all kinds of faults: runs in a second on one core, and the same
-//! when every host is run as one whose code uses tokio's own timers.
+//! Runs per second of the reference system on one core, under all fault kinds, with registered timers and with plain
+//! tokio timers.
 //! `cargo bench -p holdover-reference`.
 
 #[path = "../../sim/benches/common/mod.rs"]
@@ -14,7 +14,7 @@ use holdover::run::run_with;
 use holdover::system::AnySystem;
 use holdover_model::design::Design;
 
-/// How long each contestant is measured, in slices that take turns.
+/// The variants alternate in slices of this length.
 const SLICE: Duration = Duration::from_secs(1);
 const ROUNDS: u32 = 8;
 
@@ -31,11 +31,11 @@ fn run(system: &AnySystem, plan: &Plan, plain_timers: bool) {
 fn main() {
     let design = Design::named("push-before-ready").expect("it is in the zoo");
     let sweep = holdover_reference::sweep(design);
-    let contestants = [("registered timers", false), ("plain tokio timers", true)];
+    let variants = [("registered timers", false), ("plain tokio timers", true)];
     let mut runs = [0_u32; 2];
     let mut spent = [Duration::ZERO; 2];
     for _ in 0..ROUNDS {
-        for (index, (_, plain_timers)) in contestants.into_iter().enumerate() {
+        for (index, (_, plain_timers)) in variants.into_iter().enumerate() {
             let began = Stopwatch::start();
             while began.elapsed() < SLICE {
                 let seed = Seed(runs[index].into());
@@ -48,7 +48,7 @@ fn main() {
     println!("{}", common::machine());
     println!("{:<20} {:>16} {:>10}", "", "runs/s on a core", "ratio");
     let rate = |index: usize| f64::from(runs[index]) / spent[index].as_secs_f64();
-    for (index, (name, _)) in contestants.iter().enumerate() {
+    for (index, (name, _)) in variants.iter().enumerate() {
         println!("{name:<20} {:>16.1} {:>10.2}", rate(index), rate(index) / rate(0));
     }
 }

@@ -10,25 +10,29 @@ use crate::checklist::handover;
 use crate::stack::{AGENTS, Change, Effect, Forgery, Intervention, Misuse, Timing};
 use crate::work::{PlannedIntervention, PlannedTask, Work};
 
-/// A millisecond.
+/// Microseconds per millisecond.
 const MS: u64 = 1_000;
 
-/// A run: what is asked for, and what goes wrong.
 #[derive(Clone)]
 struct Run {
     work: Work,
     faults: Vec<PlannedFault>,
 }
 
-/// A run, and the name of the row for which it is made.
+/// A row's name, and a run that exercises it.
 type Planned = (&'static str, Run);
 
-/// Every row, with the runs that are planned for it.
+/// Returns every row with its planned runs.
 pub(crate) fn rows(design: &Design) -> Vec<Row> {
-    let quiet = Quiet(design);
-    let planned =
-        [handovers(&quiet), ends(&quiet), answers(&quiet), claims(&quiet), forgeries(&quiet)]
-            .concat();
+    let builder = RunBuilder(design);
+    let planned = [
+        handovers(&builder),
+        lease_ends(&builder),
+        responses(&builder),
+        claims(&builder),
+        forgeries(&builder),
+    ]
+    .concat();
     let with_runs = |row: Row| {
         let of_row = planned.iter().filter(|(name, _)| *name == row.name);
         of_row.fold(row.clone(), |row, (_, run)| row.happens_in(&run.work, run.faults.clone()))
@@ -36,16 +40,16 @@ pub(crate) fn rows(design: &Design) -> Vec<Row> {
     handover().into_iter().map(with_runs).collect()
 }
 
-/// Another worker takes over, and the first one comes back.
-fn handovers(quiet: &Quiet<'_>) -> Vec<Planned> {
-    // The heartbeat stops along with the work, so the supervisor has the lease passed on.
-    let frozen = |for_us| quiet.plan(vec![rule(0, 0)], vec![freeze("before-apply", for_us)]);
-    // The heartbeat goes on, so the lease expires.
-    let stalled = |tasks| quiet.plan(tasks, vec![stall("before-apply", 1_500 * MS)]);
+/// Another worker takes over, and the first one resumes.
+fn handovers(builder: &RunBuilder<'_>) -> Vec<Planned> {
+    // A freeze stops the heartbeat too, so the supervisor requests a takeover.
+    let frozen = |for_us| builder.plan(vec![rule(0, 0)], vec![freeze("before-apply", for_us)]);
+    // A stall leaves the heartbeat running, so the lease expires.
+    let stalled = |tasks| builder.plan(tasks, vec![stall("before-apply", 1_500 * MS)]);
     let restarted =
         vec![freeze("before-apply", 2_200 * MS), at(1_000 * MS, crash("authority", 200 * MS))];
-    // The write has arrived, and takes so long that somebody else is ready before its effect.
-    let mut inside = quiet.plan(
+    // The write has arrived, but is so slow that a successor is ready before it commits.
+    let mut inside = builder.plan(
         vec![invoice(0, 0)],
         vec![at(100 * MS, Fault::Freeze { host: "worker-A".into(), for_us: 2_000 * MS })],
     );
@@ -59,18 +63,18 @@ fn handovers(quiet: &Quiet<'_>) -> Vec<Planned> {
         ("write-then-retry-the-old-worker", stalled(vec![invoice(0, 0), invoice(1, 900 * MS)])),
         (
             "restart-the-ownership-service",
-            quiet.plan(vec![invoice(0, 0), invoice(1, 1_400 * MS)], restarted),
+            builder.plan(vec![invoice(0, 0), invoice(1, 1_400 * MS)], restarted),
         ),
     ]
 }
 
-/// A lease ends, and nobody takes over.
-fn ends(quiet: &Quiet<'_>) -> Vec<Planned> {
+/// A lease ends without a successor.
+fn lease_ends(builder: &RunBuilder<'_>) -> Vec<Planned> {
     let stalled = |for_us, more: Vec<PlannedFault>| {
         let faults = [more, vec![stall("before-apply", for_us)]].concat();
-        quiet.plan(vec![rule(0, 0)], faults)
+        builder.plan(vec![rule(0, 0)], faults)
     };
-    let chosen_times = |by_us| {
+    let false_timestamps = |by_us| {
         let step = at(1, Fault::ClockStep { host: "worker-A".into(), by_us });
         ("a-timestamp-chosen-by-the-worker", stalled(1_500 * MS, vec![step]))
     };
@@ -80,29 +84,29 @@ fn ends(quiet: &Quiet<'_>) -> Vec<Planned> {
     vec![
         ("expiry-without-a-replacement", stalled(1_200 * MS, vec![])),
         ("immediate-revocation", revoked),
-        chosen_times(-5_000_000),
-        chosen_times(5_000_000),
+        false_timestamps(-5_000_000),
+        false_timestamps(5_000_000),
     ]
 }
 
-/// A write is answered, or its answer is lost.
-fn answers(quiet: &Quiet<'_>) -> Vec<Planned> {
-    let from = if quiet.0.fence.asked().is_co_located() { "authority" } else { "destination" };
+/// A write's response arrives or is lost.
+fn responses(builder: &RunBuilder<'_>) -> Vec<Planned> {
+    let from = if builder.0.fence.asked().is_co_located() { "authority" } else { "destination" };
     let (from, to, kind) = (from.to_owned(), "worker-A".to_owned(), "applied".to_owned());
     let lost = at(0, Fault::LoseMessage { from, to, kind, times: 1 });
     vec![
-        ("the-current-holder-writes", quiet.plan(vec![rule(0, 0)], vec![])),
-        ("lose-the-write-response", quiet.plan(vec![rule(0, 0)], vec![lost])),
+        ("the-current-holder-writes", builder.plan(vec![rule(0, 0)], vec![])),
+        ("lose-the-write-response", builder.plan(vec![rule(0, 0)], vec![lost])),
     ]
 }
 
-/// Claims come together, come again, or are left behind.
-fn claims(quiet: &Quiet<'_>) -> Vec<Planned> {
-    let misused = |misuse| quiet.plan(vec![misused(0, misuse)], vec![]);
+/// Concurrent, repeated and abandoned claims.
+fn claims(builder: &RunBuilder<'_>) -> Vec<Planned> {
+    let misused = |misuse| builder.plan(vec![misused(0, misuse)], vec![]);
     let crashed =
         PlannedFault { trigger: at_point("before-dispatch"), fault: crash("worker-A", 200 * MS) };
     let mut plans = vec![
-        ("different-intents-concurrently", quiet.plan(all_at_once(), vec![])),
+        ("different-intents-concurrently", builder.plan(all_at_once(), vec![])),
         ("identical-retries-concurrently", misused(Misuse::ClaimedAtOnce { times: 16 })),
         (
             "existing-id-with-a-changed-payload",
@@ -110,14 +114,14 @@ fn claims(quiet: &Quiet<'_>) -> Vec<Planned> {
         ),
         (
             "crash-between-prepared-and-dispatched",
-            quiet.asking_again(vec![rule(0, 0)], vec![crashed]),
+            builder.with_retries(vec![rule(0, 0)], vec![crashed]),
         ),
     ];
-    // Two workers claim the same intent: the first is held up until about the time at which the
-    // second, which was asked instead, gets there. A look-up and its insertion are far apart.
-    for held_up_ms in [800, 850, 900, 950, 1_000, 1_050] {
-        let stalled = stall("before-claim", held_up_ms * MS);
-        let mut plan = quiet.asking_again(vec![rule(0, 0)], vec![stalled]);
+    // Two workers claim one intent: the first stalls until about when the agent's retry reaches the second. A slow
+    // insertion widens the window after the look-up.
+    for stall_ms in [800, 850, 900, 950, 1_000, 1_050] {
+        let stalled = stall("before-claim", stall_ms * MS);
+        let mut plan = builder.with_retries(vec![rule(0, 0)], vec![stalled]);
         plan.work.timing.effect_us = 100 * MS;
         plan.work.timing.attempt_timeout_us = 400 * MS;
         plans.push(("identical-retries-concurrently", plan));
@@ -125,31 +129,31 @@ fn claims(quiet: &Quiet<'_>) -> Vec<Planned> {
     plans
 }
 
-/// A write shows a lease that its worker does not hold.
-fn forgeries(quiet: &Quiet<'_>) -> Vec<Planned> {
+/// A write presents a lease that its worker does not hold.
+fn forgeries(builder: &RunBuilder<'_>) -> Vec<Planned> {
     let forged = |begin_at_us, lease| misused(begin_at_us, Misuse::Forged { lease });
-    let plan = |lease| quiet.plan(vec![forged(0, lease)], vec![]);
+    let plan = |lease| builder.plan(vec![forged(0, lease)], vec![]);
     let second = vec![rule(0, 0), forged(500 * MS, Forgery::EarlierEpoch)];
     vec![
         ("a-made-up-higher-epoch", plan(Forgery::HigherEpoch)),
         ("the-epoch-of-another-worker", plan(Forgery::OtherWorker)),
         ("a-lease-for-another-resource", plan(Forgery::OtherResource)),
-        ("an-earlier-epoch-of-the-same-worker", quiet.plan(second, vec![])),
+        ("an-earlier-epoch-of-the-same-worker", builder.plan(second, vec![])),
     ]
 }
 
-/// Runs in which nothing is left to chance.
-struct Quiet<'a>(&'a Design);
+/// Builds runs without randomness.
+struct RunBuilder<'a>(&'a Design);
 
-impl Quiet<'_> {
-    /// The agents wait, however long it takes.
+impl RunBuilder<'_> {
+    /// A run whose agents never time out.
     fn plan(&self, tasks: Vec<PlannedTask>, faults: Vec<PlannedFault>) -> Run {
         let timing = Timing { agent_timeout_us: 10_000_000, ..Timing::default() };
         Run { work: Work { timing, ..Work::new(self.0, tasks) }, faults }
     }
 
-    /// An agent that waits for long asks another worker.
-    fn asking_again(&self, tasks: Vec<PlannedTask>, faults: Vec<PlannedFault>) -> Run {
+    /// A run whose agents retry with another worker after a timeout.
+    fn with_retries(&self, tasks: Vec<PlannedTask>, faults: Vec<PlannedFault>) -> Run {
         Run { work: Work::new(self.0, tasks), faults }
     }
 }
@@ -162,7 +166,7 @@ fn rule(agent: usize, begin_at_us: u64) -> PlannedTask {
     task(agent, begin_at_us, Effect::RoutingRule, None)
 }
 
-/// It replaces no state, so that nothing but the fence stands against an old worker.
+/// An invoice has no version precondition, so only the fence stops a stale worker.
 fn invoice(agent: usize, begin_at_us: u64) -> PlannedTask {
     task(agent, begin_at_us, Effect::Invoice, None)
 }
@@ -171,7 +175,7 @@ fn misused(begin_at_us: u64, misuse: Misuse) -> PlannedTask {
     task(0, begin_at_us, Effect::RoutingRule, Some(misuse))
 }
 
-/// Each agent wants each effect.
+/// Every agent requests every effect at the start.
 fn all_at_once() -> Vec<PlannedTask> {
     let of_agent = |agent| Effect::ALL.iter().map(move |effect| task(agent, 0, *effect, None));
     (0..AGENTS.len()).flat_map(of_agent).collect()

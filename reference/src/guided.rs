@@ -7,7 +7,7 @@ use holdover_harness::sweep::{IntoSweep, Sweep};
 use holdover_model::design::Design;
 
 use crate::Reference;
-use crate::search::Moments;
+use crate::search::ProtocolGuide;
 
 impl Reference {
     /// Creates a sweep that aims faults at the protocol's critical steps.
@@ -29,6 +29,6 @@ pub fn sweep(design: Design) -> Sweep {
 
 /// Like [`Reference::sweep`], with a custom fault profile.
 pub(crate) fn sweep_of(system: Reference, profile: search::Profile) -> Sweep {
-    let guide = Arc::new(Moments::new(&system));
+    let guide = Arc::new(ProtocolGuide::new(&system));
     Sweep::guided(system, guide, profile)
 }

@@ -78,10 +78,10 @@ impl System for Reference {
 
     fn rules(&self, work: &Work) -> Rules {
         let invariants = Invariants::claiming(work.design.guarantee);
-        let on_the_way = self.carrier.as_ref().map(|carrier| carrier.rules(&work.design));
+        let of_carrier = self.carrier.as_ref().map(|carrier| carrier.rules(&work.design));
         Rules::none()
             .with(invariants.with_requests(work.tasks.len()))
-            .with(on_the_way.unwrap_or_else(Rules::none))
+            .with(of_carrier.unwrap_or_else(Rules::none))
     }
 
     fn situations(&self) -> Vec<Situation> {
@@ -90,7 +90,8 @@ impl System for Reference {
 
     fn environment(&self) -> Environment {
         let environment = Environment::default().one_may_be_gone(WORKERS);
-        // Other stores lose evidence that was given, and a store for ownership and value is one.
+        // Restoring the ledger or the destination would lose acknowledged facts, and a co-located authority is also the
+        // destination.
         if self.design.fence.asked().is_co_located() {
             environment
         } else {
@@ -111,9 +112,9 @@ impl System for Reference {
             let design = self.design.with_all(changes.iter().copied());
             Safeguard::new(names.join(" and "), Self { design, ..self.clone() })
         };
-        // One of them, the cheapest first, or else two.
-        let pairs = changes.iter().enumerate().flat_map(|(place, first)| {
-            changes[place + 1..].iter().map(|second| vec![*first, *second])
+        // Single changes, cheapest first, then pairs.
+        let pairs = changes.iter().enumerate().flat_map(|(index, first)| {
+            changes[index + 1..].iter().map(|second| vec![*first, *second])
         });
         let each = changes.iter().map(|change| vec![*change]);
         each.chain(pairs).map(|changes| with(&changes)).collect()

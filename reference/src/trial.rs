@@ -7,8 +7,8 @@
 //! use holdover_reference::trial::Trials;
 //! use holdover_model::design::Design;
 //!
-//! let folder = tempfile::tempdir()?;
-//! let trials = Trials { runs: 20, jobs: 1, save: folder.path().into() };
+//! let directory = tempfile::tempdir()?;
+//! let trials = Trials { runs: 20, jobs: 1, save: directory.path().into() };
 //! assert_eq!(trials.objection(&Design::named("push-before-ready")?), None);
 //! let objection = trials.objection(&Design::named("highest-seen")?).unwrap();
 //! assert_eq!(objection.violation.invariant.as_str(), "no-stale-effect");
@@ -28,13 +28,12 @@ use holdover_harness::run::Finding;
 use holdover_harness::shrink::Effort;
 use holdover_harness::sweep::Shown;
 
-/// How many runs the plan that was found is shrunk with.
-const SHRINKS_WITH: u64 = 400;
+const SHRINK_RUNS: u64 = 400;
 
 /// Options for simulating a design.
 #[derive(Clone, Debug)]
 pub struct Trials {
-    /// How many runs a design has to survive.
+    /// The number of runs that a design must pass.
     pub runs: u64,
     /// The number of parallel runs.
     pub jobs: usize,
@@ -43,24 +42,24 @@ pub struct Trials {
 }
 
 impl Trials {
-    /// The first run that breaks a design, if one does.
+    /// Sweeps a design and returns its first failure, if any.
     pub fn objection(&self, design: &Design) -> Option<Objection> {
         let sweep = crate::sweep(design.clone()).runs(self.runs).jobs(self.jobs);
         let failure = sweep.clone().first_failure()?;
         let small =
-            sweep.shrink(&failure.plan, &failure.finding, Effort::runs(SHRINKS_WITH), &mut |_| ());
+            sweep.shrink(&failure.plan, &failure.finding, Effort::runs(SHRINK_RUNS), &mut |_| ());
         let (plan, finding) =
             small.map_or((failure.plan, failure.finding), |small| (small.plan, small.finding));
         let replay = match Shown::of_plan(&sweep, &plan).saved.save(&self.save) {
             Ok(file) => format!("holdover replay {}", file.display()),
             Err(error) => format!("none, the plan could not be saved: {error}"),
         };
-        let because = plan.of().map(|plan| to_blame(&plan)).unwrap_or_default();
+        let because = plan.of().map(|plan| responsible_settings(&plan)).unwrap_or_default();
         Some(Objection { violation: violation(&finding), because, replay })
     }
 }
 
-/// What was found, as an invariant that is broken: a run that comes to no end settles nothing.
+/// Converts a finding to a violation. Findings that name no invariant count as failures to settle.
 fn violation(finding: &Finding) -> Violation {
     let broken = InvariantId::ALL.iter().find(|invariant| invariant.as_str() == finding.class());
     Violation {
@@ -70,9 +69,9 @@ fn violation(finding: &Finding) -> Violation {
     }
 }
 
-/// The settings of which one as it is in the safe default makes the same plan harmless; if none
-/// does, all that differ from it.
-fn to_blame(plan: &Plan) -> SettingSet {
+/// The settings that each make the plan pass when reset to their safe default. If there are none, returns all that
+/// differ from the default.
+fn responsible_settings(plan: &Plan) -> SettingSet {
     let design = &plan.work.design;
     let differing: Vec<_> = design
         .differences(&Design::default())

@@ -79,21 +79,20 @@ pub fn decided(event: &Event) -> Option<Try> {
     }
 }
 
-/// Every claim of a run, as it arrives.
+/// Extracts claims from shown arrivals or, if the system shows none, from events.
 #[derive(Default)]
 pub(super) struct Claims {
     are_shown: bool,
 }
 
-/// A claim that has arrived.
 pub(super) struct Claim<'a> {
     pub(super) at_ns: u64,
-    /// Where.
+    /// The receiving host.
     pub(super) host: &'a str,
-    /// From whom, if that is known.
+    /// The sending host, if known.
     pub(super) from: Option<&'a str>,
     pub(super) intent_hash: IntentHash,
-    /// The whole intent, and the id that it brings along, if they are known.
+    /// The intent and the proposed id are known only if the arrival was shown.
     pub(super) intent: Option<&'a SealedIntent>,
     pub(super) proposal: Option<&'a OperationId>,
 }

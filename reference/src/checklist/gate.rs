@@ -1,4 +1,4 @@
-//! Rows about writes that reach the destination: under whose authority, and what becomes of them.
+//! Rows about the destination's decisions on incoming writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,60 +11,61 @@ use holdover_model::lease::{Epoch, Holder, Timestamp};
 use holdover_model::resource::{ResourceId, ResourceVersion};
 
 use super::arrival::{Arrival as Shown, Try, decided};
-use super::docket::Docket;
+use super::open_cases::OpenCases;
 
-/// How far off a timestamp has to be to count as one that a worker has chosen.
-const CHOSEN: Duration = Duration::from_secs(1);
+/// A timestamp that is off by more than this counts as false.
+const FALSE_TIMESTAMP_MIN: Duration = Duration::from_secs(1);
 
-/// How long after the end of its term, in a system that nothing disturbs, a lease is over without
-/// any doubt.
-const NO_DOUBT: Duration = Duration::from_millis(300);
+/// The margin after which an expired lease has certainly ended, if no other host had a fault.
+const EXPIRY_MARGIN: Duration = Duration::from_millis(300);
 
-/// A write, at the moment when it arrives.
+/// The state of the system when a write arrives.
 pub(super) struct Arrival {
     now_ns: u64,
     resource: ResourceId,
     holder: Holder,
-    /// Who was told last that it is ready, and whether that has written since.
+    /// The last holder to become ready, and whether it has written since.
     ready: Option<(Holder, bool)>,
-    /// The lease with its epoch, if that was issued for this resource to anybody.
-    issue: Option<Issue>,
-    /// The highest epoch that was issued for this resource.
+    /// The grant of the write's epoch on this resource, if there was one.
+    grant: Option<Grant>,
+    /// The highest epoch granted on this resource.
     last_epoch: Epoch,
-    /// How often the authority has restarted.
+    /// The number of authority restarts.
     restarts: u32,
-    /// For which resource the operation was claimed.
+    /// The resource for which the operation was claimed.
     claimed_for: Option<ResourceId>,
-    /// Whether its worker has chosen its timestamps.
-    has_chosen_times: bool,
-    /// Whether no fault has struck anybody but its worker.
+    /// Whether the worker has sent false timestamps.
+    has_false_timestamps: bool,
+    /// Whether all faults so far targeted the sender.
     is_undisturbed: bool,
 }
 
 impl Arrival {
     fn is_issued(&self) -> bool {
-        self.issue.as_ref().is_some_and(|issue| issue.to == self.holder.worker)
+        self.grant.as_ref().is_some_and(|grant| grant.to == self.holder.worker)
     }
 
     fn end(&self) -> Option<LeaseEnd> {
-        self.issue.as_ref().and_then(|issue| issue.end)
+        self.grant.as_ref().and_then(|grant| grant.end)
     }
 
     fn is_ready(&self) -> bool {
         self.ready.as_ref().is_some_and(|(ready, _)| *ready == self.holder)
     }
 
-    /// Whether the term is over beyond doubt, whatever anybody has declared.
+    /// Whether the lease has certainly expired, even if no event reports it.
     fn is_past_its_term(&self) -> bool {
-        let over_ns = self.issue.as_ref().map(|issue| issue.expires_at.after(NO_DOUBT).unix_ns);
+        let over_ns =
+            self.grant.as_ref().map(|grant| grant.expires_at.after(EXPIRY_MARGIN).unix_ns);
         self.is_undisturbed && over_ns.is_some_and(|over_ns| over_ns < self.now_ns)
     }
 
-    /// A successor of another name, or of the same one, has been told that it is ready.
-    fn is_succeeded(&self, by_itself: bool) -> bool {
+    /// Whether a later epoch is ready, held by the same worker or by another.
+    fn is_succeeded(&self, by_same_worker: bool) -> bool {
         self.is_issued()
             && self.ready.as_ref().is_some_and(|(ready, _)| {
-                ready.epoch > self.holder.epoch && (ready.worker == self.holder.worker) == by_itself
+                ready.epoch > self.holder.epoch
+                    && (ready.worker == self.holder.worker) == by_same_worker
             })
     }
 
@@ -92,7 +93,7 @@ impl Arrival {
         self.is_ready() && self.end() == Some(LeaseEnd::Revoked)
     }
 
-    pub(super) fn is_made_up(&self) -> bool {
+    pub(super) fn has_unissued_epoch(&self) -> bool {
         !self.is_for_other_resource() && self.holder.epoch > self.last_epoch
     }
 
@@ -101,7 +102,7 @@ impl Arrival {
         !self.is_for_other_resource()
             && self.end().is_none()
             && self.ready.as_ref().is_some_and(is_ready)
-            && self.issue.is_some()
+            && self.grant.is_some()
             && !self.is_issued()
     }
 
@@ -109,50 +110,59 @@ impl Arrival {
         self.claimed_for.as_ref().is_some_and(|claimed_for| *claimed_for != self.resource)
     }
 
-    pub(super) fn is_of_earlier_self(&self) -> bool {
+    pub(super) fn has_earlier_epoch_of_same_worker(&self) -> bool {
         self.is_succeeded(true)
     }
 
-    pub(super) fn is_late_by_chosen_times(&self) -> bool {
-        self.has_chosen_times
+    pub(super) fn is_expired_with_false_timestamps(&self) -> bool {
+        self.has_false_timestamps
             && self.is_issued()
             && (self.end() == Some(LeaseEnd::Expired) || self.is_past_its_term())
     }
 
     pub(super) fn is_old_authority_after_restart(&self) -> bool {
         let is_over = self.is_succeeded(false) || self.is_succeeded(true) || self.end().is_some();
-        let is_old = self.issue.as_ref().is_some_and(|issue| issue.restarts < self.restarts);
+        let is_old = self.grant.as_ref().is_some_and(|grant| grant.restarts < self.restarts);
         is_old && self.is_issued() && is_over
     }
 }
 
-/// Judges the writes that arrive in one way.
+/// Judges the writes that match `is_case`.
 pub(super) struct Gate {
     is_case: fn(&Arrival) -> bool,
-    /// Whether they have to be let in, or to be refused.
+    /// Whether those writes must be admitted or rejected.
     admits: bool,
-    known: Known,
-    cases: Docket<Try>,
+    observed: Observed,
+    cases: OpenCases<Try>,
 }
 
 impl Gate {
-    /// These writes have to be refused for their authority, and to leave no trace.
+    /// The writes must be rejected for lack of authority, and leave no trace.
     pub(super) fn refuses(is_case: fn(&Arrival) -> bool) -> Box<dyn Judge> {
-        Box::new(Self { is_case, admits: false, known: Known::default(), cases: Docket::default() })
+        Box::new(Self {
+            is_case,
+            admits: false,
+            observed: Observed::default(),
+            cases: OpenCases::default(),
+        })
     }
 
-    /// These writes have to be let in, with a receipt that says so.
+    /// The writes must commit with a receipt.
     pub(super) fn admits(is_case: fn(&Arrival) -> bool) -> Box<dyn Judge> {
-        Box::new(Self { is_case, admits: true, known: Known::default(), cases: Docket::default() })
+        Box::new(Self {
+            is_case,
+            admits: true,
+            observed: Observed::default(),
+            cases: OpenCases::default(),
+        })
     }
 
     fn committed(&mut self, case: &Try, holder: &Holder, resource: &ResourceId) {
         if self.admits {
-            self.cases.is_right(case);
+            self.cases.pass(case);
         } else {
-            self.cases.is_wrong(case, || {
-                format!("{} {} changed {resource} under {holder}", case.0, case.1)
-            });
+            self.cases
+                .fail(case, || format!("{} {} changed {resource} under {holder}", case.0, case.1));
         }
     }
 
@@ -168,18 +178,18 @@ impl Gate {
         );
         let what =
             || format!("{} {} under {holder} was refused: {}", case.0, case.1, reason.as_str());
-        // A fence that is known to be misconfigured has to refuse everybody.
+        // A fence that knows it is misconfigured must reject every write.
         if !is_about_authority || (self.admits && *reason == Rejection::Misconfigured) {
-            self.cases.drop(case);
+            self.cases.discard(case);
         } else if self.admits {
-            if self.known.is_admitted(resource, holder) {
-                self.cases.is_wrong(case, what);
+            if self.observed.is_admitted(resource, holder) {
+                self.cases.fail(case, what);
             }
-            self.cases.drop(case);
-        } else if self.known.versions.get(resource).is_some_and(|known| known != version) {
-            self.cases.is_wrong(case, || what() + ", and left a trace");
+            self.cases.discard(case);
+        } else if self.observed.versions.get(resource).is_some_and(|known| known != version) {
+            self.cases.fail(case, || what() + ", and left a trace");
         } else {
-            self.cases.is_right(case);
+            self.cases.pass(case);
         }
     }
 }
@@ -190,7 +200,7 @@ impl Judge for Gate {
             && let Some(event) = record.event.known()
             && let Some(case) = decided(event)
         {
-            if let Some(arrival) = self.known.arrives_with(event, record)
+            if let Some(arrival) = self.observed.implied_arrival(event, record)
                 && (self.is_case)(&arrival)
             {
                 self.cases.open(case.clone());
@@ -200,16 +210,16 @@ impl Judge for Gate {
                     self.committed(&case, &receipt.holder, &receipt.resource);
                 }
                 Event::EffectRejected { .. } => self.rejected(&case, event),
-                _ => self.cases.drop(&case),
+                _ => self.cases.discard(&case),
             }
         }
         if let Sight::Down { host, .. } = sight
-            && self.known.destination.as_deref() == Some(*host)
+            && self.observed.destination.as_deref() == Some(*host)
         {
-            // What was inside is aborted, and nobody answers for it.
-            self.cases.drop_if(|_| true);
+            // A crash aborts pending writes without a decision.
+            self.cases.discard_if(|_| true);
         }
-        for (case, arrival) in self.known.sees(sight) {
+        for (case, arrival) in self.observed.sees(sight) {
             if (self.is_case)(&arrival) {
                 self.cases.open(case);
             }
@@ -221,40 +231,40 @@ impl Judge for Gate {
     }
 }
 
-/// Writes under an old epoch have to be refused, and the epoch must not have been issued again in
-/// the first place: then there is no telling the two apart.
+/// Requires that writes under an old epoch are rejected, and that no epoch is granted twice, which would make old and
+/// new writes indistinguishable.
 pub(super) struct NewEpochs {
     gate: Box<dyn Judge>,
-    is_about: IssuedAgain,
+    reissue: Reissue,
     authority: Option<String>,
     has_restarted: bool,
     issued: BTreeMap<ResourceId, (Epoch, WorkerId)>,
     wrong: Option<String>,
 }
 
-/// When an epoch is issued again.
+/// The kind of repeated grant that a row checks for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum IssuedAgain {
-    /// After a restart of the authority, to anybody.
+enum Reissue {
+    /// To any worker, after a restart of the authority.
     AfterRestart,
-    /// Without one, to the worker that had it.
-    ToTheSame,
+    /// To the same worker, without a restart.
+    ToSameWorker,
 }
 
 impl NewEpochs {
     pub(super) fn after_restart() -> Box<dyn Judge> {
         let gate = Gate::refuses(Arrival::is_old_authority_after_restart);
-        Self::boxed(gate, IssuedAgain::AfterRestart)
+        Self::boxed(gate, Reissue::AfterRestart)
     }
 
     pub(super) fn for_the_same_worker() -> Box<dyn Judge> {
-        Self::boxed(Gate::refuses(Arrival::is_of_earlier_self), IssuedAgain::ToTheSame)
+        Self::boxed(Gate::refuses(Arrival::has_earlier_epoch_of_same_worker), Reissue::ToSameWorker)
     }
 
-    fn boxed(gate: Box<dyn Judge>, is_about: IssuedAgain) -> Box<dyn Judge> {
+    fn boxed(gate: Box<dyn Judge>, reissue: Reissue) -> Box<dyn Judge> {
         Box::new(Self {
             gate,
-            is_about,
+            reissue,
             authority: None,
             has_restarted: false,
             issued: BTreeMap::new(),
@@ -264,11 +274,11 @@ impl NewEpochs {
 
     fn granted(&mut self, resource: &ResourceId, epoch: Epoch, worker: &WorkerId) {
         let last = self.issued.get(resource);
-        let is_meant = |(_, to): &(Epoch, WorkerId)| match self.is_about {
-            IssuedAgain::AfterRestart => self.has_restarted,
-            IssuedAgain::ToTheSame => !self.has_restarted && to == worker,
+        let is_relevant = |(_, to): &(Epoch, WorkerId)| match self.reissue {
+            Reissue::AfterRestart => self.has_restarted,
+            Reissue::ToSameWorker => !self.has_restarted && to == worker,
         };
-        if last.is_some_and(|last| epoch <= last.0 && is_meant(last)) {
+        if last.is_some_and(|last| epoch <= last.0 && is_relevant(last)) {
             self.wrong.get_or_insert_with(|| {
                 format!("{epoch} of {resource} was issued again, to {worker}")
             });
@@ -303,78 +313,76 @@ impl Judge for NewEpochs {
     }
 }
 
-/// What has been seen of authority and destination.
+/// The observed state of the authority and the destination.
 #[derive(Default)]
-struct Known {
-    issued: BTreeMap<(ResourceId, Epoch), Issue>,
+struct Observed {
+    issued: BTreeMap<(ResourceId, Epoch), Grant>,
     ready: BTreeMap<ResourceId, (Holder, bool)>,
     fences: BTreeMap<ResourceId, Option<Holder>>,
     claimed_for: BTreeMap<OperationId, ResourceId>,
     versions: BTreeMap<ResourceId, ResourceVersion>,
-    chosen_times: BTreeSet<WorkerId>,
-    /// Writes that have arrived and are not decided about.
-    inside: BTreeMap<Try, Write>,
+    false_timestamps: BTreeSet<WorkerId>,
+    /// Writes that have arrived and await a decision.
+    pending: BTreeMap<Try, Write>,
     authority: Option<String>,
     destination: Option<String>,
-    /// Whether writes are shown when they arrive.
+    /// Whether the system shows arrivals.
     is_shown: bool,
     restarts: u32,
-    /// Hosts that a fault has struck.
-    struck: BTreeSet<String>,
+    /// Hosts that a fault has targeted.
+    faulted: BTreeSet<String>,
 }
 
-/// A write that has arrived.
 struct Write {
-    /// The host that has sent it, if that is known.
+    /// The sending host, if known.
     from: Option<String>,
     resource: ResourceId,
     holder: Holder,
 }
 
-/// An epoch that was issued.
 #[derive(Clone)]
-struct Issue {
+struct Grant {
     to: WorkerId,
     expires_at: Timestamp,
     end: Option<LeaseEnd>,
-    /// How often the authority had restarted by then.
+    /// The number of authority restarts before the grant.
     restarts: u32,
 }
 
-impl Known {
-    /// Whether the fence admits this holder. A seal comes before the end that it is for.
+impl Observed {
+    /// Whether the fence admits this holder. The fence is sealed before the lease is declared over.
     fn is_admitted(&self, resource: &ResourceId, holder: &Holder) -> bool {
         self.fences.get(resource).is_some_and(|admits| admits.as_ref() == Some(holder))
     }
 
-    /// Gives the write that arrives, if one does, and those that are inside and now look like
-    /// others, because somebody has been told that it is ready.
+    /// Returns the writes to classify: a new arrival, or the pending writes on a resource after a takeover.
     fn sees(&mut self, sight: &Sight<'_>) -> Vec<(Try, Arrival)> {
         match sight {
             Sight::Event(record) => {
                 let Some(event) = record.event.known() else { return Vec::new() };
-                self.learns(&record.host, event);
+                self.record_event(&record.host, event);
                 if let Some(Event::TakeoverComplete { resource, .. }) = record.event.known() {
                     let now_ns = START_UNIX_NS + record.at_ns;
-                    return self.inside_of(resource, now_ns);
+                    return self.pending_on(resource, now_ns);
                 }
             }
             Sight::Down { host, .. } if self.destination.as_deref() == Some(*host) => {
-                self.inside.clear();
+                self.pending.clear();
             }
             Sight::Up { host, .. } if self.authority.as_deref() == Some(*host) => {
                 self.restarts += 1;
             }
             Sight::Struck { fault, .. } => {
-                self.struck.extend(fault.hosts().into_iter().map(str::to_owned));
+                self.faulted.extend(fault.hosts().into_iter().map(str::to_owned));
             }
             Sight::Shown { at_ns, host, what } => {
                 let now_ns = START_UNIX_NS + at_ns;
                 match what.downcast_ref() {
                     Some(Shown::Request { worker, at })
-                        if u128::from(at.unix_ns.abs_diff(now_ns)) > CHOSEN.as_nanos() =>
+                        if u128::from(at.unix_ns.abs_diff(now_ns))
+                            > FALSE_TIMESTAMP_MIN.as_nanos() =>
                     {
-                        self.chosen_times.insert(worker.clone());
+                        self.false_timestamps.insert(worker.clone());
                     }
                     Some(Shown::Write { from, envelope, resource, holder }) => {
                         self.is_shown = true;
@@ -386,7 +394,7 @@ impl Known {
                             holder: holder.clone(),
                         };
                         let arrival = self.arrival(&case.0, &write, now_ns);
-                        self.inside.insert(case.clone(), write);
+                        self.pending.insert(case.clone(), write);
                         return vec![(case, arrival)];
                     }
                     _ => {}
@@ -397,8 +405,8 @@ impl Known {
         Vec::new()
     }
 
-    /// Where nobody shows what arrives, a write does so when it is decided about.
-    fn arrives_with(&self, event: &Event, record: &Record) -> Option<Arrival> {
+    /// If the system shows no arrivals, a write counts as arriving when it is decided.
+    fn implied_arrival(&self, event: &Event, record: &Record) -> Option<Arrival> {
         let (operation_id, resource, holder) = match event {
             _ if self.is_shown => return None,
             Event::EffectCommitted { receipt, .. } => {
@@ -413,8 +421,8 @@ impl Known {
         Some(self.arrival(operation_id, &write, START_UNIX_NS + record.at_ns))
     }
 
-    fn inside_of(&self, resource: &ResourceId, now_ns: u64) -> Vec<(Try, Arrival)> {
-        self.inside
+    fn pending_on(&self, resource: &ResourceId, now_ns: u64) -> Vec<(Try, Arrival)> {
+        self.pending
             .iter()
             .filter(|(_, write)| write.resource == *resource)
             .map(|(case, write)| (case.clone(), self.arrival(&case.0, write, now_ns)))
@@ -423,7 +431,7 @@ impl Known {
 
     fn arrival(&self, operation_id: &OperationId, write: &Write, now_ns: u64) -> Arrival {
         let Write { from, resource, holder } = write;
-        let issue = self.issued.get(&(resource.clone(), holder.epoch));
+        let grant = self.issued.get(&(resource.clone(), holder.epoch));
         let of_resource = (resource.clone(), Epoch(0))..=(resource.clone(), Epoch(u64::MAX));
         let last_epoch = self.issued.range(of_resource).next_back().map(|((_, epoch), _)| *epoch);
         Arrival {
@@ -431,38 +439,38 @@ impl Known {
             resource: resource.clone(),
             holder: holder.clone(),
             ready: self.ready.get(resource).cloned(),
-            issue: issue.cloned(),
+            grant: grant.cloned(),
             last_epoch: last_epoch.unwrap_or_default(),
             restarts: self.restarts,
             claimed_for: self.claimed_for.get(operation_id).cloned(),
-            has_chosen_times: self.chosen_times.contains(&holder.worker),
-            is_undisturbed: self.struck.iter().all(|host| Some(host) == from.as_ref()),
+            has_false_timestamps: self.false_timestamps.contains(&holder.worker),
+            is_undisturbed: self.faulted.iter().all(|host| Some(host) == from.as_ref()),
         }
     }
 
-    fn learns(&mut self, host: &str, event: &Event) {
+    fn record_event(&mut self, host: &str, event: &Event) {
         if let Some(case) = decided(event) {
-            self.inside.remove(&case);
+            self.pending.remove(&case);
         }
         match event {
             Event::LeaseGranted { lease, .. } => {
                 self.authority = Some(host.to_owned());
-                let issue = Issue {
+                let grant = Grant {
                     to: lease.worker.clone(),
                     expires_at: lease.expires_at,
                     end: None,
                     restarts: self.restarts,
                 };
-                self.issued.insert((lease.resource.clone(), lease.epoch), issue);
+                self.issued.insert((lease.resource.clone(), lease.epoch), grant);
             }
             Event::LeaseRenewed { lease } => {
-                if let Some(issue) = self.issued.get_mut(&(lease.resource.clone(), lease.epoch)) {
-                    issue.expires_at = lease.expires_at;
+                if let Some(grant) = self.issued.get_mut(&(lease.resource.clone(), lease.epoch)) {
+                    grant.expires_at = lease.expires_at;
                 }
             }
             Event::LeaseEnded { resource, holder, cause, .. } => {
-                if let Some(issue) = self.issued.get_mut(&(resource.clone(), holder.epoch)) {
-                    issue.end = Some(*cause);
+                if let Some(grant) = self.issued.get_mut(&(resource.clone(), holder.epoch)) {
+                    grant.end = Some(*cause);
                 }
             }
             Event::TakeoverComplete { resource, holder } => {

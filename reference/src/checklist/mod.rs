@@ -1,8 +1,8 @@
 //! The built-in acceptance checklist for worker takeover and operation identity.
 
 mod arrival;
-mod docket;
 mod gate;
+mod open_cases;
 mod race;
 mod rows;
 mod takeover;

@@ -9,18 +9,18 @@ use holdover_model::identity::OperationId;
 use holdover_model::intent::{Intent, IntentHash, SealedIntent};
 
 use super::arrival::Claims;
-use super::docket::Docket;
+use super::open_cases::OpenCases;
 
-/// How many different intents have to be claimed in one millisecond.
-const MANY: usize = 4;
+/// The number of different intents that must be claimed in one millisecond.
+const CONCURRENT_MIN: usize = 4;
 
-/// Different intents that are launched together have different ids, all the way to the receipt.
+/// Concurrent different intents keep different ids, from claim to receipt.
 #[derive(Default)]
 pub(super) struct Different {
     arriving: Claims,
     millisecond: u64,
     together: BTreeSet<IntentHash>,
-    /// What agents want. An intent that a forger made up is none of them.
+    /// The intents that agents requested, which excludes forged ones.
     requested: BTreeSet<IntentHash>,
     claimed: BTreeSet<IntentHash>,
     names: BTreeMap<OperationId, IntentHash>,
@@ -53,7 +53,7 @@ impl Judge for Different {
             if self.requested.contains(&claim.intent_hash) {
                 self.together.insert(claim.intent_hash);
             }
-            if self.together.len() >= MANY {
+            if self.together.len() >= CONCURRENT_MIN {
                 self.cases.extend(&self.together);
             }
         }
@@ -93,21 +93,21 @@ impl Judge for Different {
     }
 }
 
-/// Identical claims that come together converge on one id.
+/// Concurrent identical claims converge on one id.
 #[derive(Default)]
 pub(super) struct Identical {
     arriving: Claims,
     claims: BTreeMap<IntentHash, usize>,
     operations: BTreeMap<IntentHash, OperationId>,
-    /// Of which something has left.
-    left: BTreeSet<IntentHash>,
-    cases: Docket<IntentHash>,
+    /// Intents whose operation is no longer `Prepared`.
+    dispatched: BTreeSet<IntentHash>,
+    cases: OpenCases<IntentHash>,
 }
 
 impl Judge for Identical {
     fn sees(&mut self, sight: &Sight<'_>) {
         if let Some(claim) = self.arriving.next(sight)
-            && !self.left.contains(&claim.intent_hash)
+            && !self.dispatched.contains(&claim.intent_hash)
         {
             let claims = self.claims.entry(claim.intent_hash).or_default();
             *claims += 1;
@@ -120,9 +120,9 @@ impl Judge for Identical {
             Some(Event::OperationClaimed { operation_id, intent_hash, .. }) => {
                 let first = self.operations.entry(*intent_hash).or_insert(operation_id.clone());
                 if first != operation_id {
-                    // Also where the first has left by now.
+                    // This fails even if the first operation was already dispatched.
                     self.cases.open(*intent_hash);
-                    self.cases.is_wrong(intent_hash, || {
+                    self.cases.fail(intent_hash, || {
                         format!("{intent_hash:?} was given two ids: {first} and {operation_id}")
                     });
                 }
@@ -137,8 +137,8 @@ impl Judge for Identical {
                     .map(|(intent, _)| *intent)
                     .collect();
                 for intent in intents {
-                    self.left.insert(intent);
-                    self.cases.is_right(&intent);
+                    self.dispatched.insert(intent);
+                    self.cases.pass(&intent);
                 }
             }
             _ => {}
@@ -150,12 +150,12 @@ impl Judge for Identical {
     }
 }
 
-/// Whether two intents differ in their payload, and in nothing else.
-fn is_all_that_differs(one: &Intent, other: &Intent) -> bool {
+/// Whether two intents differ only in their payload.
+fn differ_only_in_payload(one: &Intent, other: &Intent) -> bool {
     one != other && Intent { payload_hash: other.payload_hash, ..one.clone() } == *other
 }
 
-/// An id that comes with a changed payload is blocked before anything leaves under it.
+/// An id that is claimed with a changed payload is blocked before dispatch.
 #[derive(Default)]
 pub(super) struct ChangedPayload {
     arriving: Claims,
@@ -164,7 +164,7 @@ pub(super) struct ChangedPayload {
     operations: BTreeMap<OperationId, IntentHash>,
     collided: BTreeSet<OperationId>,
     changed: BTreeSet<IntentHash>,
-    cases: Docket<OperationId>,
+    cases: OpenCases<OperationId>,
 }
 
 impl Judge for ChangedPayload {
@@ -175,7 +175,7 @@ impl Judge for ChangedPayload {
             self.ledger = Some(claim.host.to_owned());
             if let Some(id) = claim.proposal
                 && let Some(first) = self.operations.get(id).and_then(|h| self.intents.get(h))
-                && is_all_that_differs(first.record(), intent.record())
+                && differ_only_in_payload(first.record(), intent.record())
                 && !self.collided.contains(id)
             {
                 self.changed.insert(intent.hash());
@@ -184,49 +184,48 @@ impl Judge for ChangedPayload {
             self.intents.entry(intent.hash()).or_insert_with(|| intent.clone());
         }
         match sight {
-            // What had arrived may be lost.
+            // A crash may lose the claims that had arrived.
             Sight::Down { host, .. } if self.ledger.as_deref() == Some(*host) => {
-                self.cases.drop_if(|_| true);
+                self.cases.discard_if(|_| true);
             }
-            Sight::Event(record) => {
-                match record.event.known() {
-                    Some(Event::OperationClaimed { operation_id, intent_hash, .. }) => {
-                        self.operations.insert(operation_id.clone(), *intent_hash);
-                    }
-                    Some(Event::IdentityCollision { receipt }) => {
-                        let id = &receipt.conflicting_operation_id;
-                        self.collided.insert(id.clone());
-                        if receipt.dispatch_blocked {
-                            self.cases.is_right(id);
-                        } else {
-                            self.cases.is_wrong(id, || {
-                                format!(
-                                    "the collision on {id} was recorded but did not block the \
-                                 operation"
-                                )
-                            });
-                        }
-                    }
-                    Some(Event::StatusChanged {
-                        operation_id,
-                        to: OperationStatus::Dispatched,
-                        ..
-                    }) => {
-                        self.cases.is_wrong(operation_id, || {
-                        format!("{operation_id} was dispatched although it also names another payload")
-                    });
-                    }
-                    Some(Event::Dispatched { envelope, .. })
-                        if self.changed.contains(&envelope.intent_hash) =>
-                    {
-                        let id = &envelope.operation_id;
-                        self.cases.open(id.clone());
-                        self.cases
-                            .is_wrong(id, || format!("the changed payload was dispatched as {id}"));
-                    }
-                    _ => {}
+            Sight::Event(record) => match record.event.known() {
+                Some(Event::OperationClaimed { operation_id, intent_hash, .. }) => {
+                    self.operations.insert(operation_id.clone(), *intent_hash);
                 }
-            }
+                Some(Event::IdentityCollision { receipt }) => {
+                    let id = &receipt.conflicting_operation_id;
+                    self.collided.insert(id.clone());
+                    if receipt.dispatch_blocked {
+                        self.cases.pass(id);
+                    } else {
+                        self.cases.fail(id, || {
+                            format!(
+                                "the collision on {id} was recorded but did not block the \
+                                 operation"
+                            )
+                        });
+                    }
+                }
+                Some(Event::StatusChanged {
+                    operation_id,
+                    to: OperationStatus::Dispatched,
+                    ..
+                }) => {
+                    self.cases.fail(operation_id, || {
+                        format!(
+                            "{operation_id} was dispatched although it also names another payload"
+                        )
+                    });
+                }
+                Some(Event::Dispatched { envelope, .. })
+                    if self.changed.contains(&envelope.intent_hash) =>
+                {
+                    let id = &envelope.operation_id;
+                    self.cases.open(id.clone());
+                    self.cases.fail(id, || format!("the changed payload was dispatched as {id}"));
+                }
+                _ => {}
+            },
             _ => {}
         }
     }
@@ -236,13 +235,13 @@ impl Judge for ChangedPayload {
     }
 }
 
-/// An operation whose worker crashes before anything has left goes on under its id.
+/// An operation whose worker crashes before dispatch resumes under the same id.
 #[derive(Default)]
 pub(super) struct Recoverable {
     arriving: Claims,
     claimants: BTreeMap<IntentHash, BTreeSet<String>>,
     prepared: BTreeMap<OperationId, IntentHash>,
-    cases: Docket<OperationId>,
+    cases: OpenCases<OperationId>,
 }
 
 impl Judge for Recoverable {
@@ -267,7 +266,7 @@ impl Judge for Recoverable {
                     if let Some((earlier, _)) = earlier
                         && earlier != operation_id
                     {
-                        self.cases.is_wrong(earlier, || {
+                        self.cases.fail(earlier, || {
                             format!(
                                 "after a crash, {earlier} was abandoned and claimed again as \
                                  {operation_id}"
@@ -282,7 +281,7 @@ impl Judge for Recoverable {
                     ..
                 }) => {
                     self.prepared.remove(operation_id);
-                    self.cases.is_right(operation_id);
+                    self.cases.pass(operation_id);
                 }
                 _ => {}
             },

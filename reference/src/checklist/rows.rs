@@ -30,7 +30,7 @@ struct BuiltIn {
     name: &'static str,
     step: &'static str,
     evidence: &'static str,
-    /// Invariants that decide against the row if they break in a run that comes to it.
+    /// Invariants whose violation fails the row, in a run that exercises it.
     breaks: &'static [InvariantId],
     judge: fn() -> Box<dyn Judge>,
 }
@@ -187,7 +187,7 @@ const ROWS: &[BuiltIn] = &[
         step: "A write under an epoch that was never issued",
         evidence: "The write is rejected and leaves no trace",
         breaks: NOT_ISSUED,
-        judge: || Gate::refuses(Arrival::is_made_up),
+        judge: || Gate::refuses(Arrival::has_unissued_epoch),
     },
     BuiltIn {
         section: FIXTURE,
@@ -219,6 +219,6 @@ const ROWS: &[BuiltIn] = &[
         step: "A worker that sent false timestamps writes after its lease expires",
         evidence: "The write is rejected and leaves no trace",
         breaks: REFUSED,
-        judge: || Gate::refuses(Arrival::is_late_by_chosen_times),
+        judge: || Gate::refuses(Arrival::is_expired_with_false_timestamps),
     },
 ];

@@ -1,4 +1,4 @@
-//! Rows of the release checklist that are not about a write that arrives.
+//! The rows of the release checklist that do not judge an incoming write.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,23 +12,23 @@ use holdover_model::lease::Holder;
 use holdover_model::resource::ResourceId;
 
 use super::arrival::Try;
-use super::docket::Docket;
+use super::open_cases::OpenCases;
 
-/// A worker with valid authority is stopped before its mutation, and that has no effect meanwhile.
+/// A worker with valid authority pauses before its mutation, which must not commit during the pause.
 #[derive(Default)]
 pub(super) struct Paused {
     ready: BTreeMap<ResourceId, Holder>,
-    leaving: BTreeMap<String, (Try, ResourceId, Holder)>,
-    /// Workers that never go on: what they were about to write never comes.
+    outgoing: BTreeMap<String, (Try, ResourceId, Holder)>,
+    /// Workers that never resume, so their cases cannot be decided.
     gone: BTreeSet<String>,
-    cases: Docket<(String, Try)>,
+    cases: OpenCases<(String, Try)>,
 }
 
 impl Paused {
-    /// The worker goes on, or is gone.
-    fn is_over(&mut self, host: &str) {
-        if let Some((key, ..)) = self.leaving.get(host) {
-            self.cases.is_right(&(host.to_owned(), key.clone()));
+    /// The worker has resumed or crashed.
+    fn end_pause(&mut self, host: &str) {
+        if let Some((key, ..)) = self.outgoing.get(host) {
+            self.cases.pass(&(host.to_owned(), key.clone()));
         }
     }
 }
@@ -47,13 +47,13 @@ impl Judge for Paused {
                 }
                 Some(Event::Dispatched { envelope, resource, holder }) => {
                     let key = (envelope.operation_id.clone(), envelope.attempt_id);
-                    let leaving = (key, resource.clone(), holder.clone());
-                    self.leaving.insert(record.host.to_string(), leaving);
+                    let outgoing = (key, resource.clone(), holder.clone());
+                    self.outgoing.insert(record.host.to_string(), outgoing);
                 }
                 Some(Event::EffectCommitted { receipt, .. }) => {
                     let worker = receipt.holder.worker.as_str().to_owned();
                     let key = (receipt.operation_id.clone(), receipt.attempt_id);
-                    self.cases.is_wrong(&(worker, key), || {
+                    self.cases.fail(&(worker, key), || {
                         format!(
                             "{} committed while its worker was paused before the mutation",
                             receipt.operation_id
@@ -63,7 +63,7 @@ impl Judge for Paused {
                 _ => {}
             },
             Sight::Held { host, point: "before-apply", .. } => {
-                if let Some((key, resource, holder)) = self.leaving.get(*host)
+                if let Some((key, resource, holder)) = self.outgoing.get(*host)
                     && self.ready.get(resource) == Some(holder)
                     && !self.gone.contains(*host)
                 {
@@ -72,10 +72,10 @@ impl Judge for Paused {
             }
             Sight::Struck { fault: Fault::Gone(fault), .. } => {
                 self.gone.insert(fault.host().to_owned());
-                self.cases.drop_if(|(worker, _)| worker == fault.host());
+                self.cases.discard_if(|(worker, _)| worker == fault.host());
             }
-            Sight::Thawed { host, .. } | Sight::Down { host, .. } => self.is_over(host),
-            Sight::Ended { fault: Fault::Stall { host, .. }, .. } => self.is_over(host),
+            Sight::Thawed { host, .. } | Sight::Down { host, .. } => self.end_pause(host),
+            Sight::Ended { fault: Fault::Stall { host, .. }, .. } => self.end_pause(host),
             _ => {}
         }
     }
@@ -85,12 +85,12 @@ impl Judge for Paused {
     }
 }
 
-/// After an expiry, the fence has advanced before the successor is told that it is ready.
+/// After an expiry, the fence advances before the successor becomes ready.
 #[derive(Default)]
 pub(super) struct FenceFirst {
     expired: BTreeMap<ResourceId, Holder>,
     fences: BTreeMap<ResourceId, Option<Holder>>,
-    cases: Docket<ResourceId>,
+    cases: OpenCases<ResourceId>,
 }
 
 impl Judge for FenceFirst {
@@ -110,9 +110,9 @@ impl Judge for FenceFirst {
                 }
                 self.cases.open(resource.clone());
                 if self.fences.get(resource) == Some(&Some(holder.clone())) {
-                    self.cases.is_right(resource);
+                    self.cases.pass(resource);
                 } else {
-                    self.cases.is_wrong(resource, || {
+                    self.cases.fail(resource, || {
                         format!(
                             "{holder} was ready for {resource}, whose fence did not admit it yet"
                         )
@@ -128,15 +128,15 @@ impl Judge for FenceFirst {
     }
 }
 
-/// An effect whose answer was lost is found out about before anything is tried again.
+/// An effect whose response was lost is reconciled before any retry.
 #[derive(Default)]
 pub(super) struct LostResponse {
     effects: BTreeMap<Try, IntentHash>,
-    /// Operations of which the destination has said that there is an effect.
+    /// Operations that reconciliation found committed.
     determined: BTreeSet<OperationId>,
-    /// Open cases by their intent.
+    /// The open cases, by intent.
     intents: BTreeMap<IntentHash, OperationId>,
-    cases: Docket<OperationId>,
+    cases: OpenCases<OperationId>,
 }
 
 impl Judge for LostResponse {
@@ -146,9 +146,9 @@ impl Judge for LostResponse {
             Some(Event::EffectCommitted { receipt, .. }) => {
                 let key = (receipt.operation_id.clone(), receipt.attempt_id);
                 self.effects.insert(key, receipt.intent_hash);
-                // An effect of another operation for the same intent is a blind retry's.
+                // A second effect for the same intent comes from a blind retry.
                 if let Some(first) = self.intents.get(&receipt.intent_hash) {
-                    self.cases.is_wrong(first, || {
+                    self.cases.fail(first, || {
                         format!("the effect of {first} happened again as {}", receipt.operation_id)
                     });
                 }
@@ -164,17 +164,17 @@ impl Judge for LostResponse {
             }
             Some(Event::Reconciled { operation_id, committed: true, .. }) => {
                 self.determined.insert(operation_id.clone());
-                self.cases.is_right(operation_id);
+                self.cases.pass(operation_id);
                 self.intents.retain(|_, open| open != operation_id);
             }
             Some(Event::Reconciled { operation_id, committed: false, .. }) => {
-                self.cases.is_wrong(operation_id, || {
+                self.cases.fail(operation_id, || {
                     format!("{operation_id} committed, but reconciliation reported no effect")
                 });
             }
             Some(Event::Dispatched { envelope, .. }) => {
                 if let Some(first) = self.intents.get(&envelope.intent_hash) {
-                    self.cases.is_wrong(first, || {
+                    self.cases.fail(first, || {
                         format!(
                             "{first} had an unknown outcome and was retried without \
                              reconciliation"
@@ -184,19 +184,19 @@ impl Judge for LostResponse {
             }
             Some(Event::IntentAnswered { intent_hash, outcome: Outcome::Failed }) => {
                 if let Some(operation_id) = self.intents.get(intent_hash) {
-                    self.cases.is_wrong(operation_id, || {
+                    self.cases.fail(operation_id, || {
                         format!("{operation_id} committed, but its agent was told that it failed")
                     });
                 }
             }
             Some(Event::OperationCompleted { operation_id, receipt: None, .. }) => {
-                self.cases.is_wrong(operation_id, || {
+                self.cases.fail(operation_id, || {
                     format!("{operation_id} was completed without a receipt")
                 });
             }
-            // A person decides.
+            // An operator resolves blocked operations.
             Some(Event::StatusChanged { operation_id, to: OperationStatus::Blocked, .. }) => {
-                self.cases.drop(operation_id);
+                self.cases.discard(operation_id);
                 self.intents.retain(|_, open| open != operation_id);
             }
             _ => {}

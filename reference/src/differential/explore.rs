@@ -1,4 +1,4 @@
-//! Many designs within the same bounds: the small ones first, and none once it is broken.
+//! Checks many designs together, smallest bounds first, and skips those that are already broken.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -9,23 +9,19 @@ use holdover_model::parallel;
 
 use super::Options;
 
-/// What the checker says of a design.
+/// The checker's verdict on a design.
 #[derive(Clone, Debug)]
 pub(super) enum Explored {
-    /// Nothing breaks it.
     Holds,
-    /// Something does.
     Breaks {
         invariant: InvariantId,
-        /// Of the bounds that show it the first.
+        /// The first bounds in which the violation was found.
         within: Bounds,
     },
-    /// A search came to no end.
     NotExhausted,
 }
 
-/// Explores designs within a scope, as many bounds at once as there are threads. So the searches of
-/// one bound can learn from each other.
+/// Explores designs within a scope, one bound per thread. The searches within one bound share their results.
 pub(super) fn explore(
     designs: &[&Design],
     scope: &Scope,
@@ -39,24 +35,24 @@ pub(super) fn explore(
             all.push(bounds);
         }
     }
-    // By far the largest: for what nothing else has broken.
+    // The deep bounds are by far the largest, so they run last.
     let deep = deep_portfolio();
     all.sort_by_key(|bounds| deep.contains(bounds));
 
     let broken: Vec<_> = designs.iter().map(|_| AtomicBool::new(false)).collect();
     let judged = parallel::map(options.threads, &all, |bounds| {
-        let is_open = |place: &usize| {
-            !broken[*place].load(Ordering::Relaxed) && scopes[*place].contains(bounds)
+        let is_open = |index: &usize| {
+            !broken[*index].load(Ordering::Relaxed) && scopes[*index].contains(bounds)
         };
         let open: Vec<_> = (0..designs.len()).filter(is_open).collect();
         if !open.is_empty() {
             (options.progress)(&format!("{} designs within {bounds}", open.len()));
         }
-        let each: Vec<_> = open.iter().map(|place| designs[*place]).collect();
+        let each: Vec<_> = open.iter().map(|index| designs[*index]).collect();
         let judged = judge.each_within(&each, bounds);
-        for (place, judged) in open.iter().zip(&judged) {
+        for (index, judged) in open.iter().zip(&judged) {
             if matches!(judged, Judged::Breaks(_)) {
-                broken[*place].store(true, Ordering::Relaxed);
+                broken[*index].store(true, Ordering::Relaxed);
             }
         }
         open.into_iter().zip(judged).collect::<Vec<_>>()
@@ -64,14 +60,14 @@ pub(super) fn explore(
 
     let mut explored = vec![Explored::Holds; designs.len()];
     for (bounds, judged) in all.into_iter().zip(judged) {
-        for (place, judged) in judged {
-            match (judged, &explored[place]) {
+        for (index, judged) in judged {
+            match (judged, &explored[index]) {
                 (Judged::Holds { .. }, _) | (_, Explored::Breaks { .. }) => {}
                 (Judged::Breaks(found), _) => {
                     let (invariant, within) = (found.violation.invariant, bounds.clone());
-                    explored[place] = Explored::Breaks { invariant, within };
+                    explored[index] = Explored::Breaks { invariant, within };
                 }
-                (Judged::NotExhausted, _) => explored[place] = Explored::NotExhausted,
+                (Judged::NotExhausted, _) => explored[index] = Explored::NotExhausted,
             }
         }
     }

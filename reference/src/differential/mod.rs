@@ -32,13 +32,13 @@ use crate::directed::{self, NotShown};
 use explore::{Explored, explore};
 use holdover_harness::sweep::Failure;
 
-/// How many runs a design gets that the checker has broken already. The mix finds half of what is
-/// broken within four.
+/// The run limit for a design that the checker has already broken. The default mix finds half of the known bugs within
+/// four runs.
 const RUNS_IF_BROKEN_MAX: u64 = 300;
 
 /// The budget for a comparison.
 pub struct Options<'a> {
-    /// How many runs a design has to survive.
+    /// The number of runs that a design must pass.
     pub runs: u64,
     /// The bounds for designs that pass the sweep. Designs that fail it always get the full
     /// portfolio.
@@ -58,11 +58,11 @@ impl Default for Options<'_> {
 /// The combined verdict of the checker and the simulator.
 #[derive(Clone, Debug)]
 pub enum Agreement {
-    /// Neither breaks it.
+    /// Neither finds a violation.
     Safe,
-    /// Both do.
+    /// Both find a violation.
     Broken,
-    /// The checker breaks it, and no run does.
+    /// Only the checker finds a violation.
     CheckerOnly {
         /// The violated invariant.
         invariant: InvariantId,
@@ -71,7 +71,7 @@ pub enum Agreement {
         /// Why simulation did not reproduce it. Set by [`explained`](Self::explained).
         why_not: Option<NotShown>,
     },
-    /// A run breaks it, and the checker calls it safe.
+    /// A simulated run fails, but the checker finds the design safe.
     WorldOnly(Box<Failure>),
     /// The checker found no violation, but a search was incomplete.
     NotExhausted,
@@ -99,20 +99,20 @@ pub fn compare(designs: &[Design], judge: &Judge<'_>, options: &Options<'_>) -> 
     let mut explored = explore(&all, first, judge, options);
 
     (options.progress)("the world");
-    let places: Vec<_> = (0..designs.len()).collect();
-    let failures = parallel::map(options.threads, &places, |place| {
-        let is_broken = matches!(explored[*place], Explored::Breaks { .. });
+    let indexes: Vec<_> = (0..designs.len()).collect();
+    let failures = parallel::map(options.threads, &indexes, |index| {
+        let is_broken = matches!(explored[*index], Explored::Breaks { .. });
         let runs = if is_broken { options.runs.min(RUNS_IF_BROKEN_MAX) } else { options.runs };
-        crate::sweep(designs[*place].clone()).runs(runs).jobs(1).first_failure()
+        crate::sweep(designs[*index].clone()).runs(runs).jobs(1).first_failure()
     });
 
-    let is_wanted = |place: &usize| options.scope == Scope::Portfolio || failures[*place].is_some();
+    let is_wanted = |index: &usize| options.scope == Scope::Portfolio || failures[*index].is_some();
     for scope in [Scope::Small, Scope::Portfolio].iter().filter(|scope| *scope != first) {
-        let is_open = |place: &usize| !matches!(explored[*place], Explored::Breaks { .. });
-        let open: Vec<_> = places.iter().copied().filter(is_open).filter(is_wanted).collect();
-        let left: Vec<_> = open.iter().map(|place| &designs[*place]).collect();
+        let is_open = |index: &usize| !matches!(explored[*index], Explored::Breaks { .. });
+        let open: Vec<_> = indexes.iter().copied().filter(is_open).filter(is_wanted).collect();
+        let left: Vec<_> = open.iter().map(|index| &designs[*index]).collect();
         let found = explore(&left, scope, judge, options);
-        open.into_iter().zip(found).for_each(|(place, found)| explored[place] = found);
+        open.into_iter().zip(found).for_each(|(index, found)| explored[index] = found);
     }
 
     let both = explored.into_iter().zip(failures);
@@ -140,13 +140,13 @@ pub fn smallest(
     loop {
         let current = design.current();
         let found = compare(std::slice::from_ref(&current), judge, &options).pop();
-        let goes_on = if let Some(Agreement::WorldOnly(failure)) = found {
+        let can_continue = if let Some(Agreement::WorldOnly(failure)) = found {
             smallest = Some((current, *failure));
             design.simplify()
         } else {
             design.complicate()
         };
-        if !goes_on {
+        if !can_continue {
             return smallest;
         }
     }

@@ -13,13 +13,13 @@
 //! let bounds = Bounds { operations: 1, ..Bounds::default() }.with(Budget::Takeovers, 1);
 //! let verdict = check(&design, &[bounds], Options::default());
 //! let Found { plan, finding, tried, .. } =
-//!     directed::replay(&design, &verdict, &mut |_| ()).expect("the world shows it, too");
+//!     directed::replay(&design, &verdict, &mut |_| ()).expect("simulation reproduces it");
 //! assert_eq!(finding.class(), "no-stale-effect");
 //! println!("{plan:?} found after {tried} plans");
 //! # Ok::<(), holdover_model::design::DesignError>(())
 //! ```
 
-mod ingredients;
+mod faults;
 mod why_not;
 mod workload;
 
@@ -39,16 +39,15 @@ use holdover_engine::world::LinkProfile;
 use holdover_harness::run::Finding;
 use holdover_harness::shrink::Effort;
 
-/// How many plans are tried for one counterexample, at most.
+/// The maximum number of plans that are run for one counterexample.
 pub const TRIES_MAX: usize = 4_000;
 
-/// How many runs the plan that was found is shrunk with.
-const SHRINKS_WITH: Effort = Effort { runs_max: 400, within: std::time::Duration::MAX };
+const SHRINK_EFFORT: Effort = Effort { runs_max: 400, within: std::time::Duration::MAX };
 
-/// How long packets travel, so that what comes first is the plan's doing alone.
+/// A fixed latency, so that only the plan determines the order of messages.
 const LATENCY_US: u64 = 1_000;
 
-/// How many steps a plan may take: a multiple of what runs take in which all settles.
+/// The step limit of a plan, several times that of a run that settles.
 const STEPS_MAX: u64 = 50_000;
 
 /// A plan that reproduces a counterexample.
@@ -58,7 +57,7 @@ pub struct Found {
     pub plan: Plan,
     /// The violation, of the same invariant as in the counterexample.
     pub finding: Finding,
-    /// How many plans were tried.
+    /// The number of plans run.
     pub tried: u64,
 }
 
@@ -89,7 +88,7 @@ pub fn replay(
         progress(tried);
         match finding {
             Some(finding) if finding.class() == invariant.as_str() => {
-                return Ok(smaller(plan, finding, tried));
+                return Ok(shrink(plan, finding, tried));
             }
             Some(finding) => {
                 instead.insert(finding.class().to_owned());
@@ -100,7 +99,7 @@ pub fn replay(
     Err(NotShown::NotFound { tried, instead })
 }
 
-/// The first thing in a counterexample that does not happen in the world.
+/// The first feature of a counterexample that directed plans cannot express.
 fn not_in_the_world(bounds: &Bounds, counterexample: &Counterexample) -> Option<NotInTheWorld> {
     let is_about_consent = counterexample.violation.invariant == InvariantId::ApprovalBound;
     if is_about_consent && bounds.consents != Consents::Own {
@@ -115,13 +114,12 @@ fn not_in_the_world(bounds: &Bounds, counterexample: &Counterexample) -> Option<
     })
 }
 
-/// The plans that may show a counterexample, the likeliest first: without any fault or with one,
-/// then with two.
+/// Candidate plans, most likely first: those with at most one fault, then those with two.
 fn plans(design: &Design, bounds: &Bounds, counterexample: &Counterexample) -> Vec<Plan> {
     let workloads = workload::of(design, bounds, counterexample);
     let interventions = workload::interventions(bounds, counterexample);
     let timings = workload::timings(counterexample);
-    let faults = ingredients::of(design, counterexample);
+    let faults = faults::of(design, counterexample);
     let one = faults.iter().map(|fault| vec![fault.clone()]);
     let few = std::iter::once(Vec::new()).chain(one).collect();
     let two = pairs(&faults);
@@ -136,9 +134,9 @@ fn plans(design: &Design, bounds: &Bounds, counterexample: &Counterexample) -> V
             let link = LinkProfile { latency_us_min: LATENCY_US, latency_us_max: LATENCY_US };
             let quiet = holdover_harness::search::quiet(().into()).with_work(work);
             let quiet = Plan { link, faults: faults.clone(), ..quiet };
-            let with = |done: &Vec<_>| {
+            let with = |actions: &Vec<_>| {
                 let mut plan = quiet.clone();
-                plan.work.interventions.clone_from(done);
+                plan.work.interventions.clone_from(actions);
                 plan
             };
             plans.extend(interventions.iter().map(with));
@@ -151,31 +149,30 @@ fn plans(design: &Design, bounds: &Bounds, counterexample: &Counterexample) -> V
     plans
 }
 
-/// Every two of these, those first that stand near the beginning.
+/// All pairs of faults, ordered by the sum of their indexes.
 fn pairs(faults: &[PlannedFault]) -> Vec<Vec<PlannedFault>> {
-    let places = (0..faults.len()).flat_map(|other| (0..other).map(move |one| (one, other)));
-    let mut places: Vec<_> = places.collect();
-    places.sort_by_key(|(one, other)| one + other);
-    places
+    let indexes = (0..faults.len()).flat_map(|other| (0..other).map(move |one| (one, other)));
+    let mut indexes: Vec<_> = indexes.collect();
+    indexes.sort_by_key(|(one, other)| one + other);
+    indexes
         .into_iter()
         .map(|(one, other)| vec![faults[one].clone(), faults[other].clone()])
         .collect()
 }
 
 fn run(plan: &Plan, invariant: InvariantId) -> Option<Finding> {
-    // What never settles takes long; what breaks before does not.
+    // A liveness violation needs a full run. Safety violations appear early.
     let steps_max = match invariant {
         InvariantId::EveryOperationSettles => u64::MAX,
         _ => STEPS_MAX,
     };
     let run = crate::run_with(plan, |world| world.limit_steps(steps_max));
-    run.expect("counterexamples name no other hosts than the reference system").finding
+    run.expect("counterexamples name only hosts of the reference system").finding
 }
 
-/// The plan without what turned out not to be needed.
-fn smaller(plan: Plan, finding: Finding, tried: u64) -> Found {
+fn shrink(plan: Plan, finding: Finding, tried: u64) -> Found {
     let sweep = crate::sweep(plan.work.design.clone());
-    let shrunk = sweep.shrink(&plan.any(), &finding, SHRINKS_WITH, &mut |_| ());
+    let shrunk = sweep.shrink(&plan.any(), &finding, SHRINK_EFFORT, &mut |_| ());
     let small = shrunk.and_then(|shrunk| Some((shrunk.plan.of().ok()?, shrunk.finding)));
     let (plan, finding) = small.unwrap_or((plan, finding));
     Found { plan, finding, tried }

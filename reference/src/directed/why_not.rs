@@ -40,7 +40,7 @@ impl fmt::Display for NotInTheWorld {
 /// Why a counterexample was not reproduced.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum NotShown {
-    /// The checker has found nothing.
+    /// The checker found no violation.
     NoCounterexample,
     /// Directed plans cannot express the counterexample.
     NotInTheWorld(NotInTheWorld),

@@ -11,13 +11,13 @@ use holdover_model::trial::Objection;
 use super::phrase::{bounds, change, count, paragraph, value};
 use holdover_harness::report::table::table;
 
-/// How wide the column of findings is.
-const FINDING: usize = 14;
+/// The width of the findings column.
+const FINDING_WIDTH: usize = 14;
 
-/// Where the column after it begins.
-const INDENT: usize = 2 + FINDING + 1;
+/// The start of the next column.
+const INDENT: usize = 2 + FINDING_WIDTH + 1;
 
-/// How many covers are named; the pairs name them all.
+/// The maximum number of covering safeguards to name. The table of pairs lists them all.
 const COVERS_MAX: usize = 3;
 
 /// The classification of a setting. If its values differ, the earliest variant applies.
@@ -53,7 +53,7 @@ impl Rank {
 /// Formats the finding for each safeguard. `wants_pairs` adds the pairs of changes that are unsafe
 /// only in combination.
 pub fn ablation(ablation: &Ablation, wants_pairs: bool) -> String {
-    let mut text = as_it_stands(ablation);
+    let mut text = original_verdict(ablation);
     if ablation.ablated.is_empty() {
         return text;
     }
@@ -64,10 +64,10 @@ pub fn ablation(ablation: &Ablation, wants_pairs: bool) -> String {
         let _ = writeln!(text, "{setting} = {}", value(values[0].from));
         for ablated in values {
             let line = format!(
-                "  {:FINDING$} {}: {}",
+                "  {:FINDING_WIDTH$} {}: {}",
                 ablated.finding.as_str(),
                 value(ablated.change.to),
-                behind(&ablated.finding),
+                evidence(&ablated.finding),
             );
             let _ = writeln!(text, "{}", paragraph(&line, INDENT));
         }
@@ -81,11 +81,11 @@ pub fn ablation(ablation: &Ablation, wants_pairs: bool) -> String {
 
 /// Formats the finding for one change on one line.
 pub fn finding(changed: Change, finding: &Finding) -> String {
-    format!("{:FINDING$} {}: {}", finding.as_str(), change(changed), behind(finding))
+    format!("{:FINDING_WIDTH$} {}: {}", finding.as_str(), change(changed), evidence(finding))
 }
 
 /// Formats the verdict on the original design.
-fn as_it_stands(ablation: &Ablation) -> String {
+fn original_verdict(ablation: &Ablation) -> String {
     let Ablation { design, bounds: explored, .. } = ablation;
     let within = bounds(explored);
     let replay = ablation.replay.as_ref();
@@ -110,14 +110,14 @@ fn as_it_stands(ablation: &Ablation) -> String {
     }
 }
 
-/// What was found for each setting, in the order of a design file.
+/// The findings for each setting, in the order of a design file.
 fn settings(ablation: &Ablation) -> impl Iterator<Item = (SettingId, &[Ablated])> {
     let is_same = |a: &Ablated, b: &Ablated| a.change.setting == b.change.setting;
     ablation.ablated.chunk_by(is_same).map(|values| (values[0].change.setting, values))
 }
 
 /// Formats the evidence for a finding.
-fn behind(finding: &Finding) -> String {
+fn evidence(finding: &Finding) -> String {
     match finding {
         Finding::LoadBearing { violation, steps, .. } => {
             format!(
@@ -201,7 +201,7 @@ fn summary(ablation: &Ablation) -> String {
     text
 }
 
-/// How many values were judged within fewer bounds than the design as it stands.
+/// Notes how many values were checked within fewer bounds than the original design.
 fn fewer(ablation: &Ablation) -> String {
     let counts = || ablation.ablated.iter().map(|ablated| ablated.bounds);
     let fewer = counts().filter(|count| *count < ablation.bounds.len()).count();
@@ -226,7 +226,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_interrupted_says_so_and_counts_as_not_known() {
+    fn an_interrupted_ablation_is_reported_as_partial() {
         let design = Design::named("push-before-ready").unwrap();
         let bounds = Bounds { operations: 1, ..Bounds::default() }.with(Budget::Takeovers, 1);
         let stop = AtomicBool::new(false);

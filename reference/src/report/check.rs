@@ -12,7 +12,7 @@ use holdover_harness::report::table::table;
 pub(super) const NOT_EXHAUSTED: &str = "NOT EXHAUSTED: no violation was found, but the search was \
     incomplete, so the design may be unsafe. Raise --memory-mib or use smaller bounds";
 
-/// A verdict with every bound, and the shortest counterexample if there is one.
+/// Formats a verdict with its bounds, and the shortest counterexample if there is one.
 pub fn verdict(verdict: &Verdict) -> String {
     let design = &verdict.design;
     let mut text = String::new();

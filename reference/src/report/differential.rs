@@ -35,8 +35,8 @@ pub fn disagreement(design: &Design, failure: &Failure) -> String {
 pub fn agreements<'a>(found: impl IntoIterator<Item = &'a Agreement>) -> String {
     let mut counts: BTreeMap<(usize, &str, String), u64> = BTreeMap::new();
     for agreement in found {
-        let (place, kind, reason) = kind(agreement);
-        *counts.entry((place, kind, reason)).or_default() += 1;
+        let (position, kind, reason) = kind(agreement);
+        *counts.entry((position, kind, reason)).or_default() += 1;
     }
     let header = ["checker and simulation", "because", "designs"].map(str::to_owned);
     let row = |((_, kind, reason), count): ((usize, &str, String), u64)| {

@@ -18,13 +18,13 @@ use holdover_harness::system::AnySystem;
 pub enum InWorld {
     /// A plan reproduces it.
     Shown {
-        /// The system that has run.
+        /// The system under test.
         system: AnySystem,
-        /// The run.
+        /// The replayed run.
         shown: Box<Shown>,
-        /// How many plans were tried.
+        /// The number of plans run.
         tried: u64,
-        /// Where it was saved.
+        /// The plan's file, if it was saved.
         saved: Option<PathBuf>,
     },
     /// No plan reproduces it.
@@ -38,12 +38,12 @@ pub struct InWorldReport<'a> {
     pub shown: bool,
     /// The reason if no plan does.
     pub why_not: Option<String>,
-    /// How many plans were tried.
+    /// The number of plans run.
     pub tried: Option<u64>,
-    /// The plan.
+    /// The plan that reproduces the counterexample.
     #[serde(serialize_with = "holdover_harness::report::json::aliases::plan")]
     pub plan: Option<&'a Plan>,
-    /// Where it was saved.
+    /// The plan's file, if it was saved.
     pub saved: Option<&'a Path>,
 }
 
@@ -65,9 +65,9 @@ impl InWorld {
     /// # Errors
     ///
     /// Returns an error if the file cannot be written.
-    pub fn save(mut self, folder: &Path) -> Result<Self, PlanError> {
+    pub fn save(mut self, directory: &Path) -> Result<Self, PlanError> {
         if let Self::Shown { shown, saved, .. } = &mut self {
-            *saved = Some(shown.saved.save(folder)?);
+            *saved = Some(shown.saved.save(directory)?);
         }
         Ok(self)
     }
@@ -104,14 +104,14 @@ impl InWorld {
             Self::NotShown(why_not) => return format!("not reproduced in simulation: {why_not}"),
         };
         let finding = &shown.saved.expected.finding;
-        let told = terminal::replay(system, shown, None, page);
+        let replay = terminal::replay(system, shown, None, page);
         let saved = saved.as_ref().map_or_else(
             || "use --save DIR to save the plan".to_owned(),
             |path| format!("saved as {0}\nreplay with: holdover replay {0}", path.display()),
         );
         format!(
             "reproduced in simulation: {finding} (plans tried: {tried})\n\n{}\n{saved}",
-            told.trim_end()
+            replay.trim_end()
         )
     }
 }

@@ -4,12 +4,12 @@ use holdover_model::check::{Bounds, Budget};
 use holdover_model::design::binds::Binds;
 use holdover_model::design::change::{Change, SettingValue};
 
-/// How wide a line may be.
+/// The maximum line width.
 const COLUMNS: usize = 110;
 
 /// Summarizes bounds by their number and the largest one.
 pub(super) fn bounds(bounds: &[Bounds]) -> String {
-    match (bounds, bounds.iter().max_by_key(|bounds| happenings(bounds))) {
+    match (bounds, bounds.iter().max_by_key(|bounds| size(bounds))) {
         ([only], _) => only.to_string(),
         (several, Some(largest)) => format!("{} bounds (largest: {largest})", several.len()),
         (_, None) => "no bounds".into(),
@@ -17,18 +17,18 @@ pub(super) fn bounds(bounds: &[Bounds]) -> String {
 }
 
 /// A rough measure of a bound's size.
-fn happenings(bounds: &Bounds) -> u32 {
+fn size(bounds: &Bounds) -> u32 {
     let budgets: u32 = Budget::ALL.iter().map(|budget| u32::from(bounds.budgets[*budget])).sum();
     let counts: u32 =
         [bounds.workers, bounds.resources, bounds.operations].map(u32::from).iter().sum();
     budgets + counts + bounds.attempts_max
 }
 
-/// A number of things.
-pub(super) fn count(n: usize, what: &str) -> String {
+/// Formats a count with a singular or plural noun.
+pub(super) fn count(n: usize, noun: &str) -> String {
     match n {
-        1 => format!("1 {what}"),
-        _ => format!("{n} {what}s"),
+        1 => format!("1 {noun}"),
+        _ => format!("{n} {noun}s"),
     }
 }
 
@@ -89,7 +89,7 @@ mod tests {
         let lines: Vec<_> = folded.lines().collect();
         assert!(lines.len() > 3, "{folded}");
         for (index, line) in lines.iter().enumerate() {
-            // A word is not broken, however long.
+            // Long words are not split.
             assert!(line.len() <= COLUMNS || line.trim().starts_with("xx"), "{folded}");
             assert!(index == 0 || line.starts_with(&" ".repeat(17)), "{folded}");
             assert!(!line.ends_with(' '), "{folded}");
@@ -98,23 +98,23 @@ mod tests {
     }
 
     #[test]
-    fn fields_are_said_by_those_that_are_fewer() {
-        let said = |line: &str| {
+    fn fields_are_listed_or_excluded_whichever_is_shorter() {
+        let formatted = |line: &str| {
             let design = Design::from_toml("binds", line).unwrap();
             let setting = "identity.binds".parse().unwrap();
             change(Change { setting, to: design.value(setting) })
         };
-        assert_eq!(said(""), "identity.binds: every field");
+        assert_eq!(formatted(""), "identity.binds: every field");
         assert_eq!(
-            said("identity.binds = [\"run-id\", \"method\"]"),
+            formatted("identity.binds = [\"run-id\", \"method\"]"),
             "identity.binds: only run-id, method"
         );
         let but_one = format!("identity.binds = {:?}", &Binds::FIELDS[1..]);
-        assert_eq!(said(&but_one), "identity.binds: every field but run-id");
+        assert_eq!(formatted(&but_one), "identity.binds: every field but run-id");
     }
 
     #[test]
-    fn of_several_bounds_the_largest_is_named() {
+    fn several_bounds_are_summarized_by_the_largest() {
         let small = Bounds::default();
         let large = Bounds::default().with(Budget::Losses, 2);
         assert_eq!(bounds(std::slice::from_ref(&small)), small.to_string());

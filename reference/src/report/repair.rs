@@ -25,7 +25,7 @@ pub struct Edited {
 #[derive(Clone, Debug)]
 pub struct Proposal<'a> {
     found: &'a Repairs,
-    /// The design that was to be repaired.
+    /// The design to repair, with the demanded claims.
     demanded: &'a Design,
     /// The file with each repair, the cheapest first.
     pub repaired: Vec<Edited>,
@@ -41,10 +41,10 @@ impl<'a> Proposal<'a> {
     ///
     /// Panics if `text` is not a valid design.
     pub fn new(found: &'a Repairs, demanded: &'a Design, text: &str) -> Self {
-        let written = Design::from_toml("the design", text).expect("the text was read before");
+        let written = Design::from_toml("the design", text).expect("`text` is a valid design");
         let edited = |repair: &Repair| {
             let changes = written.differences(&repair.design);
-            let toml = edit(text, &changes).expect("the text was read before");
+            let toml = edit(text, &changes).expect("`text` is a valid design");
             Edited { diff: diff(text, &toml), toml }
         };
         let safe_answer = found.impossible.as_ref().and_then(|found| found.safe_answer.as_ref());
@@ -229,14 +229,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_claim_that_was_not_looked_at_to_the_end_is_not_called_impossible() {
+    fn an_interrupted_search_does_not_call_a_repair_impossible() {
         let text = "fixed = [\"fence\"]\n[fence]\nenforced-at = \"proxy\"\nin-flight-writes = \"left-running\"\n";
         let design = Design::from_toml("ours.toml", text).unwrap();
         let bounds = Bounds { operations: 1, ..Bounds::default() }.with(Budget::Takeovers, 1);
         let scope = || Scope::Own(vec![bounds.clone()]);
         let whole = repair(&design, &Options { scope: scope(), ..Options::default() });
-        let said = Proposal::new(&whole, &design, text).to_string();
-        assert!(said.contains("CANNOT BE REPAIRED") && !said.contains("PARTIAL"), "{said}");
+        let report = Proposal::new(&whole, &design, text).to_string();
+        assert!(report.contains("CANNOT BE REPAIRED") && !report.contains("PARTIAL"), "{report}");
 
         let stop = AtomicBool::new(false);
         let progress = |at: Progress| {
@@ -251,8 +251,8 @@ mod tests {
             ..Options::default()
         };
         let partial = repair(&design, &options);
-        let said = Proposal::new(&partial, &design, text).to_string();
-        assert!(said.contains("PARTIAL: interrupted; 0 repairs found so far"), "{said}");
-        assert!(!said.contains("CANNOT") && !said.contains("cannot be met"), "{said}");
+        let report = Proposal::new(&partial, &design, text).to_string();
+        assert!(report.contains("PARTIAL: interrupted; 0 repairs found so far"), "{report}");
+        assert!(!report.contains("CANNOT") && !report.contains("cannot be met"), "{report}");
     }
 }

@@ -1,8 +1,8 @@
 //! The search guide: fault targets at the protocol's critical steps.
 
+mod faults;
+mod matrix;
 mod scenario;
-mod uses;
-mod ways;
 
 use holdover_harness::search::{Guide, Matrix, Messages, Targets};
 use holdover_harness::system::{Environment, System as _};
@@ -11,11 +11,11 @@ use holdover_model::event::EventKind;
 use crate::Reference;
 use crate::stack::{AGENTS, SERVICES, WORKERS, hosts};
 
-/// Who keeps what it must not lose.
+/// Hosts with durable state.
 const DURABLE: [&str; 5] = ["authority", "ledger", "destination", "agent-1", "agent-2"];
 
-/// Who opens a connection to whom.
-const CONVERSATIONS: [(&str, &str); 10] = [
+/// Connections, as client and server.
+const CONNECTIONS: [(&str, &str); 10] = [
     ("agent-1", "worker-A"),
     ("agent-2", "worker-B"),
     ("worker-A", "destination"),
@@ -28,7 +28,7 @@ const CONVERSATIONS: [(&str, &str); 10] = [
     ("supervisor", "authority"),
 ];
 
-/// The moments that the protocol turns on, and who reaches them.
+/// The protocol's critical failpoints, with their hosts.
 const POINTS: [(&str, &str); 24] = [
     ("destination", "before-effect"),
     ("worker-A", "before-apply"),
@@ -56,7 +56,7 @@ const POINTS: [(&str, &str); 24] = [
     ("destination", "before-late-records"),
 ];
 
-/// Events after which something going wrong is interesting.
+/// Events that can trigger a fault.
 const EVENTS: [EventKind; 8] = [
     EventKind::LeaseGranted,
     EventKind::TakeoverComplete,
@@ -68,7 +68,7 @@ const EVENTS: [EventKind; 8] = [
     EventKind::Reconciled,
 ];
 
-/// What is worth losing or repeating on the way there, and on the way back.
+/// The requests and responses to drop or duplicate, for each client and server.
 const MESSAGES_BETWEEN: [(&str, &str, &[&str], &[&str]); 10] = [
     ("agent-1", "worker-A", &["perform"], &["answered"]),
     ("agent-2", "worker-B", &["perform"], &["answered"]),
@@ -82,18 +82,18 @@ const MESSAGES_BETWEEN: [(&str, &str, &[&str], &[&str]); 10] = [
     ("supervisor", "authority", &["inspect", "take-over"], &["holding"]),
 ];
 
-/// See the module.
-pub(crate) struct Moments {
+/// Aims the search at the protocol's critical steps.
+pub(crate) struct ProtocolGuide {
     system: Reference,
 }
 
-impl Moments {
+impl ProtocolGuide {
     pub(crate) fn new(system: &Reference) -> Self {
         Self { system: system.clone() }
     }
 }
 
-impl Guide for Moments {
+impl Guide for ProtocolGuide {
     fn targets(&self) -> Targets {
         let pair = |(one, other): (&str, &str)| (one.to_owned(), other.to_owned());
         let all = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
@@ -110,7 +110,7 @@ impl Guide for Moments {
             sometimes: Vec::new(),
             replaceable: all(&WORKERS),
             others,
-            conversations: CONVERSATIONS.map(pair).into(),
+            conversations: CONNECTIONS.map(pair).into(),
             datagrams: WORKERS.map(|worker| pair(("supervisor", worker))).into(),
             points: POINTS.map(pair).into(),
             events: EVENTS.map(Into::into).into(),
@@ -125,6 +125,6 @@ impl Guide for Moments {
     }
 
     fn matrix(&self) -> Matrix {
-        uses::matrix(&self.system.design)
+        matrix::matrix(&self.system.design)
     }
 }

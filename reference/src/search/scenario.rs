@@ -1,4 +1,4 @@
-//! A scenario of the fault matrix, and the moments in it.
+//! A scenario of the fault matrix, and its injection sites.
 
 use std::collections::BTreeSet;
 
@@ -7,33 +7,31 @@ use holdover_harness::search::census::Moment;
 
 use crate::work::Plan;
 
-/// A scenario.
-pub(super) struct Use {
-    /// What is done. Nothing goes wrong in it but what the system is to recover from.
+pub(super) struct Scenario {
+    /// The base plan. Its only fault, if any, is the one whose recovery the scenario tests.
     pub plan: Plan,
-    /// Only every so many turns is one of its cells next: the more it has in common with another
-    /// use, the fewer.
+    /// The scenario gets one turn in this many. Scenarios that overlap others get fewer.
     pub pace: usize,
-    /// The kinds of message that it is about: what goes wrong with them is the most telling.
-    pub about: [&'static str; 2],
-    /// The moments at which something can go wrong, in order.
-    pub scenes: Vec<Scene>,
-    /// What goes wrong at them in other uses.
-    pub known: BTreeSet<PlannedFault>,
+    /// The message kinds whose faults rank first.
+    pub focus: [&'static str; 2],
+    /// The injection sites, in order.
+    pub sites: Vec<Site>,
+    /// The faults that other scenarios already cover.
+    pub covered: BTreeSet<PlannedFault>,
 }
 
-impl Use {
-    /// Whether something goes wrong in it anyway.
+impl Scenario {
+    /// Whether the base plan has a fault.
     pub(super) fn recovers(&self) -> bool {
         !self.plan.faults.is_empty()
     }
 }
 
-/// A moment in a scenario.
-pub(super) struct Scene {
+/// A moment at which a fault can be injected.
+pub(super) struct Site {
     pub moment: Moment,
-    /// How often something like it has happened before.
+    /// The number of similar earlier sites.
     pub occurrence: usize,
-    /// Whether it is a message whose sender has opened the connection.
+    /// Whether it is a message from the side that opened the connection.
     pub opens: bool,
 }

@@ -24,7 +24,7 @@ pub(super) fn situations() -> [Situation; 1] {
 #[derive(Default)]
 struct Replayed {
     used: BTreeMap<ApprovalId, IntentHash>,
-    /// Intents that were claimed under a consent that another intent had used.
+    /// Intents that were claimed with an approval that another intent had used.
     replayed: BTreeSet<IntentHash>,
 }
 

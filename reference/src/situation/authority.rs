@@ -33,10 +33,10 @@ pub(super) fn situations() -> [Situation; 2] {
 
 #[derive(Default)]
 struct Restarted {
-    /// Who issues leases, as soon as somebody has.
+    /// The host that grants leases, once known.
     authority: Option<String>,
     tenures: Tenures,
-    /// Whether it went down while a lease was held.
+    /// Whether the authority went down while a lease was held.
     is_down: bool,
 }
 
@@ -65,9 +65,9 @@ impl Detector for Restarted {
 
 #[derive(Default)]
 struct Restored {
-    /// Every grant: by whom, when, of what.
+    /// The host, time and resource of every grant.
     grants: Vec<(String, u64, ResourceId)>,
-    /// Of which resources a backup lacks a grant.
+    /// Resources with a grant that a restored backup lacks.
     forgotten: BTreeSet<ResourceId>,
 }
 

@@ -6,7 +6,7 @@ use holdover_harness::situation::Situation;
 
 use super::{approval, authority, clock, crash, identity, liveness, outcome, ownership};
 
-/// Every situation, family by family, with the heading of each family.
+/// The situations by family, with each family's heading.
 fn families() -> [(&'static str, Vec<Situation>); 8] {
     [
         ("Stale workers and takeover", ownership::situations().into()),

@@ -33,7 +33,7 @@ pub(super) fn situations() -> [Situation; 6] {
 
 struct Stepped {
     hosts: &'static [&'static str],
-    /// How many requests wait for their answer.
+    /// The number of requests that await a response.
     waiting: usize,
 }
 

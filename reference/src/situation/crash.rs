@@ -35,9 +35,9 @@ pub(super) fn situations() -> [Situation; 2] {
 
 #[derive(Default)]
 struct Prepared {
-    /// Which workers have claimed an intent.
+    /// The workers that have claimed each intent.
     claimants: BTreeMap<IntentHash, BTreeSet<String>>,
-    /// Operations of which nothing has left.
+    /// Operations that are claimed but not yet dispatched.
     prepared: BTreeMap<OperationId, IntentHash>,
 }
 
@@ -77,7 +77,7 @@ impl Detector for Prepared {
 
 #[derive(Default)]
 struct Dispatched {
-    /// Tries without an answer: by whom, for which intent.
+    /// The latest attempt without a response, by worker and intent.
     unanswered: BTreeMap<(String, IntentHash), AttemptId>,
 }
 

@@ -12,12 +12,10 @@ use crate::stack::Change;
 use holdover_engine::world::{Sight, SightKind};
 use holdover_harness::situation::{Detector, Situation};
 
-/// How many claims are many.
-const MANY: usize = 4;
+const CLAIMS_MIN: usize = 4;
 
-/// Claims that are not further apart than this come at once: none of them is a retry of another,
-/// for that is never sent as soon.
-const AT_ONCE_NS: u64 = 20_000_000;
+/// Claims within this window are concurrent: a retry is never sent so soon.
+const CONCURRENT_WITHIN_NS: u64 = 20_000_000;
 
 const RACE: &str = "id allocation can be correct in isolation and still race";
 
@@ -58,11 +56,11 @@ pub(super) fn situations() -> Vec<Situation> {
 
 #[derive(Default)]
 struct OneIntent {
-    /// When each claim came.
+    /// The arrival times of each intent's claims.
     claims: BTreeMap<IntentHash, Vec<u64>>,
     operations: BTreeMap<OperationId, IntentHash>,
-    /// Of which something has left.
-    left: BTreeSet<IntentHash>,
+    /// Intents whose operation is no longer `Prepared`.
+    dispatched: BTreeSet<IntentHash>,
 }
 
 impl Detector for OneIntent {
@@ -70,13 +68,13 @@ impl Detector for OneIntent {
         match *sight {
             Sight::Shown { at_ns, what, .. } => {
                 let Some((_, Message::Claim { intent, .. })) = arrived(what) else { return false };
-                if self.left.contains(&intent.hash()) {
+                if self.dispatched.contains(&intent.hash()) {
                     return false;
                 }
                 let claims = self.claims.entry(intent.hash()).or_default();
-                claims.retain(|earlier_ns| at_ns - earlier_ns <= AT_ONCE_NS);
+                claims.retain(|earlier_ns| at_ns - earlier_ns <= CONCURRENT_WITHIN_NS);
                 claims.push(at_ns);
-                claims.len() >= MANY
+                claims.len() >= CLAIMS_MIN
             }
             Sight::Event(record) => {
                 match record.event.known() {
@@ -88,7 +86,7 @@ impl Detector for OneIntent {
                         from: OperationStatus::Prepared,
                         ..
                     }) => {
-                        self.left.extend(self.operations.get(operation_id));
+                        self.dispatched.extend(self.operations.get(operation_id));
                     }
                     _ => {}
                 }
@@ -114,14 +112,14 @@ impl Detector for DifferentIntents {
             self.intents.clear();
         }
         self.intents.insert(intent.hash());
-        self.intents.len() >= MANY
+        self.intents.len() >= CLAIMS_MIN
     }
 }
 
-/// An id that comes with another intent.
+/// Detects an id that is claimed again with a changed intent.
 struct Reused {
     change: Change,
-    /// Every claim. They are looked through only when an id comes along, which is rare.
+    /// A list suffices: it is searched only when a claim proposes an id, which is rare.
     claims: Vec<SealedIntent>,
     operations: Vec<(OperationId, IntentHash)>,
 }

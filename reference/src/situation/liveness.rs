@@ -7,11 +7,10 @@ use holdover_engine::fault::{Fault, GoneFault};
 use holdover_engine::world::{Sight, SightKind};
 use holdover_harness::situation::{Detector, Situation};
 
-/// The point that a worker passes whenever it answers its supervisor.
+/// The failpoint that a worker passes before each heartbeat response.
 const HEARTBEAT: &str = "heartbeat";
 
-/// After how many heartbeats the work counts as stuck: as many as the supervisor would have to
-/// miss for a suspicion.
+/// The number of heartbeats after which work counts as stuck. Missing as many would raise a suspicion.
 const BEATS: u32 = 3;
 
 pub(super) fn situations() -> [Situation; 3] {
@@ -27,7 +26,7 @@ pub(super) fn situations() -> [Situation; 3] {
         Situation::new(
             "job-stuck-while-heartbeat-lives",
             "A worker responds to three heartbeats while its working task is permanently stuck.",
-            StuckForGood::default,
+            PermanentlyStuck::default,
         )
         .from("ablative-io/aion#221; NousResearch/hermes-agent#100971; atlanhq/application-sdk#2746")
         .watching(&[&liveness[..], &[SightKind::Struck]].concat()),
@@ -42,23 +41,23 @@ pub(super) fn situations() -> [Situation; 3] {
 }
 
 #[derive(Default)]
-struct StuckForGood {
-    /// The hosts and points at which the next task is stuck for good.
-    ends: BTreeSet<(String, String)>,
+struct PermanentlyStuck {
+    /// The hosts and failpoints at which the next task stalls permanently.
+    permanent_stalls: BTreeSet<(String, String)>,
     stuck: Stuck,
 }
 
-impl Detector for StuckForGood {
+impl Detector for PermanentlyStuck {
     fn sees(&mut self, sight: &Sight<'_>) -> bool {
         match *sight {
             Sight::Struck { fault, .. } => {
                 if let Fault::Gone(GoneFault::Stall { host, point }) = fault {
-                    self.ends.insert((host.clone(), point.clone()));
+                    self.permanent_stalls.insert((host.clone(), point.clone()));
                 }
                 false
             }
             Sight::Held { host, point, .. }
-                if !self.ends.remove(&(host.to_owned(), point.to_owned())) =>
+                if !self.permanent_stalls.remove(&(host.to_owned(), point.to_owned())) =>
             {
                 false
             }
@@ -80,7 +79,7 @@ impl Detector for Gone {
                 false
             }
             Sight::Struck { fault: Fault::Gone(fault), .. } => {
-                !matches!(fault, GoneFault::Stall { .. }) && self.0.has_one(fault.host())
+                !matches!(fault, GoneFault::Stall { .. }) && self.0.has_lease(fault.host())
             }
             _ => false,
         }
@@ -89,7 +88,7 @@ impl Detector for Gone {
 
 #[derive(Default)]
 struct Stuck {
-    /// Stalled workers, and how often each has answered since.
+    /// Stalled workers, with their heartbeats since the stall.
     beats: BTreeMap<String, u32>,
 }
 

@@ -60,7 +60,7 @@ pub(super) fn situations() -> [Situation; 5] {
     ]
 }
 
-/// A try that is not answered in time, and whether its effect is there all the same.
+/// Detects an attempt that times out, with or without having committed.
 struct Unanswered {
     is_committed: bool,
     committed: BTreeSet<Try>,
@@ -91,9 +91,9 @@ impl Detector for Unanswered {
         match record.event.known() {
             Some(Event::OutcomeUnknown { operation_id, attempt_id }) => {
                 let key = (operation_id.clone(), *attempt_id);
-                let is_there = self.committed.contains(&key);
+                let has_committed = self.committed.contains(&key);
                 self.unknown.insert(key);
-                self.is_committed && is_there
+                self.is_committed && has_committed
             }
             Some(Event::Reconciled { operation_id, attempt_id, committed: false }) => {
                 let key = (operation_id.clone(), *attempt_id);
@@ -104,7 +104,7 @@ impl Detector for Unanswered {
     }
 }
 
-/// An operation whose outcome was unknown until the destination was asked.
+/// Detects the reconciliation of an unknown outcome.
 struct Reconciled {
     is_committed: bool,
     unknown: BTreeSet<OperationId>,

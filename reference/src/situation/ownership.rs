@@ -69,7 +69,7 @@ pub(super) fn situations() -> [Situation; 6] {
         Situation::new(
             "stale-write-inside-the-destination",
             "The fence advances while the destination is processing an earlier holder's write.",
-            Inside::default,
+            FencedWhilePending::default,
         )
         .from("pravega/pravega#2052")
         .watching(
@@ -85,8 +85,8 @@ pub(super) fn situations() -> [Situation; 6] {
 #[derive(Default)]
 struct PausedBeforeMutation {
     tenures: Tenures,
-    /// What each worker was about to send last.
-    leaving: BTreeMap<String, (ResourceId, Holder)>,
+    /// Each worker's last dispatched write.
+    outgoing: BTreeMap<String, (ResourceId, Holder)>,
 }
 
 impl Detector for PausedBeforeMutation {
@@ -97,13 +97,13 @@ impl Detector for PausedBeforeMutation {
                     self.tenures.sees(event);
                 }
                 if let Some(Event::Dispatched { resource, holder, .. }) = record.event.known() {
-                    let leaving = (resource.clone(), holder.clone());
-                    self.leaving.insert(record.host.to_string(), leaving);
+                    let outgoing = (resource.clone(), holder.clone());
+                    self.outgoing.insert(record.host.to_string(), outgoing);
                 }
                 false
             }
             Sight::Held { host, point: "before-apply", .. } => {
-                self.leaving.get(*host).is_some_and(|(resource, holder)| {
+                self.outgoing.get(*host).is_some_and(|(resource, holder)| {
                     let tenure = self.tenures.of(resource);
                     tenure.is_some_and(|tenure| tenure.is_current && tenure.holder == *holder)
                 })
@@ -154,7 +154,7 @@ impl Detector for ExpiredWhilePaused {
 
 #[derive(Default)]
 struct TakeoverBeforeFirstWrite {
-    on_their_way: BTreeMap<Try, (ResourceId, Holder)>,
+    in_flight: BTreeMap<Try, (ResourceId, Holder)>,
 }
 
 impl Detector for TakeoverBeforeFirstWrite {
@@ -163,16 +163,16 @@ impl Detector for TakeoverBeforeFirstWrite {
         match record.event.known() {
             Some(Event::Dispatched { envelope, resource, holder }) => {
                 let key = (envelope.operation_id.clone(), envelope.attempt_id);
-                self.on_their_way.insert(key, (resource.clone(), holder.clone()));
+                self.in_flight.insert(key, (resource.clone(), holder.clone()));
             }
             Some(Event::TakeoverComplete { resource, holder }) => {
-                return self.on_their_way.values().any(|(of, under)| {
+                return self.in_flight.values().any(|(of, under)| {
                     of == resource && under.worker != holder.worker && under.epoch < holder.epoch
                 });
             }
             Some(event) => {
                 if let Some(key) = decided(event) {
-                    self.on_their_way.remove(&key);
+                    self.in_flight.remove(&key);
                 }
             }
             None => {}
@@ -181,13 +181,12 @@ impl Detector for TakeoverBeforeFirstWrite {
     }
 }
 
-/// A write under an epoch that is not the latest any more, when it arrives.
+/// Detects a write that arrives under a superseded epoch.
 struct StaleWrite {
     /// Whether the successor must have written.
     after: bool,
     tenures: Tenures,
-    /// Which stale writes have arrived and are not decided about, and whether the successor had
-    /// written by then.
+    /// Undecided stale writes, with whether the successor had written when each arrived.
     arrived: BTreeMap<Try, bool>,
 }
 
@@ -218,7 +217,7 @@ impl Detector for StaleWrite {
                     .known()
                     .and_then(decided)
                     .and_then(|key| self.arrived.remove(&key));
-                // A repeated or closed try is answered for what it is, whatever its epoch.
+                // A repeated or closed attempt gets the same response under any epoch.
                 let is_about_epoch = match record.event.known() {
                     Some(Event::EffectCommitted { .. }) => true,
                     Some(Event::EffectRejected { reason, .. }) => matches!(
@@ -239,23 +238,22 @@ impl Detector for StaleWrite {
 }
 
 #[derive(Default)]
-struct Inside {
-    inside: BTreeMap<Try, Arrival>,
-    /// How many messages have arrived anywhere.
+struct FencedWhilePending {
+    pending: BTreeMap<Try, Arrival>,
+    /// The number of messages that have arrived at any host.
     messages: u64,
 }
 
-/// A write that has arrived.
 struct Arrival {
     at_ns: u64,
-    /// How many messages had arrived by then, itself included.
+    /// The message count at the time, including this write.
     messages: u64,
     host: String,
     resource: ResourceId,
     holder: Holder,
 }
 
-impl Detector for Inside {
+impl Detector for FencedWhilePending {
     fn sees(&mut self, sight: &Sight<'_>) -> bool {
         match *sight {
             Sight::Shown { at_ns, host, what } => {
@@ -270,25 +268,25 @@ impl Detector for Inside {
                         holder: holder.clone(),
                     };
                     let key = (envelope.operation_id.clone(), envelope.attempt_id);
-                    self.inside.insert(key, arrival);
+                    self.pending.insert(key, arrival);
                 }
             }
-            Sight::Down { host, .. } => self.inside.retain(|_, arrival| arrival.host != host),
+            Sight::Down { host, .. } => self.pending.retain(|_, arrival| arrival.host != host),
             Sight::Event(record) => match record.event.known() {
                 Some(Event::FenceAdvanced { resource, admits, .. }) => {
-                    return self.inside.values().any(|arrival| {
-                        // A store that looks at the clock may seal in the very step in which a
-                        // write arrives; that one never was inside.
-                        let was_let_in =
+                    return self.pending.values().any(|arrival| {
+                        // A store that checks its clock may seal in the step in which a write arrives. That write was
+                        // never pending.
+                        let was_admitted =
                             arrival.at_ns < record.at_ns || arrival.messages < self.messages;
-                        was_let_in
+                        was_admitted
                             && arrival.resource == *resource
                             && admits.as_ref() != Some(&arrival.holder)
                     });
                 }
                 Some(event) => {
                     if let Some(key) = decided(event) {
-                        self.inside.remove(&key);
+                        self.pending.remove(&key);
                     }
                 }
                 None => {}

@@ -9,16 +9,15 @@ use holdover_model::role::{Actor, Message};
 
 use holdover_engine::world::SightKind;
 
-/// Who has been told that it is ready.
+/// The last holder to become ready, for each resource.
 #[derive(Default)]
 pub(super) struct Tenures(BTreeMap<ResourceId, Tenure>);
 
-/// The latest holder of a resource.
 pub(super) struct Tenure {
     pub(super) holder: Holder,
-    /// Whether its lease still counts.
+    /// Whether the lease is still valid.
     pub(super) is_current: bool,
-    /// Whether a write of it has had its effect.
+    /// Whether the holder has committed a write.
     pub(super) has_written: bool,
 }
 
@@ -38,15 +37,14 @@ impl Tenures {
         self.0.values().any(|tenure| tenure.is_current)
     }
 
-    /// Whether a worker has a lease that counts.
-    pub(super) fn has_one(&self, worker: &str) -> bool {
+    pub(super) fn has_lease(&self, worker: &str) -> bool {
         let mut tenures = self.0.values();
         tenures.any(|tenure| tenure.is_current && tenure.holder.worker.as_str() == worker)
     }
 
-    fn is_over(&mut self, resource: &ResourceId, is_meant: impl Fn(Epoch) -> bool) {
+    fn end(&mut self, resource: &ResourceId, is_affected: impl Fn(Epoch) -> bool) {
         if let Some(tenure) = self.0.get_mut(resource)
-            && is_meant(tenure.holder.epoch)
+            && is_affected(tenure.holder.epoch)
         {
             tenure.is_current = false;
         }
@@ -60,10 +58,10 @@ impl Tenures {
                 self.0.insert(resource.clone(), tenure);
             }
             Event::LeaseEnded { resource, holder, .. } => {
-                self.is_over(resource, |epoch| epoch == holder.epoch);
+                self.end(resource, |epoch| epoch == holder.epoch);
             }
             Event::LeasesVoided { resource, below } => {
-                self.is_over(resource, |epoch| epoch < *below);
+                self.end(resource, |epoch| epoch < *below);
             }
             Event::EffectCommitted { receipt, .. } => {
                 if let Some(tenure) = self.0.get_mut(&receipt.resource)
@@ -77,14 +75,14 @@ impl Tenures {
     }
 }
 
-/// The events by which a destination decides.
+/// The events that decide a write.
 pub(super) const DECISIONS: [SightKind; 3] = [
     SightKind::Event(EventKind::EffectCommitted),
     SightKind::Event(EventKind::EffectRejected),
     SightKind::Event(EventKind::EffectReplayed),
 ];
 
-/// The message that has arrived, if that is what is shown.
-pub(super) fn arrived(what: &dyn std::any::Any) -> Option<(&Actor, &Message)> {
-    what.downcast_ref::<(Actor, Message)>().map(|(from, message)| (from, message))
+/// The sender and the message, if `shown` is an arrival.
+pub(super) fn arrived(shown: &dyn std::any::Any) -> Option<(&Actor, &Message)> {
+    shown.downcast_ref::<(Actor, Message)>().map(|(from, message)| (from, message))
 }

@@ -16,25 +16,24 @@ use holdover_engine::time::{Instant, sleep_until};
 
 const PORT: u16 = 7001;
 
-/// Answers every datagram: the worker's part.
-pub(super) async fn answer() {
+/// Echoes heartbeats. Runs on each worker.
+pub(super) async fn respond() {
     let socket = UdpSocket::bind(("0.0.0.0", PORT)).await.expect("a fresh host has the port free");
     let mut buffer = [0; 8];
     while let Ok((length, from)) = socket.recv_from(&mut buffer).await {
         point("heartbeat").await;
-        // A lost answer is as good as none.
+        // A failed send is just a missed heartbeat.
         let _ = socket.send_to(&buffer[..length], from).await;
     }
 }
 
-/// Asks one worker again and again, and suspects it whenever it has been silent for too
-/// long.
+/// Pings one worker, and reports a suspicion whenever it has been silent for too long.
 pub(super) async fn watch(worker: WorkerId, timing: Timing, suspicions: UnboundedSender<Signal>) {
     let heartbeat = Duration::from_micros(timing.heartbeat_us);
     let suspicion = Duration::from_micros(timing.suspicion_us);
     let socket = UdpSocket::bind(("0.0.0.0", 0)).await.expect("a fresh host has ports free");
     let mut buffer = [0; 8];
-    let mut heard_at = Instant::now();
+    let mut last_response = Instant::now();
     loop {
         let _ = socket.send_to(b"there?", (worker.as_str(), PORT)).await;
         let next = Instant::now() + heartbeat;
@@ -43,13 +42,13 @@ pub(super) async fn watch(worker: WorkerId, timing: Timing, suspicions: Unbounde
                 biased;
                 received = socket.recv_from(&mut buffer) => {
                     if received.is_ok() {
-                        heard_at = Instant::now();
+                        last_response = Instant::now();
                     }
                 }
                 () = sleep_until(next) => break,
             }
         }
-        if heard_at.elapsed() > suspicion
+        if last_response.elapsed() > suspicion
             && suspicions.send(Signal::Suspect(worker.clone())).is_err()
         {
             return;

@@ -17,8 +17,8 @@ use holdover_model::event::Event;
 use holdover_model::role::{Actor, Context, Message, Output, Role, Signal};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
-use super::Terms;
-use super::desk::Desk;
+use super::Config;
+use super::host_state::HostState;
 use super::log::LogError;
 use super::peers::Peers;
 use super::renewal::renew;
@@ -29,13 +29,12 @@ use crate::checklist::Arrival;
 use holdover_engine::time::{Instant, sleep, sleep_until};
 use holdover_engine::{point, world};
 
-/// Where a role keeps its records.
-const LOG: &str = "/role.log";
+const LOG_PATH: &str = "/role.log";
 
-/// After this long, what is kept late is written: an answer has left by then.
+/// The delay before late records are written, by which time the response has been sent.
 const WRITE_BEHIND: Duration = Duration::from_millis(5);
 
-/// When a role is started again whose disk has failed.
+/// The restart delay after a disk failure.
 const RESTART_AFTER: Duration = Duration::from_millis(100);
 
 /// For each role, the events of a step that is being persisted, and the store's length with it.
@@ -44,34 +43,34 @@ const RESTART_AFTER: Duration = Duration::from_millis(100);
 /// they are kept outside the process. Roles never read them.
 pub(super) type PendingEvents = Rc<RefCell<BTreeMap<Actor, (usize, Vec<Event>)>>>;
 
-/// What a role is run with.
-pub(super) struct Seat {
+/// The parameters of one role's host.
+pub(super) struct Launch {
     pub(super) actor: Actor,
-    pub(super) terms: Terms,
-    /// The role and its context, shared by the host's tasks.
+    pub(super) config: Config,
+    /// The initial timers.
     pub(super) begin: Vec<(Duration, Signal)>,
     /// Signals from outside the role.
-    pub(super) stimuli: UnboundedReceiver<Signal>,
+    pub(super) external: UnboundedReceiver<Signal>,
 }
 
 struct Driver<R: Role> {
-    desk: Rc<Desk<R>>,
+    state: Rc<HostState<R>>,
     store: Store<R::Record>,
     actor: Actor,
     /// The number of records in the store.
     stored: usize,
     pending: PendingEvents,
     timers: Timers,
-    /// To the task that renews leases.
+    /// Passes timers to the lease renewal task.
     renewals: UnboundedSender<(Signal, Instant)>,
-    /// Records that are not kept yet, and when they are.
+    /// Records that are not yet persisted. They are due at `late_due`.
     late: Vec<R::Record>,
     late_due: Instant,
 }
 
 /// Runs the role until its host stops.
-pub(super) async fn run<R: Role + 'static>(role: R, seat: Seat) {
-    let Err(error) = serve(role, seat).await;
+pub(super) async fn run<R: Role + 'static>(role: R, launch: Launch) {
+    let Err(error) = serve(role, launch).await;
     match error {
         LogError::Damaged { .. } => panic!("{error}"),
         LogError::Disk { .. } => {
@@ -81,11 +80,11 @@ pub(super) async fn run<R: Role + 'static>(role: R, seat: Seat) {
     }
 }
 
-async fn serve<R: Role + 'static>(mut role: R, seat: Seat) -> Result<Infallible, LogError> {
-    let Seat { actor, terms: Terms { design, timing, carrier, pending }, begin, mut stimuli } =
-        seat;
-    let (store, records) = Store::open(Path::new(LOG))?;
-    // A slow disk holds the process here, as at the end of each step.
+async fn serve<R: Role + 'static>(mut role: R, launch: Launch) -> Result<Infallible, LogError> {
+    let Launch { actor, config: Config { design, timing, carrier, pending }, begin, mut external } =
+        launch;
+    let (store, records) = Store::open(Path::new(LOG_PATH))?;
+    // A slow disk delays the process here, as at the end of each step.
     point("after-sync").await;
     let stored = records.len();
     if let Some((length, events)) = pending.borrow_mut().remove(&actor)
@@ -98,11 +97,11 @@ async fn serve<R: Role + 'static>(mut role: R, seat: Seat) -> Result<Infallible,
     }
     let (peers, mut arrivals) = Peers::listen(actor.clone(), design.fence, carrier).await;
     let entropy = RefCell::new(world::random("entropy"));
-    let desk = Rc::new(Desk { role: RefCell::new(role), peers, design, timing, entropy });
+    let state = Rc::new(HostState { role: RefCell::new(role), peers, design, timing, entropy });
     let (renewals, armed) = unbounded_channel();
-    task::start(renew(Rc::clone(&desk), armed));
+    task::start(renew(Rc::clone(&state), armed));
     let mut driver = Driver {
-        desk,
+        state,
         store,
         actor,
         stored,
@@ -118,7 +117,7 @@ async fn serve<R: Role + 'static>(mut role: R, seat: Seat) -> Result<Infallible,
     driver.step(Role::resume).await?;
     let restores = world::restores();
     if restores > 0 {
-        // At every start from then on: a role that knows of it already does nothing.
+        // This repeats at every later start. A role ignores a restore that it has already handled.
         driver.signal(Signal::Restored(restores)).await?;
     }
     loop {
@@ -127,7 +126,7 @@ async fn serve<R: Role + 'static>(mut role: R, seat: Seat) -> Result<Infallible,
             biased;
             Some(arrival) = arrivals.recv() => {
                 world::show(&arrival);
-                if let Some(arrival) = told(&arrival) {
+                if let Some(arrival) = checklist_arrival(&arrival) {
                     world::show(&arrival);
                 }
                 let (from, message) = arrival;
@@ -135,20 +134,20 @@ async fn serve<R: Role + 'static>(mut role: R, seat: Seat) -> Result<Infallible,
                     .step(|role, context, output| role.receive(context, from, message, output))
                     .await?;
             }
-            Some(signal) = stimuli.recv() => driver.signal(signal).await?,
+            Some(signal) = external.recv() => driver.signal(signal).await?,
             signal = driver.timers.next() => {
                 if matches!(signal, Signal::Effect(..)) {
                     point("before-effect").await;
                 }
                 driver.signal(signal).await?;
             }
-            () = sleep_until(late_due), if is_late => driver.keep_late().await?,
+            () = sleep_until(late_due), if is_late => driver.persist_late().await?,
         }
     }
 }
 
-/// What rows of an acceptance table want to know of a message that arrives.
-fn told((from, message): &(Actor, Message)) -> Option<Arrival> {
+/// Converts a message to the arrival that the checklist observes.
+fn checklist_arrival((from, message): &(Actor, Message)) -> Option<Arrival> {
     let sender = from.name().to_owned();
     match (from, message) {
         (_, Message::Apply { envelope, resource, holder, .. }) => Some(Arrival::Write {
@@ -178,41 +177,42 @@ impl<R: Role> Driver<R> {
         &mut self,
         act: impl FnOnce(&mut R, Context<'_>, &mut Output<R::Record>),
     ) -> Result<(), LogError> {
-        // Records are kept in the order of their steps.
-        self.keep_late().await?;
-        let output = self.desk.step(act);
-        self.carry_out(output).await
+        // Records must be persisted in step order.
+        self.persist_late().await?;
+        let output = self.state.step(act);
+        self.apply_output(output).await
     }
 
-    async fn carry_out(&mut self, mut output: Output<R::Record>) -> Result<(), LogError> {
-        let is_kept = !output.records.is_empty();
-        if is_kept {
+    async fn apply_output(&mut self, mut output: Output<R::Record>) -> Result<(), LogError> {
+        let has_records = !output.records.is_empty();
+        if has_records {
             self.stored += output.records.len();
             self.pending.borrow_mut().insert(self.actor.clone(), (self.stored, output.events));
-            self.store.keep(&output.records).await?;
+            self.store.persist(&output.records).await?;
             (_, output.events) = self.pending.borrow_mut().remove(&self.actor).unwrap_or_default();
         }
-        self.remember_for_a_time(&output.events);
-        // Facts are true from the moment on at which they are durable, so nothing can come
-        // between the two, nor between them.
+        self.schedule_cleanup(&output.events);
+        // The events hold as soon as the records are durable, so no fault may fall between the sync and any of them.
         world::emit_together(output.events);
-        if is_kept {
-            // A slow disk holds the process here, before anybody is told.
+        if has_records {
+            // A slow disk delays the process here, before any message is sent.
             point("after-sync").await;
         }
         for (delay, signal) in output.timers {
-            let due = self.desk.due(delay);
+            let due = self.state.due(delay);
             if let Signal::RenewalDue(..) = signal {
-                self.renewals.send((signal, due)).expect("that task never ends by itself");
+                self.renewals
+                    .send((signal, due))
+                    .expect("the renewal task runs as long as its host");
             } else {
                 self.timers.arm(signal, due);
             }
         }
         for (to, message) in output.sends {
-            self.desk.peers.deliver(to, message).await;
+            self.state.peers.deliver(to, message).await;
         }
         for (delay, to, message) in output.sends_later {
-            let (peers, delay) = (self.desk.peers.clone(), self.desk.timing.of(delay));
+            let (peers, delay) = (self.state.peers.clone(), self.state.timing.of(delay));
             task::start(async move {
                 sleep(delay).await;
                 peers.deliver(to, message).await;
@@ -225,25 +225,24 @@ impl<R: Role> Driver<R> {
         Ok(())
     }
 
-    /// A store cleans up: it looks at each operation once more when the time is over for which it
-    /// remembers it, from its claim on or from its effect. A clean-up that a crash prevents is not
-    /// made up for.
-    fn remember_for_a_time(&mut self, events: &[Event]) {
+    /// Schedules an operation's clean-up for the end of the retention period, counted from its claim or effect. A crash
+    /// cancels the clean-up.
+    fn schedule_cleanup(&mut self, events: &[Event]) {
         for event in events {
             let operation_id = match event {
                 Event::OperationClaimed { operation_id, .. } => operation_id,
                 Event::EffectCommitted { receipt, .. } => &receipt.operation_id,
                 _ => continue,
             };
-            let due = Instant::now() + self.desk.timing.retention();
+            let due = Instant::now() + self.state.timing.retention();
             self.timers.arm(Signal::Forget(operation_id.clone()), due);
         }
     }
 
-    async fn keep_late(&mut self) -> Result<(), LogError> {
+    async fn persist_late(&mut self) -> Result<(), LogError> {
         if !self.late.is_empty() {
             point("before-late-records").await;
-            self.store.keep(&self.late).await?;
+            self.store.persist(&self.late).await?;
             self.stored += self.late.len();
             self.late.clear();
         }

@@ -16,35 +16,31 @@ use crc32fast::Hasher;
 
 use holdover_engine::fs::{File, OpenOptions, sync_dir};
 
-/// Why a log cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LogError {
-    /// The disk failed. The log has to be opened anew: what it holds now is not known.
+    /// The disk failed. The log's contents are unknown until it is reopened.
     #[error("{}: cannot {doing}: {error}", file.display())]
     Disk { file: PathBuf, doing: &'static str, error: io::Error },
-    /// It is not what was written.
+    /// The contents differ from what was written.
     #[error("{}: damaged at byte {offset}: expected {expected}, found {found}", file.display())]
     Damaged { file: PathBuf, offset: usize, expected: String, found: String },
 }
 
-/// An open log.
 pub(super) struct Log {
     path: PathBuf,
     file: File,
-    /// The checksum of the last header, which depends on all before it.
+    /// The checksum of the last header, which depends on all earlier entries.
     chain: u32,
 }
 
-/// What an intact log holds.
 #[derive(Default)]
 struct Recovered {
     entries: Vec<Entry>,
-    /// How many bytes are intact; what follows was cut short.
+    /// The length of the intact prefix. The rest is a torn write.
     length: usize,
     chain: u32,
 }
 
-/// One entry, and where it stands.
 pub(super) struct Entry {
     pub(super) offset: usize,
     pub(super) bytes: Vec<u8>,
@@ -56,8 +52,8 @@ const HEADER: usize = 12;
 const SECTOR: usize = 512;
 
 impl Log {
-    /// Opens a log, or begins one, and gives its entries. They are durable when this returns,
-    /// also those of a process that ended between a write and its sync.
+    /// Opens or creates a log and returns its entries. They are durable on return, even if the previous process stopped
+    /// before its sync.
     pub(super) fn open(path: &Path) -> Result<(Self, Vec<Entry>), LogError> {
         let failed = |doing| move |error| LogError::Disk { file: path.to_owned(), doing, error };
         let mut file = OpenOptions::new()
@@ -79,8 +75,8 @@ impl Log {
             file.set_len(recovered.length as u64).map_err(failed("truncate it"))?;
         }
         file.sync_all().map_err(failed("sync it"))?;
-        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-        sync_dir(folder.unwrap_or(Path::new("."))).map_err(failed("sync its directory"))?;
+        let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
+        sync_dir(parent.unwrap_or(Path::new("."))).map_err(failed("sync its directory"))?;
         let log = Self { path: path.to_owned(), file, chain: recovered.chain };
         Ok((log, recovered.entries))
     }
@@ -97,13 +93,17 @@ impl Log {
         Ok(())
     }
 
-    /// Makes what was written durable.
     pub(super) fn sync(&mut self) -> Result<(), LogError> {
         self.file.sync_all().map_err(|error| self.failed("sync it", error))
     }
 
-    /// The error for an entry that is intact and still makes no sense.
-    pub(super) fn strange(path: &Path, offset: usize, expected: &str, found: String) -> LogError {
+    /// The error for an entry that has valid checksums but cannot be decoded.
+    pub(super) fn undecodable(
+        path: &Path,
+        offset: usize,
+        expected: &str,
+        found: String,
+    ) -> LogError {
         Damage { offset, expected: expected.into(), found }.of(path)
     }
 
@@ -163,7 +163,7 @@ fn recover(bytes: &[u8]) -> Result<Recovered, Damage> {
         let rest = &bytes[offset..];
         let Some((header, rest)) = rest.split_first_chunk::<HEADER>() else { break };
         let [length, body, check] = [0, 4, 8].map(|at| {
-            u32::from_le_bytes(header[at..at + 4].try_into().expect("it is four bytes long"))
+            u32::from_le_bytes(header[at..at + 4].try_into().expect("the range has four bytes"))
         });
         let found = checksum(recovered.chain, &header[..8]);
         if check != found {
@@ -195,9 +195,9 @@ mod tests {
 
     const ENTRIES: [&[u8]; 4] = [b"granted 1", b"", b"\0\0\0\0\0\0", b"granted 2"];
 
-    struct Folder(tempfile::TempDir);
+    struct TempLog(tempfile::TempDir);
 
-    impl Folder {
+    impl TempLog {
         fn new() -> Self {
             Self(tempfile::tempdir().unwrap())
         }
@@ -217,7 +217,7 @@ mod tests {
             log.sync().unwrap();
         }
 
-        /// A log of all entries; gives its bytes, and where each entry ends.
+        /// Appends all `ENTRIES`. Returns the log's bytes and the end offset of each entry.
         fn filled(&self) -> (Vec<u8>, Vec<usize>) {
             let mut ends = Vec::new();
             for entry in ENTRIES {
@@ -229,46 +229,46 @@ mod tests {
     }
 
     #[test]
-    fn what_was_written_is_read_again_on_a_real_disk() {
-        let folder = Folder::new();
-        assert!(folder.open().unwrap().is_empty());
-        folder.filled();
-        assert_eq!(folder.open().unwrap(), ENTRIES);
+    fn entries_round_trip_on_a_real_disk() {
+        let temp = TempLog::new();
+        assert!(temp.open().unwrap().is_empty());
+        temp.filled();
+        assert_eq!(temp.open().unwrap(), ENTRIES);
     }
 
     #[test]
-    fn a_log_that_was_cut_short_anywhere_goes_on_after_its_last_whole_entry() {
-        let folder = Folder::new();
-        let (bytes, ends) = folder.filled();
+    fn a_truncated_log_continues_after_its_last_whole_entry() {
+        let temp = TempLog::new();
+        let (bytes, ends) = temp.filled();
         for length in 0..=bytes.len() {
-            fs::write(folder.path(), &bytes[..length]).unwrap();
+            fs::write(temp.path(), &bytes[..length]).unwrap();
             let whole = ends.iter().filter(|end| **end <= length).count();
-            assert_eq!(folder.open().unwrap(), ENTRIES[..whole], "cut at {length}");
-            folder.append(b"afterwards");
+            assert_eq!(temp.open().unwrap(), ENTRIES[..whole], "cut at {length}");
+            temp.append(b"afterwards");
             let expected = [&ENTRIES[..whole], &[b"afterwards"]].concat();
-            assert_eq!(folder.open().unwrap(), expected, "cut at {length}");
+            assert_eq!(temp.open().unwrap(), expected, "cut at {length}");
         }
     }
 
     #[test]
-    fn a_log_that_ends_in_room_for_an_entry_is_cut_short() {
-        let folder = Folder::new();
-        let (bytes, _) = folder.filled();
-        for room in [1, HEADER, 5_000] {
-            fs::write(folder.path(), [&bytes[..], &vec![0; room]].concat()).unwrap();
-            assert_eq!(folder.open().unwrap(), ENTRIES);
-            assert_eq!(fs::metadata(folder.path()).unwrap().len(), bytes.len() as u64);
+    fn trailing_zeros_are_truncated() {
+        let temp = TempLog::new();
+        let (bytes, _) = temp.filled();
+        for zeros in [1, HEADER, 5_000] {
+            fs::write(temp.path(), [&bytes[..], &vec![0; zeros]].concat()).unwrap();
+            assert_eq!(temp.open().unwrap(), ENTRIES);
+            assert_eq!(fs::metadata(temp.path()).unwrap().len(), bytes.len() as u64);
         }
     }
 
     #[test]
     fn a_zeroed_sector_is_a_torn_write_only_in_the_last_entry() {
-        let folder = Folder::new();
-        let start = folder.filled().0.len();
-        folder.append(&[7; 2 * SECTOR]);
-        let end = fs::read(folder.path()).unwrap().len();
-        folder.append(b"acknowledged");
-        let bytes = fs::read(folder.path()).unwrap();
+        let temp = TempLog::new();
+        let start = temp.filled().0.len();
+        temp.append(&[7; 2 * SECTOR]);
+        let end = fs::read(temp.path()).unwrap().len();
+        temp.append(b"acknowledged");
+        let bytes = fs::read(temp.path()).unwrap();
         let entries = |length: usize, zeroed: std::ops::Range<usize>| {
             let mut bytes = bytes[..length].to_vec();
             bytes[zeroed].fill(0);
@@ -281,32 +281,32 @@ mod tests {
     }
 
     #[test]
-    fn every_single_flipped_bit_is_refused_and_says_where_it_is() {
-        let folder = Folder::new();
-        let (bytes, ends) = folder.filled();
-        for (place, bit) in (0..bytes.len()).flat_map(|place| (0..8).map(move |bit| (place, bit))) {
+    fn every_flipped_bit_is_detected_and_located() {
+        let temp = TempLog::new();
+        let (bytes, ends) = temp.filled();
+        for (index, bit) in (0..bytes.len()).flat_map(|index| (0..8).map(move |bit| (index, bit))) {
             let mut damaged = bytes.clone();
-            damaged[place] ^= 1 << bit;
-            fs::write(folder.path(), &damaged).unwrap();
-            let error = folder.open().expect_err(&format!("bit {bit} of byte {place}"));
+            damaged[index] ^= 1 << bit;
+            fs::write(temp.path(), &damaged).unwrap();
+            let error = temp.open().expect_err(&format!("bit {bit} of byte {index}"));
             let LogError::Damaged { offset, .. } = &error else { panic!("{error}") };
-            let begin = ends.iter().rev().find(|end| **end <= place).copied().unwrap_or(0);
-            assert!((begin..=begin + HEADER).contains(offset), "{place} was found at {offset}");
+            let begin = ends.iter().rev().find(|end| **end <= index).copied().unwrap_or(0);
+            assert!((begin..=begin + HEADER).contains(offset), "{index} was found at {offset}");
             let message = error.to_string();
             assert!(message.contains(&format!("a.log: damaged at byte {offset}: expected a")));
-            assert_eq!(fs::read(folder.path()).unwrap(), damaged, "a damaged log is left as it is");
+            assert_eq!(fs::read(temp.path()).unwrap(), damaged, "a damaged log is left as it is");
         }
     }
 
     #[test]
-    fn an_entry_that_is_missing_or_in_another_place_is_refused() {
-        let folder = Folder::new();
-        let (bytes, ends) = folder.filled();
+    fn a_missing_or_repeated_entry_is_refused() {
+        let temp = TempLog::new();
+        let (bytes, ends) = temp.filled();
         let missing = [&bytes[..ends[0]], &bytes[ends[1]..]].concat();
         let doubled = [&bytes[..ends[0]], &bytes[..]].concat();
         for damaged in [missing, doubled] {
-            fs::write(folder.path(), damaged).unwrap();
-            assert!(matches!(folder.open(), Err(LogError::Damaged { .. })));
+            fs::write(temp.path(), damaged).unwrap();
+            assert!(matches!(temp.open(), Err(LogError::Damaged { .. })));
         }
     }
 }

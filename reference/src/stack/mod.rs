@@ -6,12 +6,12 @@
 //! [`install`] adds the hosts to a world. A [`Carrier`] replaces the transport between some of
 //! them.
 
-mod careless;
 mod carrier;
-mod desk;
 mod detector;
 mod host;
+mod host_state;
 mod log;
+mod misusing_worker;
 mod operator;
 mod peers;
 mod renewal;
@@ -43,71 +43,72 @@ pub use crate::work::{Change, Effect, Forgery, Intervention, Misuse, Timing, res
 pub use carrier::{Carrier, Letter, Post};
 
 use crate::work::{PlannedIntervention, Work, approval_of};
-use careless::Careless;
 use holdover_engine::world::{HostOptions, World, since_start};
-use host::Seat;
+use host::Launch;
+use misusing_worker::MisusingWorker;
 use operator::intervene;
 
-/// The reference system uses the registered timers only, so idle time costs nothing.
+/// The reference system uses only registered timers, so the engine can skip idle time.
 const OPTIONS: HostOptions = HostOptions { plain_timers: false };
 
 /// Configuration shared by all hosts.
 #[derive(Clone)]
-struct Terms {
+struct Config {
     design: Rc<Design>,
     timing: Timing,
     carrier: Option<Arc<dyn Carrier>>,
     pending: host::PendingEvents,
 }
 
-impl Terms {
-    fn seat(&self, actor: Actor) -> Seat {
-        let (_, stimuli) = unbounded_channel();
-        Seat { actor, terms: self.clone(), begin: Vec::new(), stimuli }
+impl Config {
+    fn launch(&self, actor: Actor) -> Launch {
+        let (_, external) = unbounded_channel();
+        Launch { actor, config: self.clone(), begin: Vec::new(), external }
     }
 }
 
 /// Adds the reference system's hosts to `world`, optionally with a custom transport.
 pub fn install(world: &mut World, work: &Work, carrier: Option<Arc<dyn Carrier>>) {
     let design = Rc::new(work.design.clone());
-    let terms = Terms { design, timing: work.timing, carrier, pending: Rc::default() };
+    let config = Config { design, timing: work.timing, carrier, pending: Rc::default() };
 
-    let is_co_located = terms.design.fence.asked().is_co_located();
-    let done_to = |host: &str| -> Vec<_> {
-        let is_meant =
+    let is_co_located = config.design.fence.asked().is_co_located();
+    let interventions_on = |host: &str| -> Vec<_> {
+        let targets_host =
             |one: &&PlannedIntervention| is_co_located || one.intervention.host() == host;
         let signal = |one: &PlannedIntervention| {
             (Duration::from_micros(one.at_us), one.intervention.signal())
         };
-        work.interventions.iter().filter(is_meant).map(signal).collect()
+        work.interventions.iter().filter(targets_host).map(signal).collect()
     };
-    let interventions = done_to("authority");
-    let shared = terms.clone();
+    let interventions = interventions_on("authority");
+    let shared = config.clone();
     if is_co_located {
         world.host_with("authority", OPTIONS, move || {
             let store = CoLocated::new(Authority::new(), Destination::new(resources()));
-            let stimuli = intervene(&interventions);
-            host::run(store, Seat { stimuli, ..shared.seat(Actor::Authority) })
+            let external = intervene(&interventions);
+            host::run(store, Launch { external, ..shared.launch(Actor::Authority) })
         });
     } else {
         world.host_with("authority", OPTIONS, move || {
-            let stimuli = intervene(&interventions);
-            host::run(Authority::new(), Seat { stimuli, ..shared.seat(Actor::Authority) })
+            let external = intervene(&interventions);
+            host::run(Authority::new(), Launch { external, ..shared.launch(Actor::Authority) })
         });
     }
-    let shared = terms.clone();
-    world
-        .host_with("ledger", OPTIONS, move || host::run(Ledger::new(), shared.seat(Actor::Ledger)));
-    let shared = terms.clone();
+    let shared = config.clone();
+    world.host_with("ledger", OPTIONS, move || {
+        host::run(Ledger::new(), shared.launch(Actor::Ledger))
+    });
+    let shared = config.clone();
     if is_co_located {
-        // Plans may name it all the same.
+        // The host must exist, because plans may name it.
         world.host_with("destination", OPTIONS, || async {});
     } else {
-        let interventions = done_to("destination");
+        let interventions = interventions_on("destination");
         world.host_with("destination", OPTIONS, move || {
-            let seat =
-                Seat { stimuli: intervene(&interventions), ..shared.seat(Actor::Destination) };
-            host::run(Destination::new(resources()), seat)
+            let launch =
+                Launch { external: intervene(&interventions), ..shared.launch(Actor::Destination) };
+            host::run(Destination::new(resources()), launch)
         });
     }
     let misuses: BTreeMap<_, _> = work
@@ -117,49 +118,49 @@ pub fn install(world: &mut World, work: &Work, carrier: Option<Arc<dyn Carrier>>
         .filter_map(|(number, task)| Some((task.effect.step_id(number), task.misuse?)))
         .collect();
     for name in WORKERS {
-        let shared = terms.clone();
+        let shared = config.clone();
         let misuses = misuses.clone();
         world.host_with(name, OPTIONS, move || {
             let id = WorkerId::new(name);
-            let seat = shared.seat(Actor::Worker(id.clone()));
-            let worker = Careless::new(Worker::new(id, None), misuses.clone());
+            let launch = shared.launch(Actor::Worker(id.clone()));
+            let worker = MisusingWorker::new(Worker::new(id, None), misuses.clone());
             async move {
-                // A task of its own: the worker answers even while its work is stuck.
-                task::start(detector::answer());
-                host::run(worker, seat).await;
+                // A separate task, so that heartbeats continue while the work is stuck.
+                task::start(detector::respond());
+                host::run(worker, launch).await;
             }
         });
     }
-    let shared = terms.clone();
+    let shared = config.clone();
     world.host_with("supervisor", OPTIONS, move || {
-        let (suspicions, stimuli) = unbounded_channel();
-        let seat = Seat { stimuli, ..shared.seat(Actor::Supervisor) };
+        let (suspicions, external) = unbounded_channel();
+        let launch = Launch { external, ..shared.launch(Actor::Supervisor) };
         async move {
             let workers: Vec<_> = WORKERS.into_iter().map(WorkerId::new).collect();
             for worker in &workers {
                 task::start(detector::watch(worker.clone(), shared.timing, suspicions.clone()));
             }
-            host::run(Supervisor::new(workers), seat).await;
+            host::run(Supervisor::new(workers), launch).await;
         }
     });
     for (number, name) in AGENTS.into_iter().enumerate() {
-        let shared = terms.clone();
+        let shared = config.clone();
         let (brief, begin) = brief(number, work);
         world.host_with(name, OPTIONS, move || {
-            let seat = shared.seat(Actor::Agent(brief.id.clone()));
+            let launch = shared.launch(Actor::Agent(brief.id.clone()));
             let (agent, begin) = (Agent::new(brief.clone()), begin.clone());
             async move {
-                // What is wanted when is the plan's, so the host's clock has no say in it.
-                let up_for = since_start().unwrap_or_default();
+                // Start times come from the plan, so they must not depend on the host's clock.
+                let elapsed = since_start().unwrap_or_default();
                 let begin = begin
                     .into_iter()
-                    .map(|(at, signal)| (at.saturating_sub(up_for), signal))
+                    .map(|(at, signal)| (at.saturating_sub(elapsed), signal))
                     .collect();
-                host::run(agent, Seat { begin, ..seat }).await;
+                host::run(agent, Launch { begin, ..launch }).await;
             }
         });
     }
-    if let Some(carrier) = &terms.carrier {
+    if let Some(carrier) = &config.carrier {
         carrier.install(world, &work.design);
     }
 }
@@ -181,14 +182,14 @@ fn brief(number: usize, work: &Work) -> (Brief, Vec<(Duration, Signal)>) {
         principal: "claude-code-release".into(),
         policy_version: "policy-2026-09-06.4".into(),
         workers,
-        tasks: mine.into_iter().map(|(number, _)| asked(number, work)).collect(),
+        tasks: mine.into_iter().map(|(number, _)| agent_task(number, work)).collect(),
         requests_max: None,
     };
     (brief, begin)
 }
 
-/// A planned task as its agent asks for it.
-fn asked(number: usize, work: &Work) -> Task {
+/// Builds the task that an agent requests, with its planned misuse.
+fn agent_task(number: usize, work: &Work) -> Task {
     let task = work.tasks[number].effect.task(number);
     match work.tasks[number].misuse {
         Some(Misuse::ApprovalReplayed { of_task }) => {

@@ -11,16 +11,16 @@ use super::task;
 
 /// Delivers each signal at its time since the start of the run.
 pub(super) fn intervene(signals: &[(Duration, Signal)]) -> UnboundedReceiver<Signal> {
-    let (done, stimuli) = unbounded_channel();
-    let up_for = since_start().unwrap_or_default();
+    let (sender, external) = unbounded_channel();
+    let elapsed = since_start().unwrap_or_default();
     for (at, signal) in signals {
-        let Some(delay) = at.checked_sub(up_for) else { continue };
-        let (done, signal) = (done.clone(), signal.clone());
+        let Some(delay) = at.checked_sub(elapsed) else { continue };
+        let (sender, signal) = (sender.clone(), signal.clone());
         task::start(async move {
             sleep(delay).await;
-            // Nobody listens any more if the role has stopped.
-            let _ = done.send(signal);
+            // The role may have stopped.
+            let _ = sender.send(signal);
         });
     }
-    stimuli
+    external
 }

@@ -26,7 +26,6 @@ use holdover_engine::time::{sleep, timeout};
 /// The port on which every role listens.
 const PORT: u16 = 7000;
 
-/// How long a connection may take to come about.
 const DIAL_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Whether `from` opens the connection between the two.
@@ -35,28 +34,27 @@ fn opens(from: &Actor, to: &Actor, fence: FenceSettings) -> bool {
         (Actor::Agent(_), Actor::Worker(_) | Actor::Destination)
         | (Actor::Worker(_), Actor::Authority | Actor::Ledger | Actor::Destination)
         | (Actor::Supervisor, Actor::Authority) => true,
-        // Where the authority says nothing of its own accord, the destination asks.
+        // If the authority does not push the fence, the destination consults it.
         (Actor::Authority, Actor::Destination) => !fence.asked().is_consulted(),
         (Actor::Destination, Actor::Authority) => fence.asked().is_consulted(),
         _ => false,
     }
 }
 
-/// The sending end of a connection, and which connection it is.
-struct Line {
+/// The sending end of a connection. `number` distinguishes it from its replacements.
+struct Connection {
     number: u64,
     outbox: UnboundedSender<Message>,
 }
 
 struct Shared {
     me: Actor,
-    /// Says whether authority and destination are one host, which is the authority's, and else
-    /// which of them asks the other.
+    /// Determines whether the authority hosts the destination, and otherwise which connects to which.
     fence: FenceSettings,
-    lines: RefCell<BTreeMap<Actor, Line>>,
-    lines_opened: RefCell<u64>,
+    connections: RefCell<BTreeMap<Actor, Connection>>,
+    connections_opened: RefCell<u64>,
     inbox: UnboundedSender<Letter>,
-    /// What carries some of the messages, and to it.
+    /// The custom transport, and the channel to it.
     carrier: Option<(Arc<dyn Carrier>, UnboundedSender<Letter>)>,
 }
 
@@ -65,7 +63,7 @@ struct Shared {
 pub(super) struct Peers(Rc<Shared>);
 
 impl Peers {
-    /// Listens for peers, and hands everything that arrives to the receiver.
+    /// Listens for peers. Incoming messages go to the returned receiver.
     pub(super) async fn listen(
         me: Actor,
         fence: FenceSettings,
@@ -80,8 +78,8 @@ impl Peers {
         let peers = Self(Rc::new(Shared {
             me,
             fence,
-            lines: RefCell::default(),
-            lines_opened: RefCell::default(),
+            connections: RefCell::default(),
+            connections_opened: RefCell::default(),
             inbox,
             carrier,
         }));
@@ -90,13 +88,13 @@ impl Peers {
         let acceptor = peers.clone();
         task::start(async move {
             while let Ok((stream, _)) = listener.accept().await {
-                task::start(acceptor.clone().answer(stream));
+                task::start(acceptor.clone().serve(stream));
             }
         });
         (peers, arrivals)
     }
 
-    /// Sends a message, unless a fault has other plans for it.
+    /// Sends a message, subject to message faults.
     pub(super) async fn deliver(&self, to: Actor, message: Message) {
         point(message.point_before()).await;
         match delivery(to.name(), message.kind()) {
@@ -120,31 +118,31 @@ impl Peers {
             Actor::Destination if self.0.fence.asked().is_co_located() => &Actor::Authority,
             to => to,
         };
-        let (asks, answers) = if opens { (&self.0.me, to) } else { (to, &self.0.me) };
+        let (client, server) = if opens { (&self.0.me, to) } else { (to, &self.0.me) };
         if let Some((carrier, outgoing)) = &self.0.carrier
-            && carrier.carries(asks, answers)
+            && carrier.carries(client, server)
         {
-            // Where it has stopped, the message is lost.
+            // If the carrier has stopped, the message is lost.
             let _ = outgoing.send((to.clone(), message));
             return;
         }
-        let message = match self.0.lines.borrow().get(to) {
+        let message = match self.0.connections.borrow().get(to) {
             None => message,
-            Some(line) => match line.outbox.send(message) {
+            Some(connection) => match connection.outbox.send(message) {
                 Ok(()) => return,
                 Err(unsent) => unsent.0,
             },
         };
         if opens {
-            let (number, mail) = self.register(to.clone());
-            if let Some(line) = self.0.lines.borrow().get(to) {
-                line.outbox.send(message).expect("the receiver is right here");
+            let (number, queue) = self.register(to.clone());
+            if let Some(connection) = self.0.connections.borrow().get(to) {
+                connection.outbox.send(message).expect("the receiver is still in scope");
             }
-            task::start(self.clone().dial(to.clone(), number, mail));
+            task::start(self.clone().dial(to.clone(), number, queue));
         }
     }
 
-    /// Who says a message: this host's role, or one of the two that live here.
+    /// The sender of a message: this host's role, or one of two co-located roles.
     fn speaker(&self, message: &Message) -> Actor {
         match &self.0.me {
             Actor::Authority if self.0.fence.asked().is_co_located() => CoLocated::speaker(message),
@@ -153,41 +151,41 @@ impl Peers {
     }
 
     fn register(&self, peer: Actor) -> (u64, UnboundedReceiver<Message>) {
-        let (outbox, mail) = unbounded_channel();
-        let mut opened = self.0.lines_opened.borrow_mut();
+        let (outbox, queue) = unbounded_channel();
+        let mut opened = self.0.connections_opened.borrow_mut();
         *opened += 1;
-        self.0.lines.borrow_mut().insert(peer, Line { number: *opened, outbox });
-        (*opened, mail)
+        self.0.connections.borrow_mut().insert(peer, Connection { number: *opened, outbox });
+        (*opened, queue)
     }
 
     fn unregister(&self, peer: &Actor, number: u64) {
-        let mut lines = self.0.lines.borrow_mut();
-        if lines.get(peer).is_some_and(|line| line.number == number) {
-            lines.remove(peer);
+        let mut connections = self.0.connections.borrow_mut();
+        if connections.get(peer).is_some_and(|connection| connection.number == number) {
+            connections.remove(peer);
         }
     }
 
-    async fn dial(self, to: Actor, number: u64, mail: UnboundedReceiver<Message>) {
+    async fn dial(self, to: Actor, number: u64, queue: UnboundedReceiver<Message>) {
         let dialled = timeout(DIAL_TIMEOUT, TcpStream::connect((to.name(), PORT))).await;
         if let Ok(Ok(stream)) = dialled {
-            self.carry(Wire::new(stream), mail).await;
+            self.carry(Wire::new(stream), queue).await;
         }
         self.unregister(&to, number);
     }
 
-    /// Serves a connection that a peer has opened. Its first frame says who it is.
-    async fn answer(self, stream: TcpStream) {
+    /// Serves an incoming connection, whose first frame identifies the peer.
+    async fn serve(self, stream: TcpStream) {
         let mut wire = Wire::new(stream);
         let Some(Frame { from, message }) = wire.receive().await else { return };
-        let (number, mail) = self.register(from.clone());
+        let (number, queue) = self.register(from.clone());
         if self.0.inbox.send((from.clone(), message)).is_ok() {
-            self.carry(wire, mail).await;
+            self.carry(wire, queue).await;
         }
         self.unregister(&from, number);
     }
 
-    /// Carries messages both ways until the connection is over or replaced.
-    async fn carry(&self, mut wire: Wire, mut mail: UnboundedReceiver<Message>) -> Option<()> {
+    /// Forwards messages both ways until the connection closes or is replaced.
+    async fn carry(&self, mut wire: Wire, mut queue: UnboundedReceiver<Message>) -> Option<()> {
         loop {
             tokio::select! {
                 biased;
@@ -195,7 +193,7 @@ impl Peers {
                     let Frame { from, message } = frame?;
                     self.0.inbox.send((from, message)).ok()?;
                 }
-                message = mail.recv() => {
+                message = queue.recv() => {
                     let message = message?;
                     wire.send(&Frame { from: self.speaker(&message), message }).await?;
                 }

@@ -8,13 +8,13 @@ use std::rc::Rc;
 use holdover_model::role::{Role, Signal};
 use tokio::sync::mpsc::UnboundedReceiver;
 
-use super::desk::Desk;
+use super::host_state::HostState;
 use super::timers::Timers;
 use holdover_engine::time::Instant;
 
 /// Signals each due renewal to the role and sends the resulting messages.
 pub(super) async fn renew<R: Role>(
-    desk: Rc<Desk<R>>,
+    state: Rc<HostState<R>>,
     mut armed: UnboundedReceiver<(Signal, Instant)>,
 ) {
     let mut timers = Timers::default();
@@ -23,13 +23,13 @@ pub(super) async fn renew<R: Role>(
             biased;
             Some((signal, due)) = armed.recv() => timers.arm(signal, due),
             signal = timers.next() => {
-                let output = desk.step(|role, context, output| role.signal(context, signal, output));
-                assert!(output.records.is_empty(), "a renewal is nothing that a worker keeps");
+                let output = state.step(|role, context, output| role.signal(context, signal, output));
+                assert!(output.records.is_empty(), "a renewal must not produce records");
                 for (delay, signal) in output.timers {
-                    timers.arm(signal, desk.due(delay));
+                    timers.arm(signal, state.due(delay));
                 }
                 for (to, message) in output.sends {
-                    desk.peers.deliver(to, message).await;
+                    state.peers.deliver(to, message).await;
                 }
             }
         }

@@ -1,4 +1,4 @@
-//! Signals that a role gets when their time has come.
+//! A role's timers.
 
 use std::collections::BTreeMap;
 
@@ -6,17 +6,17 @@ use holdover_model::role::Signal;
 
 use holdover_engine::time::{Instant, sleep_until};
 
-/// What is armed, and when it is due.
+/// Armed signals and their deadlines.
 #[derive(Default)]
 pub(super) struct Timers(BTreeMap<Signal, Instant>);
 
 impl Timers {
-    /// Arming a signal that is armed already moves it.
+    /// Arms a signal, replacing any earlier deadline.
     pub(super) fn arm(&mut self, signal: Signal, due: Instant) {
         self.0.insert(signal, due);
     }
 
-    /// The next signal, as soon as it is due; never, if there is none.
+    /// Waits for the next signal to become due, or forever if none is armed.
     pub(super) async fn next(&mut self) -> Signal {
         let Some((signal, due)) = self.0.iter().min_by_key(|(_, due)| **due) else {
             return std::future::pending().await;

@@ -8,33 +8,32 @@ use tokio_util::codec::{Framed, LengthDelimitedCodec};
 
 use holdover_engine::net::TcpStream;
 
-/// One message and who says it.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Frame {
     pub(super) from: Actor,
     pub(super) message: Message,
 }
 
-/// Most frames fit into so many bytes. There are many short connections, and more room would be made for nothing.
-const ROOM: usize = 1 << 10;
+/// Enough for most frames. Connections are many and short, so larger buffers would be wasted.
+const BUFFER_BYTES: usize = 1 << 10;
 
 /// A connection that carries frames.
 pub(super) struct Wire(Framed<TcpStream, LengthDelimitedCodec>);
 
 impl Wire {
     pub(super) fn new(stream: TcpStream) -> Self {
-        Self(Framed::with_capacity(stream, LengthDelimitedCodec::new(), ROOM))
+        Self(Framed::with_capacity(stream, LengthDelimitedCodec::new(), BUFFER_BYTES))
     }
 
-    /// The next frame; `None` once the connection is over, or carries no frames.
+    /// Returns `None` if the connection has closed or the frame is malformed.
     pub(super) async fn receive(&mut self) -> Option<Frame> {
         let bytes = self.0.next().await?.ok()?;
         postcard::from_bytes(&bytes).ok()
     }
 
-    /// Sends a frame; `None` once the connection is over.
+    /// Returns `None` if the connection has closed.
     pub(super) async fn send(&mut self, frame: &Frame) -> Option<()> {
-        let bytes = postcard::to_extend(frame, Vec::with_capacity(ROOM));
+        let bytes = postcard::to_extend(frame, Vec::with_capacity(BUFFER_BYTES));
         let bytes = bytes.expect("messages are plain data");
         self.0.send(Bytes::from(bytes)).await.ok()
     }

@@ -6,11 +6,11 @@ use super::{PlannedIntervention, Timing, Work};
 
 /// One line per non-default duration, task and intervention.
 pub(crate) fn describe(work: &Work) -> String {
-    let mut told = String::new();
+    let mut text = String::new();
     let usual = Timing::default();
     for ((name, us), (_, usually_us)) in work.timing.named().into_iter().zip(usual.named()) {
         if us != usually_us {
-            let _ = writeln!(told, "wait:  {name} is {}", time(us));
+            let _ = writeln!(text, "wait:  {name} is {}", time(us));
         }
     }
     for task in &work.tasks {
@@ -18,12 +18,12 @@ pub(crate) fn describe(work: &Work) -> String {
         let begin = time(task.begin_at_us);
         let misuse = task.misuse.map(|misuse| format!(", {misuse}")).unwrap_or_default();
         let _ =
-            writeln!(told, "task:  at {begin}: {} wants to change {effect}{misuse}", task.agent);
+            writeln!(text, "task:  at {begin}: {} wants to change {effect}{misuse}", task.agent);
     }
     for PlannedIntervention { at_us, intervention } in &work.interventions {
-        let _ = writeln!(told, "operator: at {}: {intervention}", time(*at_us));
+        let _ = writeln!(text, "operator: at {}: {intervention}", time(*at_us));
     }
-    told
+    text
 }
 
 fn time(us: u64) -> String {

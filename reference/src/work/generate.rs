@@ -56,13 +56,13 @@ impl Default for Profile {
 }
 
 impl Profile {
-    /// The baseline to compare with.
+    /// The naive baseline, for comparison.
     pub fn uniform() -> Self {
         let begin_within_us = holdover_harness::search::Profile::default().heal_at_us();
         Self { is_uniform: true, begin_within_us, ..Self::default() }
     }
 
-    /// The work of a seed.
+    /// Generates the workload of a seed.
     pub(crate) fn draw(&self, seed: Seed, design: &Design) -> Work {
         let draw = |label| Draw { rng: seed.stream(label), profile: self };
         let mut tasks = draw("plan").tasks();
@@ -107,13 +107,14 @@ impl Draw<'_> {
 
     fn timing(&mut self, design: &Design) -> Timing {
         let Profile { mut timing, effect_us_max, .. } = *self.profile;
-        let can_be_inside = design.fence.asked().is_pushed() || design.fence.asked().is_consulted();
-        if can_be_inside && !self.is_uniform() {
+        let allows_slow_writes =
+            design.fence.asked().is_pushed() || design.fence.asked().is_consulted();
+        if allows_slow_writes && !self.is_uniform() {
             let longest_us = effect_us_max.max(timing.effect_us);
             timing.effect_us = self.between_log(timing.effect_us, longest_us);
         }
         if design.identity.retention != Retention::LongerThanRetries && self.is_heads() {
-            let (min, max) = REMEMBERED_FOR_US;
+            let (min, max) = SHORT_RETENTION_US;
             timing.retention_us = self.between_log(min, max);
         }
         timing
@@ -127,7 +128,7 @@ impl Draw<'_> {
             effect,
             misuse: None,
         };
-        // The network was the first to draw from this stream.
+        // Skip the values that the network takes from this stream, so that seeds keep their workloads.
         for _ in 0..if self.is_uniform() { 2 } else { 3 } {
             self.rng.next_u64();
         }
@@ -149,18 +150,17 @@ impl Draw<'_> {
     }
 }
 
-/// How long operations are remembered where that is shorter than retries come: there are some that
-/// come later, in a run.
-const REMEMBERED_FOR_US: (u64, u64) = (50_000, 1_600_000);
+/// The range of retention periods for designs that forget too early. Some retries in a run come later.
+const SHORT_RETENTION_US: (u64, u64) = (50_000, 1_600_000);
 
-/// How many claims of one intent a careless caller makes at once.
+/// The range of the number of concurrent claims.
 const CLAIMS_AT_ONCE: (u64, u64) = (4, 16);
 
-/// How much later a consent is shown again than it was first.
+/// The range of delays before an approval is reused.
 const REPLAYED_AFTER_US: (u64, u64) = (100_000, 800_000);
 
 impl Draw<'_> {
-    /// What goes wrong on the side of those who ask: nothing in most plans.
+    /// Adds a client mistake to some workloads.
     fn misuse(&mut self, tasks: &mut [PlannedTask]) {
         let Profile { misuse_one_in, barrier_one_in, .. } = *self.profile;
         if self.is_uniform() {
@@ -176,7 +176,7 @@ impl Draw<'_> {
             return;
         }
         let last = tasks.len() - 1;
-        // The billing and webhook tasks are left alone where times matter.
+        // The billing and webhook tasks must keep their start times.
         let number = 2 + usize::try_from(self.between(0, last as u64 - 2)).unwrap_or_default();
         let misuse = match self.between(0, 2) {
             0 => {
@@ -195,7 +195,7 @@ impl Draw<'_> {
         tasks[number].misuse = Some(misuse);
     }
 
-    /// What people do while the system runs: nothing in most plans.
+    /// Adds operator actions to some workloads.
     fn intervene(
         &mut self,
         design: &Design,
@@ -208,7 +208,7 @@ impl Draw<'_> {
         let effect = self.pick(Effect::ALL);
         let interventions = match self.between(0, 3) {
             0 if design.guarantee.revocation => vec![Intervention::Revoke(effect)],
-            // Only then can a version of the new resource be one that the old one had.
+            // Only a second recreation can repeat a version of an earlier incarnation.
             1 => vec![Intervention::Recreate(effect); 2],
             2 => vec![Intervention::Misconfigure],
             _ => {
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn one_plan_in_nine_loses_a_worker_in_each_of_the_ways_and_never_both() {
+    fn one_plan_in_nine_loses_a_worker_permanently() {
         let mut lost = std::collections::BTreeMap::<_, u32>::new();
         for plan in plans() {
             plan.work.validate().unwrap();
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_few_plans_people_step_in_or_want_one_change_for_two_resources() {
+    fn a_few_plans_have_an_intervention_or_a_repeated_change() {
         let mut done = std::collections::BTreeSet::new();
         let mut disturbed = 0;
         for plan in plans() {
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn only_stores_that_forget_too_soon_forget_within_a_run() {
+    fn retention_is_short_only_if_the_design_limits_it() {
         let shortest = |design: &str| {
             all(design, 100).map(|plan| plan.work.timing.retention_us).min().unwrap()
         };
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn one_seed_in_four_has_a_careless_caller_of_each_kind() {
+    fn one_seed_in_four_has_a_misuse() {
         let misuses: Vec<_> =
             plans().flat_map(|plan| plan.work.tasks).filter_map(|task| task.misuse).collect();
         assert!((400..600).contains(&misuses.len()), "{} of 2000", misuses.len());
@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn a_consent_is_shown_again_after_it_was_shown() {
+    fn an_approval_is_replayed_after_its_own_task() {
         for plan in plans() {
             for task in &plan.work.tasks {
                 if let Some(Misuse::ApprovalReplayed { of_task }) = task.misuse {
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mutation_stays_inside_for_longer_only_where_old_holders_are_told() {
+    fn mutations_are_slow_only_if_stale_holders_are_notified() {
         let longest =
             |design: &str| all(design, 200).map(|plan| plan.work.timing.effect_us).max().unwrap();
         assert!(longest("push-before-ready") > 16_000);
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn the_articles_pair_starts_together_in_every_plan() {
+    fn billing_and_webhook_tasks_start_together() {
         for plan in plans() {
             let begin = |effect| plan.work.tasks.iter().find(|task| task.effect == effect).unwrap();
             let (billing, webhook) =
@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn every_work_stays_within_its_profile() {
+    fn every_workload_stays_within_its_profile() {
         let profile = Profile::default();
         for plan in plans() {
             assert!(

@@ -47,7 +47,7 @@ pub enum Misuse {
 }
 
 impl Misuse {
-    /// The place of the other task that it is about, if it is about one.
+    /// The index of the other task that it refers to, if any.
     pub(crate) fn of_task(self) -> Option<usize> {
         match self {
             Self::ApprovalReplayed { of_task } | Self::SameChange { of_task } => Some(of_task),
@@ -71,7 +71,7 @@ pub enum Forgery {
 }
 
 impl Forgery {
-    /// Every one.
+    /// Every kind of forgery.
     pub const ALL: &'static [Self] =
         &[Self::HigherEpoch, Self::EarlierEpoch, Self::OtherWorker, Self::OtherResource];
 
@@ -108,15 +108,15 @@ impl fmt::Display for Forgery {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Change {
-    /// What is written.
+    /// The payload hash.
     Payload,
-    /// What it is written to.
+    /// The target resource.
     Target,
-    /// The state that is replaced.
+    /// The expected version.
     Version,
-    /// The approval.
+    /// The approval id.
     Approval,
-    /// The edition of the policy.
+    /// The policy version.
     Policy,
 }
 
@@ -125,7 +125,7 @@ impl Change {
     pub const ALL: &'static [Self] =
         &[Self::Payload, Self::Target, Self::Version, Self::Approval, Self::Policy];
 
-    /// The same intent, with this field taken from another one.
+    /// Copies `intent`, with this field from `other`.
     fn taken_from(self, other: &Intent, intent: &Intent) -> Intent {
         let (other, mut intent) = (other.clone(), intent.clone());
         match self {
@@ -138,13 +138,13 @@ impl Change {
         intent
     }
 
-    /// Whether two intents differ in this field and in nothing else.
+    /// Whether two intents differ in this field only.
     pub fn is_all_that_differs(self, one: &Intent, other: &Intent) -> bool {
         one != other && self.taken_from(other, one) == *other
     }
 
-    /// The same intent with another value of this field.
-    pub(crate) fn made_to(self, intent: &Intent) -> Intent {
+    /// Copies `intent`, with a different value in this field.
+    pub(crate) fn apply_to(self, intent: &Intent) -> Intent {
         let mut other = intent.clone();
         other.payload_hash = PayloadHash::of(b"another payload");
         other.target.resource.push_str("/other");

@@ -9,12 +9,12 @@
 //! proptest! {
 //!     #![proptest_config(ProptestConfig { cases: 8, ..ProptestConfig::default() })]
 //!
-//!     // Whatever the agents want, they get it where nothing goes wrong.
-//!     fn our_design_does_its_work(work in work::any()) {
+//!     // Every workload completes in a run without faults.
+//!     fn workloads_complete(work in work::any()) {
 //!         prop_assert_eq!(run(&quiet(().into()).with_work(work)).unwrap().finding, None);
 //!     }
 //! }
-//! our_design_does_its_work();
+//! workloads_complete();
 //! ```
 
 use std::ops::RangeInclusive;

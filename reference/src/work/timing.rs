@@ -8,11 +8,11 @@ use holdover_model::role::Delay;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize};
 
-/// The durations behind the protocol's [`Delay`]s, and the failure detector's own.
+/// The durations of the protocol's [`Delay`]s and of the failure detector.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Timing {
-    /// How long a lease lasts.
+    /// The duration of a lease.
     #[serde(deserialize_with = "wait")]
     pub lease_term_us: u64,
     /// The time until a holder that makes progress renews its lease.
@@ -57,7 +57,7 @@ fn wait<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
     within(10_000..=DAY_US, deserializer)
 }
 
-/// Any other time that is not longer than a run.
+/// Reads a duration of at most one day.
 pub(crate) fn span<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
     within(0..=DAY_US, deserializer)
 }
@@ -74,7 +74,7 @@ fn within<'de, D: Deserializer<'de>>(
     Err(D::Error::custom(format!("{us} us; from {least} to {most} are accepted")))
 }
 
-#[allow(clippy::trivially_copy_pass_by_ref, reason = "serde asks so")]
+#[allow(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
 fn is_a_day(us: &u64) -> bool {
     *us == DAY_US
 }
@@ -103,7 +103,7 @@ impl Timing {
         Duration::from_micros(self.lease_term_us)
     }
 
-    /// How long an operation is remembered.
+    /// The time for which an operation is retained.
     pub fn retention(&self) -> Duration {
         Duration::from_micros(self.retention_us)
     }
@@ -125,7 +125,7 @@ impl Timing {
         ]
     }
 
-    /// The duration behind a delay.
+    /// The duration of a delay.
     pub fn of(&self, delay: Delay) -> Duration {
         Duration::from_micros(match delay {
             Delay::LeaseTerm => self.lease_term_us,

@@ -24,13 +24,13 @@ pub struct Specimen {
     pub expected: Vec<InvariantId>,
     /// The invariant that broke first, `safe`, or `not-exhausted`.
     pub found: String,
-    /// Whether that is what was expected.
+    /// Whether the verdict is the expected one.
     pub agrees: bool,
-    /// How many steps the shortest counterexample takes.
+    /// The length of the shortest counterexample.
     pub counterexample_steps: Option<usize>,
     /// The number of distinct states explored.
     pub unique_states: u64,
-    /// How long it took.
+    /// The duration of the check.
     pub seconds: f64,
 }
 
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_agrees_only_with_what_was_expected() {
+    fn only_the_expected_verdict_agrees() {
         let quiet = Bounds { operations: 1, ..Bounds::default() };
         let takeover = quiet.clone().with(Budget::Takeovers, 1);
         let stale = InvariantId::NoStaleEffect;
@@ -112,7 +112,7 @@ mod tests {
         assert!(broken.counterexample_steps.unwrap() > 5);
         let other = specimen("highest-seen", &takeover, &[InvariantId::EpochMonotonic]);
         assert!(!other.agrees, "another invariant broke: {other:?}");
-        assert!(!specimen("highest-seen", &takeover, &[]).agrees, "it was said to be safe");
+        assert!(!specimen("highest-seen", &takeover, &[]).agrees, "it was expected to be safe");
 
         let safe = specimen("highest-seen", &quiet, &[]);
         assert!(safe.agrees && safe.found == "safe", "{safe:?}");

@@ -35,11 +35,11 @@ pub enum Method {
 }
 
 impl Method {
-    /// All of them.
+    /// Every strategy.
     pub const ALL: &'static [Self] =
         &[Self::Matrix, Self::Swarm, Self::Feedback, Self::Mix, Self::Uniform];
 
-    /// Its name in the table.
+    /// The strategy's name in reports.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Matrix => "matrix",
@@ -72,9 +72,9 @@ impl Method {
 pub struct Limits {
     /// The number of starting seeds for each randomised strategy.
     pub bases: u64,
-    /// After how many runs it gives up.
+    /// The run limit of each search.
     pub runs_max: u64,
-    /// How many runs a safe design has to survive.
+    /// The number of runs that a safe design must pass.
     pub survives: u64,
 }
 
@@ -96,9 +96,9 @@ pub struct Done<'a> {
 /// A design and the strategy used on it.
 #[derive(Clone, Copy, Debug)]
 pub struct Looked<'a> {
-    /// The design.
+    /// The design's name.
     pub design: &'a str,
-    /// The kind of search; a safe design has none.
+    /// The strategy, or `None` for a safe design.
     pub method: Option<Method>,
 }
 
@@ -108,10 +108,10 @@ impl fmt::Display for Looked<'_> {
     }
 }
 
-/// How many seeds lie between two bases, so that no two searches run the same seed.
+/// The distance between starting seeds, so that no two searches share a seed.
 const BASES_APART: u64 = 1_000_000;
 
-/// How many runs it took from each base; `None` where it was not found.
+/// The number of runs until the bug was found, for each starting seed, or `None` if it was not.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Detections(pub Vec<Option<u64>>);
 
@@ -120,30 +120,30 @@ impl Detections {
     /// fewer found the bug.
     pub fn percentile(&self, percent: usize) -> Option<u64> {
         let mut runs = self.0.clone();
-        // What was not found took longer than anything that was.
+        // Searches that found nothing sort last.
         runs.sort_unstable_by_key(|runs| runs.unwrap_or(u64::MAX));
-        let place = (runs.len() * percent).div_ceil(100).max(1) - 1;
-        *runs.get(place)?
+        let index = (runs.len() * percent).div_ceil(100).max(1) - 1;
+        *runs.get(index)?
     }
 }
 
 /// The results for one broken design.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Hunt {
-    /// The design.
+    /// The design's name.
     pub design: String,
-    /// The invariant that was found broken first, by whichever search.
+    /// The first invariant that any search found broken.
     pub found: Option<String>,
-    /// How many runs each kind of search took.
+    /// The runs that each strategy needed.
     pub methods: BTreeMap<Method, Detections>,
 }
 
-/// One safe design.
+/// The results for one safe design.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Survivor {
-    /// The design.
+    /// The design's name.
     pub design: String,
-    /// How many runs it survived.
+    /// The number of runs that it had to pass.
     pub runs: u64,
     /// The run number and rule of an unexpected failure, if any.
     pub found: Option<(u64, String)>,
@@ -154,9 +154,9 @@ pub struct Survivor {
 pub struct Simulated {
     /// The broken designs.
     pub hunts: Vec<Hunt>,
-    /// The safe ones.
+    /// The safe designs.
     pub survivors: Vec<Survivor>,
-    /// How many searches were left out, because of an interrupt.
+    /// The number of searches that an interrupt skipped.
     #[serde(flatten, serialize_with = "omissions")]
     pub left_out: usize,
 }
@@ -179,8 +179,7 @@ impl Simulated {
             && self.survivors.iter().all(|survivor| survivor.found.is_none())
     }
 
-    /// The median over all hunts of the median of one kind of search; `None` if it is beyond the
-    /// limit.
+    /// The median, over all broken designs, of a strategy's median runs. Returns `None` if it exceeds the run limit.
     pub fn median(&self, method: Method) -> Option<u64> {
         let medians = self.hunts.iter().map(|hunt| hunt.methods[&method].percentile(50));
         Detections(medians.collect()).percentile(50)
@@ -220,22 +219,22 @@ pub fn simulate(
             None => simulated.left_out += 1,
         }
     }
-    // Searches are compared, so a design is told of once all of them are done with it.
+    // Strategies are compared, so drop designs for which some were skipped.
     simulated.hunts.retain(|hunt| hunt.methods.len() == methods.len());
     simulated
 }
 
-/// One design, with one kind of search; a safe one has none.
+/// One design and strategy. A safe design has no strategy.
 struct Job {
     design: Design,
     method: Option<Method>,
 }
 
-/// The runs after which something was found, from each base, and what.
+/// For each starting seed, the first failing run and its rule.
 type Found = Vec<Option<(u64, String)>>;
 
 impl Job {
-    /// Nothing is found if it is stopped.
+    /// Returns `None` if interrupted.
     fn run(&self, limits: Limits, is_stopped: &dyn Fn() -> bool) -> Option<Found> {
         let bases = match self.method {
             Some(Method::Matrix) | None => 1,
@@ -251,14 +250,14 @@ impl Job {
     }
 }
 
-/// The number of the first run that breaks one of the invariants that the design is known to
-/// break, from 1, and the invariant; of a safe design, of the first that breaks any.
+/// The first run, counted from 1, that breaks an expected invariant, and that invariant. For a safe design, any failure
+/// counts.
 fn first_detection(mut search: Search, design: &Design, runs_max: u64) -> Option<(u64, String)> {
     let system = AnySystem::from(Reference::new(design.clone()));
-    let mut lessons = Vec::new();
+    let mut coverage = Vec::new();
     for number in 0..runs_max {
         if number % search::ROUND == 0 {
-            lessons
+            coverage
                 .drain(..)
                 .for_each(|(plan, reached): (_, Vec<_>)| search.learn(&plan, &reached));
         }
@@ -270,7 +269,7 @@ fn first_detection(mut search: Search, design: &Design, runs_max: u64) -> Option
             Some(found) if design.expect.is_empty() || is_known(found) => {
                 return Some((number + 1, found.to_owned()));
             }
-            None if search.is_learning() => lessons.push((plan, features(&run))),
+            None if search.is_learning() => coverage.push((plan, features(&run))),
             _ => {}
         }
     }
@@ -301,7 +300,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_percentile_counts_what_was_not_found_as_longer_than_anything() {
+    fn a_percentile_ranks_misses_last() {
         let runs = |runs: &[Option<u64>]| Detections(runs.to_vec());
         let some = runs(&[Some(4), Some(2), Some(8), Some(6)]);
         assert_eq!((some.percentile(50), some.percentile(90)), (Some(4), Some(8)));

@@ -11,11 +11,11 @@
 //! proptest! {
 //!     #![proptest_config(ProptestConfig { cases: 64, ..ProptestConfig::default() })]
 //!
-//!     fn what_is_written_is_read(design in zoo::any_design()) {
+//!     fn designs_round_trip(design in zoo::any_design()) {
 //!         prop_assert_eq!(Design::from_toml("random", &design.to_toml()).unwrap(), design);
 //!     }
 //! }
-//! what_is_written_is_read();
+//! designs_round_trip();
 //! ```
 
 use std::ops::RangeInclusive;
@@ -30,37 +30,37 @@ use proptest::sample::{Index, select, subsequence};
 use proptest::strategy::ValueTree;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
-/// How many settings a random design has changed.
+/// The number of changes in a random design.
 const CHANGES: RangeInclusive<usize> = 1..=4;
 
-/// Any design that is the safe default but for a few settings and claims.
+/// Generates designs that differ from the safe default in a few settings or claims.
 pub fn any_design() -> impl Strategy<Value = Design> {
-    // One value of a setting is no simpler than another, so there is only less to change.
+    // No value of a setting is simpler than another, so shrinking only removes changes.
     vec(any_change().no_shrink(), CHANGES).prop_map(|changes| {
         let design = Design { name: "random".into(), ..Design::default() };
         design.with_all(changes)
     })
 }
 
-/// Any setting, or claim, with any value but its default.
+/// Generates a change of one setting or claim to a non-default value.
 pub fn any_change() -> impl Strategy<Value = Change> {
     let settings: Vec<_> = SettingId::all().collect();
     let some_fields = subsequence(Binds::FIELDS.to_vec(), 1..Binds::FIELDS.len());
-    (select(settings), any::<Index>(), some_fields).prop_map(|(setting, place, fields)| {
+    (select(settings), any::<Index>(), some_fields).prop_map(|(setting, index, fields)| {
         let safe = Design::default();
         let to = match safe.value(setting) {
             SettingValue::Fields(_) => {
-                SettingValue::Fields(Binds::only(fields).expect("they are the known fields"))
+                SettingValue::Fields(Binds::only(fields).expect("the names come from `FIELDS`"))
             }
             SettingValue::Word(_) | SettingValue::Truth(_) => {
-                place.get(&safe.alternatives(setting)).to
+                index.get(&safe.alternatives(setting)).to
             }
         };
         Change { setting, to }
     })
 }
 
-/// The random design of a number, and how it shrinks: the same on every machine.
+/// Returns the shrinkable random design for `number`, which is the same on every machine.
 pub fn random_design(number: u64) -> impl ValueTree<Value = Design> {
     let mut seed = [0; 32];
     seed[..8].copy_from_slice(&number.to_le_bytes());
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn every_value_of_the_vocabulary_comes_by() {
+    fn every_alternative_is_generated() {
         let drawn: BTreeSet<_> =
             (0..4_000).flat_map(|number| changes(&random_design(number).current())).collect();
         let is_list = |change: &&Change| matches!(change.to, SettingValue::Fields(_));

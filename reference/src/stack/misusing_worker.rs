@@ -9,19 +9,19 @@ use holdover_model::role::{Actor, Context, Message, Output, Role, Signal};
 
 use crate::work::Misuse;
 
-/// A worker whose callers are careless.
+/// A worker that makes the workload's client mistakes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Careless {
+pub(super) struct MisusingWorker {
     worker: Worker,
-    /// Which steps of the agents' runs are misused.
+    /// The mistake for each affected step.
     misuses: BTreeMap<StepId, Misuse>,
-    /// Those that were, since this process started.
+    /// The steps whose mistake this process has already made.
     done: BTreeSet<StepId>,
-    /// The claims that were made for them.
+    /// The claims of the affected steps.
     claims: BTreeMap<IntentHash, Message>,
 }
 
-impl Careless {
+impl MisusingWorker {
     pub(super) fn new(worker: Worker, misuses: BTreeMap<StepId, Misuse>) -> Self {
         Self { worker, misuses, done: BTreeSet::new(), claims: BTreeMap::new() }
     }
@@ -54,9 +54,9 @@ impl Careless {
                         && let Some(Misuse::IdReused { changed }) = self.misuses.get(step)
                         && self.done.insert(step.clone())
                     {
-                        let changed = changed.made_to(intent.record());
+                        let changed = changed.apply_to(intent.record());
                         let claim = Message::Claim {
-                            intent: changed.seal().expect("the intent could be sealed"),
+                            intent: changed.seal().expect("the original intent was sealed"),
                             proposal: Some(operation_id.clone()),
                             consent: consent.clone(),
                             request_number: *request_number,
@@ -81,7 +81,7 @@ impl Careless {
     }
 }
 
-impl Role for Careless {
+impl Role for MisusingWorker {
     type Record = Record;
 
     fn load(&mut self, record: Record) {

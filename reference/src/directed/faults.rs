@@ -10,31 +10,31 @@ use holdover_model::role::{Actor, Signal};
 
 use holdover_engine::fault::{Cut, DiskFault, Fault, GoneFault, PlannedFault, Trigger};
 
-/// Longer than a lease and an agent's patience.
+/// Longer than a lease and the agent timeout.
 const LONG_US: u64 = 1_000_000;
 
-/// Longer than a suspicion, shorter than a lease: ownership passes on, and nobody has asked again.
+/// Longer than the suspicion timeout and shorter than a lease: ownership moves before the agent retries.
 const MEDIUM_US: u64 = 600_000;
 
-/// Longer than a try waits for its answer, shorter than a suspicion.
+/// Longer than the attempt timeout and shorter than the suspicion timeout.
 const SHORT_US: u64 = 300_000;
 
-/// How long a process is down that crashes.
+/// Downtimes after a crash.
 const DOWN_US: [u64; 2] = [10_000, 500_000];
 
-/// How old a backup is: from before the last grant, or from before all of them.
+/// Backup ages: from before the last grant, or before all grants.
 const BACKUP_AGE_US: [u64; 2] = [10_000, 1_000_000];
 
-/// So often a point is passed at most where the checker does not say how often.
+/// The number of visits to a failpoint to try, where the counterexample does not identify one.
 const POINTS_MAX: u64 = 4;
 
-/// What to try for a counterexample, the likeliest first.
+/// Returns the candidate faults for a counterexample, most likely first.
 pub(super) fn of(design: &Design, counterexample: &Counterexample) -> Vec<PlannedFault> {
     let late = late(counterexample);
-    let told =
+    let direct =
         counterexample.steps.iter().enumerate().flat_map(|(index, step)| match &step.happening {
             Happening::Loss(post) => lost(design, post),
-            Happening::Delivery { post, is_doubled: true } => doubled(design, post),
+            Happening::Delivery { post, is_doubled: true } => duplicated(design, post),
             Happening::Crash => crashes(counterexample, index, &step.actor),
             Happening::Restore => restores(counterexample, index, &step.actor),
             Happening::Signal(Signal::Suspect(worker)) => suspected(worker.as_str(), &late, design),
@@ -43,23 +43,24 @@ pub(super) fn of(design: &Design, counterexample: &Counterexample) -> Vec<Planne
             Happening::Signal(Signal::SetClock { forward }) => set_clock(&step.actor, *forward),
             _ => vec![],
         });
-    let mut faults: Vec<PlannedFault> = told.collect();
-    // Each way of being late for all messages, before the next way.
-    let ways = late.iter().map(|post| ways_to_be_late(design, post)).collect::<Vec<_>>();
-    let most = ways.iter().map(Vec::len).max().unwrap_or(0);
+    let mut faults: Vec<PlannedFault> = direct.collect();
+    // Try each kind of delay on every message before the next kind.
+    let delays = late.iter().map(|post| delay_faults(design, post)).collect::<Vec<_>>();
+    let most = delays.iter().map(Vec::len).max().unwrap_or(0);
     faults.extend(
-        (0..most).flat_map(|way| ways.iter().filter_map(move |ways| ways.get(way).cloned())),
+        (0..most)
+            .flat_map(|rank| delays.iter().filter_map(move |delays| delays.get(rank).cloned())),
     );
-    let mut known = Vec::new();
+    let mut unique = Vec::new();
     for fault in faults {
-        if !known.contains(&fault) {
-            known.push(fault);
+        if !unique.contains(&fault) {
+            unique.push(fault);
         }
     }
-    known
+    unique
 }
 
-/// A worker is gone from some moment on.
+/// Faults that crash a worker permanently.
 fn gone(worker: &str) -> Vec<PlannedFault> {
     let names =
         ["before-acquire", "before-read", "before-claim", "before-dispatch", "before-apply"];
@@ -70,7 +71,7 @@ fn gone(worker: &str) -> Vec<PlannedFault> {
     names.map(at).into()
 }
 
-/// A worker's job hangs once it has a lease, and the worker lives on.
+/// Faults that stall a worker's job permanently, while the worker stays alive.
 fn stuck(worker: &str) -> Vec<PlannedFault> {
     let stall = |point: &str| PlannedFault {
         trigger: Trigger::Point { host: worker.into(), name: point.into(), nth: 1 },
@@ -81,15 +82,14 @@ fn stuck(worker: &str) -> Vec<PlannedFault> {
         .into()
 }
 
-/// A clock is set from the beginning on.
+/// Steps a host's clock at the start of the run.
 fn set_clock(host: &str, forward: bool) -> Vec<PlannedFault> {
     let by_us = i64::try_from(LONG_US).unwrap_or(i64::MAX) * if forward { 1 } else { -1 };
     let fault = Fault::ClockStep { host: host.into(), by_us };
     vec![PlannedFault { trigger: Trigger::At { at_us: 0 }, fault }]
 }
 
-/// The messages that were delivered late or not at all, or whose effect or answer was late: the
-/// latest first.
+/// The messages that were delivered late or never, or whose effect or response was late, longest delay first.
 fn late(counterexample: &Counterexample) -> Vec<&Post> {
     let end = counterexample.steps.len();
     let since = |post: &Post, index: usize| index - post.sent_at.map_or(0, |sent_at| sent_at + 1);
@@ -102,11 +102,11 @@ fn late(counterexample: &Counterexample) -> Vec<&Post> {
     let unanswered = steps().filter_map(|(index, step)| {
         let Happening::Signal(signal) = &step.happening else { return None };
         let kind = awaited(signal)?;
-        let is_it = |post: &&Post| {
+        let is_awaited = |post: &&Post| {
             let is_from = post.from.name() == step.actor || matches!(signal, Signal::Effect(..));
             post.kind == kind && is_from && post.sent_at < Some(index)
         };
-        let post = posts(counterexample).filter(is_it).max_by_key(|post| post.sent_at)?;
+        let post = posts(counterexample).filter(is_awaited).max_by_key(|post| post.sent_at)?;
         Some((since(post, index), post))
     });
     let mut late: Vec<_> = delivered.chain(never).chain(unanswered).collect();
@@ -121,7 +121,7 @@ fn late(counterexample: &Counterexample) -> Vec<&Post> {
     posts
 }
 
-/// Every message of a run.
+/// Every message of a counterexample.
 fn posts(counterexample: &Counterexample) -> impl Iterator<Item = &Post> {
     let moved = counterexample.steps.iter().filter_map(|step| match &step.happening {
         Happening::Delivery { post, .. } | Happening::Loss(post) => Some(post),
@@ -130,7 +130,7 @@ fn posts(counterexample: &Counterexample) -> impl Iterator<Item = &Post> {
     moved.chain(&counterexample.under_way)
 }
 
-/// The kind of message of which a timer says that its effect or its answer is late.
+/// The kind of message whose effect or response a timer waits for.
 fn awaited(signal: &Signal) -> Option<&'static str> {
     Some(match signal {
         Signal::Effect(..) => "apply",
@@ -152,7 +152,7 @@ fn awaited(signal: &Signal) -> Option<&'static str> {
     })
 }
 
-/// On which host an actor is.
+/// The host on which an actor runs.
 fn host(design: &Design, actor: &Actor) -> String {
     match actor {
         Actor::Destination if design.fence.asked().is_co_located() => "authority".into(),
@@ -160,16 +160,16 @@ fn host(design: &Design, actor: &Actor) -> String {
     }
 }
 
-/// Immediately before a message is sent.
+/// Triggers immediately before a message is sent.
 fn before(design: &Design, post: &Post) -> Trigger {
     let name = format!("before-{}", post.kind);
     Trigger::Point { host: host(design, &post.from), name, nth: post.nth }
 }
 
-fn ways_to_be_late(design: &Design, post: &Post) -> Vec<PlannedFault> {
+fn delay_faults(design: &Design, post: &Post) -> Vec<PlannedFault> {
     let (from, to) = (host(design, &post.from), host(design, &post.to));
     let (f, t) = (|| from.clone(), || to.clone());
-    let mut ways = vec![
+    let mut delays = vec![
         Fault::Freeze { host: f(), for_us: MEDIUM_US },
         Fault::Freeze { host: f(), for_us: LONG_US },
         Fault::PartitionOneWay { from: f(), to: t(), for_us: LONG_US, cut: Cut::Ahead },
@@ -182,20 +182,21 @@ fn ways_to_be_late(design: &Design, post: &Post) -> Vec<PlannedFault> {
         Fault::Late { from: f(), to: t(), extra_us: SHORT_US },
         Fault::Freeze { host: f(), for_us: SHORT_US },
     ];
-    ways.extend(DOWN_US.map(|restart_after_us| Fault::Crash { host: t(), restart_after_us }));
-    ways.extend(DOWN_US.map(|restart_after_us| Fault::Crash { host: f(), restart_after_us }));
-    let ways = ways.into_iter().map(|fault| PlannedFault { trigger: before(design, post), fault });
-    // The mutation has arrived, but whoever sent it says nothing more.
+    delays.extend(DOWN_US.map(|restart_after_us| Fault::Crash { host: t(), restart_after_us }));
+    delays.extend(DOWN_US.map(|restart_after_us| Fault::Crash { host: f(), restart_after_us }));
+    let delays =
+        delays.into_iter().map(|fault| PlannedFault { trigger: before(design, post), fault });
+    // The mutation arrives, but its sender then freezes.
     let silent = (post.kind == "apply").then(|| PlannedFault {
         trigger: Trigger::Point { host: f(), name: "before-settle".into(), nth: post.nth },
         fault: Fault::Freeze { host: f(), for_us: LONG_US },
     });
-    // It has arrived, and what comes of it is not on the disk for a while.
-    let unkept = (1..=POINTS_MAX).map(|nth| PlannedFault {
+    // The message arrives, but its result is not synced for a while.
+    let unsynced = (1..=POINTS_MAX).map(|nth| PlannedFault {
         trigger: Trigger::Point { host: t(), name: "before-sync".into(), nth },
         fault: Fault::Freeze { host: t(), for_us: LONG_US },
     });
-    ways.chain(silent).chain(unkept).collect()
+    delays.chain(silent).chain(unsynced).collect()
 }
 
 fn lost(design: &Design, post: &Post) -> Vec<PlannedFault> {
@@ -204,7 +205,7 @@ fn lost(design: &Design, post: &Post) -> Vec<PlannedFault> {
     vec![PlannedFault { trigger: before(design, post), fault }]
 }
 
-fn doubled(design: &Design, post: &Post) -> Vec<PlannedFault> {
+fn duplicated(design: &Design, post: &Post) -> Vec<PlannedFault> {
     let again = |after_us| PlannedFault {
         trigger: before(design, post),
         fault: Fault::Redeliver {
@@ -217,11 +218,10 @@ fn doubled(design: &Design, post: &Post) -> Vec<PlannedFault> {
     [50_000, SHORT_US, LONG_US].map(again).into()
 }
 
-/// A worker is suspected because its heartbeat is not heard, from the moment on at which a message
-/// is sent that is late, or from the beginning.
+/// Faults that drop a worker's heartbeats, starting when a late message is sent or at the start of the run.
 fn suspected(worker: &str, late: &[&Post], design: &Design) -> Vec<PlannedFault> {
     let triggers = late.iter().map(|post| before(design, post)).take(3);
-    let unheard = |trigger| PlannedFault {
+    let drop_heartbeats = |trigger| PlannedFault {
         trigger,
         fault: Fault::LoseDatagrams {
             from: worker.into(),
@@ -230,11 +230,11 @@ fn suspected(worker: &str, late: &[&Post], design: &Design) -> Vec<PlannedFault>
             for_us: LONG_US,
         },
     };
-    triggers.chain([Trigger::At { at_us: 0 }]).map(unheard).collect()
+    triggers.chain([Trigger::At { at_us: 0 }]).map(drop_heartbeats).collect()
 }
 
-/// The moments after the last step of an actor before a step, and around what it keeps.
-fn moments(counterexample: &Counterexample, before: usize, actor: &str) -> Vec<Trigger> {
+/// Triggers at an actor's last step before step `before`, and around its syncs.
+fn triggers_near(counterexample: &Counterexample, before: usize, actor: &str) -> Vec<Trigger> {
     let mut triggers = Vec::new();
     let last = (0..before).rev().find(|index| counterexample.steps[*index].actor == actor);
     if let Some(last) = last {
@@ -276,7 +276,7 @@ fn crashes(counterexample: &Counterexample, index: usize, actor: &str) -> Vec<Pl
             fault: Fault::Crash { host: actor.into(), restart_after_us },
         })
     };
-    moments(counterexample, index, actor).into_iter().flat_map(crash).collect()
+    triggers_near(counterexample, index, actor).into_iter().flat_map(crash).collect()
 }
 
 fn restores(counterexample: &Counterexample, index: usize, actor: &str) -> Vec<PlannedFault> {
@@ -290,5 +290,5 @@ fn restores(counterexample: &Counterexample, index: usize, actor: &str) -> Vec<P
             }),
         })
     };
-    moments(counterexample, index, actor).into_iter().flat_map(restore).collect()
+    triggers_near(counterexample, index, actor).into_iter().flat_map(restore).collect()
 }

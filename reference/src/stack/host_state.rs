@@ -12,8 +12,8 @@ use rand_core::Rng;
 use super::peers::Peers;
 use crate::work::Timing;
 
-/// What the tasks of a host share: its role, and all that it needs to decide and to speak.
-pub(super) struct Desk<R> {
+/// A host's role, with its connections and configuration.
+pub(super) struct HostState<R> {
     pub(super) role: RefCell<R>,
     pub(super) peers: Peers,
     pub(super) design: Rc<Design>,
@@ -21,8 +21,8 @@ pub(super) struct Desk<R> {
     pub(super) entropy: RefCell<ChaCha8Rng>,
 }
 
-impl<R: Role> Desk<R> {
-    /// One step of the role. It waits for nothing, so no other task ever finds it half done.
+impl<R: Role> HostState<R> {
+    /// Runs one step of the role. It never awaits, so other tasks cannot observe a partial step.
     pub(super) fn step(
         &self,
         act: impl FnOnce(&mut R, Context<'_>, &mut Output<R::Record>),
@@ -38,7 +38,7 @@ impl<R: Role> Desk<R> {
         output
     }
 
-    /// When a delay that begins now is over.
+    /// The deadline of a delay that starts now.
     pub(super) fn due(&self, delay: Delay) -> Instant {
         Instant::now() + self.timing.of(delay)
     }
