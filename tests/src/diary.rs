@@ -1,48 +1,48 @@
-//! A diary of what hosts did, and when: the effect of a fault on code that knows nothing of it.
+//! A timestamped log of host activity, for observing the effects of faults.
 
 use std::cell::RefCell;
 use std::rc::Rc;
 
 use holdover::world;
 
-/// What a host did, after the simulated millisecond in which it did it.
+/// A simulated time in milliseconds, and a note.
 pub type Entry = (u64, String);
 
-/// What hosts did, in order. Clones are the same diary.
+/// The notes of all hosts, in order. Clones share their entries.
 #[derive(Clone, Default)]
 pub struct Diary(Rc<RefCell<Vec<Entry>>>);
 
 impl Diary {
-    /// Notes what a host does now.
+    /// Records a note at the current simulated time.
     ///
     /// # Panics
     ///
-    /// When this is no host.
-    pub fn note(&self, what: impl Into<String>) {
-        // By the world's own time: the clocks of hosts may lie.
-        let since_start = world::since_start().expect("only hosts keep a diary");
-        let at_ms = u64::try_from(since_start.as_millis()).expect("no run takes so long");
-        self.0.borrow_mut().push((at_ms, what.into()));
+    /// Panics outside a host.
+    pub fn note(&self, text: impl Into<String>) {
+        // Use the world's time, because faults can change a host's clocks.
+        let since_start = world::since_start().expect("`note` is called on a host");
+        let at_ms = u64::try_from(since_start.as_millis()).expect("the time fits in a `u64`");
+        self.0.borrow_mut().push((at_ms, text.into()));
     }
 
-    /// All of it.
+    /// Returns all entries.
     pub fn entries(&self) -> Vec<Entry> {
         self.0.borrow().clone()
     }
 
-    /// When this was noted.
-    pub fn times(&self, what: &str) -> Vec<u64> {
-        self.0.borrow().iter().filter(|entry| entry.1 == what).map(|entry| entry.0).collect()
+    /// Returns the times of the entries with this text.
+    pub fn times(&self, text: &str) -> Vec<u64> {
+        self.0.borrow().iter().filter(|entry| entry.1 == text).map(|entry| entry.0).collect()
     }
 
-    /// Compares all of it.
+    /// Asserts that the entries equal `expected`.
     ///
     /// # Panics
     ///
-    /// When it says something else.
+    /// Panics if they differ.
     #[track_caller]
-    pub fn says(&self, expected: &[(u64, &str)]) {
-        let expected: Vec<_> = expected.iter().map(|(at, what)| (*at, (*what).into())).collect();
+    pub fn assert_entries(&self, expected: &[(u64, &str)]) {
+        let expected: Vec<_> = expected.iter().map(|(at, text)| (*at, (*text).into())).collect();
         assert_eq!(*self.0.borrow(), expected);
     }
 }

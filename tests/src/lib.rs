@@ -1,4 +1,4 @@
-//! What the tests in `tests/` have in common.
+//! Shared helpers for the tests in `tests/`.
 
 mod diary;
 
@@ -16,37 +16,37 @@ use holdover::system::AnySystem;
 use holdover::world::{RunEnd, World};
 use holdover_reference::{Plan, Reference};
 
-/// What a sweep of the reference system draws from a seed.
+/// Returns the plan that a sweep of the reference system generates for a seed.
 ///
 /// # Panics
 ///
-/// When the sweep is one of another system.
+/// Panics if the sweep is of another system.
 pub fn plan_of(sweep: &Sweep, seed: u64) -> Plan {
-    sweep.plan(Seed(seed)).of().expect("it is a sweep of the reference system")
+    sweep.plan(Seed(seed)).of().expect("the sweep is of the reference system")
 }
 
-/// A plan of the reference system as it is shown.
-pub fn told(plan: &Plan) -> String {
+/// Describes a plan of the reference system.
+pub fn describe(plan: &Plan) -> String {
     AnySystem::from(Reference::new(plan.work.design.clone())).tell(&plan.any())
 }
 
-/// The plans in `seeds/` that show a broken design, each with its file.
+/// Returns the failing plans in `seeds/`, with their paths.
 ///
 /// # Panics
 ///
-/// When one of them cannot be read.
+/// Panics if a plan cannot be read.
 pub fn broken_plans() -> Vec<(PathBuf, SavedPlan)> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../seeds");
-    let mut plans = Corpus::load(&folder).unwrap().plans().to_vec();
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../seeds");
+    let mut plans = Corpus::load(&directory).unwrap().plans().to_vec();
     plans.retain(|(_, saved)| saved.expected.finding != NOTHING);
     plans
 }
 
-/// Runs code on a new host of a world for ten simulated seconds, and gives what it returned.
+/// Runs `code` on a new host for ten simulated seconds, and returns its result.
 ///
 /// # Panics
 ///
-/// When the run ends before that, or the code does not.
+/// Panics if the run ends early or `code` does not finish.
 pub fn result_on<T: 'static, F: Future<Output = T> + 'static>(
     world: &mut World,
     host: &str,
@@ -65,12 +65,12 @@ pub fn result_on<T: 'static, F: Future<Output = T> + 'static>(
     result.take().expect("the code has finished")
 }
 
-/// Holds a page of the repository against what it is rendered from, given the page as it is. With
-/// `HOLDOVER_RENDER=1` it is written anew instead.
+/// Asserts that a generated page is up to date. `render` receives the current text. With `HOLDOVER_RENDER=1`, the page
+/// is rewritten instead.
 ///
 /// # Panics
 ///
-/// When the page is out of date, or cannot be written.
+/// Panics if the page is out of date or cannot be written.
 pub fn assert_rendered(name: &str, render: impl FnOnce(&str) -> String) {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(name);
     let page = fs::read_to_string(&file).unwrap_or_default();
@@ -78,6 +78,6 @@ pub fn assert_rendered(name: &str, render: impl FnOnce(&str) -> String) {
     if std::env::var_os("HOLDOVER_RENDER").is_some() {
         fs::write(&file, rendered).expect("the page can be written");
     } else {
-        assert!(page == rendered, "{name} is out of date: it says itself how to render it");
+        assert!(page == rendered, "{name} is out of date; rerun with HOLDOVER_RENDER=1");
     }
 }

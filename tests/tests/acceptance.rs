@@ -1,5 +1,4 @@
-//! The acceptance table: the safe designs pass every row, each broken one fails in the rows that
-//! are about what it breaks.
+//! The acceptance table: safe designs pass every row, and broken ones fail the rows for their defect.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +21,7 @@ fn failed(table: &Table) -> BTreeSet<&str> {
 }
 
 #[track_caller]
-fn is_accepted(design: &str) {
+fn assert_accepted(design: &str) {
     let table = table(design, 150);
     let open: Vec<_> = table
         .rows
@@ -36,17 +35,17 @@ fn is_accepted(design: &str) {
 }
 
 #[test]
-fn a_fence_that_is_pushed_before_ready_passes_every_row() {
-    is_accepted("push-before-ready");
+fn push_before_ready_passes_every_row() {
+    assert_accepted("push-before-ready");
 }
 
 #[test]
-fn a_store_for_ownership_and_value_passes_every_row() {
-    is_accepted("co-located-gate");
+fn the_co_located_gate_passes_every_row() {
+    assert_accepted("co-located-gate");
 }
 
 #[test]
-fn the_table_has_the_rows_of_both_articles() {
+fn the_table_has_three_sections_of_unique_rows() {
     let rows = row::handover();
     let of = |section| rows.iter().filter(|row| row.section == section).count();
     assert_eq!([CHECKLIST, RACES, FIXTURE].map(of), [6, 4, 10]);
@@ -54,7 +53,7 @@ fn the_table_has_the_rows_of_both_articles() {
     assert_eq!(names.len(), rows.len());
 }
 
-/// The planned runs alone are enough to see these fail.
+/// The planned runs suffice, without random seeds.
 #[test]
 fn a_broken_design_fails_in_the_right_row() {
     for (design, row) in [
@@ -81,7 +80,6 @@ fn a_broken_design_fails_in_the_right_row() {
     }
 }
 
-/// And what they do not break, they do not fail in.
 #[test]
 fn a_broken_design_passes_in_the_other_rows() {
     for (design, fails_in) in [
@@ -94,8 +92,8 @@ fn a_broken_design_passes_in_the_other_rows() {
 }
 
 #[test]
-fn a_row_that_no_run_came_to_is_no_pass() {
-    // A lease that a thread renews does not expire while its job is stuck.
+fn an_unexercised_row_does_not_pass() {
+    // A renewal thread keeps the lease alive while its job is stuck.
     let table = table("renewal-thread", 0);
     assert!(failed(&table).is_empty());
     let unexercised = table.rows.iter().filter(|row| row.status == Status::NotExercised);
@@ -142,7 +140,7 @@ fn the_packet_has_what_a_review_needs_and_no_payload() {
 }
 
 #[test]
-fn how_many_runs_happen_at_once_changes_nothing() {
+fn the_table_does_not_depend_on_the_number_of_jobs() {
     let table = |jobs| {
         let design = Design::named("push-before-ready").unwrap();
         Acceptance::new(sweep_of(design)).seeds(30).jobs(jobs).run().unwrap()

@@ -16,7 +16,7 @@ use holdover_model::invariant::{InvariantId, Monitor};
 use holdover_reference::{Reference, Work, sweep};
 use holdover_tests::broken_plans;
 
-/// A file with lines of JSON.
+/// A file of JSON lines.
 #[derive(Clone, Default)]
 struct File {
     lines: Vec<String>,
@@ -27,23 +27,26 @@ impl Source for File {
     fn next(&mut self) -> Next<'_> {
         let Some(line) = self.lines.get(self.read) else { return Next::End };
         self.read += 1;
-        Next::Line(self.read as u64, serde_json::from_str(line).expect("it is an object"))
+        Next::Line(
+            self.read as u64,
+            serde_json::from_str(line).expect("each line is a JSON object"),
+        )
     }
 }
 
-/// How lines are dealt out to files, each of which keeps the order of its hosts.
+/// The distribution of lines over files. Each host's lines stay in order.
 #[derive(Clone, Copy, Debug)]
-enum Dealt {
-    /// To each host its own.
+enum Layout {
+    /// One file per host.
     ByHost,
-    /// All to one, in the order in which they were written.
+    /// One file, in the order of emission.
     Together,
-    /// To two, in each of which one host comes after the other.
-    HostAfterHost,
+    /// Two files, each with its hosts' logs concatenated.
+    Concatenated,
 }
 
-/// What the hosts of a run would have logged, with or without the one order in which it happened.
-fn log(run: &Run, has_order: bool, dealt: Dealt) -> Vec<File> {
+/// The logs of a run, with or without a global order.
+fn log(run: &Run, has_order: bool, layout: Layout) -> Vec<File> {
     let mut hosts: BTreeMap<&str, File> = BTreeMap::new();
     let mut all = File::default();
     for (number, record) in run.records.iter().enumerate() {
@@ -58,13 +61,13 @@ fn log(run: &Run, has_order: bool, dealt: Dealt) -> Vec<File> {
         all.lines.push(line.clone());
         hosts.entry(&record.host).or_default().lines.push(line);
     }
-    match dealt {
-        Dealt::ByHost => hosts.into_values().collect(),
-        Dealt::Together => vec![all],
-        Dealt::HostAfterHost => {
+    match layout {
+        Layout::ByHost => hosts.into_values().collect(),
+        Layout::Together => vec![all],
+        Layout::Concatenated => {
             let mut two = vec![File::default(); 2];
-            for (place, host) in hosts.into_values().rev().enumerate() {
-                two[place % 2].lines.extend(host.lines);
+            for (index, host) in hosts.into_values().rev().enumerate() {
+                two[index % 2].lines.extend(host.lines);
             }
             two
         }
@@ -81,14 +84,14 @@ fn audit(mut audit: Audit<File>) -> Report {
     }
 }
 
-/// What has to be found in the log of a run, and what may be.
+/// A run's actual finding, which an audit must report, and all violations that it may report.
 struct Truth {
     design: Design,
     finding: String,
     broken: BTreeSet<InvariantId>,
 }
 
-/// The saved plans that show a broken design, as runs.
+/// Runs the saved failing plans.
 fn broken_runs() -> impl Iterator<Item = (Truth, Run)> {
     broken_plans().into_iter().map(|(_, saved)| {
         let run = run(&Reference::of(&saved).unwrap(), &saved.plan).unwrap();
@@ -96,7 +99,7 @@ fn broken_runs() -> impl Iterator<Item = (Truth, Run)> {
         let mut monitor = Monitor::new(design.guarantee);
         let events = run.records.iter().filter_map(|record| record.event.get());
         let broken = events.flat_map(|event| monitor.observe_each(event));
-        // What never settles is broken by no event.
+        // No single event violates liveness.
         let unsettled = (saved.expected.finding == InvariantId::EveryOperationSettles.as_str())
             .then_some(InvariantId::EveryOperationSettles);
         let broken = broken.map(|violation| violation.invariant).chain(unsettled).collect();
@@ -104,77 +107,77 @@ fn broken_runs() -> impl Iterator<Item = (Truth, Run)> {
     })
 }
 
-/// How a log shows what is wrong with its run.
+/// The audit's result for a run's finding.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Shown {
+enum Detection {
     Broken,
     Undetermined,
-    /// The log ends before there is any line of the kind that is missing.
+    /// The log ends before any line of the required kind.
     NotLogged,
 }
 
-fn shown(truth: &Truth, report: &Report) -> Shown {
+fn detection(truth: &Truth, report: &Report) -> Detection {
     let Truth { design, finding, broken } = truth;
-    let accused: BTreeSet<_> = report.broken.keys().copied().collect();
-    assert!(accused.is_subset(broken), "{}: {accused:?} and not {broken:?}", design.name);
-    let is_it = |invariant: &InvariantId| invariant.as_str() == finding;
-    if report.broken.keys().any(is_it) {
-        Shown::Broken
-    } else if report.undetermined.keys().any(is_it) {
-        Shown::Undetermined
-    } else if report.unjudged.iter().any(|unjudged| is_it(&unjudged.invariant)) {
-        Shown::NotLogged
+    let reported: BTreeSet<_> = report.broken.keys().copied().collect();
+    assert!(reported.is_subset(broken), "{}: {reported:?} and not {broken:?}", design.name);
+    let is_finding = |invariant: &InvariantId| invariant.as_str() == finding;
+    if report.broken.keys().any(is_finding) {
+        Detection::Broken
+    } else if report.undetermined.keys().any(is_finding) {
+        Detection::Undetermined
+    } else if report.unjudged.iter().any(|unjudged| is_finding(&unjudged.invariant)) {
+        Detection::NotLogged
     } else {
         panic!("{}: {finding} is not in {report:?}", design.name)
     }
 }
 
 #[test]
-fn what_breaks_in_a_run_is_found_in_its_log() {
+fn a_violation_in_a_run_is_found_in_its_log() {
     let mut counts: BTreeMap<_, usize> = BTreeMap::new();
     let mut undetermined = Vec::new();
     for (truth, run) in broken_runs() {
         let design = &truth.design;
         // A run that breaks another rule ends there.
         let is_at_rest = truth.finding == InvariantId::EveryOperationSettles.as_str();
-        let mut verdict = |has_order, dealt, has_waits: bool| {
-            let audited = Audit::new(design, log(&run, has_order, dealt));
+        let mut verdict = |has_order, layout, has_waits: bool| {
+            let audited = Audit::new(design, log(&run, has_order, layout));
             let audited = if is_at_rest { audited.ending_at_rest() } else { audited };
             let audited = if has_waits { audited.waiting_as_in(design) } else { audited };
             let report = audit(audited);
-            let shown = shown(&truth, &report);
-            *counts.entry((has_order, has_waits, shown)).or_default() += 1;
-            (shown, report.broken, report.undetermined)
+            let detection = detection(&truth, &report);
+            *counts.entry((has_order, has_waits, detection)).or_default() += 1;
+            (detection, report.broken, report.undetermined)
         };
-        let (ordered, ..) = verdict(true, Dealt::ByHost, false);
-        if ordered == Shown::Undetermined {
+        let (ordered, ..) = verdict(true, Layout::ByHost, false);
+        if ordered == Detection::Undetermined {
             undetermined.push(design.name.clone());
         }
-        let apart = verdict(false, Dealt::ByHost, false);
-        for dealt in [Dealt::Together, Dealt::HostAfterHost] {
-            assert_eq!(verdict(false, dealt, false), apart, "{}: {dealt:?}", design.name);
+        let unordered = verdict(false, Layout::ByHost, false);
+        for layout in [Layout::Together, Layout::Concatenated] {
+            assert_eq!(verdict(false, layout, false), unordered, "{}: {layout:?}", design.name);
         }
-        verdict(false, Dealt::ByHost, true);
+        verdict(false, Layout::ByHost, true);
     }
-    println!("with an order, with who waits for whom: {counts:#?}");
+    println!("by (has order, has waits, result): {counts:#?}");
     // These runs end before any event of the kind that could clear them, so their logs look like
     // those of a safe system that does not log that kind.
     assert_eq!(undetermined, ["renewal-thread", "timeout-means-done"]);
     let count = |key| counts.get(&key).copied().unwrap_or_default();
     assert_eq!(
-        count((true, false, Shown::NotLogged)),
+        count((true, false, Detection::NotLogged)),
         2,
         "key-after-effect, before its first claim, and orphan-without-heartbeat, before its first answer"
     );
-    let certain = count((false, true, Shown::Broken));
+    let certain = count((false, true, Detection::Broken));
     assert!(
-        certain > 2 * count((false, true, Shown::Undetermined)),
+        certain > 2 * count((false, true, Detection::Undetermined)),
         "most are certain: {counts:?}"
     );
 }
 
 #[test]
-fn nobody_is_accused_by_the_log_of_a_safe_run() {
+fn the_log_of_a_safe_run_has_no_violation() {
     let seeds = if std::env::var_os("HOLDOVER_LONG").is_some() { 40 } else { 2 };
     let designs = NAMED.iter().map(|(name, _)| Design::named(name).unwrap());
     for design in designs.filter(|design| design.expect.is_empty()) {
@@ -182,12 +185,12 @@ fn nobody_is_accused_by_the_log_of_a_safe_run() {
         for seed in 0..seeds {
             let run = sweep.run_seed(Seed(seed));
             assert_eq!(run.finding, None, "{}, seed {seed}", design.name);
-            let files = |has_order| log(&run, has_order, Dealt::ByHost);
+            let files = |has_order| log(&run, has_order, Layout::ByHost);
             let about = format!("{}, seed {seed}", design.name);
             let ordered = audit(Audit::new(&design, files(true)).ending_at_rest());
             assert!(ordered.is_clean(), "{about}: {ordered:?}");
-            let apart = audit(Audit::new(&design, files(false)));
-            assert!(apart.broken.is_empty(), "{about}: {apart:?}");
+            let unordered = audit(Audit::new(&design, files(false)));
+            assert!(unordered.broken.is_empty(), "{about}: {unordered:?}");
             let waiting = audit(Audit::new(&design, files(false)).waiting_as_in(&design));
             assert!(waiting.is_clean(), "{about}: {waiting:?}");
         }

@@ -1,4 +1,4 @@
-//! Every plan in `seeds/` is replayed: what was found once is found for ever.
+//! Saved plans: the regression corpus in `seeds/`, and the plan file format.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -16,14 +16,14 @@ use holdover_reference::stack::Misuse;
 use holdover_reference::{Plan, Reference, Work, sweep as sweep_of};
 use holdover_tests::plan_of;
 
-fn folder() -> PathBuf {
+fn seeds_directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../seeds")
 }
 
-/// `HOLDOVER_RENDER=1` writes them anew, with what is told at their heads as it is told now.
+/// `HOLDOVER_RENDER=1` rewrites the plans, including their header comments.
 #[test]
-fn every_saved_plan_shows_what_it_showed() {
-    let replayed = Corpus::load(&folder()).unwrap().replay(&Reference::of).unwrap();
+fn every_saved_plan_keeps_its_verdict() {
+    let replayed = Corpus::load(&seeds_directory()).unwrap().replay(&Reference::of).unwrap();
     println!("{}", terminal::corpus(&replayed));
     assert!(replayed.len() >= 5, "only {} plans in seeds/", replayed.len());
     for Replayed { file, shown } in &replayed {
@@ -43,7 +43,6 @@ fn every_saved_plan_shows_what_it_showed() {
     }
 }
 
-/// The named designs that are known to be broken.
 fn broken() -> impl Iterator<Item = Design> {
     let designs = NAMED.iter().map(|(name, _)| Design::named(name).unwrap());
     designs.filter(|design| !design.expect.is_empty())
@@ -53,7 +52,7 @@ fn design_of(saved: &SavedPlan) -> Design {
     saved.plan.of::<Work>().unwrap().work.design
 }
 
-/// Whether a plan shows what is known to be broken about its design, or that a safe one holds.
+/// Whether a plan's finding is one that its design expects, or none for a safe design.
 fn is_known(saved: &SavedPlan) -> bool {
     let known = design_of(saved).expect;
     let found = &saved.expected.finding;
@@ -63,11 +62,11 @@ fn is_known(saved: &SavedPlan) -> bool {
     known.iter().any(|invariant| invariant.as_str() == found)
 }
 
-/// With `HOLDOVER_RENDER=1` plans are looked for first for designs that have none: `HOLDOVER_RENDER=1
-/// cargo test --release -p holdover-tests --test world corpus -- --nocapture`.
+/// To generate missing plans:
+/// `HOLDOVER_RENDER=1 cargo test --release -p holdover-tests --test world corpus -- --nocapture`.
 #[test]
-fn every_broken_design_is_refound() {
-    let corpus = || Corpus::load(&folder()).unwrap();
+fn every_broken_design_has_a_saved_plan() {
+    let corpus = || Corpus::load(&seeds_directory()).unwrap();
     let has_plan = |corpus: &Corpus, design: &Design| {
         let mut plans = corpus.plans().iter();
         plans.any(|(_, saved)| {
@@ -87,7 +86,7 @@ fn every_broken_design_is_refound() {
     }
 }
 
-/// Saves a small plan for each thing that the first seeds show about a broken design.
+/// Saves a shrunk plan for each expected violation that the first seeds find.
 fn find(design: Design) {
     let name = design.name.clone();
     for seeds in [0..400, 400..1_200, 1_200..4_000] {
@@ -96,7 +95,7 @@ fn find(design: Design) {
         for example in outcome.examples(Some(Effort::runs(2_000)), &mut |_| ()) {
             let finding = example.class.finding.clone();
             if is_known(&example.shown.saved) && saved.insert(finding) {
-                let file = example.shown.saved.save(&folder()).unwrap();
+                let file = example.shown.saved.save(&seeds_directory()).unwrap();
                 println!("{name}: {}", file.display());
             }
         }
@@ -104,23 +103,24 @@ fn find(design: Design) {
             return;
         }
     }
-    // What is too rare for seeds, the checker knows.
+    // The bug is too rare for random seeds, so use the checker's counterexample.
     let verdict = check(&design, &small_portfolio(&design), Options::default());
     let found = directed::replay(&design, &verdict, &mut |_| ());
     let Found { plan, .. } = found.unwrap_or_else(|why| panic!("{name}: {why}"));
-    let file = Shown::of_plan(&sweep_of(design), &plan.any()).saved.save(&folder()).unwrap();
+    let file =
+        Shown::of_plan(&sweep_of(design), &plan.any()).saved.save(&seeds_directory()).unwrap();
     println!("{name}: {} from a counterexample", file.display());
 }
 
 #[test]
-fn every_shipped_plan_is_small_and_says_what_it_shows() {
-    for (file, saved) in Corpus::load(&folder()).unwrap().plans() {
+fn every_shipped_plan_is_small_and_has_a_header() {
+    for (file, saved) in Corpus::load(&seeds_directory()).unwrap().plans() {
         let file = file.display();
         assert!(
             saved.plan.faults.len() <= 3 && saved.plan.of::<Work>().unwrap().work.tasks.len() <= 4,
             "{file} is large"
         );
-        assert!(is_known(saved), "{file}: nobody expects that");
+        assert!(is_known(saved), "{file}: its design does not expect this finding");
         let text = fs::read_to_string(file.to_string()).unwrap();
         let first = format!("# {} in {}\n", saved.expected.class(), saved.system);
         let head = text.lines().take_while(|line| line.starts_with('#'));
@@ -149,22 +149,22 @@ fn a_saved_plan_replays_to_the_same_digest_from_its_text() {
 }
 
 #[test]
-fn a_plan_keeps_what_a_team_says_of_changes_and_its_run_is_the_same() {
-    let unsaid = saved();
-    let said = "fixed = [\"fence.enforced-at\", \"destination\"]\n[cost]\nfence = 9\n";
-    let Design { fixed, cost, .. } = Design::from_toml("said.toml", said).unwrap();
-    let mut plan: Plan = unsaid.plan.of().unwrap();
+fn repair_constraints_are_saved_and_do_not_change_the_run() {
+    let original = saved();
+    let constraints = "fixed = [\"fence.enforced-at\", \"destination\"]\n[cost]\nfence = 9\n";
+    let Design { fixed, cost, .. } = Design::from_toml("said.toml", constraints).unwrap();
+    let mut plan: Plan = original.plan.of().unwrap();
     plan.work.design = Design { fixed, cost, ..plan.work.design };
     let sweep = sweep_of(plan.work.design.clone());
     let saved = Shown::of_plan(&sweep, &plan.any()).saved;
     let again = SavedPlan::from_toml("plan.toml", &saved.to_toml()).unwrap();
     assert_eq!(again.plan.of::<Work>().unwrap(), plan);
-    assert_eq!(saved.expected.digest, unsaid.expected.digest);
-    assert_ne!(saved.expected.plan_sha256, unsaid.expected.plan_sha256);
+    assert_eq!(saved.expected.digest, original.expected.digest);
+    assert_ne!(saved.expected.plan_sha256, original.expected.plan_sha256);
 }
 
 #[test]
-fn every_generated_plan_survives_its_file() {
+fn every_generated_plan_round_trips() {
     let sweep = sweep_of(Design::named("push-before-ready").unwrap());
     for seed in 0..200 {
         let plan = plan_of(&sweep, seed);
@@ -175,7 +175,7 @@ fn every_generated_plan_survives_its_file() {
 }
 
 #[test]
-fn a_plan_cut_short_anywhere_is_refused() {
+fn a_truncated_plan_is_refused() {
     let text = saved().to_toml();
     let whole = text.trim_end().len();
     for length in 0..whole {
@@ -207,99 +207,104 @@ fn an_edited_plan_replays_without_its_hash() {
 }
 
 #[test]
-fn a_plan_that_names_strangers_is_refused() {
+fn an_invalid_plan_is_refused() {
     let saved = saved();
-    let stranger = |change: &dyn Fn(&mut Plan)| {
+    let error_after = |change: &dyn Fn(&mut Plan)| {
         let mut plan = saved.plan.of().unwrap();
         change(&mut plan);
         let text = save(&broken_system(), &plan.any(), None, [0; 32]).to_toml();
         let saved = SavedPlan::from_toml("plan.toml", &text).unwrap();
         replay(&broken_system(), saved).unwrap_err().to_string()
     };
-    let message = stranger(&|plan| plan.work.tasks[0].agent = "agent-9".into());
+    let message = error_after(&|plan| plan.work.tasks[0].agent = "agent-9".into());
     assert!(message.contains("agent-9") && message.contains("agent-1"), "{message}");
-    let message = stranger(&|plan| {
+    let message = error_after(&|plan| {
         plan.faults = vec![holdover::fault::PlannedFault {
             trigger: holdover::fault::Trigger::At { at_us: 0 },
             fault: holdover::fault::Fault::Freeze { host: "worker-Z".into(), for_us: 1 },
         }];
     });
     assert!(message.contains("worker-Z") && message.contains("worker-A"), "{message}");
-    let message = stranger(&|plan| {
+    let message = error_after(&|plan| {
         plan.work.tasks[0].misuse = Some(Misuse::ApprovalReplayed { of_task: 99 });
     });
     assert!(message.contains("task 99") && message.contains("the last task is"), "{message}");
-    let message = stranger(&|plan| plan.link.latency_us_min = plan.link.latency_us_max + 1);
+    let message = error_after(&|plan| plan.link.latency_us_min = plan.link.latency_us_max + 1);
     assert!(message.contains("latency"), "{message}");
 }
 
 #[test]
 fn saving_never_overwrites() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let saved = saved();
-    let first = saved.save(folder.path()).unwrap();
-    assert_eq!(saved.save(folder.path()).unwrap(), first, "the same plan needs no second file");
+    let first = saved.save(directory.path()).unwrap();
+    assert_eq!(saved.save(directory.path()).unwrap(), first, "the same plan needs no second file");
     fs::write(&first, "precious").unwrap();
-    let second = saved.save(folder.path()).unwrap();
+    let second = saved.save(directory.path()).unwrap();
     assert_ne!(first, second);
     assert_eq!(fs::read_to_string(first).unwrap(), "precious");
     assert_eq!(SavedPlan::load(&second).unwrap(), saved);
 }
 
-/// A folder with one plan in it, and the plan's file.
-fn kept(saved: &SavedPlan) -> (tempfile::TempDir, PathBuf) {
-    let folder = tempfile::tempdir().unwrap();
-    let file = saved.save(folder.path()).unwrap();
-    (folder, file)
+/// Saves a plan in a new directory, and returns the directory and the file.
+fn corpus_of(saved: &SavedPlan) -> (tempfile::TempDir, PathBuf) {
+    let directory = tempfile::tempdir().unwrap();
+    let file = saved.save(directory.path()).unwrap();
+    (directory, file)
 }
 
 #[test]
-fn code_that_has_moved_makes_a_digest_stale_and_no_verdict_wrong() {
+fn a_stale_digest_is_reported_and_updated() {
     let mut old = saved();
     old.expected.digest = "00".repeat(32);
-    let (folder, file) = kept(&old);
+    let (directory, file) = corpus_of(&old);
     let system = broken_system();
-    let replay = || Corpus::load(folder.path()).unwrap().replay(&Reference::of).unwrap().remove(0);
+    let replay =
+        || Corpus::load(directory.path()).unwrap().replay(&Reference::of).unwrap().remove(0);
     let stale = replay();
     assert_eq!(stale.standing(), Standing::StaleDigest);
     assert!(terminal::corpus(std::slice::from_ref(&stale)).contains("stale digest"));
     assert!(stale.update(&system).unwrap(), "a stale digest is updated");
     assert_eq!(SavedPlan::load(&file).unwrap(), saved());
     assert_eq!(replay().standing(), Standing::Same);
-    assert!(!replay().update(&system).unwrap(), "there is nothing to update any more");
+    assert!(!replay().update(&system).unwrap(), "the plan is up to date");
 }
 
 #[test]
 fn another_verdict_is_never_updated() {
     let mut wrong = saved();
     wrong.expected.finding = "epoch-monotonic".into();
-    let (folder, file) = kept(&wrong);
-    let replayed = Corpus::load(folder.path()).unwrap().replay(&Reference::of).unwrap().remove(0);
+    let (directory, file) = corpus_of(&wrong);
+    let replayed =
+        Corpus::load(directory.path()).unwrap().replay(&Reference::of).unwrap().remove(0);
     assert_eq!(replayed.standing(), Standing::OtherVerdict);
     assert!(!replayed.update(&broken_system()).unwrap());
     assert_eq!(SavedPlan::load(&file).unwrap(), wrong);
 }
 
 #[test]
-fn a_repaired_design_is_tried_on_what_broke_it() {
-    let (folder, _) = kept(&saved());
+fn a_repaired_design_replays_its_saved_plans() {
+    let (directory, _) = corpus_of(&saved());
     let replay =
-        |design: Design| sweep_of(design).corpus(folder.path()).replay_corpus().unwrap().pop();
+        |design: Design| sweep_of(design).corpus(directory.path()).replay_corpus().unwrap().pop();
     let broken = Design::named("highest-seen").unwrap();
     assert!(replay(broken.clone()).unwrap().has_failed());
     let repaired = Design { name: broken.name, ..Design::named("push-before-ready").unwrap() };
     let replayed = replay(repaired).unwrap();
     assert!(!replayed.has_failed(), "{:?}", replayed.shown.run.finding);
-    assert!(replay(Design::named("push-before-ready").unwrap()).is_none(), "that is another one");
+    assert!(
+        replay(Design::named("push-before-ready").unwrap()).is_none(),
+        "the plan belongs to another design"
+    );
 }
 
 #[test]
-fn a_damaged_plan_in_the_corpus_is_not_passed_over() {
-    let (folder, file) = kept(&saved());
-    fs::write(folder.path().join("notes.md"), "not a plan").unwrap();
-    assert_eq!(Corpus::load(folder.path()).unwrap().plans().len(), 1);
+fn a_damaged_plan_in_the_corpus_is_an_error() {
+    let (directory, file) = corpus_of(&saved());
+    fs::write(directory.path().join("notes.md"), "not a plan").unwrap();
+    assert_eq!(Corpus::load(directory.path()).unwrap().plans().len(), 1);
     fs::write(&file, "precious").unwrap();
-    let error = Corpus::load(folder.path()).unwrap_err().to_string();
+    let error = Corpus::load(directory.path()).unwrap_err().to_string();
     assert!(error.starts_with(&file.display().to_string()), "{error}");
-    assert_eq!(Corpus::load(&folder.path().join("absent")).unwrap().plans(), []);
+    assert_eq!(Corpus::load(&directory.path().join("absent")).unwrap().plans(), []);
 }

@@ -5,15 +5,15 @@ use holdover_model::design::Design;
 use holdover_reference::differential::counterpart;
 use holdover_tests::assert_rendered;
 
-/// A budget that no bound of the portfolio has is one that nobody spends.
+/// Otherwise the checker would never spend the budget.
 #[test]
-fn what_stands_for_something_is_in_the_portfolio() {
+fn every_counterpart_budget_is_in_the_portfolio() {
     let portfolio = portfolio(&Design::default());
     let is_spent = |budget: Budget| portfolio.iter().any(|bounds| bounds.budgets[budget] > 0);
-    for (what, counterpart) in counterpart::all() {
-        assert!(!counterpart.how.is_empty(), "{what}");
+    for (name, counterpart) in counterpart::all() {
+        assert!(!counterpart.how.is_empty(), "{name}");
         for budget in counterpart.budgets {
-            assert!(is_spent(*budget), "{what}: no bound of the portfolio has {budget}");
+            assert!(is_spent(*budget), "{name}: no bound of the portfolio has {budget}");
         }
     }
 }
@@ -23,8 +23,8 @@ fn what_stands_for_something_is_in_the_portfolio() {
 fn the_counterpart_table_is_up_to_date() {
     const BEGIN: &str = "<!-- counterparts -->\n";
     assert_rendered("docs/internals/checker.md", |page| {
-        let (before, rest) = page.split_once(BEGIN).expect("the table has its place");
-        let (_, after) = rest.split_once("<!-- end -->").expect("the table has its end");
+        let (before, rest) = page.split_once(BEGIN).expect("the page has a start marker");
+        let (_, after) = rest.split_once("<!-- end -->").expect("the page has an end marker");
         format!("{before}{BEGIN}{}<!-- end -->{after}", counterpart::to_markdown())
     });
 }

@@ -1,6 +1,5 @@
-//! The same seed is the same run: in one process and on any number of threads. (That it is in
-//! two processes is tested with the command line, in `sim/tests/command`.) And what breaks
-//! that, in code that is not the world's, is found and named.
+//! A seed determines its run on any number of threads, and nondeterminism in host code is detected and located.
+//! `system/processes.rs` compares runs across processes.
 //!
 //! `HOLDOVER_SEEDS` (`N` or `A..B`) compares more seeds.
 
@@ -29,7 +28,7 @@ fn seeds() -> Range<u64> {
 }
 
 #[test]
-fn the_same_seed_twice_is_the_same_run_with_any_number_of_threads() {
+fn runs_are_deterministic_with_any_number_of_threads() {
     let digests: Vec<_> = [1, 2, 4]
         .map(|jobs| {
             let outcome = sweep().seeds(seeds()).jobs(jobs).check_determinism().run();
@@ -46,7 +45,6 @@ fn different_seeds_are_different_runs() {
     assert_ne!(first.digest, second.digest);
 }
 
-/// What comes before a run on the same thread leaves nothing behind.
 #[test]
 fn a_run_does_not_depend_on_the_runs_before_it() {
     let alone = sweep().run_seed(Seed(7)).digest;
@@ -57,16 +55,15 @@ fn a_run_does_not_depend_on_the_runs_before_it() {
     assert_eq!(sweep().run_seed(Seed(7)).digest, alone);
 }
 
-/// Recording all moments is watching: it changes nothing.
 #[test]
-fn a_recorded_run_is_the_same_run() {
+fn recording_does_not_change_a_run() {
     let plan = plan_of(&sweep(), 7);
     let recorded = holdover_reference::run_with(&plan, World::record_trace).unwrap();
     assert_eq!(recorded.digest, sweep().run_seed(Seed(7)).digest);
     assert!(recorded.trace.len() > recorded.records.len());
 }
 
-/// Sends each word to a host of the reference system, in this order, after a little while.
+/// Sends the words to the ledger in order, after 5 ms.
 async fn send(words: impl IntoIterator<Item = String>) {
     let socket = UdpSocket::bind("0.0.0.0:9").await.unwrap();
     holdover::time::sleep(Duration::from_millis(5)).await;
@@ -87,31 +84,30 @@ fn checked(seeds: Range<u64>, hosts: fn(&mut World, &Plan)) -> Outcome {
     sweep().seeds(seeds).hosts(hosts).check_determinism().run()
 }
 
-/// Every seed diverges, and for each the first moment that differs is a packet of the host
-/// with the leak, at the time at which it leaks.
+/// Asserts that every seed diverges, first at a packet that the nondeterministic host sends.
 #[track_caller]
-fn diverges(hosts: fn(&mut World, &Plan)) -> Outcome {
+fn assert_diverges(hosts: fn(&mut World, &Plan)) -> Outcome {
     let outcome = checked(0..5, hosts);
     assert_eq!(outcome.failures.len(), 0, "{:?}", outcome.failures.first());
     assert_eq!(outcome.divergences.len(), 5);
     for divergence in &outcome.divergences {
-        let first = divergence.first.as_ref().expect("the difference shows itself again");
-        let one = first.one.as_ref().expect("both runs go on");
+        let first = divergence.first.as_ref().expect("the divergence reproduces");
+        let one = first.one.as_ref().expect("both runs continue");
         assert_eq!(one.host.as_deref(), Some("leaky"), "{divergence}");
         assert!(matches!(one.what, What::Packet { .. }), "{divergence}");
         let latency = Duration::from_millis(5)..Duration::from_millis(200);
         assert!(latency.contains(&one.at), "{divergence}");
     }
-    assert!(outcome.failure_rate_below().is_none(), "nothing is said of a rate");
+    assert!(outcome.failure_rate_below().is_none(), "no failure rate is claimed");
     outcome
 }
 
 #[test]
 fn the_order_of_a_hash_map_is_found() {
-    let outcome = diverges(|world, _| add(world, || send(map().into_values())));
-    let told = outcome.divergences[0].to_string();
+    let outcome = assert_diverges(|world, _| add(world, || send(map().into_values())));
+    let text = outcome.divergences[0].to_string();
     for part in ["seed 0", "leaky", "packet to ledger", "word ", "in the other run"] {
-        assert!(told.contains(part), "no {part:?} in {told}");
+        assert!(text.contains(part), "no {part:?} in {text}");
     }
     let summary = terminal::summary(&outcome);
     assert!(summary.contains("5 of 5 runs are nondeterministic"), "{summary}");
@@ -123,8 +119,10 @@ fn the_order_of_a_hash_map_is_found() {
 
 #[test]
 fn a_real_clock_is_found() {
-    diverges(|world, _| add(world, || async { send([format!("{:?}", SystemTime::now())]).await }));
-    diverges(|world, _| {
+    assert_diverges(|world, _| {
+        add(world, || async { send([format!("{:?}", SystemTime::now())]).await })
+    });
+    assert_diverges(|world, _| {
         add(world, || async { send([format!("{:?}", std::time::Instant::now())]).await });
     });
 }
@@ -132,14 +130,14 @@ fn a_real_clock_is_found() {
 #[test]
 fn real_randomness_is_found() {
     use std::hash::{BuildHasher, RandomState};
-    diverges(|world, _| {
+    assert_diverges(|world, _| {
         add(world, || async { send([RandomState::new().hash_one(7).to_string()]).await });
     });
 }
 
 #[test]
 fn a_thread_is_found_where_it_changes_the_run() {
-    diverges(|world, _| {
+    assert_diverges(|world, _| {
         add(world, || async {
             let id = std::thread::spawn(|| format!("{:?}", std::thread::current().id()));
             send([id.join().unwrap()]).await;
@@ -147,9 +145,8 @@ fn a_thread_is_found_where_it_changes_the_run() {
     });
 }
 
-/// Only what changes a run is a leak.
 #[test]
-fn a_hash_map_that_is_only_looked_up_in_does_no_harm() {
+fn hash_map_lookups_are_deterministic() {
     let outcome = checked(0..5, |world, _| {
         add(world, || async {
             let map = map();
@@ -173,9 +170,9 @@ fn one_seed_that_leaks_is_found_among_many() {
     assert_eq!(seeds, [Seed(13)]);
 }
 
-/// A failure that is about to be saved is run again, also by a sweep that does not check.
+/// A failure is run again before it is saved, even without `check_determinism`.
 #[test]
-fn a_failure_that_is_not_repeatable_is_told_as_such() {
+fn a_nondeterministic_failure_is_reported() {
     let hosts = |world: &mut World, _: &Plan| {
         add(world, || async {
             send(map().into_values()).await;
@@ -184,22 +181,22 @@ fn a_failure_that_is_not_repeatable_is_told_as_such() {
         });
     };
     let outcome = sweep().seeds(0..2).hosts(hosts).run();
-    assert_eq!(outcome.divergences, [], "that was not checked");
+    assert_eq!(outcome.divergences, [], "determinism was not checked");
     let shown = outcome.show(&outcome.failures[0]);
-    assert_eq!(shown.saved.expected.finding, "panic", "it is saved all the same");
+    assert_eq!(shown.saved.expected.finding, "panic", "the plan is still saved");
     let divergence = shown.divergence.as_ref().expect("the two runs differ");
     assert!(divergence.to_string().contains("leaky"), "{divergence}");
-    let told = terminal::failure(
+    let text = terminal::failure(
         &outcome.sweep.system,
         &shown,
         Origin::Seed(Seed(0)),
         "",
         Page::default(),
     );
-    assert!(told.contains("DIVERGES seed 0"), "{told}");
+    assert!(text.contains("DIVERGES seed 0"), "{text}");
 }
 
-/// Tokio's own randomness is the world's, where tokio lets it be set.
+/// With `tokio_unstable`, the seed also determines tokio's randomness.
 #[cfg(tokio_unstable)]
 #[test]
 fn an_unbiased_select_is_part_of_the_run() {
@@ -215,7 +212,7 @@ fn an_unbiased_select_is_part_of_the_run() {
     }
     let outcome = checked(0..5, |world, _| add(world, || async { send([draws().await]).await }));
     assert!(outcome.holds(), "{:?}", outcome.divergences);
-    // It is drawn, and not the same for every seed.
+    // The choices are random and depend on the seed.
     let sent = |seed: u64| {
         let plan = plan_of(&sweep(), seed);
         let run = holdover_reference::run_with(&plan, |world| {

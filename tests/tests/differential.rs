@@ -1,7 +1,6 @@
 //! The checker and the simulator agree on random and example designs, in both directions.
 //!
-//! `HOLDOVER_DIFFERENTIAL` (`N` or `A..B`) asks about so many random designs, thoroughly, and prints
-//! a table:
+//! `HOLDOVER_DIFFERENTIAL` (`N` or `A..B`) compares that many random designs thoroughly, and prints a table:
 //! `HOLDOVER_DIFFERENTIAL=2000 cargo test --release -p holdover-tests --test world differential -- --nocapture`
 
 use std::fs;
@@ -26,8 +25,7 @@ use holdover_reference::work::{Effect, PlannedTask, Work};
 use holdover_reference::zoo::random_design;
 use proptest::strategy::ValueTree;
 
-/// The numbers of random designs that the checker is known to call safe although the world breaks
-/// them, each with the reason. It is to stay empty.
+/// Random designs that pass the checker but fail in simulation, with reasons. This list should stay empty.
 const KNOWN: &[(u64, &str)] = &[];
 
 /// Violations that only the checker finds: the responsible change, and why sweeps miss them.
@@ -55,15 +53,13 @@ const CHECKER_ONLY: &[(&str, InvariantId, &str)] = &[
 const LATE_REPLY: &str = "a second job must dispatch between the first one's timeout and its late \
                           reply, but in simulation its read waits behind that reply";
 
-/// How many designs are asked about at once in a long run. The more, the more of them one search can
-/// decide; but there is a table after each batch.
+/// The number of designs per batch. Larger batches share more searches, but print their table less often.
 const BATCH: usize = 500;
 
-/// How much memory a search may take.
 const MEMORY_MIB_MAX: usize = 1024;
 
-/// The numbers of the designs that were asked for, if any were.
-fn asked() -> Option<Range<u64>> {
+/// The design numbers in `HOLDOVER_DIFFERENTIAL`, if it is set.
+fn requested() -> Option<Range<u64>> {
     let text = std::env::var("HOLDOVER_DIFFERENTIAL").ok()?;
     Some(parse_seeds("HOLDOVER_DIFFERENTIAL", &text).unwrap_or_else(|error| panic!("{error}")))
 }
@@ -76,11 +72,11 @@ fn designs(numbers: Range<u64>) -> Vec<(u64, Design)> {
 fn the_checker_and_the_world_agree_on_random_designs() {
     let began = Instant::now();
     let judge = Judge::new(MEMORY_MIB_MAX, None);
-    let said = |what: &str| println!("{:5} s  {what}", began.elapsed().as_secs());
-    let (numbers, options) = if let Some(numbers) = asked() {
-        (numbers, Options { progress: &said, ..Options::default() })
+    let log = |message: &str| println!("{:5} s  {message}", began.elapsed().as_secs());
+    let (numbers, options) = if let Some(numbers) = requested() {
+        (numbers, Options { progress: &log, ..Options::default() })
     } else {
-        // What a run breaks is looked for within all bounds all the same.
+        // A design that fails in simulation is still checked within all bounds.
         let scope = Scope::Own((0..4).map(few_states).collect());
         (0..12, Options { runs: 60, scope, ..Options::default() })
     };
@@ -98,7 +94,7 @@ fn the_checker_and_the_world_agree_on_random_designs() {
             if sweep.jobs(1).first_failure().is_some() {
                 return (*number, Agreement::Broken);
             }
-            said(&format!(
+            log(&format!(
                 "replaying the counterexample of {number}: {}",
                 changes(design).join(", ")
             ));
@@ -107,34 +103,34 @@ fn the_checker_and_the_world_agree_on_random_designs() {
         println!("{}", agreements(all.iter().map(|(_, found)| found)));
         for (number, _) in all.iter().filter(|(_, found)| matches!(found, Agreement::WorldOnly(_)))
         {
-            // Now already: to make it small may take long.
-            said(&format!("only the world breaks random design {number}"));
+            // Print this now, because shrinking can take a long time.
+            log(&format!("only the world breaks random design {number}"));
         }
-        said(&format!("{} of {} designs", all.len(), numbers.end - numbers.start));
+        log(&format!("{} of {} designs", all.len(), numbers.end - numbers.start));
     }
     let is_new = |number: &u64| KNOWN.iter().all(|(known, _)| known != number);
-    let only_the_world = all.iter().filter_map(|(number, found)| match found {
+    let simulation_only = all.iter().filter_map(|(number, found)| match found {
         Agreement::WorldOnly(_) if is_new(number) => Some(*number),
         _ => None,
     });
-    let mut told: Vec<_> = only_the_world
+    let mut problems: Vec<_> = simulation_only
         .map(|number| {
             let found = smallest(random_design(number), &judge, options.runs);
-            let (design, failure) = found.expect("it was broken before");
+            let (design, failure) = found.expect("the design failed before shrinking");
             format!("random design {number}: {}", disagreement(&design, &failure))
         })
         .collect();
     for (number, found) in &all {
         let design = random_design(*number).current();
         if lacks_reason(&design, found) {
-            told.push(format!(
+            problems.push(format!(
                 "only the checker breaks random design {number}; fix it or add the reason to \
                  CHECKER_ONLY: {}: {found:?}",
                 changes(&design).join(", ")
             ));
         }
     }
-    assert!(told.is_empty(), "{}", told.join("\n"));
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
 fn changes(design: &Design) -> Vec<String> {
@@ -155,14 +151,15 @@ fn lacks_reason(design: &Design, found: &Agreement) -> bool {
 #[test]
 fn examples_and_templates_get_their_verdicts_in_the_world() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../model/designs");
-    for file in
-        ["examples", "templates"].iter().flat_map(|folder| root.join(folder).read_dir().unwrap())
+    for file in ["examples", "templates"]
+        .iter()
+        .flat_map(|directory| root.join(directory).read_dir().unwrap())
     {
         let text = fs::read_to_string(file.unwrap().path()).unwrap();
         let design = Design::from_toml("example", &text).unwrap();
         let Design { name, expect, .. } = &design;
         let sweep = holdover_reference::sweep(design.clone());
-        let runs = if expect.is_empty() && asked().is_none() { 40 } else { 1_500 };
+        let runs = if expect.is_empty() && requested().is_none() { 40 } else { 1_500 };
         let failure = sweep.clone().runs(runs).first_failure();
         let run = if let Some(failure) = failure {
             let found = failure.finding.class();
@@ -233,7 +230,7 @@ fn two_workers_that_retry_with_the_same_key_finish() {
     assert_allows(&design, &run);
 }
 
-/// Bounds in which few states are enough for something to go wrong.
+/// Small bounds that can still contain a violation.
 fn few_states(number: u64) -> Bounds {
     let one = Bounds { operations: 1, attempts_max: 1, ..Bounds::default() };
     match number % 6 {
@@ -246,10 +243,10 @@ fn few_states(number: u64) -> Bounds {
     }
 }
 
-/// Nothing but the answer is compared: a reduction may show another counterexample.
+/// Only verdicts are compared, because a reduction may find another counterexample.
 #[test]
 fn neither_reductions_nor_threads_change_a_verdict() {
-    let numbers = asked().unwrap_or(0..12);
+    let numbers = requested().unwrap_or(0..12);
     let judged = |design: &Design, bounds: &Bounds, threads, reductions| {
         let options = check::Options { threads, reductions, ..check::Options::default() };
         check(design, std::slice::from_ref(bounds), options)
@@ -257,15 +254,18 @@ fn neither_reductions_nor_threads_change_a_verdict() {
     let broken = parallel::map(parallel::cores(), &designs(numbers.clone()), |(number, design)| {
         let bounds = few_states(*number);
         let reduced = judged(design, &bounds, 1, Reductions::all());
-        let told = || format!("random design {number} within {bounds}:\n{}", design.to_toml());
+        let context = || format!("random design {number} within {bounds}:\n{}", design.to_toml());
         let whole = judged(design, &bounds, 1, Reductions::none());
-        assert_eq!(reduced.verdict, whole.verdict, "without reductions, {}", told());
+        assert_eq!(reduced.verdict, whole.verdict, "without reductions, {}", context());
         let threaded = judged(design, &bounds, 2, Reductions::all());
-        assert_eq!(reduced.verdict, threaded.verdict, "with two threads, {}", told());
-        assert_eq!(reduced.invariant(), threaded.invariant(), "with two threads, {}", told());
+        assert_eq!(reduced.verdict, threaded.verdict, "with two threads, {}", context());
+        assert_eq!(reduced.invariant(), threaded.invariant(), "with two threads, {}", context());
         reduced.invariant().is_some()
     });
     let broken = broken.into_iter().filter(|is_broken| *is_broken).count() as u64;
     println!("{broken} of {} designs are broken", numbers.end - numbers.start);
-    assert!(broken > 0 || numbers.end - numbers.start < 12, "they have to be worth comparing");
+    assert!(
+        broken > 0 || numbers.end - numbers.start < 12,
+        "no design is broken, so the comparison is vacuous"
+    );
 }

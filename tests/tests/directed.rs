@@ -6,7 +6,7 @@
 use holdover_model::check::{Bounds, Budget, Consents, Options, Verdict, check, small_portfolio};
 use holdover_model::design::{Design, NAMED};
 use holdover_reference::directed::{self, Found, NotInTheWorld, NotShown};
-use holdover_tests::told;
+use holdover_tests::describe;
 
 fn verdict(design: &Design) -> Verdict {
     check(design, &small_portfolio(design), Options::default())
@@ -19,7 +19,7 @@ fn replay(name: &str) -> (Verdict, Result<Found, NotShown>) {
     (verdict, found)
 }
 
-/// Broken designs of many kinds, whose counterexamples the checker finds in no time.
+/// A variety of broken designs that the checker refutes quickly.
 const DESIGNS: [&str; 14] = [
     "adapter-check",
     "blind-retry",
@@ -81,11 +81,11 @@ fn is_reproduced(name: &str) -> bool {
             return false;
         }
     };
-    println!("{name}: {invariant} after {tried} plans\n{}", told(&plan));
+    println!("{name}: {invariant} after {tried} plans\n{}", describe(&plan));
     assert_eq!(finding.class(), invariant.as_str(), "{name}");
     let again = holdover_reference::run(&plan).unwrap().finding;
     assert_eq!(again.as_ref(), Some(&finding), "{name} does not replay");
-    assert!(plan.faults.len() <= 2 && plan.work.tasks.len() <= 2, "{name}: {}", told(&plan));
+    assert!(plan.faults.len() <= 2 && plan.work.tasks.len() <= 2, "{name}: {}", describe(&plan));
     true
 }
 
@@ -111,13 +111,13 @@ fn a_safe_design_has_no_counterexample_to_replay() {
 }
 
 #[test]
-fn what_does_not_happen_in_the_world_is_said_to_be_so() {
+fn inexpressible_counterexamples_are_reported() {
     let one = Bounds { operations: 1, ..Bounds::default() };
     let of = |name, bounds: Bounds| {
         let design = Design::named(name).unwrap();
         let verdict = check(&design, &[bounds], Options::default());
         assert!(verdict.invariant().is_some(), "{name} is broken");
-        directed::replay(&design, &verdict, &mut |_| panic!("nothing has to be tried")).unwrap_err()
+        directed::replay(&design, &verdict, &mut |_| panic!("no plan should run")).unwrap_err()
     };
     for (name, bounds, why_not) in [
         (
@@ -135,8 +135,7 @@ fn what_does_not_happen_in_the_world_is_said_to_be_so() {
     }
 }
 
-/// A plan that cannot break what it should is told from one that does: a safe design in the place
-/// of the broken one is not shown broken.
+/// The plans for a broken design must pass with a safe one.
 #[test]
 fn a_repaired_design_is_not_shown_broken() {
     let broken = Design::named("highest-seen").unwrap();

@@ -1,4 +1,4 @@
-//! Every disk fault, shown by its effect on code that knows nothing of it.
+//! The effects of disk faults on ordinary file code.
 
 #[cfg(target_os = "linux")]
 mod real;
@@ -22,7 +22,7 @@ use tokio::io::AsyncReadExt;
 
 const REGISTERED: HostOptions = HostOptions { plain_timers: false };
 
-/// A world with one host, which is struck by these faults at these milliseconds.
+/// A world with one host, and its diary.
 struct Scene {
     world: World,
     diary: Diary,
@@ -88,7 +88,7 @@ async fn until(at_ms: u64) {
 }
 
 #[test]
-fn of_a_torn_write_the_first_bytes_survive() {
+fn a_torn_write_keeps_its_first_bytes() {
     for (kept_bytes, found) in [(0, "synced"), (1, "synced1"), (3, "synced123"), (99, "synced123")]
     {
         let scene = Scene::new(|diary| async move {
@@ -100,7 +100,7 @@ fn of_a_torn_write_the_first_bytes_survive() {
             append("/log", "1234").unwrap();
             std::future::pending::<()>().await;
         });
-        scene.at(100, tear(kept_bytes)).run().says(&[(200, found)]);
+        scene.at(100, tear(kept_bytes)).run().assert_entries(&[(200, found)]);
     }
 }
 
@@ -116,12 +116,12 @@ fn a_write_that_was_synced_or_never_had_a_name_is_not_torn() {
         append("/nameless", "1234").unwrap();
         std::future::pending::<()>().await;
     });
-    scene.at(100, tear(99)).run().says(&[(200, "earlier, synced"), (200, "NotFound")]);
+    scene.at(100, tear(99)).run().assert_entries(&[(200, "earlier, synced"), (200, "NotFound")]);
 }
 
-/// Its names are as durable as ever: they are the folder's.
+/// The flags do not sync the file's name, which belongs to its directory.
 #[test]
-fn what_is_written_to_a_synchronous_file_is_durable() {
+fn synchronous_writes_are_durable() {
     for (flags, found) in [(0, "synced"), (O_DSYNC, "synced123"), (O_SYNC, "synced123")] {
         let diary = Scene::new(move |diary| async move {
             diary.note(content("/log"));
@@ -137,7 +137,7 @@ fn what_is_written_to_a_synchronous_file_is_durable() {
 }
 
 #[test]
-fn who_goes_past_the_cache_keeps_to_the_blocks_of_the_disk() {
+fn direct_io_must_be_block_aligned() {
     for block_bytes in [512, 4_096] {
         let config = WorldConfig { block_bytes, ..WorldConfig::default() };
         let mut world = World::new(Seed(1), config);
@@ -157,7 +157,7 @@ fn who_goes_past_the_cache_keeps_to_the_blocks_of_the_disk() {
 }
 
 #[test]
-fn a_host_that_crashed_in_a_write_can_be_booted_by_hand() {
+fn a_host_can_be_booted_manually_after_a_torn_write() {
     let mut scene = Scene::new(|diary| async move {
         diary.note("boots");
         sleep(Duration::from_secs(8)).await;
@@ -172,18 +172,18 @@ fn a_host_that_crashed_in_a_write_can_be_booted_by_hand() {
 }
 
 #[test]
-fn what_was_written_to_a_file_that_is_gone_is_not_torn() {
+fn a_write_to_a_removed_file_is_not_torn() {
     let scene = Scene::new(|diary| async move {
         diary.note(content("/journal"));
         append("/journal", "1234").unwrap();
         fs::remove_file("/journal").unwrap();
         std::future::pending::<()>().await;
     });
-    scene.at(100, tear(3)).run().says(&[(0, "NotFound"), (200, "NotFound")]);
+    scene.at(100, tear(3)).run().assert_entries(&[(0, "NotFound"), (200, "NotFound")]);
 }
 
 #[test]
-fn while_a_disk_fails_nothing_is_written_or_synced_and_all_can_be_read() {
+fn a_failing_disk_refuses_writes_and_syncs_but_not_reads() {
     let scene = Scene::new(|diary| async move {
         let mut file = append("/log", "before").unwrap();
         append_durably("/log", "").unwrap();
@@ -197,7 +197,7 @@ fn while_a_disk_fails_nothing_is_written_or_synced_and_all_can_be_read() {
         }
     });
     let error = "Some(Some(5))";
-    scene.at(100, DiskFault::Fail { host: host(), for_us: 100_000 }).run().says(&[
+    scene.at(100, DiskFault::Fail { host: host(), for_us: 100_000 }).run().assert_entries(&[
         (150, error),
         (150, error),
         (150, error),
@@ -233,9 +233,9 @@ fn a_slow_disk_blocks_the_process_at_each_call() {
         diary.note("written again");
     });
     let slow = DiskFault::Slow { host: host(), by_us: 50_000, for_us: 200_000 };
-    scene.at(100, slow).run().says(&[
+    scene.at(100, slow).run().assert_entries(&[
         (160, "written"),
-        // The calls that follow come first, and nothing else runs meanwhile.
+        // The two syncs block the whole process, including its heartbeat.
         (260, "beat"),
         (260, "beat"),
         (260, "synced"),
@@ -245,14 +245,14 @@ fn a_slow_disk_blocks_the_process_at_each_call() {
 }
 
 #[test]
-fn on_a_full_disk_a_write_gets_as_far_as_there_is_room() {
+fn a_write_to_a_full_disk_is_partial() {
     let scene = Scene::new(|diary| async move {
         append_durably("/log", "1234").unwrap();
         until(150).await;
         let failed = append("/log", "abcdefgh").unwrap_err();
         diary.note(format!("{:?}", failed.kind() == ErrorKind::StorageFull));
         diary.note(content("/log"));
-        // What takes no room can still be done.
+        // Overwriting needs no space.
         let mut file = OpenOptions::new().write(true).open("/log").unwrap();
         file.seek(SeekFrom::Start(2)).unwrap();
         file.write_all(b"56").unwrap();
@@ -263,7 +263,7 @@ fn on_a_full_disk_a_write_gets_as_far_as_there_is_room() {
         diary.note(content("/log"));
     });
     let full = DiskFault::Fill { host: host(), free_bytes: 3, for_us: 100_000 };
-    scene.at(100, full).run().says(&[
+    scene.at(100, full).run().assert_entries(&[
         (150, "true"),
         (150, "1234abc"),
         (150, "1256abc"),
@@ -271,7 +271,7 @@ fn on_a_full_disk_a_write_gets_as_far_as_there_is_room() {
     ]);
 }
 
-/// Notes at each start what it finds, and adds a digit every 100 ms.
+/// Notes the file's contents at each start, then appends a digit every 100 ms.
 async fn counter(diary: Diary) {
     diary.note(format!("{} after {} restores", content("/d/log"), world::restores()));
     if !fs::exists("/d") {
@@ -291,15 +291,15 @@ async fn counter(diary: Diary) {
 }
 
 #[test]
-fn a_restored_disk_is_as_it_was_and_its_process_is_told() {
-    Scene::new(counter).at(550, restore(200)).run().says(&[
+fn a_restore_reverts_the_disk_and_is_visible_to_the_process() {
+    Scene::new(counter).at(550, restore(200)).run().assert_entries(&[
         (0, "NotFound after 0 restores"),
         // The third digit was written at 300 ms.
         (650, "123 after 1 restores"),
     ]);
 }
 
-/// A backup holds all that is synced when it is due, however little before.
+/// A backup includes even a sync that completed just before it.
 #[test]
 fn a_backup_holds_the_last_sync_before_it() {
     let writer = |diary: Diary| async move {
@@ -309,7 +309,7 @@ fn a_backup_holds_the_last_sync_before_it() {
             sleep(Duration::from_micros(400)).await;
         }
     };
-    Scene::new(writer).at(550, restore(200)).run().says(&[(0, "NotFound"), (650, "123")]);
+    Scene::new(writer).at(550, restore(200)).run().assert_entries(&[(0, "NotFound"), (650, "123")]);
 }
 
 #[test]
@@ -317,12 +317,12 @@ fn a_restore_from_before_the_first_backup_gives_an_empty_disk() {
     Scene::new(counter)
         .at(550, restore(60_000))
         .run()
-        .says(&[(0, "NotFound after 0 restores"), (650, "NotFound after 1 restores")]);
+        .assert_entries(&[(0, "NotFound after 0 restores"), (650, "NotFound after 1 restores")]);
 }
 
 #[test]
-fn what_follows_a_restore_is_backed_up_too() {
-    Scene::new(counter).at(550, restore(200)).at(1_000, restore(100)).run().says(&[
+fn writes_after_a_restore_are_backed_up() {
+    Scene::new(counter).at(550, restore(200)).at(1_000, restore(100)).run().assert_entries(&[
         (0, "NotFound after 0 restores"),
         (650, "123 after 1 restores"),
         (1_100, "12345 after 2 restores"),
@@ -330,14 +330,14 @@ fn what_follows_a_restore_is_backed_up_too() {
 }
 
 #[test]
-fn a_restore_that_is_planned_later_can_go_back_to_then() {
+fn backups_start_when_a_restore_is_planned() {
     for (age_ms, found) in [(40, "12345 after 1 restores"), (450, "NotFound after 1 restores")] {
         let mut scene = Scene::new(counter);
         let _ = scene.world.run_until(Duration::from_millis(250));
         scene
             .at(550, restore(age_ms))
             .run()
-            .says(&[(0, "NotFound after 0 restores"), (650, found)]);
+            .assert_entries(&[(0, "NotFound after 0 restores"), (650, found)]);
     }
 }
 
@@ -363,8 +363,8 @@ fn a_host_that_stops_itself_is_silent_and_boots_again() {
     });
     let diary = scene.run();
     let entries = diary.entries();
-    let what: Vec<_> = entries.iter().map(|entry| entry.1.as_str()).collect();
-    assert_eq!(what, ["NotFound", "silence: true", "synced"]);
+    let notes: Vec<_> = entries.iter().map(|entry| entry.1.as_str()).collect();
+    assert_eq!(notes, ["NotFound", "silence: true", "synced"]);
     assert!((400..500).contains(&entries[2].0), "{entries:?}");
 }
 
@@ -385,7 +385,7 @@ fn faults_of_one_kind_end_one_by_one() {
         .at(310, fill(100, 100_000))
         .at(320, fill(4, 20_000))
         .run()
-        .says(&[(150, "failed"), (250, "failed"), (350, "failed"), (450, "written")]);
+        .assert_entries(&[(150, "failed"), (250, "failed"), (350, "failed"), (450, "written")]);
 }
 
 #[test]
@@ -419,13 +419,13 @@ fn healing_ends_every_disk_fault() {
 
 #[test]
 fn outside_of_a_simulation_the_same_code_uses_the_real_disk() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name);
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name);
     fs::write(path("b"), "text").unwrap();
     fs::create_dir(path("a")).unwrap();
-    fs::sync_dir(folder.path()).unwrap();
+    fs::sync_dir(directory.path()).unwrap();
     assert_eq!(std::fs::read_to_string(path("b")).unwrap(), "text");
-    let entries = fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().path());
+    let entries = fs::read_dir(directory.path()).unwrap().map(|entry| entry.unwrap().path());
     assert!(entries.eq([path("a"), path("b")]));
     assert!(
         fs::metadata(path("a")).unwrap().is_dir() && fs::metadata(path("b")).unwrap().is_file()

@@ -1,5 +1,4 @@
-//! What the reference system keeps, and what a design loses that keeps it too late or takes
-//! an old backup for the truth.
+//! The reference system's durable state, and the failures of designs that persist late or trust a restored backup.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +22,7 @@ fn crash(host: &str) -> Fault {
     Fault::Crash { host: host.into(), restart_after_us: 50_000 }
 }
 
-/// Runs seeds of a design in which nothing goes wrong but this, numbered from 1.
+/// Runs seeds 1 to 40 of a design, each with only the fault that `planned` returns.
 fn runs(
     design: &Design,
     planned: impl Fn(u64) -> (Trigger, Fault),
@@ -44,45 +43,45 @@ fn runs_with(
     })
 }
 
-/// What such runs find, as far as the fault has struck; at least some of them are struck.
+/// The findings of the runs in which the fault was injected. There must be at least ten such runs.
 fn findings(design: &Design, planned: impl Fn(u64) -> (Trigger, Fault)) -> BTreeSet<String> {
     findings_of(runs(design, planned))
 }
 
 fn findings_of(runs: impl Iterator<Item = (Plan, Run)>) -> BTreeSet<String> {
-    let struck: Vec<_> = runs.filter(|(_, run)| !run.faults_fired.is_empty()).collect();
-    assert!(struck.len() >= 10, "only {} runs were struck", struck.len());
-    struck.iter().filter_map(|(_, run)| Some(run.finding.as_ref()?.class().to_owned())).collect()
+    let injected: Vec<_> = runs.filter(|(_, run)| !run.faults_fired.is_empty()).collect();
+    assert!(injected.len() >= 10, "only {} runs had a fault", injected.len());
+    injected.iter().filter_map(|(_, run)| Some(run.finding.as_ref()?.class().to_owned())).collect()
 }
 
-fn authority_keeps(durability: Durability) -> Design {
+fn with_durability(durability: Durability) -> Design {
     let mut design = named("push-before-ready");
     design.authority.durability = durability;
     design
 }
 
 #[test]
-fn what_an_authority_keeps_after_its_reply_is_lost_in_a_crash_between_the_two() {
+fn a_crash_loses_a_grant_that_is_persisted_after_its_reply() {
     let between = |nth| (at_point("authority", "before-late-records", nth), crash("authority"));
-    let found = findings(&authority_keeps(Durability::AfterReply), between);
+    let found = findings(&with_durability(Durability::AfterReply), between);
     assert!(found.contains("epoch-monotonic"), "{found:?}");
 
-    // The reply has left: somebody was told of what is lost.
-    let design = authority_keeps(Durability::AfterReply);
-    let told = runs(&design, between).filter(|(_, run)| {
+    // The reply was sent, so the destination acted on the lost state.
+    let design = with_durability(Durability::AfterReply);
+    let affected = runs(&design, between).filter(|(_, run)| {
         let Some(fired) = run.faults_fired.first() else { return false };
         let later = run.records.iter().filter(|record| record.at_ns > fired.at_ns);
         later.filter(|record| record.host.starts_with("destination")).count() > 0
     });
-    assert!(told.count() > 0);
+    assert!(affected.count() > 0);
 
-    // With the safe value nothing is ever late, so there is no such moment.
-    let safe = authority_keeps(Durability::BeforeReply);
+    // The safe design has no late records, so the failpoint is never reached.
+    let safe = with_durability(Durability::BeforeReply);
     assert!(runs(&safe, between).all(|(_, run)| run.faults_fired.is_empty()));
 }
 
 #[test]
-fn an_authority_that_crashes_right_after_a_grant_knows_of_it_if_it_keeps_it_before_its_reply() {
+fn a_grant_survives_a_crash_only_if_persisted_before_its_reply() {
     let after_grant = |nth| {
         let host = Some("authority".to_owned());
         (
@@ -90,20 +89,20 @@ fn an_authority_that_crashes_right_after_a_grant_knows_of_it_if_it_keeps_it_befo
             crash("authority"),
         )
     };
-    assert_eq!(findings(&authority_keeps(Durability::BeforeReply), after_grant), BTreeSet::new());
+    assert_eq!(findings(&with_durability(Durability::BeforeReply), after_grant), BTreeSet::new());
     for unsafe_value in [Durability::AfterReply, Durability::Memory] {
-        let found = findings(&authority_keeps(unsafe_value), after_grant);
+        let found = findings(&with_durability(unsafe_value), after_grant);
         assert!(found.contains("epoch-monotonic"), "{unsafe_value:?}: {found:?}");
     }
 }
 
 #[test]
-fn a_receipt_that_is_kept_after_its_effect_is_lost_in_a_crash_between_the_two() {
+fn a_crash_loses_a_receipt_that_is_persisted_after_its_effect() {
     let at_effect = |nth| {
         let host = Some("destination".to_owned());
         Trigger::Event { kind: EventKind::EffectCommitted.into(), nth, host }
     };
-    // The worker does not hear the answer, and asks the destination after it is up again.
+    // The worker misses the response, and reconciles after the destination restarts.
     let between = |number| {
         let nth = number % 5 + 1;
         let cut = |to: &str| {
@@ -119,7 +118,7 @@ fn a_receipt_that_is_kept_after_its_effect_is_lost_in_a_crash_between_the_two() 
     for found in [findings_of(runs_with(&late, between)), findings(&late, after_effect)] {
         assert!(!found.is_empty() && found.is_subset(&expected), "{found:?}: {expected:?}");
     }
-    // With the safe value nothing is ever late, so the destination does not crash then.
+    // The safe design has no late records, so the crash is never injected.
     assert!(runs_with(&safe, between).all(|(_, run)| run.faults_fired.len() <= 2));
     assert_eq!(findings(&safe, after_effect), BTreeSet::new());
 }
@@ -139,7 +138,7 @@ fn an_unsynced_entry_that_survives_is_reported_at_recovery() {
 }
 
 #[test]
-fn a_torn_entry_was_never_told_and_is_dropped() {
+fn a_torn_entry_is_dropped_safely() {
     for host in ["authority", "ledger", "destination", "agent-1"] {
         let torn = |number: u64| {
             let host = host.to_owned();
@@ -154,25 +153,25 @@ fn a_torn_entry_was_never_told_and_is_dropped() {
 }
 
 #[test]
-fn a_role_whose_disk_fails_says_nothing_until_it_works_again() {
+fn a_role_is_silent_while_its_disk_fails() {
     for host in ["authority", "ledger", "destination"] {
         for fault in [
             DiskFault::Fail { host: host.into(), for_us: 700_000 },
             DiskFault::Fill { host: host.into(), free_bytes: 40, for_us: 700_000 },
         ] {
             let at = (Trigger::At { at_us: 300_000 }, Fault::Disk(fault.clone()));
-            let mut said_later = 0;
+            let mut emitted_later = 0;
             for (plan, run) in runs(&named("push-before-ready"), |_| at.clone()) {
                 assert_eq!(run.finding, None, "{fault}, seed {}", plan.seed);
                 let of_host = run.records.iter().filter(|record| *record.host == *host);
                 let during = |at_ns: u64| (300_000_000..1_000_000_000).contains(&at_ns);
                 if matches!(fault, DiskFault::Fail { .. }) {
-                    let said = of_host.clone().find(|record| during(record.at_ns));
-                    assert_eq!(said, None, "seed {}", plan.seed);
+                    let emitted = of_host.clone().find(|record| during(record.at_ns));
+                    assert_eq!(emitted, None, "seed {}", plan.seed);
                 }
-                said_later += of_host.filter(|record| record.at_ns >= 1_000_000_000).count();
+                emitted_later += of_host.filter(|record| record.at_ns >= 1_000_000_000).count();
             }
-            assert!(said_later > 0, "{fault}");
+            assert!(emitted_later > 0, "{fault}");
         }
     }
 }
@@ -185,7 +184,7 @@ fn restored(host: &str, number: u64) -> (Trigger, Fault) {
 }
 
 #[test]
-fn an_authority_that_takes_a_backup_for_the_truth_issues_epochs_again() {
+fn an_authority_that_trusts_a_backup_reissues_epochs() {
     let found = findings(&named("etcd-restored-snapshot"), |number| restored("authority", number));
     assert_eq!(found, BTreeSet::from(["epoch-monotonic".to_owned()]));
 }
@@ -202,7 +201,7 @@ fn a_restored_authority_begins_a_new_incarnation() {
     assert!(voided > 0);
 }
 
-/// The second start knows of the restore from its own log, and a third from the world.
+/// The second start learns of the restore from its own log, and the third from the world.
 #[test]
 fn an_incarnation_outlasts_crashes_and_further_restores() {
     for number in 1..=40 {
@@ -212,7 +211,7 @@ fn an_incarnation_outlasts_crashes_and_further_restores() {
             Trigger::At { at_us } => Trigger::At { at_us: at_us + after_us },
             _ => unreachable!("restores are planned for a time"),
         };
-        // Before it is up, while it takes up what was left unfinished, and well after that.
+        // Crash before the restart, during recovery, and well after it.
         plan.faults = vec![
             PlannedFault { trigger: again(40_000 + 1_000 * number), fault: crash("authority") },
             PlannedFault { trigger: again(400_000), fault: crash("authority") },
@@ -225,10 +224,10 @@ fn an_incarnation_outlasts_crashes_and_further_restores() {
     }
 }
 
-/// No design claims to survive this: it is shown so that nobody believes it does. A plan with such a
-/// fault is refused, for it breaks what the environment is said to promise, so it is put into the world.
+/// Documents a limit: no design claims to survive this. The environment rejects such a plan, so the test injects the
+/// fault directly.
 #[test]
-fn a_restored_destination_has_forgotten_what_it_had_confirmed() {
+fn a_restored_destination_loses_acknowledged_effects() {
     let found = runs_with(&named("push-before-ready"), |_| Vec::new()).zip(1..).any(
         |((plan, _), number)| {
             let (trigger, fault) = restored("destination", number);

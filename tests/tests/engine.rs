@@ -1,4 +1,4 @@
-//! What the engine promises to code on its hosts, without any fault.
+//! The engine's guarantees to host code in fault-free runs.
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
@@ -26,12 +26,11 @@ fn new_world(seed: u64) -> World {
     World::new(Seed(seed), WorldConfig::default())
 }
 
-/// Any event will do where a test needs one.
 fn an_event() -> Event {
     Event::FenceAdvanced { resource: ResourceId::new("rule/1"), admits: None, epoch: Epoch(1) }
 }
 
-/// Serves one line per connection, each connection on a task of its own.
+/// Serves one request per connection, each in its own task.
 async fn echo_server() {
     let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
     loop {
@@ -45,7 +44,7 @@ async fn echo_server() {
     }
 }
 
-async fn ask_echo() -> Vec<u8> {
+async fn call_echo() -> Vec<u8> {
     let mut stream = TcpStream::connect("server:80").await.unwrap();
     stream.write_all(b"hello").await.unwrap();
     let mut reply = Vec::new();
@@ -53,7 +52,7 @@ async fn ask_echo() -> Vec<u8> {
     reply
 }
 
-/// Runs `client` on a host beside an echo server and gives what it returned.
+/// Runs `client` beside an echo server and returns its result.
 fn run_client<T: 'static, F: Future<Output = T> + 'static>(client: impl Fn() -> F + 'static) -> T {
     let mut world = new_world(1);
     world.host("server", echo_server);
@@ -62,7 +61,7 @@ fn run_client<T: 'static, F: Future<Output = T> + 'static>(client: impl Fn() -> 
 
 #[test]
 fn a_client_and_a_server_talk_over_tcp() {
-    assert_eq!(run_client(ask_echo), b"HELLO");
+    assert_eq!(run_client(call_echo), b"HELLO");
 }
 
 #[test]
@@ -70,7 +69,7 @@ fn an_exchange_takes_as_long_as_its_packets() {
     // Connect, request and reply are two round trips: four latencies.
     let took = run_client(|| async {
         let started = Instant::now();
-        ask_echo().await;
+        call_echo().await;
         started.elapsed()
     });
     assert!(took >= Duration::from_millis(4), "{took:?}");
@@ -104,13 +103,13 @@ fn a_host_talks_to_itself_over_loopback() {
         (reply, began.elapsed())
     });
     assert_eq!(reply, b"me");
-    // So whoever does nothing else lets time pass, and is not stuck.
+    // Loopback takes time, so a loop over it cannot livelock.
     assert!((1..1_000).contains(&took.as_micros()), "{took:?}");
 }
 
 #[test]
 fn a_large_transfer_arrives_intact_at_a_slow_reader() {
-    // More than a window, much more than a send buffer, and nobody reads for a while.
+    // More than the window and the send buffer, and the reader starts late.
     const SIZE: usize = 3 << 20;
     let mut world = new_world(1);
     world.host("server", || async {
@@ -134,14 +133,14 @@ fn a_large_transfer_arrives_intact_at_a_slow_reader() {
     assert!(intact.get());
 }
 
-/// Many libraries have buffers of many kilobytes, and look into them far more often than something comes.
+/// Many libraries poll large buffers far more often than data arrives.
 #[test]
 fn a_read_touches_no_more_of_a_buffer_than_has_arrived() {
     let read = run_client(|| async {
         let mut stream = TcpStream::connect("server:80").await.unwrap();
         stream.write_all(b"hello").await.unwrap();
-        let mut room = [MaybeUninit::uninit(); 1 << 13];
-        let mut buffer = ReadBuf::uninit(&mut room);
+        let mut storage = [MaybeUninit::uninit(); 1 << 13];
+        let mut buffer = ReadBuf::uninit(&mut storage);
         poll_fn(|cx| Pin::new(&mut stream).poll_read(cx, &mut buffer)).await.unwrap();
         (buffer.filled().to_vec(), buffer.initialized().len())
     });
@@ -166,7 +165,7 @@ fn a_panic_ends_the_run_and_names_the_host() {
     let mut world = new_world(1);
     world.host("calm", echo_server);
     world.host("nervous", || async {
-        // Nobody waits for the task, so nobody else would notice.
+        // The task is detached, so only the engine can notice the panic.
         tokio::spawn(async {
             tokio::time::sleep(Duration::from_secs(1)).await;
             panic!("too much");
@@ -204,13 +203,13 @@ fn an_observer_sees_every_event_and_can_stop_the_run() {
         expected.map(|(ms, sequence)| (ms * 1_000_000, sequence, "worker".to_owned())).collect();
     assert_eq!(*seen.borrow(), expected);
     assert_eq!(world.records().len(), 3);
-    // It can go on from there.
+    // A stopped run can continue.
     assert_eq!(world.run_until(Duration::from_millis(55)), RunEnd::Deadline);
     assert_eq!(world.records().len(), 5);
 }
 
 #[test]
-fn an_observer_that_takes_part_is_refused() {
+fn an_observer_cannot_emit() {
     let mut world = new_world(1);
     world.host("worker", || async { world::emit(an_event()) });
     world.observe(|_| {
@@ -225,14 +224,14 @@ fn an_observer_that_takes_part_is_refused() {
     }
 }
 
-/// A client that talks to the server and emits an event after each reply.
+/// The digest of a run whose client emits an event after each reply.
 fn digest(seed: u64, requests: u64) -> [u8; 32] {
     let mut world = new_world(seed);
     world.host("server", echo_server);
     world.host("client", move || async move {
         let mut random = world::random("pause");
         for _ in 0..requests {
-            assert_eq!(ask_echo().await, b"HELLO");
+            assert_eq!(call_echo().await, b"HELLO");
             world::emit(an_event());
             let pause_us = holdover::random::between(&mut random, 0, 1_000);
             holdover::time::sleep(Duration::from_micros(pause_us)).await;
@@ -350,7 +349,7 @@ fn latencies_stay_within_the_profile() {
         let slot = Rc::clone(&slot);
         async move {
             let started = Instant::now();
-            ask_echo().await;
+            call_echo().await;
             slot.set(started.elapsed());
         }
     });
@@ -358,7 +357,7 @@ fn latencies_stay_within_the_profile() {
     assert_eq!(took.get(), Duration::from_millis(20));
 }
 
-/// The body of the exchange, once for each engine.
+/// Defines the server and the client over an engine's `net` module.
 macro_rules! parity {
     ($net:path) => {{
         use $net as net;
@@ -377,7 +376,7 @@ macro_rules! parity {
                 });
             }
         }
-        async fn ask() -> std::io::Result<Vec<String>> {
+        async fn client() -> std::io::Result<Vec<String>> {
             let mut replies = Vec::new();
             for round in 0..5 {
                 let mut stream = net::TcpStream::connect("server:80").await?;
@@ -390,35 +389,35 @@ macro_rules! parity {
                 }
                 tokio::time::sleep(std::time::Duration::from_millis(100)).await;
             }
-            // Nobody listens there.
+            // This port is closed.
             let refused = net::TcpStream::connect("server:81").await.unwrap_err();
             replies.push(format!("{:?}", refused.kind()));
             Ok(replies)
         }
-        (serve, ask)
+        (serve, client)
     }};
 }
 
 #[test]
 fn the_same_code_gets_the_same_replies_here_and_on_turmoil() {
-    let (serve, ask) = parity!(holdover::net);
+    let (serve, client) = parity!(holdover::net);
     let here = Rc::new(RefCell::new(Vec::new()));
     let sink = Rc::clone(&here);
     let mut world = new_world(1);
     world.host("server", move || async move { serve().await.unwrap() });
     world.host("client", move || {
         let sink = Rc::clone(&sink);
-        async move { *sink.borrow_mut() = ask().await.unwrap() }
+        async move { *sink.borrow_mut() = client().await.unwrap() }
     });
     assert_eq!(world.run_for(Duration::from_secs(10)), RunEnd::Deadline);
 
-    let (serve, ask) = parity!(turmoil::net);
+    let (serve, client) = parity!(turmoil::net);
     let there = Rc::new(RefCell::new(Vec::new()));
     let sink = Rc::clone(&there);
     let mut sim = turmoil::Builder::new().build();
     sim.host("server", move || async move { Ok(serve().await?) });
     sim.client("client", async move {
-        *sink.borrow_mut() = ask().await?;
+        *sink.borrow_mut() = client().await?;
         Ok(())
     });
     sim.run().unwrap();

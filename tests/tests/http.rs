@@ -1,5 +1,4 @@
-//! Other people's code on simulated hosts: an HTTP service made with axum, hyper clients,
-//! codecs and channels, none of which knows of a simulation, under freezes and partitions.
+//! Third-party code on simulated hosts: axum, hyper, codecs and channels, under freezes and partitions.
 
 use std::cell::RefCell;
 use std::convert::Infallible;
@@ -33,7 +32,6 @@ fn router() -> Router {
         .route(
             "/count",
             post(|State(counter): State<Arc<AtomicU64>>| async move {
-                // Work that takes time, on tokio's own timer.
                 tokio::time::sleep(Duration::from_millis(10)).await;
                 (counter.fetch_add(1, Ordering::SeqCst) + 1).to_string()
             }),
@@ -41,8 +39,7 @@ fn router() -> Router {
         .with_state(counter)
 }
 
-/// Serves the router. The one setting that a simulation needs: hyper would put the date of
-/// this machine into each answer, and so make each run another one.
+/// Serves the router. The `Date` header is off, because hyper would read the real clock and make runs differ.
 async fn serve() {
     let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
     let service = TowerToHyperService::new(router());
@@ -56,8 +53,8 @@ async fn serve() {
     }
 }
 
-/// One request over a connection of its own.
-async fn ask(method: &str, path: &str) -> Result<(StatusCode, String), Failure> {
+/// Sends one request over a new connection.
+async fn call(method: &str, path: &str) -> Result<(StatusCode, String), Failure> {
     let stream = TcpStream::connect("server:80").await?;
     let (mut sender, connection) =
         hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
@@ -73,18 +70,18 @@ async fn ask(method: &str, path: &str) -> Result<(StatusCode, String), Failure> 
     Ok((status, String::from_utf8(body.to_vec())?))
 }
 
-/// What a client did, and when.
+/// The time and outcome of each request.
 type Log = Rc<RefCell<Vec<(Duration, String)>>>;
 
-/// Counts to ten, one request after the other, each given up after half a second.
+/// Sends requests until ten succeed, each with a timeout of 500 ms.
 async fn count_to_ten(log: Log) {
     let began = Instant::now();
     let mut counted = 0;
     while counted < 10 {
         let limit = tokio::time::sleep(Duration::from_millis(500));
-        // Unbiased on purpose: this is how most people write it.
+        // Unbiased on purpose, as in most application code.
         let outcome = tokio::select! {
-            answer = ask("POST", "/count") => match answer {
+            answer = call("POST", "/count") => match answer {
                 Ok((StatusCode::OK, number)) => {
                     counted += 1;
                     number
@@ -113,29 +110,29 @@ fn run(seed: u64, fault: Option<Fault>) -> (Vec<(Duration, String)>, [u8; 32]) {
     (Rc::into_inner(log).unwrap().into_inner(), digest)
 }
 
-fn answers(log: &[(Duration, String)]) -> Vec<&str> {
+fn responses(log: &[(Duration, String)]) -> Vec<&str> {
     log.iter().map(|(_, outcome)| outcome.as_str()).collect()
 }
 
 fn late(log: &[(Duration, String)]) -> usize {
-    answers(log).into_iter().filter(|outcome| *outcome == "late").count()
+    responses(log).into_iter().filter(|outcome| *outcome == "late").count()
 }
 
 #[test]
-fn a_calm_service_answers_every_request() {
+fn a_fault_free_service_responds_to_every_request() {
     let (log, _) = run(1, None);
-    assert_eq!(answers(&log), ["1", "2", "3", "4", "5", "6", "7", "8", "9", "10"]);
+    assert_eq!(responses(&log), ["1", "2", "3", "4", "5", "6", "7", "8", "9", "10"]);
     assert!(log[9].0 < Duration::from_secs(2), "{log:?}");
 }
 
 #[test]
-fn a_partition_delays_answers_and_loses_none() {
+fn a_partition_delays_responses_and_loses_none() {
     let fault =
         Fault::Partition { a: vec!["client".into()], b: vec!["server".into()], for_us: 3_000_000 };
     let (log, _) = run(1, Some(fault));
     assert!((5..=7).contains(&late(&log)), "{log:?}");
     let last: u64 = log.last().unwrap().1.parse().unwrap();
-    assert!(last >= 10, "what the client gave up may have been counted, too: {last}");
+    assert!(last >= 10, "abandoned requests may also have been counted: {last}");
     assert!(log.last().unwrap().0 > Duration::from_secs(3));
 }
 
@@ -143,36 +140,36 @@ fn a_partition_delays_answers_and_loses_none() {
 fn a_frozen_service_answers_when_it_thaws() {
     let (log, _) = run(1, Some(Fault::Freeze { host: "server".into(), for_us: 2_000_000 }));
     assert!((3..=5).contains(&late(&log)), "{log:?}");
-    assert!(answers(&log).iter().all(|outcome| *outcome != "failed"), "{log:?}");
+    assert!(responses(&log).iter().all(|outcome| *outcome != "failed"), "{log:?}");
 }
 
 #[test]
 fn a_restarted_service_has_forgotten_its_count() {
     let (log, _) = run(1, Some(Fault::Crash { host: "server".into(), restart_after_us: 100_000 }));
-    let ones = answers(&log).into_iter().filter(|outcome| *outcome == "1").count();
+    let ones = responses(&log).into_iter().filter(|outcome| *outcome == "1").count();
     assert_eq!(ones, 2, "{log:?}");
 }
 
 #[test]
 fn an_unknown_path_is_not_found() {
-    let answers = Rc::new(RefCell::new(Vec::new()));
-    let sink = Rc::clone(&answers);
+    let responses = Rc::new(RefCell::new(Vec::new()));
+    let sink = Rc::clone(&responses);
     let mut world = World::new(Seed(1), WorldConfig::default());
     world.host("server", serve);
     world.host("client", move || {
         let sink = Rc::clone(&sink);
         async move {
             for path in ["/", "/nowhere"] {
-                let (status, body) = ask("GET", path).await.unwrap();
+                let (status, body) = call("GET", path).await.unwrap();
                 sink.borrow_mut().push((status.as_u16(), body));
             }
         }
     });
     assert_eq!(world.run_for(Duration::from_secs(5)), RunEnd::Deadline);
-    assert_eq!(*answers.borrow(), [(200, "up".to_owned()), (404, String::new())]);
+    assert_eq!(*responses.borrow(), [(200, "up".to_owned()), (404, String::new())]);
 }
 
-/// With all of axum, hyper and an unbiased `select!` in it, a run is still repeatable.
+/// This includes axum, hyper and an unbiased `select!`.
 #[test]
 fn the_same_seed_is_the_same_run() {
     for seed in 0..20 {
@@ -181,7 +178,6 @@ fn the_same_seed_is_the_same_run() {
     }
 }
 
-/// Codecs, channels, both kinds of spawned tasks and a join set, on one connection.
 #[test]
 fn codecs_channels_and_tasks_work_together() {
     use futures_util::StreamExt as _;
@@ -234,7 +230,7 @@ fn codecs_channels_and_tasks_work_together() {
 }
 
 #[track_caller]
-fn is_refused<F: Future<Output = ()> + 'static>(boot: fn() -> F, parts: &[&str]) {
+fn assert_refused<F: Future<Output = ()> + 'static>(boot: fn() -> F, parts: &[&str]) {
     let mut world = World::new(Seed(1), WorldConfig::default());
     world.host("stranger", boot);
     match world.run_for(Duration::from_secs(1)) {
@@ -251,15 +247,15 @@ fn is_refused<F: Future<Output = ()> + 'static>(boot: fn() -> F, parts: &[&str])
 #[test]
 fn a_blocking_task_is_refused() {
     let parts = ["real thread", "spawn_blocking"];
-    is_refused(|| async { drop(tokio::task::spawn_blocking(|| ())) }, &parts);
+    assert_refused(|| async { drop(tokio::task::spawn_blocking(|| ())) }, &parts);
 }
 
 #[test]
-fn a_question_to_the_real_resolver_is_refused() {
+fn a_real_dns_lookup_is_refused() {
     let boot = || async {
         let _ = tokio::net::lookup_host("localhost:80").await.map(drop);
     };
-    is_refused(boot, &["real thread", "holdover::net"]);
+    assert_refused(boot, &["real thread", "holdover::net"]);
 }
 
 #[test]
@@ -267,5 +263,5 @@ fn a_real_socket_is_refused() {
     let boot = || async {
         let _ = tokio::net::TcpListener::bind("127.0.0.1:0").await;
     };
-    is_refused(boot, &["real socket", "holdover::net"]);
+    assert_refused(boot, &["real socket", "holdover::net"]);
 }

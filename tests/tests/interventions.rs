@@ -1,5 +1,4 @@
-//! What people do to the running system, and what time does: leases are taken back, resources are
-//! replaced, configurations have mistakes in them, stores forget.
+//! Operator actions and retention: revoked leases, recreated resources, misconfigured fences and expired records.
 
 use std::time::Duration;
 
@@ -19,7 +18,7 @@ fn task(effect: Effect) -> PlannedTask {
     PlannedTask { agent: AGENTS[0].into(), begin_at_us: 0, effect, misuse: None }
 }
 
-/// A plan with one task and nothing that disturbs it.
+/// A fault-free plan with one task.
 fn quiet(design: &str) -> Plan {
     let link = LinkProfile { latency_us_min: 2_000, latency_us_max: 2_000 };
     let plan = plan_of(&sweep(Design::named(design).unwrap()), 0);
@@ -27,26 +26,26 @@ fn quiet(design: &str) -> Plan {
     Plan { link, faults: Vec::new(), work, ..plan }
 }
 
-/// The run of a plan in which somebody does these things, each at its time in milliseconds.
-fn run(plan: &Plan, done: &[(u64, Intervention)]) -> Run {
+/// Runs a plan with these interventions, each at its time in milliseconds.
+fn run(plan: &Plan, actions: &[(u64, Intervention)]) -> Run {
     let planned = |(at_ms, intervention): &(u64, _)| PlannedIntervention {
         at_us: at_ms * 1_000,
         intervention: *intervention,
     };
     let mut plan = plan.clone();
-    plan.work.interventions = done.iter().map(planned).collect();
+    plan.work.interventions = actions.iter().map(planned).collect();
     holdover_reference::run(&plan).unwrap()
 }
 
-/// When events happened for which this holds.
-fn times(run: &Run, is_it: impl Fn(&Event) -> bool) -> Vec<Duration> {
-    let records = run.records.iter().filter(|record| record.event.known().is_some_and(&is_it));
+/// The times of the matching events.
+fn times(run: &Run, predicate: impl Fn(&Event) -> bool) -> Vec<Duration> {
+    let records = run.records.iter().filter(|record| record.event.known().is_some_and(&predicate));
     records.map(|record| Duration::from_nanos(record.at_ns)).collect()
 }
 
-/// Where authority and destination are one host, it is that host that hears of everything.
+/// In a co-located design, the authority's host receives every intervention.
 #[test]
-fn everything_that_somebody_does_is_done_once_and_in_time() {
+fn each_intervention_happens_once_and_on_time() {
     let at = Duration::from_millis;
     for design in ["push-before-ready", "co-located-gate"] {
         let plan = quiet(design);
@@ -70,7 +69,7 @@ fn everything_that_somebody_does_is_done_once_and_in_time() {
 }
 
 #[test]
-fn what_is_done_to_a_host_that_is_down_does_not_happen() {
+fn an_intervention_on_a_crashed_host_is_skipped() {
     let fault = Fault::Crash { host: "destination".into(), restart_after_us: 20_000 };
     let faults = vec![PlannedFault { trigger: Trigger::At { at_us: 1_000 }, fault }];
     let plan = Plan { faults, ..quiet("push-before-ready") };
@@ -80,9 +79,9 @@ fn what_is_done_to_a_host_that_is_down_does_not_happen() {
     assert_eq!(times(&run, is_new), [0, 30].map(Duration::from_millis));
 }
 
-/// What is forgotten while its answer is on its way is done anew.
+/// An operation that is forgotten before its retry is performed again.
 #[test]
-fn a_store_forgets_when_it_is_time_unless_it_remembers_for_longer_than_retries_come() {
+fn a_short_retention_matters_only_if_the_design_limits_it() {
     let found = |design, retention_us| {
         let lost = Fault::LoseMessage {
             from: "destination".into(),
@@ -101,7 +100,7 @@ fn a_store_forgets_when_it_is_time_unless_it_remembers_for_longer_than_retries_c
 }
 
 #[test]
-fn one_change_for_two_resources_is_two_operations_unless_they_are_known_by_their_bodies() {
+fn one_change_to_two_resources_is_two_operations_unless_keyed_by_body() {
     let alike = PlannedTask {
         begin_at_us: 400_000,
         misuse: Some(Misuse::SameChange { of_task: 0 }),

@@ -1,6 +1,6 @@
-//! What holds of runs in the world: in one program, because each takes its time to link.
+//! Integration tests, in one binary to save link time.
 //!
-//! Tests that need a process for themselves are in `alone`.
+//! Tests that need their own process are in `alone`.
 
 mod acceptance;
 mod audited;

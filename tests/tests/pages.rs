@@ -1,4 +1,4 @@
-//! What the pages of the repository say can be found: references are rendered from the code, and links lead somewhere.
+//! Generated pages are up to date, and links resolve.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -10,7 +10,7 @@ use holdover_model::event::line::Field;
 use holdover_model::invariant::InvariantId;
 use holdover_tests::assert_rendered;
 
-/// `HOLDOVER_RENDER=1` writes the pages anew.
+/// `HOLDOVER_RENDER=1` regenerates the pages.
 #[test]
 fn the_settings_and_the_rules_are_up_to_date() {
     assert_rendered("docs/settings.md", |_| settings());
@@ -62,13 +62,13 @@ fn invariants() -> String {
     page
 }
 
-/// `HOLDOVER_RENDER=1` writes the tables anew.
+/// `HOLDOVER_RENDER=1` regenerates the tables.
 #[test]
-fn what_can_stand_in_a_receipt_is_up_to_date() {
+fn the_receipt_tables_are_up_to_date() {
     const BEGIN: &str = "<!-- receipts -->\n";
     assert_rendered("docs/receipts.md", |page| {
-        let (before, rest) = page.split_once(BEGIN).expect("the tables have their place");
-        let (_, after) = rest.split_once("<!-- end -->").expect("the tables have their end");
+        let (before, rest) = page.split_once(BEGIN).expect("the page has a start marker");
+        let (_, after) = rest.split_once("<!-- end -->").expect("the page has an end marker");
         format!("{before}{BEGIN}{}<!-- end -->{after}", receipts())
     });
 }
@@ -97,13 +97,13 @@ fn receipts() -> String {
     tables
 }
 
-/// Every page for people.
+/// The Markdown pages whose links are checked.
 fn pages() -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut pages = Vec::new();
-    for folder in [".", "docs", "docs/field", "examples"].map(|folder| root.join(folder)) {
-        let entries = fs::read_dir(&folder).expect("it is there");
-        let files = entries.map(|entry| entry.expect("it can be read").path());
+    for directory in [".", "docs", "docs/field", "examples"].map(|directory| root.join(directory)) {
+        let entries = fs::read_dir(&directory).expect("the directory exists");
+        let files = entries.map(|entry| entry.expect("the directory is readable").path());
         pages.extend(files.filter(|file| file.extension().is_some_and(|end| end == "md")));
     }
     pages.sort();
@@ -115,7 +115,7 @@ fn prose(text: &str) -> String {
     text.split("```").step_by(2).collect()
 }
 
-/// Where a heading can be found, as GitHub has it.
+/// A heading's anchor, as GitHub generates it.
 fn anchor(heading: &str) -> String {
     let kept = |c: char| match c {
         ' ' => Some('-'),
@@ -126,25 +126,26 @@ fn anchor(heading: &str) -> String {
 }
 
 #[test]
-fn every_link_leads_somewhere() {
+fn every_link_resolves() {
     let mut links = 0;
     for page in pages() {
-        let text = prose(&fs::read_to_string(&page).expect("it is a text"));
+        let text = prose(&fs::read_to_string(&page).expect("the page is UTF-8"));
         for link in text.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
             links += 1;
             if link.starts_with("https://") {
                 continue;
             }
-            let (file, place) = link.split_once('#').unwrap_or((link, ""));
+            let (file, fragment) = link.split_once('#').unwrap_or((link, ""));
             let target = if file.is_empty() {
                 page.clone()
             } else {
-                page.parent().expect("it is in a folder").join(file)
+                page.parent().expect("a page has a parent directory").join(file)
             };
             assert!(target.exists(), "{}: there is no {link}", page.display());
-            if !place.is_empty() {
-                let text = fs::read_to_string(&target).expect("it is a text");
-                let has = text.lines().any(|line| line.starts_with('#') && anchor(line) == place);
+            if !fragment.is_empty() {
+                let text = fs::read_to_string(&target).expect("the page is UTF-8");
+                let has =
+                    text.lines().any(|line| line.starts_with('#') && anchor(line) == fragment);
                 assert!(has, "{}: there is no {link}", page.display());
             }
         }

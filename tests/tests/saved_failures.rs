@@ -120,8 +120,8 @@ impl Shop {
         (examination.status, examination.nearby_runs)
     }
 
-    fn replay_corpus(self, folder: &Path) -> Replayed {
-        Corpus::load(folder).unwrap().replay(&|_| Ok(self.system())).unwrap().remove(0)
+    fn replay_corpus(self, directory: &Path) -> Replayed {
+        Corpus::load(directory).unwrap().replay(&|_| Ok(self.system())).unwrap().remove(0)
     }
 }
 
@@ -130,9 +130,9 @@ fn lost_response() -> Fault {
 }
 
 fn corpus(saved: &SavedPlan) -> (tempfile::TempDir, PathBuf) {
-    let folder = tempfile::tempdir().unwrap();
-    let file = saved.save(folder.path()).unwrap();
-    (folder, file)
+    let directory = tempfile::tempdir().unwrap();
+    let file = saved.save(directory.path()).unwrap();
+    (directory, file)
 }
 
 fn site() -> Trigger {
@@ -220,13 +220,13 @@ fn a_plan_that_was_edited_by_hand_runs_as_written() {
 #[test]
 fn an_update_anchors_a_released_plan() {
     for shop in [BROKEN, Shop { requests: LONGER, ..BROKEN }] {
-        let (folder, file) = corpus(&BROKEN.saved_by_number());
-        assert!(shop.replay_corpus(folder.path()).update(&shop.system()).unwrap());
+        let (directory, file) = corpus(&BROKEN.saved_by_number());
+        assert!(shop.replay_corpus(directory.path()).update(&shop.system()).unwrap());
         let updated = SavedPlan::load(&file).unwrap();
         assert!(
             matches!(&updated.plan.faults[0].trigger, Trigger::Point { name, .. } if name.ends_with("POST /charge"))
         );
-        let again = shop.replay_corpus(folder.path());
+        let again = shop.replay_corpus(directory.path());
         assert!(again.shown.has_same_digest() && !again.update(&shop.system()).unwrap());
     }
 }
@@ -234,9 +234,9 @@ fn an_update_anchors_a_released_plan() {
 #[test]
 #[should_panic = "FAILED on a saved plan"]
 fn a_test_fails_while_a_nearby_run_does() {
-    let (folder, _) = corpus(&BROKEN.saved_by_number());
+    let (directory, _) = corpus(&BROKEN.saved_by_number());
     Sweep::new(Shop { requests: LONGER, ..BROKEN }.system())
-        .corpus(folder.path())
+        .corpus(directory.path())
         .runs(1)
         .assert_holds();
 }

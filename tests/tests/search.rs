@@ -1,8 +1,6 @@
-//! The search finds what is known to be broken, finds nothing where nothing is, and is the same
-//! search however many runs happen at once.
+//! The search finds the known bugs, raises no false alarm, and does not depend on the number of threads.
 //!
-//! `HOLDOVER_SEEDS=N` has every safe design survive N runs, and every broken one looked for from
-//! one base for each hundred of them.
+//! `HOLDOVER_SEEDS=N` runs every safe design N times, and searches every broken one from N/100 starting seeds.
 
 use std::time::Duration;
 
@@ -26,11 +24,11 @@ fn safe() -> Sweep {
     sweep_of(Design::named("push-before-ready").unwrap())
 }
 
-/// Within so many runs a broken design has to be found.
+/// The run limit for finding a broken design.
 const FOUND_WITHIN: u64 = 300;
 
 #[test]
-fn the_zoo_is_found_in_the_world_and_what_is_safe_survives() {
+fn broken_designs_are_found_and_safe_ones_pass() {
     let survives = match std::env::var("HOLDOVER_SEEDS") {
         Ok(text) => Asked::parse("HOLDOVER_SEEDS", &text).unwrap().runs(),
         Err(_) => 25,
@@ -45,22 +43,22 @@ fn the_zoo_is_found_in_the_world_and_what_is_safe_survives() {
         .collect();
     assert!(missed.is_empty(), "not found in {FOUND_WITHIN} runs: {missed:?}");
     for survivor in &zoo.survivors {
-        assert_eq!(survivor.found, None, "{} is said to be safe", survivor.design);
+        assert_eq!(survivor.found, None, "{} is expected to be safe", survivor.design);
     }
     let runs: u64 = zoo.survivors.iter().map(|survivor| survivor.runs).sum();
     assert!(runs >= 275, "only {runs} runs of safe designs");
 }
 
-/// Evidence of what is durable is never lost in a crash, whichever event it comes at: of every other
-/// safe design, every twentieth event is tried.
+/// A crash at an event must not lose the evidence of durable state. Tries every twentieth event of every other safe
+/// design.
 #[test]
-fn what_is_safe_survives_a_crash_at_each_of_its_events() {
+fn safe_designs_survive_a_crash_at_each_event() {
     let safe = NAMED.iter().map(|(name, _)| Design::named(name).unwrap());
     let safe: Vec<_> = safe.filter(|design| design.expect.is_empty()).step_by(2).collect();
     let runs = parallel::map(parallel::cores(), &safe, |design| {
         let sweep = sweep_of(design.clone());
         let matrix = sweep.guide.matrix();
-        // Pairs come between those with one fault, up to the last of these.
+        // Plans with two faults are interleaved with those with one.
         let plans = (0..2 * matrix.cells_with(1)).map_while(|cell| matrix.plan(cell));
         let crashes_at_an_event = |plan: &Plan| match &plan.faults[..] {
             [only] => {
@@ -71,19 +69,19 @@ fn what_is_safe_survives_a_crash_at_each_of_its_events() {
         };
         let crashes = plans.filter(crashes_at_an_event).step_by(20).map(|plan| {
             let finding = run(&sweep.system, &plan).unwrap().finding;
-            let told = || sweep.system.tell(&plan);
-            assert_eq!(finding, None, "{} is said to be safe:\n{}", design.name, told());
+            let description = || sweep.system.tell(&plan);
+            assert_eq!(finding, None, "{} is expected to be safe:\n{}", design.name, description());
         });
         crashes.count()
     });
     assert!(runs.iter().all(|runs| *runs > 5), "{runs:?} runs");
 }
 
-/// What a mutant is depends on all runs before it, and still not on who did them when.
+/// A mutation depends on all earlier runs, but not on the order in which they finished.
 #[test]
-fn a_search_that_learns_is_the_same_search_with_any_number_of_threads() {
+fn a_guided_search_does_not_depend_on_the_number_of_threads() {
     let digests = [1, 4].map(|jobs| {
-        // More than a round, so that something was learned before the last of them.
+        // More than one round, so that later runs use coverage feedback.
         let outcome = safe().runs(300).jobs(jobs).run();
         assert!(outcome.holds());
         outcome.digest
@@ -93,7 +91,7 @@ fn a_search_that_learns_is_the_same_search_with_any_number_of_threads() {
 }
 
 #[test]
-fn exactly_the_seeds_that_were_asked_for_are_run() {
+fn exactly_the_requested_seeds_are_run() {
     let search = safe().seeds(40..50).search();
     for run in 0..10 {
         let (origin, plan) = search.plan(run);
@@ -103,7 +101,7 @@ fn exactly_the_seeds_that_were_asked_for_are_run() {
     }
 }
 
-/// How many pauses in a row somebody has met.
+/// The number of consecutive pauses that a host has seen.
 #[derive(Clone, Copy, Debug, Serialize)]
 enum Paused {
     Once,
@@ -125,10 +123,9 @@ const PAUSED: [Paused; 7] = [
     Paused::SevenTimes,
 ];
 
-/// What is learned is where the system went. So a search that learns comes to what takes one step after
-/// another, of which each alone is nothing.
+/// Coverage feedback reaches states that need a sequence of individually harmless faults.
 #[test]
-fn mutants_of_what_reached_something_new_get_further() {
+fn mutating_plans_with_new_coverage_reaches_deeper_states() {
     let furthest = |mix: &str| {
         let walk = system("walk", |world| {
             world.client_with("walker", HostOptions { plain_timers: false }, || async {

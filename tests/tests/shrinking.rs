@@ -1,6 +1,6 @@
-//! Failing plans shrink: to the same failure, with less around it.
+//! A failing plan shrinks to a smaller one with the same failure.
 //!
-//! `HOLDOVER_SHRINK=1` also measures it over the whole zoo and prints a table:
+//! `HOLDOVER_SHRINK=1` also measures this over the whole zoo and prints a table:
 //! `HOLDOVER_SHRINK=1 cargo test --release -p holdover-tests --test world shrinking -- --nocapture`
 
 use std::time::Duration;
@@ -16,7 +16,7 @@ use holdover_model::design::{Design, NAMED};
 use holdover_reference::stack::{Effect, Misuse};
 use holdover_reference::work::PlannedTask;
 use holdover_reference::{Plan, Work, sweep as sweep_of};
-use holdover_tests::{plan_of, told};
+use holdover_tests::{describe, plan_of};
 
 fn run(plan: &Plan) -> Option<Finding> {
     holdover_reference::run(plan).unwrap().finding
@@ -35,7 +35,7 @@ fn failures(design: &str, seeds: u64) -> impl Iterator<Item = (Plan, Finding)> {
     })
 }
 
-/// What is left of a plan, and how it was come to.
+/// Returns the shrunk plan and its statistics.
 fn shrunk(plan: &Plan, finding: &Finding, effort: Effort) -> (Plan, Shrunk) {
     let sweep = sweep_of(plan.work.design.clone());
     let small = sweep.shrink(&plan.any(), finding, effort, &mut |_| ()).expect("a run replays");
@@ -51,26 +51,26 @@ fn examples() -> impl Iterator<Item = (Plan, Finding)> {
 }
 
 #[test]
-fn what_is_shrunk_fails_in_the_same_way_and_is_never_larger() {
+fn a_shrunk_plan_fails_the_same_way_and_is_no_larger() {
     for (plan, finding) in examples() {
         let (left, small) = shrunk(&plan, &finding, Effort::runs(2_000));
-        assert!(small.is_finished, "{}", told(&plan));
-        let again = run(&left).expect("it fails");
+        assert!(small.is_finished, "{}", describe(&plan));
+        let again = run(&left).expect("the shrunk plan fails");
         assert_eq!(again, small.finding);
-        assert_eq!(again.class(), finding.class(), "{}became {}", told(&plan), told(&left));
+        assert_eq!(again.class(), finding.class(), "{}became {}", describe(&plan), describe(&left));
         let class = Class::new(finding.class(), &plan);
         assert!(class.covers(&small.class), "{class} became {}", small.class);
         assert_eq!(small.class, Class::new(again.class(), &small.plan));
         assert!(left.faults.len() <= plan.faults.len());
         let (left, work) = (left.work, plan.work);
         assert!((1..=work.tasks.len()).contains(&left.tasks.len()));
-        assert_eq!(left.design, work.design, "the design is what is tested");
-        assert_eq!(left.timing, work.timing, "and so is how long roles wait");
+        assert_eq!(left.design, work.design, "the design is fixed");
+        assert_eq!(left.timing, work.timing, "the timing is fixed");
     }
 }
 
 #[test]
-fn what_is_shrunk_shrinks_to_itself_and_always_in_the_same_way() {
+fn shrinking_is_deterministic_and_idempotent() {
     for (plan, finding) in examples().step_by(3) {
         let (left, small) = shrunk(&plan, &finding, Effort::runs(2_000));
         let (again, same) = shrunk(&plan, &finding, Effort::runs(2_000));
@@ -81,7 +81,7 @@ fn what_is_shrunk_shrinks_to_itself_and_always_in_the_same_way() {
 }
 
 #[test]
-fn no_more_is_spent_than_was_allowed() {
+fn shrinking_stays_within_its_budget() {
     let (plan, finding) = failures("highest-seen", 200).next().unwrap();
     let needed = shrunk(&plan, &finding, Effort::runs(2_000)).1.runs;
     for runs_max in [1, 2, 5, needed - 1] {
@@ -91,7 +91,7 @@ fn no_more_is_spent_than_was_allowed() {
         assert_eq!(run(&left).unwrap().class(), finding.class());
     }
     let (left, small) = shrunk(&plan, &finding, Effort::seconds(0));
-    assert_eq!((left, small.runs), (plan, 1), "it is only verified");
+    assert_eq!((left, small.runs), (plan, 1), "the plan is only replayed");
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn a_plan_that_does_not_show_its_finding_is_not_shrunk() {
     assert_eq!(shrink(&plan, &other), None);
 }
 
-/// A pause before the write leaves, in a plan with much else in it.
+/// The bug needs only a pause before the write, among unrelated faults and tasks.
 #[test]
 fn the_smallest_plan_for_a_known_bug() {
     let pause = |for_us| PlannedFault {
@@ -155,19 +155,19 @@ fn failures_of_one_class_are_shown_once_and_counted() {
     assert!(counted <= outcome.failures.len());
     for (index, example) in examples.iter().enumerate() {
         assert!(examples[..index].iter().all(|other| other.class != example.class));
-        let told = terminal::example(example, &outcome, "", Page::default());
-        let lines = told.lines().skip_while(|line| *line != "plan");
+        let text = terminal::example(example, &outcome, "", Page::default());
+        let lines = text.lines().skip_while(|line| *line != "plan");
         let plan = lines.take_while(|line| !line.is_empty()).count();
-        assert!(plan <= 10, "a plan of {plan} lines:\n{told}");
+        assert!(plan <= 10, "a plan of {plan} lines:\n{text}");
     }
-    // As they failed, there is one of each finding.
+    // Without shrinking, there is one example per finding.
     let whole = outcome.examples(None, &mut |_| ());
     assert_eq!(whole.len(), 1);
     assert_eq!(whole[0].shown.saved.plan, outcome.failures[0].plan);
 }
 
-/// The bars: at most two faults and two tasks, at most 10 s, all in the median. With
-/// `HOLDOVER_SHRINK=1`, over every design of the zoo.
+/// The median shrunk plan has at most two faults and two tasks, and takes at most 10 s. `HOLDOVER_SHRINK=1` covers the
+/// whole zoo.
 #[test]
 fn most_failures_shrink_to_two_faults_and_two_tasks() {
     let all = std::env::var_os("HOLDOVER_SHRINK").is_some();
@@ -190,7 +190,7 @@ fn most_failures_shrink_to_two_faults_and_two_tasks() {
             small.faults.len(),
             small.work.tasks.len(),
             wall.as_secs_f64(),
-            told(&small),
+            describe(&small),
         );
         faults.push(small.faults.len());
         tasks.push(small.work.tasks.len());
@@ -211,10 +211,9 @@ fn most_failures_shrink_to_two_faults_and_two_tasks() {
     assert!(faults <= 2 && tasks <= 2 && wall <= Duration::from_secs(10));
 }
 
-/// A task may name another by its place in the list. Whatever is taken out of the list, what is left
-/// is a work that can be done, and what the failure needs is still in it.
+/// A task refers to another by index, so shrinking must keep the workload valid and keep the reused approval.
 #[test]
-fn a_replayed_consent_stays_one() {
+fn shrinking_keeps_a_replayed_approval() {
     let sweep = sweep("bearer-approval");
     let mut shrunk_plans = 0;
     for seed in 0..120 {
@@ -226,7 +225,7 @@ fn a_replayed_consent_stays_one() {
         let is_replayed =
             |task: &PlannedTask| matches!(task.misuse, Some(Misuse::ApprovalReplayed { .. }));
         assert_eq!(left.work.validate(), Ok(()));
-        assert!(left.work.tasks.iter().any(is_replayed), "{}", told(&left));
+        assert!(left.work.tasks.iter().any(is_replayed), "{}", describe(&left));
         shrunk_plans += 1;
     }
     assert!(shrunk_plans > 0);

@@ -1,4 +1,4 @@
-//! What whoever watches a world gets to see, and when.
+//! The sights that a watcher receives, and their order.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -12,8 +12,8 @@ use holdover::random::Seed;
 use holdover::time::sleep;
 use holdover::world::{self, RunEnd, Sight, World, WorldConfig};
 
-/// Runs a host that passes a point every 10 ms, under one fault, for 100 ms; gives what is seen,
-/// with its time in milliseconds.
+/// Runs a host that passes a failpoint every 10 ms, under one fault, for 45 ms. Returns each sight with its time in
+/// milliseconds.
 fn seen(trigger: Trigger, fault: Fault) -> Vec<String> {
     let mut world = World::new(Seed(1), WorldConfig::default());
     world.host("host", || async {
@@ -39,7 +39,7 @@ fn seen(trigger: Trigger, fault: Fault) -> Vec<String> {
                 (at_ns, format!("held {point}{}", if is_alone { " alone" } else { "" }))
             }
             Sight::Sends { at_ns, to, kind, .. } => (at_ns, format!("sends {kind} to {to}")),
-            // Between any two of the others.
+            // These are too frequent to list.
             Sight::Leaves { .. } | Sight::Waits { .. } | Sight::Syncs { .. } => return,
             Sight::Shown { at_ns, what, .. } => {
                 (at_ns, format!("shown {}", what.downcast_ref::<u32>().unwrap()))
@@ -95,7 +95,7 @@ fn a_stall_stops_a_task_alone() {
     );
 }
 
-/// What a task still does in the poll in which its host crashes did not happen.
+/// The rest of the poll in which a host crashes has no effect.
 #[test]
 fn a_crash_is_seen_as_down_and_up() {
     let crash = Fault::Crash { host: "host".into(), restart_after_us: 12_000 };
@@ -114,16 +114,15 @@ fn a_crash_is_seen_as_down_and_up() {
     );
 }
 
-/// A freeze finds nothing to hold on a machine that is down.
 #[test]
-fn what_does_not_take_hold_has_not_struck() {
+fn a_timed_crash_is_seen_without_a_point() {
     let crash = Fault::Crash { host: "host".into(), restart_after_us: 40_000 };
     let sights = seen(Trigger::At { at_us: 5_000 }, crash);
     assert_eq!(sights, ["5 down host", "5 struck crash", "45 up host", "45 ended crash"]);
 }
 
 #[test]
-fn a_message_is_seen_when_its_sender_says_what_it_is() {
+fn a_message_is_seen_when_its_kind_is_declared() {
     let mut world = World::new(Seed(1), WorldConfig::default());
     world.host("host", || async {
         sleep(Duration::from_millis(10)).await;
@@ -140,7 +139,7 @@ fn a_message_is_seen_when_its_sender_says_what_it_is() {
     assert_eq!(sent.take(), ["10 host sends order to other"]);
 }
 
-/// What a search learns from a quiet run: which packets there are, and for how long code waits.
+/// The search learns packets and timeouts from these sights.
 #[test]
 fn packets_and_waits_are_seen_as_they_begin() {
     let mut world = World::new(Seed(1), WorldConfig::default());
@@ -167,6 +166,6 @@ fn packets_and_waits_are_seen_as_they_begin() {
         _ => {}
     });
     assert_eq!(world.run_for(Duration::from_secs(1)), RunEnd::Deadline);
-    // A packet leaves when its host has done all that it can at that instant.
+    // A packet is sent once its host is idle at that instant.
     assert_eq!(seen.take(), ["0 host waits 10", "10 host waits 70", "10 host to other"]);
 }

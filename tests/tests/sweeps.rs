@@ -1,7 +1,6 @@
-//! The main job: the safe design survives thousands of seeds, each unsafe one is caught by
-//! the invariant that it breaks.
+//! Sweeps of the reference system: the safe designs pass, and broken ones fail their expected invariants.
 //!
-//! `HOLDOVER_SEEDS` (`N` or `A..B`) makes the first sweep larger.
+//! `HOLDOVER_SEEDS` (`N` or `A..B`) enlarges the first sweep.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +12,7 @@ use holdover_model::event::EventKind;
 use holdover_model::invariant::InvariantId;
 use holdover_reference::work::{self, PlannedTask};
 use holdover_reference::{Plan, Work, run, sweep as sweep_of};
-use holdover_tests::{plan_of, told};
+use holdover_tests::{describe, plan_of};
 
 fn named(name: &str) -> Design {
     Design::named(name).unwrap()
@@ -25,15 +24,15 @@ fn the_safe_design_survives() {
 }
 
 #[test]
-fn a_store_for_ownership_and_value_survives() {
+fn the_co_located_gate_survives() {
     let outcome = sweep_of(named("co-located-gate")).seeds(0..300).run();
     assert!(outcome.failures.is_empty(), "{:?}", outcome.failures.first());
 }
 
-/// Whoever has to speak first also has to open the connection, in every design. A design whose
-/// roles cannot reach each other is broken by nothing that it says.
+/// In every design, the role that sends first must open the connection. Otherwise a design would fail for an unrelated
+/// reason.
 #[test]
-fn every_named_design_does_its_work_where_nothing_goes_wrong() {
+fn every_named_design_completes_a_task_without_faults() {
     for (name, _) in NAMED {
         let design = named(name);
         let sweep = sweep_of(design.clone());
@@ -53,15 +52,14 @@ fn every_named_design_does_its_work_where_nothing_goes_wrong() {
                 .records
                 .iter()
                 .filter(|record| record.event.kind() == EventKind::EffectCommitted);
-            assert_eq!(effects.count(), 1, "{name}: {}", told(&plan));
+            assert_eq!(effects.count(), 1, "{name}: {}", describe(&plan));
         }
     }
 }
 
-/// Under a constant latency nothing breaks a tie: a worker that is sent back to the start each time
-/// that it asks again for its lease would ask for ever.
+/// With a constant latency, a worker that restarted on every repeated lease request would never finish.
 #[test]
-fn an_answer_that_takes_longer_than_a_worker_waits_is_one_all_the_same() {
+fn a_response_slower_than_the_resend_interval_is_accepted() {
     let design = named("push-before-ready");
     let mut plan = plan_of(&sweep_of(design), 0);
     plan.work.tasks.truncate(1);
@@ -73,16 +71,16 @@ fn an_answer_that_takes_longer_than_a_worker_waits_is_one_all_the_same() {
     }
 }
 
-/// Sweeps a broken design; gives the invariants that broke.
+/// Sweeps a design and returns the violated invariants.
 fn broken(name: &str, runs: u64) -> BTreeSet<String> {
     let outcome = sweep_of(named(name)).runs(runs).run();
     outcome.failures.iter().map(|failure| failure.finding.class().to_owned()).collect()
 }
 
 #[track_caller]
-fn is_caught(name: &str, by: InvariantId) {
+fn assert_caught(name: &str, by: InvariantId) {
     let mut expected: BTreeSet<_> = named(name).expect.iter().map(ToString::to_string).collect();
-    // Some runs write under a lease that nobody holds, and whoever is not asked cannot refuse that.
+    // Some runs forge a lease, which a design that does not check the holder cannot reject.
     expected.insert(InvariantId::NoForgedEpoch.to_string());
     let found = broken(name, 200);
     assert!(found.contains(by.as_str()), "{name}: {by} did not break, but {found:?}");
@@ -91,31 +89,30 @@ fn is_caught(name: &str, by: InvariantId) {
 
 #[test]
 fn highest_seen_admits_a_stale_write() {
-    is_caught("highest-seen", InvariantId::NoStaleEffect);
+    assert_caught("highest-seen", InvariantId::NoStaleEffect);
 }
 
 #[test]
 fn a_check_in_the_adapter_admits_a_stale_write() {
-    is_caught("adapter-check", InvariantId::NoStaleEffect);
+    assert_caught("adapter-check", InvariantId::NoStaleEffect);
 }
 
 #[test]
 fn ids_from_run_and_millisecond_name_two_intents() {
-    is_caught("run-and-millisecond", InvariantId::OneIntentPerOperation);
+    assert_caught("run-and-millisecond", InvariantId::OneIntentPerOperation);
 }
 
 #[test]
 fn a_receipt_under_a_shared_id_proves_the_wrong_effect() {
-    is_caught("run-and-millisecond", InvariantId::ReceiptBindsIntent);
+    assert_caught("run-and-millisecond", InvariantId::ReceiptBindsIntent);
 }
 
 #[test]
 fn a_timeout_that_counts_as_a_failure_makes_a_second_effect() {
-    is_caught("timeout-means-failed", InvariantId::AtMostOneEffect);
+    assert_caught("timeout-means-failed", InvariantId::AtMostOneEffect);
 }
 
-/// The unsafe setting alone is not enough where the ledger compares intents: it then stops
-/// both operations, which is a correct outcome.
+/// A ledger that compares intents blocks both operations, which is correct.
 #[test]
 fn shared_ids_are_blocked_where_intents_are_compared() {
     let mut design = named("run-and-millisecond");
@@ -132,12 +129,12 @@ fn shared_ids_are_blocked_where_intents_are_compared() {
     assert!(collisions > 0, "seed 1 has no collision");
 }
 
-/// A sweep in which nothing happens holds vacuously. These moments have to happen.
+/// Guards against a vacuous pass.
 #[test]
-fn the_sweep_reaches_the_moments_that_matter() {
+fn a_sweep_emits_every_kind_of_event() {
     let sweep = sweep_of(named("push-before-ready"));
     let mut missing: Vec<_> = EventKind::ALL.to_vec();
-    // With ids from the ledger there is nothing to collide.
+    // Ids from the ledger cannot collide.
     missing.retain(|kind| *kind != EventKind::IdentityCollision);
     for seed in 0..800 {
         for record in sweep.run_seed(Seed(seed)).records {
@@ -150,10 +147,9 @@ fn the_sweep_reaches_the_moments_that_matter() {
     panic!("never seen in 800 seeds: {missing:?}");
 }
 
-/// Where every link always takes as long and mutations stay inside for long, nothing breaks a tie:
-/// workers that abort each other's tries would do so for ever.
+/// With constant latencies and slow mutations, workers could abort each other's attempts forever.
 #[test]
-fn workers_that_meet_again_and_again_come_to_an_end() {
+fn contending_workers_finish() {
     let sweep = sweep_of(named("push-before-ready"));
     let effect_us_max = work::Profile::default().effect_us_max;
     for seed in 0..200 {
@@ -164,9 +160,9 @@ fn workers_that_meet_again_and_again_come_to_an_end() {
     }
 }
 
-/// A page about ten thousand runs takes no longer than one about ten: it is written from what was counted.
+/// The page is built from counters, so its cost does not depend on the number of runs.
 #[test]
-fn a_page_about_many_runs_is_written_at_once() {
+fn the_report_of_many_runs_is_written_quickly() {
     let shop = holdover::system("shop", |world| {
         world.host("till", || async {});
         world.client("buyer", || async { Err("no money") });

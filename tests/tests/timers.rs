@@ -1,4 +1,4 @@
-//! The timers and clocks of hosts, tokio's and holdover's own, without any fault.
+//! tokio's and holdover's timers and clocks, in fault-free runs.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ fn new_world() -> World {
     World::new(Seed(1), WorldConfig::default())
 }
 
-/// Runs code on a host and gives what it returned.
+/// Runs `code` on a host and returns its result.
 fn on_a_host<T: 'static, F: Future<Output = T> + 'static>(code: impl Fn() -> F + 'static) -> T {
     result_on(&mut new_world(), "host", code)
 }
@@ -32,7 +32,7 @@ fn plain_timers_fire_when_they_should_also_in_spawned_tasks() {
         tokio::time::sleep(Duration::from_millis(1_234)).await;
         (started.elapsed(), spawned.await.unwrap())
     });
-    // Whole milliseconds, like the resolution: not even late.
+    // Whole milliseconds match tokio's resolution, so these are exact.
     assert_eq!(outer, Duration::from_millis(1_234));
     assert_eq!(inner, Duration::from_millis(37));
 }
@@ -59,7 +59,7 @@ fn registered_timers_fire_to_the_nanosecond() {
 }
 
 #[test]
-fn a_timeout_gives_up_exactly_when_it_says_and_not_before() {
+fn a_timeout_expires_exactly_on_time() {
     let (slow, took, fast) = on_a_host(|| async {
         let started = Instant::now();
         let never = std::future::pending::<()>();
@@ -132,7 +132,7 @@ fn a_year_of_idling_costs_a_handful_of_steps() {
 }
 
 #[test]
-fn cancelled_timers_keep_nobody_busy() {
+fn cancelled_timers_cost_few_steps() {
     let mut world = new_world();
     world.host_with("canceller", REGISTERED, || async {
         for _ in 0..100 {

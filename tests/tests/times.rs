@@ -1,4 +1,4 @@
-//! Whatever a time in a plan is, somebody gets an answer soon: the plan runs, or is refused for that time.
+//! For any value of a time in a plan, the plan either finishes quickly or is refused with that field's name.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,10 +18,10 @@ use serde_json::{Value, json};
 
 use crate::faults::sample::sample;
 
-/// A run of so many steps takes a second at most.
+/// A run of this many steps takes at most a second.
 const STEPS_MAX: u64 = 300_000;
 
-/// Every field of a plan that is a time, by where it stands.
+/// The JSON pointers of all times in a plan.
 fn times(value: &Value, at: &str) -> Vec<String> {
     match value {
         Value::Object(fields) => {
@@ -29,25 +29,28 @@ fn times(value: &Value, at: &str) -> Vec<String> {
         }
         Value::Array(items) => {
             let items = items.iter().enumerate();
-            items.flat_map(|(place, item)| times(item, &format!("{at}/{place}"))).collect()
+            items.flat_map(|(index, item)| times(item, &format!("{at}/{index}"))).collect()
         }
         Value::Number(_) if at.ends_with("_us") || at.contains("_us_") => vec![at.into()],
         _ => Vec::new(),
     }
 }
 
-/// Sets each time of a plan to the smallest numbers and to the largest one, and runs that. Gives the fields for
-/// which a plan was refused.
-fn refused(system: &AnySystem, plan: &Plan, is_asked: impl Fn(&str) -> bool) -> BTreeSet<String> {
+/// Runs a plan with each selected time set to 0, 1 and its maximum. Returns the fields for which it was refused.
+fn refused(
+    system: &AnySystem,
+    plan: &Plan,
+    is_selected: impl Fn(&str) -> bool,
+) -> BTreeSet<String> {
     let data = serde_json::to_value(plan).unwrap();
     let mut refused = BTreeSet::new();
-    for at in times(&data, "").into_iter().filter(|at| is_asked(at)) {
+    for at in times(&data, "").into_iter().filter(|at| is_selected(at)) {
         let with = |us: Value| {
             let mut data = data.clone();
             *data.pointer_mut(&at).unwrap() = us;
             serde_json::from_value::<Plan>(data)
         };
-        // What can be negative has a smaller largest number.
+        // Signed fields have a smaller maximum.
         let largest = with(u64::MAX.into()).or_else(|_| with(i64::MAX.into()));
         for plan in [with(0.into()), with(1.into()), largest] {
             let plan = plan.unwrap();
@@ -67,7 +70,7 @@ fn refused(system: &AnySystem, plan: &Plan, is_asked: impl Fn(&str) -> bool) -> 
     refused
 }
 
-/// A plan in which a fault of each kind strikes, one after the other.
+/// One plan for each kind of fault.
 fn with_faults(plan: &Plan, from: &str, to: &str) -> Vec<Plan> {
     let planned = |kind: &FaultKind| {
         let from = if *kind == FaultKind::Restore { "authority" } else { from };
@@ -127,12 +130,12 @@ fn any_time_in_a_plan_of_another_system() {
 }
 
 #[test]
-fn who_replays_a_file_is_told_the_line() {
+fn an_invalid_time_in_a_file_names_its_line() {
     let system = AnySystem::from(Reference::new(Design::default()));
     let mut plan = holdover_reference::sweep(Design::default()).plan(Seed(7));
     plan.work["timing"]["resend_us"] = 0.into();
-    let folder = tempfile::tempdir().unwrap();
-    let file = save(&system, &plan, None, [0; 32]).save(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let file = save(&system, &plan, None, [0; 32]).save(directory.path()).unwrap();
     let error = replay(&system, SavedPlan::load(&file).unwrap()).unwrap_err().in_file(&file);
     let PlanError::InFile { line: Some(line), .. } = error else { panic!("{error}") };
     let text = std::fs::read_to_string(&file).unwrap();

@@ -1,4 +1,4 @@
-//! Every kind of trigger strikes exactly when it says.
+//! The exact moment at which each kind of trigger injects its fault.
 
 use std::time::Duration;
 
@@ -53,7 +53,7 @@ fn fence_advanced(epoch: u64) -> Event {
     Event::FenceAdvanced { resource, admits: None, epoch: Epoch(epoch) }
 }
 
-/// Notes what it receives, byte by byte, over any number of connections.
+/// Notes each received byte, over any number of connections.
 async fn sink(diary: Diary) {
     let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
     loop {
@@ -70,7 +70,7 @@ async fn sink(diary: Diary) {
     }
 }
 
-/// Writes a, b, c, one every 100 ms. Knows nothing of simulations.
+/// Writes a, b and c, 100 ms apart.
 async fn write_letters(diary: Diary) {
     let mut stream = TcpStream::connect("server:80").await.unwrap();
     for letter in b"abc" {
@@ -92,7 +92,6 @@ fn at_a_time() {
     add(&mut world, "writer", &diary, write_letters);
     plan(&mut world, Trigger::At { at_us: 150_000 }, freeze("writer"));
     run(&mut world);
-    // Two timers are not overdue at once: the second one starts when the first one fires.
     assert_eq!(diary.times("wrote a"), [110]);
     assert_eq!(diary.times("wrote b"), [1_150]);
     let fired = world.faults_fired();
@@ -101,14 +100,14 @@ fn at_a_time() {
 }
 
 #[test]
-fn before_a_packet_a_freeze_keeps_the_write_inside_until_the_thaw() {
+fn before_a_packet_a_freeze_holds_the_packet() {
     let (mut world, diary) = (new_world(), Diary::default());
     add(&mut world, "server", &diary, sink);
     add(&mut world, "writer", &diary, write_letters);
     plan(&mut world, before_packet("writer", "server", 2), freeze("writer"));
     run(&mut world);
     assert_eq!(world.faults_fired()[0].at_ns, 210_000_000);
-    // Written before the freeze as far as the writer knows, and yet:
+    // The write returned before the freeze, but its packet is held.
     assert_eq!(diary.times("wrote b"), [210]);
     assert_eq!(diary.times("got a"), [115]);
     assert_eq!(diary.times("got b"), [1_215]);
@@ -116,7 +115,7 @@ fn before_a_packet_a_freeze_keeps_the_write_inside_until_the_thaw() {
 }
 
 #[test]
-fn before_a_packet_a_crash_means_that_it_never_leaves() {
+fn before_a_packet_a_crash_drops_the_packet() {
     let (mut world, diary) = (new_world(), Diary::default());
     add(&mut world, "server", &diary, sink);
     add(&mut world, "writer", &diary, write_letters);
@@ -185,7 +184,7 @@ fn before_a_packet_counts_data_only_and_datagrams_too() {
     assert_eq!(diary.times("got c"), [1_215]);
 }
 
-/// Reaches a point in each of three rounds; beside it a heartbeat.
+/// Passes a failpoint in each of three rounds, beside a heartbeat task.
 async fn rounds(diary: Diary) {
     let heart = diary.clone();
     tokio::task::spawn_local(async move {
@@ -263,7 +262,7 @@ fn points_of_other_names_and_hosts_do_not_count() {
     assert_eq!(diary.times("after 3"), [300]);
 }
 
-/// Emits an event every 100 ms; around it all that a crash at the event has to tell apart.
+/// Emits an event every 100 ms, with a durable write before and after it.
 async fn emitter(diary: Diary) {
     for epoch in 1..=3 {
         holdover::time::sleep(Duration::from_millis(100)).await;
@@ -281,7 +280,7 @@ fn write_durably(text: &str) {
     let written = holdover::fs::write("/log", text)
         .and_then(|()| holdover::fs::File::open("/log")?.sync_all())
         .and_then(|()| holdover::fs::sync_dir("/"));
-    // Fails on the disk of a host that has just crashed, or not: nobody will ever know.
+    // The write may fail if the host has just crashed.
     drop(written);
 }
 
@@ -300,7 +299,7 @@ fn at_an_event_a_freeze_lets_the_task_run_to_its_next_await_only() {
 }
 
 #[test]
-fn at_an_event_a_crash_keeps_what_follows_in_the_same_breath_from_the_disk() {
+fn at_an_event_a_crash_discards_later_writes_of_the_same_poll() {
     let (mut world, diary) = (new_world(), Diary::default());
     add(&mut world, "worker", &diary, emitter);
     plan(&mut world, at_event(2, Some("worker")), crash("worker"));
@@ -310,9 +309,9 @@ fn at_an_event_a_crash_keeps_what_follows_in_the_same_breath_from_the_disk() {
     assert_eq!(world.records().len(), 5);
 }
 
-/// One write has made both durable, so there is no moment between them.
+/// One write made both events durable, so no fault may separate them.
 #[test]
-fn at_the_first_of_events_that_come_true_together_a_crash_leaves_the_others_as_evidence() {
+fn a_crash_does_not_separate_events_that_are_emitted_together() {
     let (mut world, diary) = (new_world(), Diary::default());
     add(&mut world, "worker", &diary, |diary| async move {
         world::emit_together(vec![fence_advanced(1), fence_advanced(2)]);
@@ -343,7 +342,7 @@ fn at_an_event_another_host_is_stopped_before_it_can_react() {
 }
 
 #[test]
-fn what_was_written_before_an_event_leaves_and_what_comes_after_it_stays() {
+fn at_an_event_a_freeze_holds_only_later_writes() {
     let (mut world, diary) = (new_world(), Diary::default());
     add(&mut world, "server", &diary, sink);
     add(&mut world, "worker", &diary, |_| async {
@@ -366,7 +365,7 @@ fn a_connection_dropped_right_after_an_event_that_froze_the_host_is_dropped_at_t
         let (mut stream, _) = listener.accept().await.unwrap();
         stream.read_u8().await.unwrap();
         world::emit(fence_advanced(1));
-        // With a byte unread, so the socket says goodbye with a reset.
+        // One byte is unread, so the close sends a reset.
         drop(stream);
     });
     add(&mut world, "client", &diary, |diary| async move {
@@ -392,7 +391,7 @@ fn events_of_other_hosts_count_only_if_no_host_is_named() {
 }
 
 #[test]
-fn a_trigger_strikes_once() {
+fn a_trigger_fires_once() {
     let (mut world, diary) = (new_world(), Diary::default());
     add(&mut world, "worker", &diary, rounds);
     plan(&mut world, at_point(1), freeze("worker"));
@@ -403,7 +402,7 @@ fn a_trigger_strikes_once() {
 }
 
 #[test]
-fn healing_disarms_what_still_waits() {
+fn healing_disarms_pending_triggers() {
     let triggers = [
         Trigger::At { at_us: 250_000 },
         at_point(2),
@@ -428,7 +427,7 @@ fn healing_disarms_what_still_waits() {
 }
 
 #[test]
-fn healing_ends_every_fault_that_is_on() {
+fn healing_ends_every_active_fault() {
     let forever_us = 1_000_000_000;
     let (a, b) = (vec!["server".to_owned()], vec!["worker".to_owned()]);
     let (from, to) = ("worker".to_owned(), "server".to_owned());
@@ -459,8 +458,7 @@ fn healing_ends_every_fault_that_is_on() {
         assert!(diary.times("got x").iter().all(|at| *at < 510), "{fault}");
         world.heal();
         let _ = world.run_until(Duration::from_secs(4));
-        // A packet that a delay has already put on its way keeps its time, and so does all
-        // that follows it on its link.
+        // A delayed packet keeps its arrival time, and holds up the later ones on its link.
         if !matches!(fault, Fault::Delay { .. }) {
             assert!(diary.times("got x").iter().any(|at| *at > 3_000), "{fault}");
         }

@@ -1,6 +1,6 @@
-//! Whether the evidence of a run is one that its design allows, and another design does not.
+//! A run conforms to its own design, and not to one that differs in an exercised setting.
 //!
-//! `HOLDOVER_VALIDATION=1000` holds so many runs of the safe designs against them.
+//! `HOLDOVER_VALIDATION=1000` validates that many runs of the safe designs.
 
 use std::collections::BTreeSet;
 
@@ -22,22 +22,22 @@ fn safe() -> Vec<Design> {
     designs().filter(|design| design.expect.is_empty()).collect()
 }
 
-fn said(run: &Run) -> impl Iterator<Item = (&str, &Event)> {
+fn events(run: &Run) -> impl Iterator<Item = (&str, &Event)> {
     run.records.iter().filter_map(|record| Some((&*record.host, record.event.known()?)))
 }
 
-/// The first event that is no step of the design.
+/// The first event that the design does not allow.
 fn wrong(mut validation: Validation, run: &Run) -> Option<Box<WrongStep>> {
-    said(run).find_map(|(host, event)| validation.takes(host, event).err())
+    events(run).find_map(|(host, event)| validation.takes(host, event).err())
 }
 
-/// Whether a run cannot be one of this design. Why, nobody asks: to find that out takes a hundred times as long.
-fn is_found_out(design: &Design, run: &Run) -> bool {
+/// Whether the design rejects the run. This skips the explanation, which takes a hundred times as long.
+fn is_rejected(design: &Design, run: &Run) -> bool {
     let mut validation = Validation::of_run(design);
-    said(run).any(|(host, event)| validation.refuses(host, event))
+    events(run).any(|(host, event)| validation.refuses(host, event))
 }
 
-/// Both as the whole evidence of a run, and as a log of which nothing is known.
+/// Validates each run both as complete evidence and as a partial log.
 fn assert_allowed(design: &Design, runs: impl Iterator<Item = (u64, Run)>) {
     let (whole, log) = (Validation::of_run(design), Validation::of_log(design));
     for (seed, run) in runs {
@@ -50,28 +50,27 @@ fn assert_allowed(design: &Design, runs: impl Iterator<Item = (u64, Run)>) {
 }
 
 #[test]
-fn the_runs_of_safe_designs_are_runs_of_them() {
-    let asked = std::env::var("HOLDOVER_VALIDATION").ok();
-    let runs = asked.map_or(36, |runs| runs.parse().expect("HOLDOVER_VALIDATION is a number"));
+fn runs_of_safe_designs_conform() {
+    let requested = std::env::var("HOLDOVER_VALIDATION").ok();
+    let runs = requested.map_or(36, |runs| runs.parse().expect("HOLDOVER_VALIDATION is a number"));
     let designs = safe();
-    for (place, design) in (0..).zip(&designs) {
+    for (index, design) in (0..).zip(&designs) {
         let sweep = sweep_of(design.clone());
-        let seeds = (place..runs).step_by(designs.len());
+        let seeds = (index..runs).step_by(designs.len());
         assert_allowed(design, seeds.map(|seed| (seed, sweep.run_seed(Seed(seed)))));
     }
 }
 
 #[test]
-fn the_runs_of_every_named_design_are_runs_of_it() {
+fn a_run_of_every_named_design_conforms() {
     for design in designs() {
         let sweep = sweep_of(design.clone());
         assert_allowed(&design, [3].into_iter().map(|seed| (seed, sweep.run_seed(Seed(seed)))));
     }
 }
 
-/// A design that differs in one setting that made a difference to the run is not the one that has run.
 #[test]
-fn a_design_that_differs_in_a_setting_that_was_exercised_is_found_out() {
+fn a_design_that_differs_in_an_exercised_setting_is_rejected() {
     let mut found: BTreeSet<Change> = BTreeSet::new();
     for design in safe() {
         let sweep = sweep_of(design.clone());
@@ -79,11 +78,11 @@ fn a_design_that_differs_in_a_setting_that_was_exercised_is_found_out() {
         for seed in [11, 16] {
             let run = sweep.run_seed(Seed(seed));
             let mut own = own.clone();
-            for (host, event) in said(&run) {
+            for (host, event) in events(&run) {
                 own.takes(host, event).unwrap();
             }
             for change in own.exercised() {
-                let is_found = is_found_out(&design.with(change), &run);
+                let is_found = is_rejected(&design.with(change), &run);
                 assert!(is_found, "{}, seed {seed}: {change}", design.name);
                 found.insert(change);
             }
@@ -92,26 +91,25 @@ fn a_design_that_differs_in_a_setting_that_was_exercised_is_found_out() {
     assert!(found.len() >= 20, "{} changes were exercised: {found:?}", found.len());
 }
 
-/// What fails in the runs of these cannot be seen in what anybody says: whether a worker renews its lease because it has
-/// got on, or because time has passed; whether it knows of its lease; whether an agent still waits.
-const NEVER_SEEN: &[&str] = &[
+/// Designs whose defect no event reveals: whether a renewal followed progress, whether a worker knows of its lease, or
+/// whether an agent still waits.
+const UNOBSERVABLE: &[&str] = &[
     "grant-nobody-waits-for",
     "orphan-without-heartbeat",
     "renewal-thread",
     "watchdog-outlives-unlock",
 ];
 
-/// Each saved plan that shows anything shows a system that lacks a safeguard. Its design file is made to say that it has
-/// all of them.
+/// Each failing saved plan lacks a safeguard, so its run must not conform to the safe default.
 #[test]
-fn a_design_file_that_claims_safeguards_which_the_system_lacks_is_found_out() {
+fn a_design_that_claims_missing_safeguards_is_rejected() {
     for (file, SavedPlan { plan, .. }) in broken_plans() {
         let plan = plan.of::<Work>().unwrap();
         let design = plan.work.design.clone();
         let claimed = Design { guarantee: design.guarantee, ..Design::default() };
         let run = run(&plan).unwrap();
         assert_eq!(wrong(Validation::of_run(&design), &run), None, "{}", file.display());
-        let is_found = is_found_out(&claimed, &run);
-        assert_eq!(is_found, !NEVER_SEEN.contains(&&*design.name), "{}", file.display());
+        let is_found = is_rejected(&claimed, &run);
+        assert_eq!(is_found, !UNOBSERVABLE.contains(&&*design.name), "{}", file.display());
     }
 }

@@ -163,9 +163,9 @@ impl IntoGuest<Self> for BrokenSupervisor {
 
 #[test]
 fn a_panic_of_holdover_is_saved_as_its_own_bug() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let system = holdover::system("shop", |world| world.program_client("buyer", BrokenSupervisor));
-    let sweep = Sweep::new(system).runs(2).corpus(folder.path());
+    let sweep = Sweep::new(system).runs(2).corpus(directory.path());
     let test = std::panic::AssertUnwindSafe(|| sweep.assert_holds());
     let report = *std::panic::catch_unwind(test).unwrap_err().downcast::<String>().unwrap();
     let report = report.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -173,7 +173,7 @@ fn a_panic_of_holdover_is_saved_as_its_own_bug() {
         report.contains("holdover panicked: invalid key. This is a bug in holdover"),
         "{report}"
     );
-    let corpus = holdover::sweep::Corpus::load(folder.path()).unwrap();
+    let corpus = holdover::sweep::Corpus::load(directory.path()).unwrap();
     assert_eq!(corpus.plans()[0].1.expected.finding, "holdover-bug");
 }
 

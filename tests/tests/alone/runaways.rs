@@ -1,5 +1,4 @@
-//! Code on a host that panics, never lets time pass, uses up a budget, or never comes back:
-//! each is a finding that names the host, and the sweep goes on.
+//! Host code that panics, livelocks, exhausts a budget or hangs produces a finding that names the host.
 
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -18,8 +17,8 @@ use tokio::io::AsyncWriteExt;
 
 const REGISTERED: HostOptions = HostOptions { plain_timers: false };
 
-/// Runs a host that is calm and one that is not, and gives the end.
-fn run_beside_calm<F: Future<Output = ()> + 'static>(
+/// Runs `runaway` beside a well-behaved host.
+fn run_runaway<F: Future<Output = ()> + 'static>(
     config: WorldConfig,
     runaway: impl Fn() -> F + 'static,
 ) -> (RunEnd, World) {
@@ -34,10 +33,10 @@ fn run_beside_calm<F: Future<Output = ()> + 'static>(
 }
 
 #[track_caller]
-fn is_stuck<F: Future<Output = ()> + 'static>(runaway: impl Fn() -> F + 'static) {
-    let (end, world) = run_beside_calm(WorldConfig::default(), runaway);
+fn assert_stuck<F: Future<Output = ()> + 'static>(runaway: impl Fn() -> F + 'static) {
+    let (end, world) = run_runaway(WorldConfig::default(), runaway);
     assert_eq!(end, RunEnd::Stuck { host: "runaway".into() });
-    assert_eq!(world.now(), Duration::from_millis(5), "it is found at the instant at which it is");
+    assert_eq!(world.now(), Duration::from_millis(5), "time does not advance");
 }
 
 async fn until_five() {
@@ -47,7 +46,7 @@ async fn until_five() {
 #[cfg(tokio_unstable)]
 #[test]
 fn a_task_that_wakes_itself_for_ever_is_stuck() {
-    is_stuck(|| async {
+    assert_stuck(|| async {
         until_five().await;
         loop {
             tokio::task::yield_now().await;
@@ -57,8 +56,8 @@ fn a_task_that_wakes_itself_for_ever_is_stuck() {
 
 #[cfg(tokio_unstable)]
 #[test]
-fn timers_of_zero_let_no_time_pass() {
-    is_stuck(|| async {
+fn a_loop_of_zero_sleeps_is_stuck() {
+    assert_stuck(|| async {
         until_five().await;
         loop {
             holdover::time::sleep(Duration::ZERO).await;
@@ -68,8 +67,8 @@ fn timers_of_zero_let_no_time_pass() {
 
 #[cfg(tokio_unstable)]
 #[test]
-fn points_alone_let_no_time_pass() {
-    is_stuck(|| async {
+fn a_loop_of_failpoints_is_stuck() {
+    assert_stuck(|| async {
         until_five().await;
         loop {
             holdover::point("again").await;
@@ -80,7 +79,7 @@ fn points_alone_let_no_time_pass() {
 #[cfg(tokio_unstable)]
 #[test]
 fn tasks_that_wake_each_other_for_ever_are_stuck() {
-    is_stuck(|| async {
+    assert_stuck(|| async {
         until_five().await;
         let (ask, mut asked) = tokio::sync::mpsc::unbounded_channel();
         let (answer, mut answered) = tokio::sync::mpsc::unbounded_channel();
@@ -96,10 +95,9 @@ fn tasks_that_wake_each_other_for_ever_are_stuck() {
     });
 }
 
-/// What is busy for long, but not for ever, is not stuck.
 #[test]
 fn much_work_at_one_instant_is_allowed() {
-    let (end, _) = run_beside_calm(WorldConfig::default(), || async {
+    let (end, _) = run_runaway(WorldConfig::default(), || async {
         for _ in 0..100_000 {
             tokio::task::yield_now().await;
         }
@@ -110,7 +108,7 @@ fn much_work_at_one_instant_is_allowed() {
 #[test]
 fn a_run_that_uses_up_its_steps_names_the_busiest_host() {
     let config = WorldConfig { steps_max: 1_000, ..WorldConfig::default() };
-    let (end, _) = run_beside_calm(config, || async {
+    let (end, _) = run_runaway(config, || async {
         loop {
             holdover::time::sleep(Duration::from_nanos(1)).await;
         }
@@ -118,7 +116,7 @@ fn a_run_that_uses_up_its_steps_names_the_busiest_host() {
     assert_eq!(end, RunEnd::OutOfSteps { host: "runaway".into() });
 }
 
-/// Sends much more often than packets arrive.
+/// Sends much faster than packets are delivered.
 async fn flood() {
     let socket = UdpSocket::bind("0.0.0.0:9").await.unwrap();
     loop {
@@ -130,13 +128,13 @@ async fn flood() {
 #[test]
 fn a_flood_of_packets_uses_up_the_memory_and_names_its_sender() {
     let config = WorldConfig { memory_max_bytes: 1 << 24, ..WorldConfig::default() };
-    let (end, world) = run_beside_calm(config, flood);
+    let (end, world) = run_runaway(config, flood);
     assert_eq!(end, RunEnd::OutOfMemory { host: "runaway".into() });
     assert!(world.steps() < 60_000, "noticed only after {} steps", world.steps());
 }
 
 #[test]
-fn what_a_partition_holds_back_counts_too() {
+fn packets_held_by_a_partition_count_towards_memory() {
     let config = WorldConfig { memory_max_bytes: 1 << 15, ..WorldConfig::default() };
     let mut world = World::new(Seed(1), config);
     world.host_with("server", REGISTERED, || async {
@@ -152,7 +150,7 @@ fn what_a_partition_holds_back_counts_too() {
             holdover::time::sleep(Duration::from_micros(10)).await;
         }
     });
-    // Steps are what makes the world look; the writer waits for the window in the end.
+    // The limit is checked on steps, and the writer eventually blocks, so another host must keep stepping.
     world.host_with("clock", REGISTERED, || async {
         loop {
             holdover::time::sleep(Duration::from_micros(10)).await;
@@ -167,34 +165,34 @@ fn what_a_partition_holds_back_counts_too() {
 
 #[test]
 fn a_panic_while_the_main_task_is_made_names_the_host() {
-    let (end, _) = run_beside_calm(WorldConfig::default(), || {
+    let (end, _) = run_runaway(WorldConfig::default(), || {
         assert!(Instant::now().elapsed() > Duration::from_secs(1), "not configured");
         async {}
     });
-    is_panic(&end, "runaway", "not configured");
+    assert_panicked(&end, "runaway", "not configured");
 }
 
 #[test]
 fn a_panic_in_a_destructor_names_the_host() {
-    struct Touchy;
-    impl Drop for Touchy {
+    struct PanicOnDrop;
+    impl Drop for PanicOnDrop {
         fn drop(&mut self) {
             panic!("do not drop me");
         }
     }
-    let (end, _) = run_beside_calm(WorldConfig::default(), || async {
-        let touchy = Touchy;
+    let (end, _) = run_runaway(WorldConfig::default(), || async {
+        let value = PanicOnDrop;
         until_five().await;
-        drop(touchy);
+        drop(value);
     });
-    is_panic(&end, "runaway", "do not drop me");
+    assert_panicked(&end, "runaway", "do not drop me");
 }
 
 #[track_caller]
-fn is_panic(end: &RunEnd, at: &str, says: &str) {
+fn assert_panicked(end: &RunEnd, at: &str, expected: &str) {
     let RunEnd::Panicked { host, message } = end else { panic!("{end:?}") };
     assert_eq!(host, at);
-    assert!(message.contains(says), "{message}");
+    assert!(message.contains(expected), "{message}");
     assert!(message.contains("tests/tests/alone/runaways.rs:"), "no location: {message}");
 }
 
@@ -203,9 +201,9 @@ fn sweep(seeds: u64, hosts: fn(&mut World, &Plan)) -> Sweep {
     holdover_reference::sweep(design).seeds(0..seeds).hosts(hosts)
 }
 
-/// A sweep of which one seed is bad: it has to find that, and run all others.
+/// Asserts that a sweep reports seed 3 as its only failure, and still runs the other seeds.
 #[track_caller]
-fn finds_in_seed_three(hosts: fn(&mut World, &Plan), class: &str, parts: &[&str]) {
+fn assert_seed_three_fails(hosts: fn(&mut World, &Plan), class: &str, parts: &[&str]) {
     let outcome = sweep(6, hosts).run();
     assert_eq!(outcome.runs, 6);
     let [failure] = &outcome.failures[..] else { panic!("{:?}", outcome.failures) };
@@ -244,7 +242,7 @@ fn a_panic_is_a_finding_of_its_seed() {
             assert!(!is_bad, "out of luck");
         });
     };
-    finds_in_seed_three(hosts, "panic", &["out of luck", "tests/tests/alone/runaways.rs:"]);
+    assert_seed_three_fails(hosts, "panic", &["out of luck", "tests/tests/alone/runaways.rs:"]);
 }
 
 #[cfg(tokio_unstable)]
@@ -260,11 +258,10 @@ fn a_busy_loop_is_a_finding_of_its_seed() {
             }
         });
     };
-    finds_in_seed_three(hosts, "stuck", &["without simulated time advancing"]);
+    assert_seed_three_fails(hosts, "stuck", &["without simulated time advancing"]);
 }
 
-/// In seed 2, code that never awaits. (It sleeps, so that it does not take a core from the
-/// tests that run beside it.)
+/// Never awaits in seed 2. It sleeps instead of spinning, to spare the CPU for other tests.
 fn never_awaits(world: &mut World, plan: &Plan) {
     let is_bad = plan.seed == Seed(2);
     world.host_with("extra", REGISTERED, move || async move {
@@ -279,27 +276,27 @@ fn never_awaits(world: &mut World, plan: &Plan) {
 
 #[test]
 fn code_that_never_awaits_is_found_with_seed_plan_and_host() {
-    let patience = Duration::from_secs(1);
-    let sweep = sweep(1_000_000, never_awaits).hang_after(patience).jobs(2);
+    let limit = Duration::from_secs(1);
+    let sweep = sweep(1_000_000, never_awaits).hang_after(limit).jobs(2);
     let began = Instant::now();
     let outcome = sweep.run();
     assert!(began.elapsed() < Duration::from_secs(60), "the sweep ends soon after");
     let hang =
         outcome.failures.iter().find(|failure| failure.origin == Origin::Seed(Seed(2))).unwrap();
     assert_eq!(hang.finding, Finding::Hang { host: "extra".into(), after_s: 1 });
-    assert!(outcome.runs > 2, "what was found before is not lost");
+    assert!(outcome.runs > 2, "earlier runs are kept");
     let summary = terminal::summary(&outcome);
     assert!(summary.contains("INCOMPLETE") && summary.contains("hang in 1"), "{summary}");
 
-    // Its plan can be saved without running it, and hangs again when it is replayed.
+    // The plan can be saved without running it, and hangs again on replay.
     let shown = outcome.show(hang);
     assert_eq!(shown.saved.plan, sweep.plan(Seed(2)));
     assert_eq!(shown.saved.expected.finding, "hang");
-    let replayed = replay_with(&sweep.system, shown.saved, never_awaits, patience).unwrap();
+    let replayed = replay_with(&sweep.system, shown.saved, never_awaits, limit).unwrap();
     assert!(replayed.has_same_verdict(), "{:?}", replayed.run.finding);
 }
 
-/// The thread that hangs does not keep the process from ending, nor from failing.
+/// The hung thread must not keep the process alive.
 #[test]
 fn a_process_whose_sweep_hangs_fails_and_says_why() {
     let arguments = ["--exact", "a_sweep_that_hangs", "--ignored", "--nocapture"];

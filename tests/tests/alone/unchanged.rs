@@ -1,9 +1,6 @@
-//! The third arm of the cases in `conformance`: the code as it runs on a machine, with `std` and `tokio` as they
-//! are, on a host of a world that answers in the place of libc.
+//! Runs the `conformance` cases with unmodified `std` and `tokio`, both on an in-process host and on an isolated one.
 //!
-//! The fourth arm runs the same code in a process of its own, under the supervisor.
-//!
-//! A program of its own, because that holds for all of it.
+//! A separate binary, because libc interposition affects the whole process.
 
 use std::time::Duration;
 
@@ -28,24 +25,24 @@ fn in_a_process<F: Future<Output = ()> + 'static>(case: fn() -> F) {
     assert_eq!(world.run_until_clients_end(Duration::from_secs(60)), RunEnd::Stopped);
 }
 
-/// What the cases import.
+/// Provides the items that the cases import.
 mod conformance {
     pub(crate) use super::run::{in_the_world, pattern};
 
-    /// Makes a test of a body.
+    /// Defines the in-process and the isolated test of a case.
     macro_rules! both {
         ($(#[doc = $doc:literal])* $name:ident, $body:block) => {
             $(#[doc = $doc])*
             mod $name {
-                #[allow(unused_imports, clippy::wildcard_imports, reason = "what the body needs")]
+                #[allow(unused_imports, clippy::wildcard_imports, reason = "the case's imports")]
                 use super::*;
 
-                #[allow(unused_imports, reason = "a case uses what it needs")]
+                #[allow(unused_imports, reason = "not every case uses it")]
                 use {std::fs, tokio::net, tokio::time};
 
                 async fn body() {
-                    #[allow(dead_code, reason = "a case uses what it needs")]
-                    fn folder() -> std::path::PathBuf {
+                    #[allow(dead_code, reason = "not every case uses it")]
+                    fn directory() -> std::path::PathBuf {
                         fs::create_dir("/case").unwrap();
                         "/case".into()
                     }

@@ -1,21 +1,15 @@
-//! One body, two arms: each case runs in the world and on the real sockets, files and timers
-//! of this machine, and has to observe the same on both.
+//! Each case runs in simulation and on this machine's sockets, files and timers, and must observe the same.
 //!
-//! Two more arms are in `alone/unchanged.rs`: the machine's imports on an in-process host, and on
-//! an isolated one.
+//! [`both!`] compiles a case twice, with `net`, `fs` and `time` imported from holdover or from tokio and `std`.
+//! `alone/unchanged.rs` also runs the latter on an in-process host and on an isolated one.
 //!
-//! A case is written once, generic over nothing: [`both!`] compiles its body twice, with
-//! `net`, `fs` and `time` meaning the world's or the machine's. That is also how a system is
-//! moved into the world: those three imports are all that changes.
+//! # Known differences
 //!
-//! # Where the world differs
+//! The cases avoid these:
 //!
-//! What follows is known, and kept out of the cases:
-//!
-//! * There is no `TIME_WAIT` and no urgent data.
-//! * Datagrams that find no room are lost on both; how much room there is differs.
-//! * Files that were not synced survive the end of a process on this machine, and are lost in
-//!   a crash of a host in the world: what is synced is the same on both.
+//! * The simulation has no `TIME_WAIT` and no urgent data.
+//! * Both drop datagrams when a buffer is full, but the buffer sizes differ.
+//! * Unsynced files survive the end of a real process, but not the crash of a simulated host.
 
 mod files;
 mod run;
@@ -26,24 +20,23 @@ use std::pin::Pin;
 
 pub(crate) use run::{in_the_world, pattern};
 
-/// Makes two tests of one body.
+/// Defines the simulated and the real test of a case.
 ///
-/// The body is an async block. In it `net`, `fs` and `time` are the world's or the
-/// machine's, `HERE` is an address of this host, and `folder()` an empty folder.
+/// The body is async. It can use `net`, `fs` and `time`, and `directory()` returns an empty directory.
 macro_rules! both {
     ($(#[doc = $doc:literal])* $name:ident, $body:block) => {
         $(#[doc = $doc])*
         mod $name {
-            #[allow(unused_imports, clippy::wildcard_imports, reason = "what the body needs")]
+            #[allow(unused_imports, clippy::wildcard_imports, reason = "the case's imports")]
             use super::*;
 
             #[test]
             fn in_the_world() {
-                #[allow(unused_imports, reason = "a case uses what it needs")]
+                #[allow(unused_imports, reason = "not every case uses it")]
                 use holdover::{fs, net, time};
                 async fn body() {
-                    #[allow(dead_code, reason = "a case uses what it needs")]
-                    fn folder() -> std::path::PathBuf {
+                    #[allow(dead_code, reason = "not every case uses it")]
+                    fn directory() -> std::path::PathBuf {
                         fs::create_dir("/case").unwrap();
                         "/case".into()
                     }
@@ -54,13 +47,13 @@ macro_rules! both {
 
             #[test]
             fn on_this_machine() {
-                #[allow(unused_imports, reason = "a case uses what it needs")]
+                #[allow(unused_imports, reason = "not every case uses it")]
                 use std::fs;
-                #[allow(unused_imports, reason = "a case uses what it needs")]
+                #[allow(unused_imports, reason = "not every case uses it")]
                 use tokio::{net, time};
                 async fn body() {
-                    #[allow(dead_code, reason = "a case uses what it needs")]
-                    fn folder() -> std::path::PathBuf {
+                    #[allow(dead_code, reason = "not every case uses it")]
+                    fn directory() -> std::path::PathBuf {
                         tempfile::tempdir().unwrap().keep()
                     }
                     $body
@@ -73,7 +66,6 @@ macro_rules! both {
 
 pub(crate) use both;
 
-/// Runs a case on this machine.
 pub(crate) fn on_this_machine<F: Future<Output = ()> + 'static>(case: impl Fn() -> F) {
     run_on_this_machine(Box::pin(case()));
 }
@@ -83,5 +75,5 @@ fn run_on_this_machine(case: Pin<Box<dyn Future<Output = ()>>>) {
     let limit = std::time::Duration::from_secs(60);
     runtime
         .block_on(async { tokio::time::timeout(limit, case).await })
-        .expect("the case comes to its end in a minute");
+        .expect("the case finishes within a minute");
 }

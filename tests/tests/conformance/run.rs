@@ -1,6 +1,6 @@
-//! A case in the world.
+//! Runs conformance cases in simulation.
 
-/// Runs a case on a host of a world; what it spawns runs there, too.
+/// Runs a case on a simulated host.
 pub(crate) fn in_the_world<F: Future<Output = ()> + 'static>(case: impl Fn() -> F + 'static) {
     use std::cell::Cell;
     use std::rc::Rc;
@@ -22,12 +22,12 @@ pub(crate) fn in_the_world<F: Future<Output = ()> + 'static>(case: impl Fn() -> 
     });
     let end = world.run_for(Duration::from_secs(60));
     assert!(matches!(end, RunEnd::Deadline | RunEnd::Idle), "{end:?}");
-    assert!(is_done.get(), "the case has not come to its end in a minute of simulated time");
+    assert!(is_done.get(), "the case did not finish within a simulated minute");
 }
 
-/// Bytes that show it when any of them is missing or out of place.
+/// A byte pattern that reveals missing or reordered bytes.
 pub(crate) fn pattern(size: usize) -> Vec<u8> {
-    // In pieces, because some tests send much.
+    // `repeat` is fast enough for the tests that send many megabytes.
     let mut bytes = (0..=250).collect::<Vec<_>>().repeat(size.div_ceil(251));
     bytes.truncate(size);
     bytes

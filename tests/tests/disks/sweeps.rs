@@ -100,12 +100,12 @@ fn an_atomic_replacement_holds() {
 
 #[test]
 fn truncating_in_place_is_found_and_also_fails_on_ext4() {
-    let told = assert_found(
+    let text = assert_found(
         counter(|count| write_synced("/count", count)),
         "intact",
         FaultKind::PowerLoss,
     );
-    assert!(told.contains("also occurs with ext4"), "{told}");
+    assert!(text.contains("also occurs with ext4"), "{text}");
 }
 
 #[test]
@@ -117,8 +117,8 @@ fn replacing_without_a_sync_is_found_and_holds_on_ext4() {
         fs::write("/draft", [count])?;
         fs::rename("/draft", "/count")
     };
-    let told = assert_found(counter(save), "intact", FaultKind::PowerLoss);
-    assert!(told.contains("only POSIX's guarantees"), "{told}");
+    let text = assert_found(counter(save), "intact", FaultKind::PowerLoss);
+    assert!(text.contains("only POSIX's guarantees"), "{text}");
     assert_holds(counter(save).environment(on_ext4()));
 }
 
@@ -175,8 +175,8 @@ fn log(interval: Duration, syncs: bool) -> Closure {
 #[test]
 fn a_synced_new_file_needs_a_directory_sync_only_on_posix() {
     let system = || log(Duration::from_millis(100), true).rule(durable(0));
-    let told = assert_found(system(), "durable", FaultKind::Crash);
-    assert!(told.contains("only POSIX's guarantees"), "{told}");
+    let text = assert_found(system(), "durable", FaultKind::Crash);
+    assert!(text.contains("only POSIX's guarantees"), "{text}");
     assert_holds(system().environment(on_ext4()));
 }
 

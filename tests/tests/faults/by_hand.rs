@@ -1,4 +1,4 @@
-//! Control by hand: what it does, and that it can be planned to happen again.
+//! Manually injected faults, and their replay as plans.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -13,11 +13,11 @@ use holdover::world::{HostOptions, LinkProfile, RunEnd, What, World, WorldConfig
 use holdover_tests::Diary;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::faults::scene::{ask_for_ever, serve};
+use crate::faults::scene::{request_forever, serve};
 
 const NAMES: [&str; 3] = ["server", "client", "other"];
 
-/// A server, two clients that keep asking it, and datagrams between all of them.
+/// A server and two looping clients, all of which also exchange datagrams.
 fn new_world(seed: u64) -> World {
     let mut world = World::new(Seed(seed), WorldConfig::default());
     for name in NAMES {
@@ -35,17 +35,17 @@ fn new_world(seed: u64) -> World {
             if name == "server" {
                 serve(Diary::default()).await;
             } else {
-                ask_for_ever(name, Diary::default()).await;
+                request_forever(name, Diary::default()).await;
             }
         });
     }
     world
 }
 
-/// Somebody plays with a world for two seconds.
-fn play(world: &mut World, seed: u64) {
+/// Injects random manual faults for two seconds.
+fn inject_randomly(world: &mut World, seed: u64) {
     let mut random = Seed(seed).stream("hands");
-    // The clocks of a host that drifts show no whole microseconds, nor do its packets leave at such.
+    // Drift puts the host's timers and packets at fractions of a microsecond.
     let (host, for_us) = ("client".into(), 1_500_000);
     world.by_hand().strike(Fault::ClockDrift { host, ppm: 1_234, for_us });
     while world.now() < Duration::from_secs(2) {
@@ -75,13 +75,13 @@ fn play(world: &mut World, seed: u64) {
 }
 
 #[test]
-fn what_was_done_by_hand_can_be_planned_and_the_digest_is_the_same() {
+fn manual_faults_replay_as_a_plan() {
     for seed in 0..30 {
         let mut world = new_world(seed);
         world.record_trace();
-        play(&mut world, seed);
+        inject_randomly(&mut world, seed);
         let end = world.now() + Duration::from_secs(1);
-        // If all are down or frozen, nothing happens any more.
+        // The world is idle if every host is down or frozen.
         let last = world.run_until(end);
         assert!(matches!(last, RunEnd::Deadline | RunEnd::Idle), "seed {seed}: {last:?}");
         let (plan, digest, trace) = (world.plan_so_far(), world.digest(), world.trace());
@@ -90,7 +90,7 @@ fn what_was_done_by_hand_can_be_planned_and_the_digest_is_the_same() {
         let mut again = new_world(seed);
         again.record_trace();
         for planned in &plan {
-            // As it comes back from a file.
+            // Round-trip through the file format.
             let saved = toml::to_string(planned).unwrap();
             let planned: PlannedFault = toml::from_str(&saved).unwrap();
             again.plan(planned).unwrap();
@@ -98,7 +98,7 @@ fn what_was_done_by_hand_can_be_planned_and_the_digest_is_the_same() {
         let _ = again.run_until(end);
         assert!(again.faults_fired().len() > 5, "seed {seed}");
         let differs = trace.iter().zip(&again.trace()).find_map(|(one, other)| {
-            // How long it will last is known in the plan only.
+            // Only the planned fault knows its duration.
             let is_fault = matches!((&one.what, &other.what), (What::Fault(_), What::Fault(_)));
             (one != other && !is_fault).then(|| one.difference(other))
         });
@@ -107,7 +107,7 @@ fn what_was_done_by_hand_can_be_planned_and_the_digest_is_the_same() {
 }
 
 #[test]
-fn what_code_on_a_host_does_is_in_no_plan_and_happens_again_with_that_code() {
+fn faults_that_host_code_injects_are_not_in_the_plan() {
     let run = |plan: &[PlannedFault]| {
         let mut world = new_world(1);
         world.host("saboteur", || async {
@@ -137,9 +137,9 @@ fn what_code_on_a_host_does_is_in_no_plan_and_happens_again_with_that_code() {
     assert_eq!(run(&plan), (plan, digest));
 }
 
-/// What a server hears of a datagram and of a byte on a connection, which are on their way when the client
-/// does this, and when it hears it. Packets take 5 ms.
-fn heard(strike: fn(), end: fn()) -> Vec<(u64, String)> {
+/// The datagrams and bytes that a server receives around a fault. One of each is in flight when the client calls
+/// `inject`, and one more is sent afterwards. Packets take 5 ms.
+fn received(inject: fn(), end: fn()) -> Vec<(u64, String)> {
     let link = LinkProfile { latency_us_min: 5_000, latency_us_max: 5_000 };
     let mut world = World::new(Seed(1), WorldConfig { link, ..WorldConfig::default() });
     let diary = Diary::default();
@@ -170,7 +170,7 @@ fn heard(strike: fn(), end: fn()) -> Vec<(u64, String)> {
         sleep(Duration::from_millis(90)).await;
         send().await; // At 100 ms.
         sleep(Duration::from_millis(3)).await;
-        strike();
+        inject();
         send().await;
         sleep(Duration::from_millis(97)).await;
         end();
@@ -181,19 +181,21 @@ fn heard(strike: fn(), end: fn()) -> Vec<(u64, String)> {
 }
 
 #[test]
-fn a_partition_loses_datagrams_and_a_hold_loses_nothing_also_of_what_is_on_its_way() {
+fn a_partition_drops_datagrams_in_flight_and_a_hold_does_not() {
     let both = ["datagram", "segment"];
     let all = ["datagram", "datagram", "segment", "segment"];
     let entries = |at: u64, what: &[&str]| -> Vec<_> {
         what.iter().map(|what| (at, (*what).to_owned())).collect()
     };
-    let cut =
-        heard(|| by_hand().partition("client", "server"), || by_hand().repair("client", "server"));
+    let cut = received(
+        || by_hand().partition("client", "server"),
+        || by_hand().repair("client", "server"),
+    );
     assert_eq!(cut, entries(205, &["segment"; 2]));
     let held =
-        heard(|| by_hand().hold("client", "server"), || by_hand().release("client", "server"));
+        received(|| by_hand().hold("client", "server"), || by_hand().release("client", "server"));
     assert_eq!(held, entries(205, &all));
-    let held_the_other_way = heard(
+    let held_the_other_way = received(
         || by_hand().hold_one_way("server", "client"),
         || by_hand().release_one_way("server", "client"),
     );
@@ -205,12 +207,12 @@ fn before_the_first_run_a_host_can_be_down_or_cut_off_already() {
     let mut world = new_world(1);
     world.by_hand().crash("other");
     world.by_hand().partition("client", "server");
-    world.host("latecomer", || async {}); // There still can be one.
+    world.host("latecomer", || async {}); // Hosts can still be added.
     world.record_trace();
     let arrived = |world: &World| {
         let trace = world.trace();
         let to = trace.iter().filter_map(|moment| match &moment.what {
-            // Each hears itself.
+            // Ignore loopback packets.
             What::Packet { to, .. } if moment.host.as_ref() != Some(to) => Some(to.to_string()),
             _ => None,
         });
@@ -220,7 +222,7 @@ fn before_the_first_run_a_host_can_be_down_or_cut_off_already() {
     assert_eq!(
         arrived(&world),
         BTreeSet::from(["other".into()]),
-        "it will find them when it boots"
+        "packets to a host that is down are queued"
     );
     world.by_hand().repair("server", "client");
     let _ = world.run_for(Duration::from_millis(500));
@@ -228,7 +230,7 @@ fn before_the_first_run_a_host_can_be_down_or_cut_off_already() {
 }
 
 #[test]
-fn a_host_can_bounce_itself_and_what_it_does_then_has_not_happened() {
+fn a_host_that_bounces_itself_has_no_further_effect() {
     let mut world = World::new(Seed(1), WorldConfig::default());
     let boots = Rc::new(Cell::new(0));
     world.host("worker", move || {
@@ -249,7 +251,7 @@ fn a_host_can_bounce_itself_and_what_it_does_then_has_not_happened() {
 }
 
 #[test]
-fn a_name_that_nobody_has_is_an_error_that_says_who_is_there() {
+fn an_unknown_host_name_lists_the_known_ones() {
     let mut world = new_world(1);
     world.client("typist", || async {
         assert!(timeout(Duration::ZERO, std::future::pending::<()>()).await.is_err());

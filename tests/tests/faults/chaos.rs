@@ -1,4 +1,4 @@
-//! Any faults that end, in any order: afterwards all is well again.
+//! A system recovers from any combination of transient faults.
 
 use std::time::Duration;
 
@@ -8,9 +8,9 @@ use holdover::world::{HostOptions, RunEnd, World, WorldConfig};
 use holdover_tests::{Diary, Entry};
 
 use crate::faults::sample::sample;
-use crate::faults::scene::{ask_for_ever, serve};
+use crate::faults::scene::{request_forever, serve};
 
-/// One run with random faults of every kind on a small system that keeps asking.
+/// Runs a server and two looping clients under random faults of every transient kind.
 fn chaos(seed: u64) -> ([u8; 32], usize, Vec<Entry>) {
     let mut world = World::new(Seed(seed), WorldConfig::default());
     let diary = Diary::default();
@@ -18,7 +18,6 @@ fn chaos(seed: u64) -> ([u8; 32], usize, Vec<Entry>) {
     let names = ["server", "client", "other"];
     for name in names {
         let diary = diary.clone();
-        // Half of the seeds with plain timers, half without.
         let options = HostOptions { plain_timers: seed.is_multiple_of(2) };
         world.host_with(name, options, move || {
             let diary = diary.clone();
@@ -26,21 +25,21 @@ fn chaos(seed: u64) -> ([u8; 32], usize, Vec<Entry>) {
                 if name == "server" {
                     serve(diary).await;
                 } else {
-                    ask_for_ever(name, diary).await;
+                    request_forever(name, diary).await;
                 }
             }
         });
     }
-    let passing: Vec<_> =
+    let transient: Vec<_> =
         FaultKind::ALL.iter().copied().filter(|kind| !kind.is_for_good()).collect();
     for _ in 0..between(&mut random, 1, 12) {
         let [a, b, c, d] = [(); 4].map(|()| *choose(&mut random, &names));
-        let kind = *choose(&mut random, &passing);
+        let kind = *choose(&mut random, &transient);
         let mut draw = |min, max| between(&mut random, min, max);
         let (from, to, host) = (a.to_owned(), b.to_owned(), a.to_owned());
         let for_us = draw(1, 1_500_000);
         let fault = match draw(0, 1) {
-            // The classics, with a measure of their own each.
+            // The most common kinds, with their own parameters.
             0 => match draw(0, 6) {
                 0 => Fault::Freeze { host, for_us },
                 1 => Fault::Crash { host, restart_after_us: for_us },
@@ -65,7 +64,7 @@ fn chaos(seed: u64) -> ([u8; 32], usize, Vec<Entry>) {
 }
 
 #[test]
-fn after_any_faults_all_is_well_again_and_the_run_repeats_to_the_bit() {
+fn random_faults_heal_and_replay() {
     let (mut fired, mut failed) = (0, 0);
     for seed in 0..80 {
         let (digest, faults, entries) = chaos(seed);
@@ -83,7 +82,7 @@ fn after_any_faults_all_is_well_again_and_the_run_repeats_to_the_bit() {
             assert_eq!(digest, chaos(seed).0, "seed {seed}");
         }
     }
-    // The faults did happen, and they did hurt.
+    // The faults were injected and had an effect.
     assert!(fired > 200, "{fired} faults");
     assert!(failed > 100, "{failed} failures");
 }

@@ -1,4 +1,4 @@
-//! Clocks that lie: what it does to a host, and whose clock matters to the protocol.
+//! Clock steps and drift, and their effects on hosts and on the protocol.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use holdover_model::event::{Event, EventKind, LeaseEnd};
 use holdover_reference::Plan;
 use holdover_reference::stack::{AGENTS, SERVICES, WORKERS};
 
-use crate::faults::message::calm_plan;
+use crate::faults::message::fault_free_plan;
 use crate::faults::scene::{Scene, crash, freeze};
 
 fn step(host: &str, by_us: i64) -> Fault {
@@ -23,20 +23,20 @@ fn drift(host: &str, ppm: i32, for_ms: u64) -> Fault {
     Fault::ClockDrift { host: host.into(), ppm, for_us: for_ms * 1_000 }
 }
 
-/// What the wall clock shows, in milliseconds since the start of the run.
+/// The wall clock, in milliseconds since the start of the run.
 fn wall_ms() -> i64 {
     (unix_now().unix_ns.cast_signed() - START_UNIX_NS.cast_signed()) / 1_000_000
 }
 
 #[test]
 fn a_step_moves_the_wall_clock_forward_or_back_and_no_timer() {
-    for (by_us, shown) in [(3_600_000_000, [100, 3_600_200]), (-5_000_000, [100, -4_800])] {
+    for (by_us, readings) in [(3_600_000_000, [100, 3_600_200]), (-5_000_000, [100, -4_800])] {
         let mut scene = Scene::new();
         scene.host("worker", move |diary| async move {
             let started = Instant::now();
-            for shown in shown {
+            for reading in readings {
                 holdover::time::sleep(Duration::from_millis(100)).await;
-                assert_eq!(wall_ms(), shown);
+                assert_eq!(wall_ms(), reading);
                 diary.note("woke");
             }
             assert_eq!(started.elapsed(), Duration::from_millis(200));
@@ -48,7 +48,7 @@ fn a_step_moves_the_wall_clock_forward_or_back_and_no_timer() {
 }
 
 #[test]
-fn a_clock_that_drifts_takes_the_timers_along_to_the_nanosecond() {
+fn timers_follow_a_drifting_clock_exactly() {
     for (ppm, due_ns) in [(1_000_000, 1_500_000_000), (-500_000, 3_000_000_000_u64)] {
         let mut scene = Scene::new();
         scene.host("worker", move |_| async move {
@@ -83,7 +83,7 @@ fn plain_timers_of_tokio_drift_too() {
 }
 
 #[test]
-fn what_a_clock_has_gained_it_keeps_also_over_a_crash() {
+fn a_clock_offset_survives_a_crash() {
     let mut scene = Scene::new();
     scene.host("worker", |diary| async move {
         diary.note(format!("wall {}", wall_ms()));
@@ -116,7 +116,7 @@ fn timers_that_come_due_in_a_freeze_by_a_drifting_clock_fire_at_the_thaw() {
 }
 
 #[test]
-fn healing_ends_a_drift_and_sets_no_clock_right() {
+fn healing_ends_a_drift_but_keeps_the_offset() {
     let mut scene = Scene::new();
     scene.host("worker", |diary| async move {
         loop {
@@ -146,10 +146,9 @@ fn drifts_add_up_and_never_stop_a_clock() {
     assert_eq!(scene.diary.times("woke"), [1_000]);
 }
 
-/// A plan in which a worker freezes with a lease in hand, nobody suspects it, and so the
-/// lease expires.
+/// A plan in which a lease holder freezes without being suspected, so its lease expires.
 fn expiring_plan() -> Plan {
-    let mut plan = calm_plan("push-before-ready");
+    let mut plan = fault_free_plan("push-before-ready");
     plan.link.latency_us_max = plan.link.latency_us_min;
     plan.work.timing.suspicion_us = 60_000_000;
     plan.work.timing.agent_timeout_us = 30_000_000;
@@ -161,7 +160,7 @@ fn expiring_plan() -> Plan {
     plan
 }
 
-/// How long the first lease lasted, in true microseconds, if it expired.
+/// The true duration of the first lease, if it expired.
 fn expired_after_us(plan: &Plan) -> Option<u64> {
     let run = holdover_reference::run(plan).unwrap();
     assert_eq!(run.finding, None);
@@ -172,7 +171,7 @@ fn expired_after_us(plan: &Plan) -> Option<u64> {
     Some((ended.at_ns - granted.at_ns) / 1_000)
 }
 
-/// The same once a clock begins to lie, at the grant of the lease.
+/// Like [`expired_after_us`], with a clock fault at the grant.
 fn expired_with(fault: Fault) -> Option<u64> {
     let mut plan = expiring_plan();
     let trigger = Trigger::Event { kind: EventKind::LeaseGranted.into(), nth: 1, host: None };
@@ -180,7 +179,7 @@ fn expired_with(fault: Fault) -> Option<u64> {
     expired_after_us(&plan)
 }
 
-fn lies(host: &str) -> [Fault; 4] {
+fn clock_faults(host: &str) -> [Fault; 4] {
     let second_us = 1_000_000;
     [
         step(host, second_us),
@@ -191,37 +190,35 @@ fn lies(host: &str) -> [Fault; 4] {
 }
 
 #[test]
-fn nobodys_clock_but_the_authoritys_moves_the_end_of_a_lease() {
+fn only_the_authoritys_clock_affects_expiry() {
     let plan = expiring_plan();
-    let truly_us = expired_after_us(&plan).unwrap();
+    let baseline_us = expired_after_us(&plan).unwrap();
     let seal_us = 2 * plan.link.latency_us_min;
-    assert_eq!(truly_us, plan.work.timing.lease_term_us + seal_us);
+    assert_eq!(baseline_us, plan.work.timing.lease_term_us + seal_us);
 
     let others = [&AGENTS[..], &WORKERS[..], &["supervisor", "ledger", "destination"]].concat();
     assert_eq!(others.len() + 1, AGENTS.len() + WORKERS.len() + SERVICES.len());
-    for fault in others.into_iter().flat_map(lies) {
-        assert_eq!(expired_with(fault.clone()), Some(truly_us), "{fault}");
+    for fault in others.into_iter().flat_map(clock_faults) {
+        assert_eq!(expired_with(fault.clone()), Some(baseline_us), "{fault}");
     }
 
-    let [_, back, fast, slow] = lies("authority");
-    // Set back by a second, which is more than one term and less than two.
+    let [_, back, fast, slow] = clock_faults("authority");
+    // The step of one second lasts more than one term and less than two.
     assert_eq!(expired_with(back), Some(3 * plan.work.timing.lease_term_us + seal_us));
     assert_eq!(expired_with(fast), Some(plan.work.timing.lease_term_us * 10 / 14 + seal_us));
     assert_eq!(expired_with(slow), Some(plan.work.timing.lease_term_us * 10 / 6 + seal_us));
 }
 
-/// A grant that is late by the authority's clock is refused: set forward between the grant
-/// and the fence, it ends the lease at once.
+/// A forward step between the grant and the fence makes the lease expire at once.
 #[test]
-fn an_authority_whose_clock_leaps_ends_the_lease_that_it_is_about_to_hand_out() {
-    let [leap, ..] = lies("authority");
-    // There and back for the connection to the destination, the fence, and the seal.
+fn a_forward_step_on_the_authority_ends_a_pending_grant() {
+    let [leap, ..] = clock_faults("authority");
+    // Three round trips to the destination: the connection, the fence and the seal.
     let round_trip_us = 2 * expiring_plan().link.latency_us_min;
     assert_eq!(expired_with(leap), Some(3 * round_trip_us));
 }
 
-/// A lease has expired and was sealed; then the clock goes back to before its end. What is
-/// granted next does not overlap with it, whatever the clock shows.
+/// The clock steps back to before the expiry of a sealed lease. The next lease must not overlap it.
 #[test]
 fn a_clock_that_goes_back_after_an_expiry_does_not_bring_the_lease_back() {
     let mut plan = expiring_plan();
@@ -233,8 +230,8 @@ fn a_clock_that_goes_back_after_an_expiry_does_not_bring_the_lease_back() {
     assert!(grants.count() >= 2);
 }
 
-/// A design in which each side judges by its own clock, and nothing else protects the
-/// resource. While the worker waits for the ledger its lease runs out.
+/// Runs a design without a fence, whose workers judge expiry by their own clocks. The lease expires while the worker
+/// waits for the ledger.
 fn by_own_clocks(fault: Option<Fault>) -> Option<String> {
     let mut design = Design::default();
     design.lease.expiry_judged_by = ExpiryJudgedBy::WorkerClock;
@@ -256,7 +253,7 @@ fn by_own_clocks(fault: Option<Fault>) -> Option<String> {
 }
 
 #[test]
-fn where_workers_judge_by_their_own_clock_a_wrong_one_makes_a_stale_write() {
+fn a_wrong_worker_clock_causes_a_stale_write_without_a_fence() {
     assert_eq!(by_own_clocks(None), None);
     assert_eq!(by_own_clocks(Some(step("worker-A", -2_000_000))), Some("no-stale-effect".into()));
     assert_eq!(
@@ -264,7 +261,7 @@ fn where_workers_judge_by_their_own_clock_a_wrong_one_makes_a_stale_write() {
         Some("no-stale-effect".into())
     );
     for host in ["worker-B", "supervisor", "ledger", "destination", "agent-1"] {
-        for fault in lies(host) {
+        for fault in clock_faults(host) {
             assert_eq!(by_own_clocks(Some(fault.clone())), None, "{fault}");
         }
     }

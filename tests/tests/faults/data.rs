@@ -1,23 +1,23 @@
-//! Faults as data: plans that name them, their words, the page that describes them.
+//! Faults as data: validation, serialization, descriptions and the catalogue page.
 
 use holdover::fault::{FaultKind, PlannedFault, Trigger, catalogue};
 use holdover_tests::assert_rendered;
 
 use crate::faults::sample::sample;
-use crate::faults::scene::{Scene, ask_once, crash, freeze, serve};
+use crate::faults::scene::{Scene, crash, freeze, request_once, serve};
 
 #[test]
-fn a_plan_that_names_a_host_that_is_not_there_is_refused_with_what_there_is() {
+fn a_fault_on_an_unknown_host_lists_the_known_ones() {
     let mut scene = Scene::new();
     scene.host("server", serve);
-    scene.host("client", ask_once);
+    scene.host("client", request_once);
     let trigger = Trigger::At { at_us: 0 };
     let error = scene.world.plan(PlannedFault { trigger, fault: freeze("sever", 1) }).unwrap_err();
     assert_eq!(error.to_string(), "unknown host `sever`; expected one of: server, client");
 }
 
 #[test]
-fn faults_are_plain_data_and_say_what_they_do() {
+fn faults_round_trip_and_describe_themselves() {
     let planned = PlannedFault {
         trigger: Trigger::Point { host: "w".into(), name: "before-effect".into(), nth: 2 },
         fault: crash("w", 3),
@@ -36,7 +36,7 @@ fn faults_are_plain_data_and_say_what_they_do() {
 }
 
 #[test]
-fn every_kind_has_its_name_in_plans_and_its_own_words() {
+fn every_kind_has_a_unique_name_and_description() {
     for kind in FaultKind::ALL {
         let fault = sample(*kind, "here", "there", 1_000);
         assert_eq!(fault.kind(), *kind);
@@ -55,8 +55,8 @@ fn every_kind_has_its_name_in_plans_and_its_own_words() {
     assert_eq!(words.len(), FaultKind::ALL.len());
 }
 
-/// `HOLDOVER_RENDER=1` writes the page anew.
+/// `HOLDOVER_RENDER=1` regenerates the page.
 #[test]
-fn the_page_of_the_catalogue_is_up_to_date() {
+fn the_fault_catalogue_is_up_to_date() {
     assert_rendered("docs/faults.md", |_| catalogue::to_markdown());
 }

@@ -1,4 +1,4 @@
-//! What never comes back, and what has to settle without it.
+//! Permanent faults, which the workload must finish without.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,11 +9,11 @@ use holdover_model::design::{Design, NAMED};
 use holdover_reference::stack::{AGENTS, Effect};
 use holdover_reference::work::PlannedTask;
 use holdover_reference::{Plan, Work, run, sweep};
-use holdover_tests::{Diary, plan_of, told};
+use holdover_tests::{Diary, describe, plan_of};
 
-use crate::faults::scene::{Scene, ask_for_ever, crash, serve};
+use crate::faults::scene::{Scene, crash, request_forever, serve};
 
-/// Each way in which a host can be lost. Its work passes the point.
+/// Every permanent fault of a host whose work passes `point`.
 fn losses(host: &str, point: &str) -> [GoneFault; 4] {
     let host = || host.to_owned();
     [
@@ -24,7 +24,7 @@ fn losses(host: &str, point: &str) -> [GoneFault; 4] {
     ]
 }
 
-/// A server that also has work to do every 100 ms.
+/// A server that also does work every 100 ms.
 async fn serve_and_work(diary: Diary) {
     let work = diary.clone();
     tokio::task::spawn_local(async move {
@@ -37,11 +37,11 @@ async fn serve_and_work(diary: Diary) {
     serve(diary).await;
 }
 
-/// What still happens long after everything that heals has healed.
-fn in_the_end(faults: &[Fault]) -> BTreeSet<String> {
+/// The notes that hosts still make long after healing.
+fn after_healing(faults: &[Fault]) -> BTreeSet<String> {
     let mut scene = Scene::new();
     scene.host("server", serve_and_work);
-    scene.host("client", |diary| ask_for_ever("client", diary));
+    scene.host("client", |diary| request_forever("client", diary));
     for fault in faults {
         scene.at(150, fault.clone());
     }
@@ -52,24 +52,24 @@ fn in_the_end(faults: &[Fault]) -> BTreeSet<String> {
 }
 
 #[test]
-fn no_heal_ends_what_is_for_good() {
+fn healing_does_not_end_a_permanent_fault() {
     let [crashed, frozen, cut_off, stalled] = losses("server", "before-work").map(Fault::Gone);
     let expected: [(&[Fault], &[&str]); 6] = [
         (&[crash("server", 10_000)], &["client ok", "served", "worked"]),
         (&[crashed], &["client failed"]),
         (std::slice::from_ref(&frozen), &["client failed"]),
-        // A machine that starts again does not bring the process back.
+        // A reboot does not revive a permanently frozen host.
         (&[frozen.clone(), crash("server", 100)], &["client failed"]),
         (&[cut_off], &["client failed", "worked"]),
         (&[stalled], &["client ok", "served"]),
     ];
     for (faults, still_happens) in expected {
         let still_happens = still_happens.iter().map(ToString::to_string).collect();
-        assert_eq!(in_the_end(faults), still_happens, "{faults:?}");
+        assert_eq!(after_healing(faults), still_happens, "{faults:?}");
     }
 }
 
-/// Two tasks, and a worker that is lost when it is about to write.
+/// A plan with two tasks, whose worker fails permanently just before its write.
 fn plan(design: &Design, losses: impl IntoIterator<Item = GoneFault>) -> Plan {
     let task = |agent: usize, effect| PlannedTask {
         agent: AGENTS[agent].into(),
@@ -88,15 +88,15 @@ fn plan(design: &Design, losses: impl IntoIterator<Item = GoneFault>) -> Plan {
 }
 
 #[test]
-fn a_plan_says_who_is_gone_and_takes_away_nobody_who_is_needed() {
+fn only_a_replaceable_host_may_fail_permanently() {
     let crash = |host: &str| GoneFault::Crash { host: host.into() };
     let design = Design::default();
     let one = plan(&design, [crash("worker-A")]);
     run(&one).unwrap();
-    let told = told(&one);
+    let text = describe(&one);
     assert!(
-        told.ends_with("worker-A fails permanently: the workload must finish without it\n"),
-        "{told}"
+        text.ends_with("worker-A fails permanently: the workload must finish without it\n"),
+        "{text}"
     );
 
     for gone in [&["authority"][..], &["agent-2"], &["supervisor"], &["worker-A", "worker-B"]] {
@@ -108,7 +108,7 @@ fn a_plan_says_who_is_gone_and_takes_away_nobody_who_is_needed() {
 }
 
 #[test]
-fn what_is_safe_settles_without_a_worker_that_is_gone() {
+fn safe_designs_settle_after_losing_a_worker() {
     let safe = NAMED.iter().map(|(name, _)| Design::named(name).unwrap());
     for design in safe.filter(|design| design.expect.is_empty()) {
         for loss in losses("worker-A", "before-apply") {
@@ -119,9 +119,9 @@ fn what_is_safe_settles_without_a_worker_that_is_gone() {
     }
 }
 
-/// The lease of a job that is stuck is renewed for ever, unless renewals depend on progress.
+/// A stuck job's lease is renewed forever, unless renewal depends on progress.
 #[test]
-fn a_renewal_thread_keeps_the_lease_of_a_job_that_never_gets_on() {
+fn a_renewal_thread_keeps_the_lease_of_a_stuck_job() {
     let design = Design::named("renewal-thread").unwrap();
     let found = losses("worker-A", "before-apply").map(|loss| {
         let finding = run(&plan(&design, [loss])).unwrap().finding;

@@ -1,4 +1,4 @@
-//! Messages of a named kind that are lost, or delivered again.
+//! Loss and redelivery of messages of a named kind.
 
 use std::time::Duration;
 
@@ -14,8 +14,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::faults::scene::Scene;
 
-/// Sends four jobs over one connection, and asks before each what becomes of it.
-async fn hand_out(diary: Diary) {
+/// Sends four jobs over one connection, applying message faults to each.
+async fn send_jobs(diary: Diary) {
     let mut stream = TcpStream::connect("worker:80").await.unwrap();
     for number in b'1'..=b'4' {
         holdover::time::sleep(Duration::from_millis(100)).await;
@@ -32,7 +32,7 @@ async fn hand_out(diary: Diary) {
     std::future::pending::<()>().await;
 }
 
-async fn take(diary: Diary) {
+async fn receive_jobs(diary: Diary) {
     let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
     let (mut stream, _) = listener.accept().await.unwrap();
     while let Ok(number) = stream.read_u8().await {
@@ -43,7 +43,7 @@ async fn take(diary: Diary) {
 fn scene() -> Scene {
     let mut scene = Scene::new();
     scene.host("worker", take);
-    scene.host("queue", hand_out);
+    scene.host("queue", send_jobs);
     scene
 }
 
@@ -52,10 +52,10 @@ fn lose(kind: &str, times: u32) -> Fault {
 }
 
 #[test]
-fn as_many_messages_are_lost_as_the_fault_says_and_the_connection_lives_on() {
+fn messages_are_lost_without_breaking_the_connection() {
     let mut scene = scene();
     scene.at(150, lose("job", 2));
-    // Neither of another kind nor in the other direction is there anything to lose.
+    // Faults for another kind or the other direction have no effect.
     scene.at(0, lose("ping", 9));
     scene.at(
         0,
@@ -67,8 +67,8 @@ fn as_many_messages_are_lost_as_the_fault_says_and_the_connection_lives_on() {
         },
     );
     scene.run();
-    let what: Vec<_> = scene.diary.entries().into_iter().map(|entry| entry.1).collect();
-    assert_eq!(what, ["took 1", "lost 2", "lost 3", "took 4"]);
+    let notes: Vec<_> = scene.diary.entries().into_iter().map(|entry| entry.1).collect();
+    assert_eq!(notes, ["took 1", "lost 2", "lost 3", "took 4"]);
 }
 
 #[test]
@@ -78,11 +78,11 @@ fn a_message_is_delivered_again_once_and_later() {
     scene.at(150, Fault::Redeliver { from, to, kind, after_us: 250_000 });
     scene.run();
     let expected = [(115, "took 1"), (215, "took 2"), (465, "took 2"), (565, "took 3")];
-    assert_eq!(scene.diary.entries()[..4], expected.map(|(at, what)| (at, what.to_owned())));
+    assert_eq!(scene.diary.entries()[..4], expected.map(|(at, notes)| (at, notes.to_owned())));
 }
 
 #[test]
-fn what_waits_for_a_message_is_over_when_all_heals() {
+fn healing_disarms_message_faults() {
     let mut scene = scene();
     scene.at(0, lose("job", 9));
     scene.world.heal_at(Duration::from_millis(250));
@@ -91,18 +91,16 @@ fn what_waits_for_a_message_is_over_when_all_heals() {
     assert_eq!(scene.diary.times("took 2").len(), 0);
 }
 
-/// A plan without faults, to which a test adds its own.
-pub(crate) fn calm_plan(design: &str) -> Plan {
+pub(crate) fn fault_free_plan(design: &str) -> Plan {
     let mut plan = plan_of(&sweep(Design::named(design).unwrap()), 1);
     plan.faults.clear();
     plan
 }
 
-/// Effects are counted with and without a queue that hands eight jobs out a second time when
-/// they are done: it makes itself felt, and makes no second effect.
+/// Redelivers eight finished jobs. They take new leases, but cause no second effect.
 #[test]
-fn jobs_that_are_handed_out_twice_have_one_effect() {
-    let mut plan = calm_plan("push-before-ready");
+fn redelivered_jobs_have_one_effect() {
+    let mut plan = fault_free_plan("push-before-ready");
     let count = |run: &Run, kind: EventKind| {
         run.records.iter().filter(|record| record.event.kind() == kind).count()
     };
@@ -122,7 +120,7 @@ fn jobs_that_are_handed_out_twice_have_one_effect() {
     let [effects, again] = [&once, &twice].map(|run| count(run, EventKind::EffectCommitted));
     assert!(effects >= 3);
     assert_eq!(effects, again);
-    // The jobs were done again from the lease on.
+    // The jobs were repeated, starting with their leases.
     let [leases, again] = [&once, &twice].map(|run| count(run, EventKind::LeaseGranted));
-    assert!(leases < again, "{leases} leases, {again} with jobs handed out twice");
+    assert!(leases < again, "{leases} leases, {again} with redelivered jobs");
 }

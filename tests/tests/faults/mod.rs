@@ -1,4 +1,4 @@
-//! Every fault, shown by its effect on code that knows nothing of it.
+//! The effects of each fault on ordinary host code.
 
 mod by_hand;
 mod chaos;

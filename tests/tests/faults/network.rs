@@ -10,15 +10,15 @@ use holdover::world::{RunEnd, World, WorldConfig};
 use holdover_tests::Diary;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::faults::scene::{Scene, ask_once, ask_steadily, serve};
+use crate::faults::scene::{Scene, request_once, request_steadily, serve};
 
 #[test]
 fn a_partition_cuts_both_ways_and_delivers_when_it_heals() {
     let mut scene = Scene::new();
     scene.host("server", serve);
-    scene.host("client", ask_steadily);
+    scene.host("client", request_steadily);
     let (a, b) = (vec!["client".into()], vec!["server".into()]);
-    // In the middle of the exchange: the request has arrived, the answer has not left yet.
+    // Mid-exchange: the request is in flight and the response has not been sent.
     scene.at(204, Fault::Partition { a, b, for_us: 500_000 });
     scene.run();
     assert_eq!(scene.diary.times("served")[..3], [105, 205, 714]);
@@ -33,7 +33,7 @@ fn a_one_way_partition_leaves_the_other_way_open() {
     {
         let mut scene = Scene::new();
         scene.host("server", serve);
-        scene.host("client", ask_steadily);
+        scene.host("client", request_steadily);
         let (from, to) = (from.to_owned(), to.to_owned());
         scene.at(150, Fault::PartitionOneWay { from, to, for_us: 550_000, cut: Cut::Ahead });
         scene.run();
@@ -43,10 +43,10 @@ fn a_one_way_partition_leaves_the_other_way_open() {
 }
 
 #[test]
-fn a_partition_does_not_concern_others() {
+fn a_partition_does_not_affect_other_hosts() {
     let mut scene = Scene::new();
     scene.host("server", serve);
-    scene.host("client", ask_once);
+    scene.host("client", request_once);
     scene.host("bystander", |_| async {});
     let (a, b) = (vec!["bystander".into()], vec!["server".into(), "client".into()]);
     scene.at(0, Fault::Partition { a, b, for_us: 1_000_000 });
@@ -54,9 +54,9 @@ fn a_partition_does_not_concern_others() {
     assert_eq!(scene.diary.times("answered"), [20]);
 }
 
-/// So does who asks one that is down.
+/// Connecting to a host that is down times out too.
 #[test]
-fn who_asks_through_a_partition_for_a_connection_gives_up() {
+fn connecting_through_a_partition_times_out() {
     let fault = |host: &str| {
         let (a, b) = (vec!["client".into()], vec![host.into()]);
         Fault::Partition { a, b, for_us: FOR_EVER_US }
@@ -107,7 +107,7 @@ fn datagrams_into_a_partition_are_lost() {
 fn a_lost_request_never_reaches_the_server_and_the_client_gets_an_error() {
     let mut scene = Scene::new();
     scene.host("server", serve);
-    scene.host("client", ask_once);
+    scene.host("client", request_once);
     scene.at(0, Fault::LoseRequest { from: "client".into(), to: "server".into() });
     scene.run();
     assert_eq!(scene.diary.entries(), [(15, "ConnectionReset".into())]);
@@ -117,7 +117,7 @@ fn a_lost_request_never_reaches_the_server_and_the_client_gets_an_error() {
 fn a_lost_response_leaves_the_work_done_and_the_client_with_an_error() {
     let mut scene = Scene::new();
     scene.host("server", serve);
-    scene.host("client", ask_once);
+    scene.host("client", request_once);
     scene.at(0, Fault::LoseResponse { from: "client".into(), to: "server".into() });
     scene.run();
     let expected = [(15, "served".into()), (20, "ConnectionReset".into())];
@@ -125,15 +125,15 @@ fn a_lost_response_leaves_the_work_done_and_the_client_with_an_error() {
 }
 
 #[test]
-fn a_loss_strikes_once_and_only_the_connections_that_the_client_opened() {
+fn a_loss_hits_one_connection_that_the_client_opened() {
     let mut scene = Scene::new();
     scene.host("server", serve);
     scene.host("client", |diary| async move {
         for _ in 0..2 {
-            ask_once(diary.clone()).await;
+            request_once(diary.clone()).await;
         }
     });
-    // Nobody connects from the server to the client, so this one waits for ever.
+    // The server never connects to the client, so this fault has no effect.
     scene.at(0, Fault::LoseRequest { from: "server".into(), to: "client".into() });
     scene.at(0, Fault::LoseRequest { from: "client".into(), to: "server".into() });
     scene.run();
@@ -145,7 +145,7 @@ fn a_loss_strikes_once_and_only_the_connections_that_the_client_opened() {
 fn a_delay_adds_to_one_direction_for_its_time() {
     let mut scene = Scene::new();
     scene.host("server", serve);
-    scene.host("client", ask_steadily);
+    scene.host("client", request_steadily);
     let (from, to) = ("client".into(), "server".into());
     scene.at(150, Fault::Delay { from, to, extra_us: 40_000, for_us: 100_000 });
     scene.run();
@@ -181,8 +181,8 @@ fn a_partition_into_groups_cuts_between_all_of_them_and_leaves_bridges() {
     let groups = vec![group(&["a", "a1"]), group(&["b", "b1"]), group(&["c"])];
     scene.at(50, Fault::PartitionGroups { groups, for_us: 1_000_000 });
     scene.run();
-    let what: Vec<_> = scene.diary.entries().into_iter().map(|entry| entry.1).collect();
-    assert_eq!(what, ["a1 to a", "b1 to b", "b1 to bridge"]);
+    let notes: Vec<_> = scene.diary.entries().into_iter().map(|entry| entry.1).collect();
+    assert_eq!(notes, ["a1 to a", "b1 to b", "b1 to bridge"]);
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn a_late_packet_holds_up_its_own_connection_and_nothing_else() {
         let rival = diary.clone();
         tokio::task::spawn_local(async move {
             holdover::time::sleep(Duration::from_millis(200)).await;
-            ask_once(rival).await;
+            request_once(rival).await;
         });
         let mut stream = TcpStream::connect("server:80").await.unwrap();
         for _ in 0..2 {
@@ -278,10 +278,10 @@ fn a_reset_breaks_established_connections_at_both_ends_and_spares_new_ones() {
         (105, "server ConnectionReset"),
         (120, "server got data"),
     ];
-    assert_eq!(entries, expected.map(|(at, what)| (at, what.to_owned())));
+    assert_eq!(entries, expected.map(|(at, notes)| (at, notes.to_owned())));
 }
 
-/// Sends ten datagrams of 972 bytes, which with their headers are a thousand, each 10 ms.
+/// Sends ten datagrams, 10 ms apart. Each has 1,000 bytes with its headers.
 async fn send_datagrams(_: Diary) {
     let socket = UdpSocket::bind("0.0.0.0:53").await.unwrap();
     for number in 0..10 {
@@ -299,7 +299,7 @@ async fn note_datagrams(diary: Diary) {
     }
 }
 
-/// What of ten datagrams arrives under a fault, in order.
+/// The datagrams that arrive under a fault, in order.
 fn datagrams(fault: impl FnOnce(String, String) -> Fault) -> Vec<(u64, String)> {
     let mut scene = Scene::new();
     scene.host("server", note_datagrams);
@@ -323,16 +323,15 @@ fn a_slow_link_takes_its_time_for_every_byte() {
 }
 
 #[test]
-fn a_slow_link_is_as_fast_as_ever_afterwards() {
+fn a_slow_link_recovers() {
     let entries =
         datagrams(|from, to| Fault::SlowLink { from, to, bytes_per_s: 100_000, for_us: 45_000 });
     let times: Vec<_> = entries.iter().map(|entry| entry.0).collect();
     assert_eq!(times, [25, 35, 45, 50, 55, 65, 75, 85, 95, 105]);
 }
 
-/// What waited for a slow link to be free was once on its way for seconds after everything had healed.
 #[test]
-fn what_a_fault_has_delayed_travels_on_when_it_ends() {
+fn delayed_packets_resume_when_the_fault_ends() {
     const EXTRA_US: u64 = 9_000_000;
     const FOR_US: u64 = 55_000;
     let kinds = [
@@ -343,18 +342,18 @@ fn what_a_fault_has_delayed_travels_on_when_it_ends() {
             Fault::ReorderDatagrams { from, to, percent, extra_us: EXTRA_US, for_us: FOR_US }
         },
     ];
-    for (place, kind) in kinds.into_iter().enumerate() {
+    for (index, kind) in kinds.into_iter().enumerate() {
         let entries = datagrams(kind);
         let times: Vec<_> = entries.iter().map(|entry| entry.0).collect();
-        assert_eq!(times, [60, 60, 60, 60, 60, 65, 75, 85, 95, 105], "fault {place}");
+        assert_eq!(times, [60, 60, 60, 60, 60, 65, 75, 85, 95, 105], "fault {index}");
     }
 }
 
 #[test]
-fn a_late_packet_travels_on_when_everything_heals() {
+fn a_late_packet_resumes_on_healing() {
     let mut scene = Scene::new();
     scene.host("server", serve);
-    scene.host("client", ask_once);
+    scene.host("client", request_once);
     scene.at(0, Fault::Late { from: "client".into(), to: "server".into(), extra_us: 9_000_000 });
     scene.world.heal_at(Duration::from_millis(50));
     scene.run();
@@ -394,7 +393,7 @@ fn some_datagrams_are_lost_doubled_or_overtaken_in_between() {
 }
 
 #[test]
-fn what_happens_to_datagrams_does_not_happen_to_connections() {
+fn datagram_faults_do_not_affect_connections() {
     let (from, to) = (|| "client".to_owned(), || "server".to_owned());
     let for_us = 10_000_000;
     let faults = [
@@ -405,7 +404,7 @@ fn what_happens_to_datagrams_does_not_happen_to_connections() {
     for fault in faults {
         let mut scene = Scene::new();
         scene.host("server", serve);
-        scene.host("client", ask_once);
+        scene.host("client", request_once);
         scene.at(0, fault);
         scene.run();
         assert_eq!(scene.diary.entries(), [(15, "served".into()), (20, "answered".into())]);

@@ -1,4 +1,4 @@
-//! Processes that freeze, crash, crash again and again, or are stuck in one task.
+//! Freezes, throttling, crashes, crash loops and stalls.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -11,25 +11,27 @@ use holdover::net::TcpStream;
 use holdover::point;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::faults::scene::{Scene, ask, ask_once, ask_steadily, crash, freeze, serve};
+use crate::faults::scene::{
+    Scene, crash, freeze, request_once, request_steadily, send_request, serve,
+};
 
 #[test]
 fn without_a_fault_an_exchange_takes_four_latencies() {
     let mut scene = Scene::new();
     scene.host("server", serve);
-    scene.host("client", ask_once);
+    scene.host("client", request_once);
     scene.run();
     assert_eq!(scene.diary.entries(), [(15, "served".into()), (20, "answered".into())]);
 }
 
 #[test]
-fn a_throttled_process_is_late_each_time_by_another_while_and_its_kernel_is_not() {
+fn throttling_delays_a_process_by_varying_amounts() {
     let mut scene = Scene::new();
     scene.host("server", serve);
-    scene.host("client", ask_steadily);
+    scene.host("client", request_steadily);
     scene.at(150, Fault::Throttle { host: "server".into(), by_us: 60_000, for_us: 1_400_000 });
     scene.run();
-    // A request that is on its way for 5 ms each 100 ms.
+    // A request is sent every 100 ms and takes 5 ms.
     let served = scene.diary.times("served");
     let late: Vec<_> = (1..).zip(&served).map(|(round, at)| at - (100 * round + 5)).collect();
     assert_eq!((late.len(), late[0]), (20, 0));
@@ -39,7 +41,7 @@ fn a_throttled_process_is_late_each_time_by_another_while_and_its_kernel_is_not(
 }
 
 #[test]
-fn a_throttled_process_does_at_once_what_has_come_up_while_it_waited() {
+fn a_throttled_process_runs_its_overdue_work_in_bursts() {
     let mut scene = Scene::new();
     scene.host("worker", |diary| async move {
         for round in 1..=20 {
@@ -52,7 +54,7 @@ fn a_throttled_process_does_at_once_what_has_come_up_while_it_waited() {
     });
     let (host, for_us) = ("worker".to_owned(), 900_000);
     scene.at(50, Fault::Throttle { host: host.clone(), by_us: 400_000, for_us });
-    // It goes on when the machine has booted anew.
+    // The throttle survives a reboot.
     scene.at(60, crash(&host, 10));
     scene.run();
     let done = scene.diary.times("done");
@@ -65,7 +67,7 @@ fn a_throttled_process_does_at_once_what_has_come_up_while_it_waited() {
 fn nothing_runs_on_a_frozen_host_and_overdue_timers_fire_at_the_thaw() {
     let mut scene = Scene::new();
     let diary = scene.diary.clone();
-    // Tokio's own timers and spawned tasks, without a trace of this crate.
+    // Only tokio's timers and tasks, without holdover's API.
     scene.world.host("worker", move || {
         let diary = diary.clone();
         async move {
@@ -143,11 +145,11 @@ fn a_crash_is_silent_until_the_host_is_back() {
     scene.host("server", serve);
     scene.host("client", |diary| async move {
         let mut stream = TcpStream::connect("server:80").await.unwrap();
-        // Waits for an answer that nobody owes it, so it would see a FIN or a reset.
+        // No response is due, so this read would only see a FIN or a reset.
         let error = holdover::time::timeout(Duration::from_secs(2), stream.read_u8()).await;
         assert_eq!(error.map(|_| ()), Err(holdover::time::Elapsed));
         diary.note("silence");
-        // Sent to the rebooted machine, which knows of no connection.
+        // The rebooted host does not know the connection.
         stream.write_all(b"ping").await.unwrap();
         let error = stream.read_u8().await.unwrap_err();
         diary.note(format!("{:?}", error.kind()));
@@ -168,7 +170,7 @@ fn a_crash_with_an_immediate_restart_is_silent_too() {
         let mut stream = TcpStream::connect("server:80").await.unwrap();
         let silence = holdover::time::timeout(Duration::from_secs(1), stream.read_u8()).await;
         diary.note(if silence.is_err() { "silence" } else { "noise" });
-        ask_once(diary).await;
+        request_once(diary).await;
     });
     scene.at(100, crash("server", 0));
     scene.run();
@@ -188,9 +190,9 @@ fn a_freeze_ends_with_the_process_that_it_held() {
     });
     scene.at(10, freeze("worker", 2_000));
     scene.at(100, crash("worker", 100));
-    // Nobody is there to be frozen, and so nobody is when it is back.
+    // The host is down, so this freeze has no effect, even after the restart.
     scene.at(150, freeze("worker", 2_000));
-    // The end of neither may end this one.
+    // The earlier freezes must not end this one when they expire.
     scene.at(210, freeze("worker", 5_000));
     scene.run();
     let expected = [(0, "booted"), (200, "booted"), (5_210, "worked")];
@@ -198,32 +200,32 @@ fn a_freeze_ends_with_the_process_that_it_held() {
 }
 
 #[test]
-fn what_is_sent_to_a_host_that_is_down_waits_until_it_is_up() {
+fn packets_to_a_crashed_host_wait_for_its_restart() {
     let mut scene = Scene::new();
     scene.host("server", serve);
     scene.host("client", |diary| async move {
         holdover::time::sleep(Duration::from_millis(200)).await;
-        ask_once(diary).await;
+        request_once(diary).await;
     });
     scene.at(100, crash("server", 1_000));
     scene.run();
-    // The SYN arrives 5 ms after the restart; from there on all is as usual.
+    // The SYN arrives 5 ms after the restart.
     assert_eq!(scene.diary.entries(), [(1_115, "served".into()), (1_120, "answered".into())]);
 }
 
 #[test]
-fn what_a_host_had_sent_before_its_crash_still_arrives() {
+fn packets_sent_before_a_crash_arrive() {
     let mut scene = Scene::new();
     scene.host("server", serve);
-    scene.host("client", ask_once);
-    // The server serves at 15 ms; its answer is on its way until 20 ms.
+    scene.host("client", request_once);
+    // The server responds at 15 ms, and the response is in flight until 20 ms.
     scene.at(17, crash("server", 1_000));
     scene.run();
     assert_eq!(scene.diary.entries(), [(15, "served".into()), (20, "answered".into())]);
 }
 
 #[test]
-fn a_crash_keeps_what_was_synced_and_loses_all_else() {
+fn a_crash_keeps_only_synced_data() {
     let mut scene = Scene::new();
     let memory_of_boots = Rc::new(Cell::new(0));
     scene.host("worker", move |diary| {
@@ -261,9 +263,9 @@ fn a_crash_keeps_what_was_synced_and_loses_all_else() {
 
 #[test]
 fn destructors_that_run_in_a_crash_reach_neither_disk_nor_network() {
-    /// Does on drop what it can to be noticed.
-    struct LastWords(Option<TcpStream>);
-    impl Drop for LastWords {
+    /// Writes to the disk and the network when it is dropped.
+    struct WriteOnDrop(Option<TcpStream>);
+    impl Drop for WriteOnDrop {
         fn drop(&mut self) {
             let _ = holdover::fs::write("/last-words", b"goodbye");
             let _ = holdover::fs::File::open("/last-words").and_then(|file| file.sync_all());
@@ -278,7 +280,7 @@ fn destructors_that_run_in_a_crash_reach_neither_disk_nor_network() {
     scene.host("worker", |diary| async move {
         diary.note(format!("{}", holdover::fs::exists("/last-words")));
         let stream = TcpStream::connect("server:80").await.unwrap();
-        let _words = LastWords(Some(stream));
+        let _guard = WriteOnDrop(Some(stream));
         std::future::pending::<()>().await;
     });
     scene.at(100, crash("worker", 100));
@@ -292,7 +294,7 @@ fn a_crashed_host_can_be_reached_again_and_again() {
     scene.host("server", serve);
     scene.host("client", |diary| async move {
         loop {
-            let answer = holdover::time::timeout(Duration::from_millis(100), ask()).await;
+            let answer = holdover::time::timeout(Duration::from_millis(100), send_request()).await;
             diary.note(if matches!(answer, Ok(Ok(()))) { "answered" } else { "failed" });
             holdover::time::sleep(Duration::from_millis(400)).await;
         }
@@ -307,13 +309,13 @@ fn a_crashed_host_can_be_reached_again_and_again() {
     assert!(late.clone().all(|entry| entry.1 != "failed"), "{:?}", late.collect::<Vec<_>>());
 }
 
-/// A worker that has work to do every 100 ms, and a heart that beats beside it.
-async fn work_with_a_heart(diary: holdover_tests::Diary) {
-    let heart = diary.clone();
+/// A worker with a job every 100 ms, and a separate heartbeat task.
+async fn work_with_heartbeat(diary: holdover_tests::Diary) {
+    let heartbeat = diary.clone();
     tokio::task::spawn_local(async move {
         loop {
             holdover::time::sleep(Duration::from_millis(100)).await;
-            heart.note("beat");
+            heartbeat.note("beat");
         }
     });
     for _ in 0..3 {
@@ -329,9 +331,9 @@ fn stall(for_ms: u64) -> Fault {
 }
 
 #[test]
-fn a_stall_stops_one_task_while_the_heart_beats_on() {
+fn a_stall_stops_one_task_and_not_the_heartbeat() {
     let mut scene = Scene::new();
-    scene.host("worker", work_with_a_heart);
+    scene.host("worker", work_with_heartbeat);
     let trigger = Trigger::Point { host: "worker".into(), name: "before-work".into(), nth: 2 };
     scene.plan(trigger, stall(450));
     let _ = scene.world.run_until(Duration::from_millis(1_050));
@@ -340,9 +342,9 @@ fn a_stall_stops_one_task_while_the_heart_beats_on() {
 }
 
 #[test]
-fn a_stall_waits_for_its_task_and_strikes_it_once() {
+fn a_stall_waits_for_its_task_and_applies_once() {
     let mut scene = Scene::new();
-    scene.host("worker", work_with_a_heart);
+    scene.host("worker", work_with_heartbeat);
     scene.at(150, stall(30));
     let _ = scene.world.run_until(Duration::from_secs(1));
     assert_eq!(scene.diary.times("worked"), [100, 230, 330]);
@@ -352,7 +354,7 @@ fn a_stall_waits_for_its_task_and_strikes_it_once() {
 fn a_stall_ends_when_all_heals_and_with_its_process() {
     let worked = |is_crashed: bool| {
         let mut scene = Scene::new();
-        scene.host("worker", work_with_a_heart);
+        scene.host("worker", work_with_heartbeat);
         scene.at(0, stall(1_000_000));
         if is_crashed {
             scene.at(200, crash("worker", 100));
@@ -367,10 +369,10 @@ fn a_stall_ends_when_all_heals_and_with_its_process() {
 }
 
 #[test]
-fn a_task_that_is_stalled_and_frozen_goes_on_after_both() {
+fn a_stalled_and_frozen_task_resumes_after_both() {
     for (freeze_ms, worked) in [(50, 300), (900, 1_050)] {
         let mut scene = Scene::new();
-        scene.host("worker", work_with_a_heart);
+        scene.host("worker", work_with_heartbeat);
         scene.at(0, stall(200));
         scene.at(150, freeze("worker", freeze_ms));
         let _ = scene.world.run_until(Duration::from_secs(2));
@@ -379,7 +381,7 @@ fn a_task_that_is_stalled_and_frozen_goes_on_after_both() {
 }
 
 #[test]
-fn a_crash_loop_crashes_as_often_as_it_says() {
+fn a_crash_loop_crashes_the_given_number_of_times() {
     let mut scene = Scene::new();
     scene.host("worker", |diary| async move {
         diary.note("booted");
@@ -389,7 +391,7 @@ fn a_crash_loop_crashes_as_often_as_it_says() {
     let (down_us, up_us) = (30_000, 50_000);
     scene.at(10, Fault::CrashLoop { host: "worker".into(), times: 3, down_us, up_us });
     scene.run();
-    // Up at 40, 120 and 200; between them down again after 50 ms each.
+    // The host is up at 40, 120 and 200 ms, the first two times for 50 ms.
     assert_eq!(scene.diary.times("booted"), [0, 40, 120, 200]);
     assert_eq!(scene.diary.times("worked"), [280]);
 }

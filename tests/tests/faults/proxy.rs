@@ -20,7 +20,7 @@ use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::faults::scene::{Scene, ask, serve};
+use crate::faults::scene::{Scene, send_request, serve};
 
 const HTTP_KINDS: [ProxyFaultKind; 3] =
     [HttpErrorBefore(429), HttpErrorAfter(502), DuplicateRequest];
@@ -82,7 +82,7 @@ async fn http_server(diary: Diary) {
     }
 }
 
-/// Posts `length` bytes to each of three paths, and reconnects only if it is told to.
+/// Posts `length` bytes to each of three paths, and reconnects only after `Connection: close`.
 async fn http_client(diary: Diary, length: usize) {
     let mut pooled = None;
     for path in ["/a", "/b", "/c"] {
@@ -294,7 +294,7 @@ fn a_time_trigger_forgets_an_idle_pool() {
         for mut stream in pool {
             ping(&mut stream, &diary).await;
         }
-        ask().await.unwrap();
+        send_request().await.unwrap();
     });
     scene.at(500, fault(ForgetConnection));
     scene.run();

@@ -1,9 +1,9 @@
-//! One fault of each kind, for tests that go through all of them.
+//! A sample fault of each kind.
 
 use holdover::fault::{Cut, DiskFault, ExecutionUnit, Fault, FaultKind, GoneFault};
 
-/// A fault of this kind that strikes `from` and what it sends to `to`. Both reach the point
-/// `before-work` and send messages of the kind `job`.
+/// A fault of this kind on the host `from`, or on its traffic to `to`. It assumes the failpoint `before-work` and
+/// messages of the kind `job`.
 pub(crate) fn sample(kind: FaultKind, from: &str, to: &str, for_us: u64) -> Fault {
     let (host, from, to) = (from.to_owned(), from.to_owned(), to.to_owned());
     match kind {

@@ -1,4 +1,4 @@
-//! A small world with a server, clients and a diary: the stage for every fault.
+//! A small world with a server and clients, shared by the fault tests.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 pub(crate) const REGISTERED: HostOptions = HostOptions { plain_timers: false };
 
-/// A world in which every packet takes 5 ms, and a diary of what its hosts did when.
+/// A world in which every packet takes 5 ms, and its hosts' diary.
 pub(crate) struct Scene {
     pub(crate) world: World,
     pub(crate) diary: Diary,
@@ -47,7 +47,7 @@ impl Scene {
     }
 }
 
-/// Answers each request of four bytes, as often as the client likes, and notes each.
+/// Echoes and notes each four-byte request.
 pub(crate) async fn serve(diary: Diary) {
     let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
     loop {
@@ -65,8 +65,7 @@ pub(crate) async fn serve(diary: Diary) {
     }
 }
 
-/// One request over a new connection.
-pub(crate) async fn ask() -> std::io::Result<()> {
+pub(crate) async fn send_request() -> std::io::Result<()> {
     let mut stream = TcpStream::connect("server:80").await?;
     stream.write_all(b"ping").await?;
     let mut reply = [0; 4];
@@ -74,20 +73,20 @@ pub(crate) async fn ask() -> std::io::Result<()> {
     Ok(())
 }
 
-/// Asks once and notes how that ended.
-pub(crate) async fn ask_once(diary: Diary) {
-    match ask().await {
+/// Sends one request and notes its result.
+pub(crate) async fn request_once(diary: Diary) {
+    match send_request().await {
         Ok(()) => diary.note("answered"),
         Err(error) => diary.note(format!("{:?}", error.kind())),
     }
 }
 
-/// A client that asks every 100 ms on one connection, from 100 ms on.
-pub(crate) async fn ask_steadily(diary: Diary) {
+/// Sends a request every 100 ms on one connection, starting at 100 ms.
+pub(crate) async fn request_steadily(diary: Diary) {
     let mut stream = TcpStream::connect("server:80").await.unwrap();
     for round in 1..=20 {
         let due = Duration::from_millis(100 * round);
-        let now = world::since_start().expect("only hosts ask");
+        let now = world::since_start().expect("clients run on hosts");
         holdover::time::sleep(due.saturating_sub(now)).await;
         diary.note("asked");
         stream.write_all(b"ping").await.unwrap();
@@ -96,9 +95,9 @@ pub(crate) async fn ask_steadily(diary: Diary) {
     }
 }
 
-pub(crate) async fn ask_for_ever(name: &str, diary: Diary) {
+pub(crate) async fn request_forever(name: &str, diary: Diary) {
     loop {
-        let answer = holdover::time::timeout(Duration::from_millis(400), ask()).await;
+        let answer = holdover::time::timeout(Duration::from_millis(400), send_request()).await;
         diary
             .note(format!("{name} {}", if matches!(answer, Ok(Ok(()))) { "ok" } else { "failed" }));
         holdover::time::sleep(Duration::from_millis(50)).await;

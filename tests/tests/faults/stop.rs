@@ -9,7 +9,7 @@ use holdover::world::{self, RestartPolicy, RunEnd, machine, sigterm};
 use holdover::{emit, fs};
 use holdover_tests::Diary;
 
-use crate::faults::scene::{Scene, ask_once, crash, freeze, serve};
+use crate::faults::scene::{Scene, crash, freeze, request_once, serve};
 
 fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
@@ -39,7 +39,7 @@ fn a_kill_before_the_response_closes_the_connection_without_it() {
     for (is_frozen_first, closed_ms) in [(false, 20), (true, 105)] {
         let mut scene = Scene::new();
         scene.host("server", serve);
-        scene.host("client", ask_once);
+        scene.host("client", request_once);
         if is_frozen_first {
             scene.plan(before_response(), freeze("server", 500));
             scene.at(100, kill("server", 500));
@@ -47,7 +47,7 @@ fn a_kill_before_the_response_closes_the_connection_without_it() {
             scene.plan(before_response(), kill("server", 500));
         }
         scene.run();
-        scene.diary.says(&[(15, "served"), (closed_ms, "UnexpectedEof")]);
+        scene.diary.assert_entries(&[(15, "served"), (closed_ms, "UnexpectedEof")]);
     }
 }
 
@@ -63,7 +63,7 @@ fn a_terminated_process_ends_with_its_handler_or_its_grace_period() {
         scene.host("worker", move |diary| drain(diary, drain_ms));
         scene.at(100, terminate("worker"));
         scene.run();
-        scene.diary.says(expected);
+        scene.diary.assert_entries(expected);
     }
 }
 
@@ -74,7 +74,7 @@ fn healing_does_not_shorten_a_grace_period() {
     scene.at(100, terminate("worker"));
     scene.world.heal_at(ms(200));
     scene.run();
-    scene.diary.says(&[(0, "started"), (400, "drained"), (400, "started")]);
+    scene.diary.assert_entries(&[(0, "started"), (400, "drained"), (400, "started")]);
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn a_slow_call_outlasts_healing_and_the_next_one_is_fast() {
     );
     scene.world.heal_at(ms(200));
     scene.run();
-    scene.diary.says(&[(2_100, "written")]);
+    scene.diary.assert_entries(&[(2_100, "written")]);
 }
 
 #[test]
@@ -104,7 +104,7 @@ fn a_power_loss_replaces_a_pending_restart() {
         scene.at(100, first);
         scene.at(200, crash("worker", 400));
         scene.run();
-        scene.diary.says(&[(0, "started"), (600, "started")]);
+        scene.diary.assert_entries(&[(0, "started"), (600, "started")]);
     }
 }
 
@@ -178,7 +178,7 @@ fn a_suspension_stops_only_the_monotonic_clock() {
     });
     scene.at(400, Fault::Suspend { host: "laptop".into(), for_us: 5_000_000 });
     scene.run();
-    scene.diary.says(&[(6_000, "[1s, 6s, 6s]")]);
+    scene.diary.assert_entries(&[(6_000, "[1s, 6s, 6s]")]);
 }
 
 #[test]
@@ -219,7 +219,7 @@ fn manual_stops_replay_as_a_plan() {
         step(manual.world.by_hand());
     }
     manual.run();
-    manual.diary.says(&expected);
+    manual.diary.assert_entries(&expected);
     let (plan, digest) = (manual.world.plan_so_far(), manual.world.digest());
     drop(manual);
 
@@ -228,7 +228,7 @@ fn manual_stops_replay_as_a_plan() {
         replay.world.plan(planned).unwrap();
     }
     replay.run();
-    replay.diary.says(&expected);
+    replay.diary.assert_entries(&expected);
     assert_eq!(replay.world.digest(), digest);
 }
 

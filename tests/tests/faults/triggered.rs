@@ -1,4 +1,4 @@
-//! Every trigger with every fault, on code that works, waits, sends and emits.
+//! Every trigger combined with every fault.
 
 use std::io::Write;
 use std::time::Duration;
@@ -22,15 +22,15 @@ const FOR_US: u64 = 300_000;
 const UNOBSERVED: &[FaultKind] =
     &[FaultKind::ClockStep, FaultKind::ShortWrites, FaultKind::FailMetadata];
 
-/// Writes down that something will be done.
+/// Appends to a journal and syncs it.
 fn journal() -> std::io::Result<()> {
     let mut journal = OpenOptions::new().append(true).create(true).open("/journal")?;
     journal.write_all(b"a job")?;
     journal.sync_all()
 }
 
-/// Every 50 ms a worker reaches a point, emits an event, sends a datagram, writes a job down
-/// and sends it. It outlives lost connections and failing disks.
+/// Every 50 ms, passes a failpoint, emits an event, sends a datagram, journals a job and sends it. Survives connection
+/// and disk errors.
 async fn work() {
     let heart = UdpSocket::bind("0.0.0.0:53").await.unwrap();
     for epoch in 1.. {
@@ -66,7 +66,7 @@ async fn work() {
     }
 }
 
-/// The same without a point, an event, a message or a registered timer: what any code is.
+/// Like [`work`], without failpoints, events, message kinds or registered timers.
 async fn plain_work() {
     let heart = UdpSocket::bind("0.0.0.0:53").await.unwrap();
     loop {
@@ -89,10 +89,10 @@ async fn plain_work() {
 }
 
 async fn echo() {
-    let ears = UdpSocket::bind("0.0.0.0:53").await.unwrap();
+    let heartbeats = UdpSocket::bind("0.0.0.0:53").await.unwrap();
     tokio::task::spawn_local(async move {
         let mut buffer = [0; 8];
-        while ears.recv_from(&mut buffer).await.is_ok() {}
+        while heartbeats.recv_from(&mut buffer).await.is_ok() {}
     });
     let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
     loop {
@@ -108,7 +108,7 @@ async fn echo() {
     }
 }
 
-/// Runs a second of work under one fault, if any; gives the digest of the run.
+/// The digest of one second of work under at most one fault.
 fn digest(is_plain: bool, planned: Option<(Trigger, Fault)>) -> [u8; 32] {
     let mut world = World::new(Seed(5), WorldConfig::default());
     let options = HostOptions { plain_timers: is_plain };
@@ -147,8 +147,7 @@ fn triggers() -> [Trigger; 4] {
     ]
 }
 
-/// What a digest sees of a fault even if it has no effect is that it fired, so a run is also
-/// compared with one in which a fault without any effect fires at the same moment.
+/// Injecting any fault changes the digest, so the baseline injects a harmless one at the same trigger.
 fn without_effect(trigger: Trigger) -> (Trigger, Fault) {
     (trigger, Fault::PartitionGroups { groups: vec![], for_us: 1 })
 }
@@ -170,13 +169,13 @@ fn every_trigger_works_with_every_fault() {
 #[test]
 fn packets_trigger_every_fault_on_code_without_any_annotation() {
     let without = digest(true, Some(without_effect(before_packet())));
-    // These strike what only annotated code has.
+    // These need failpoints or message kinds.
     let annotated =
         [FaultKind::Stall, FaultKind::LoseMessage, FaultKind::Redeliver, FaultKind::GoneStall];
     for kind in FaultKind::ALL {
         let fault = sample(*kind, "worker", "server", FOR_US);
         let with = digest(true, Some((before_packet(), fault)));
-        let is_felt = !UNOBSERVED.contains(kind) && !annotated.contains(kind);
-        assert_eq!(with != without, is_felt, "{kind}");
+        let has_effect = !UNOBSERVED.contains(kind) && !annotated.contains(kind);
+        assert_eq!(with != without, has_effect, "{kind}");
     }
 }

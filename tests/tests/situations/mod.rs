@@ -1,11 +1,9 @@
-//! Situations: what a sweep of the safe design comes to, and for each what it takes and what is
-//! not enough.
+//! The reference system's situations: their detectors, and how sweeps count them.
 //!
-//! `HOLDOVER_SEEDS` (`N` or `A..B`) makes the sweep larger; from 2000 seeds on, every situation
-//! has to be reached.
+//! `HOLDOVER_SEEDS` (`N` or `A..B`) enlarges the sweep. With 2,000 seeds or more, it must reach every situation.
 
 mod detectors;
-pub(crate) mod story;
+pub(crate) mod script;
 
 use std::collections::BTreeSet;
 
@@ -24,10 +22,10 @@ fn safe() -> Design {
     Design::named("push-before-ready").unwrap()
 }
 
-/// Within so many seeds, every situation is reached.
+/// The number of seeds that reach every situation.
 const ALL_WITHIN: u64 = 2_000;
 
-/// What a few hundred seeds are enough for, with a wide margin.
+/// Situations that a few hundred seeds reach with a wide margin.
 const FREQUENT: [&str; 14] = [
     "takeover-complete-before-first-write",
     "stale-write-before-first-write",
@@ -46,7 +44,7 @@ const FREQUENT: [&str; 14] = [
 ];
 
 #[test]
-fn a_sweep_reaches_what_is_frequent_and_a_long_one_everything() {
+fn a_sweep_reaches_the_expected_situations() {
     let asked = std::env::var("HOLDOVER_SEEDS").ok();
     let seeds =
         asked.map_or(0..400, |text| holdover::sweep::parse_seeds("HOLDOVER_SEEDS", &text).unwrap());
@@ -74,9 +72,10 @@ fn the_first_seed_that_reached_a_situation_reaches_it_again() {
 }
 
 #[test]
-fn what_is_required_and_not_reached_fails_a_sweep_in_which_all_invariants_held() {
+fn a_missed_required_situation_fails_the_sweep() {
     let sweep = || sweep_of(safe()).seeds(0..10);
-    let never = || situation!("never", "Nobody has this name.", Sight::Down { host: "Godot", .. });
+    let never =
+        || situation!("never", "An unknown host goes down.", Sight::Down { host: "Godot", .. });
     let begun = || situation!("begun", "Anything happens.", Sight::Event(_));
     let outcome = sweep().situations([never(), begun()]).require(["begun"]).run();
     assert!(outcome.holds());
@@ -86,21 +85,21 @@ fn what_is_required_and_not_reached_fails_a_sweep_in_which_all_invariants_held()
     let outcome = sweep().situations([never()]).require(["never"]).run();
     assert!(outcome.failures.is_empty() && !outcome.holds());
     assert_eq!(outcome.missing(), ["never"]);
-    assert!(outcome.failure_rate_below().is_some(), "no run failed, and that stays true");
+    assert!(outcome.failure_rate_below().is_some(), "no run failed");
 
     let outcome = sweep().require(["mispelt"]).run();
-    assert_eq!(outcome.missing(), ["mispelt"], "what does not exist is never reached");
+    assert_eq!(outcome.missing(), ["mispelt"], "an unknown situation is never reached");
 }
 
 #[test]
-fn looking_out_changes_no_run() {
+fn situations_do_not_change_runs() {
     let sweep = sweep_of(safe()).seeds(0..40);
     let blind = Sweep { situations: Vec::new(), ..sweep.clone() };
     assert_eq!(sweep.run().digest, blind.run().digest);
 }
 
 #[test]
-fn every_situation_has_a_name_of_its_own_a_meaning_and_a_source() {
+fn every_situation_has_a_unique_name_a_meaning_and_a_source() {
     let situations = catalogue();
     let names: BTreeSet<_> = situations.iter().map(Situation::name).collect();
     assert_eq!(names.len(), situations.len());
@@ -112,8 +111,8 @@ fn every_situation_has_a_name_of_its_own_a_meaning_and_a_source() {
     }
 }
 
-/// `HOLDOVER_RENDER=1` writes the page anew.
+/// `HOLDOVER_RENDER=1` regenerates the page.
 #[test]
-fn the_page_of_the_catalogue_is_up_to_date() {
+fn the_situation_catalogue_is_up_to_date() {
     assert_rendered("docs/situations.md", |_| to_markdown());
 }

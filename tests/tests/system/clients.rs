@@ -1,4 +1,4 @@
-//! Clients: the work of a run, which has to come to an end.
+//! Clients, whose completion ends a run.
 
 use std::future::pending;
 use std::time::Duration;
@@ -7,9 +7,9 @@ use futures_util::FutureExt as _;
 use holdover::system::{Closure, system};
 use holdover::time::sleep;
 
-use super::{finds, found, run_with};
+use super::{assert_finds, found, run_with};
 
-/// A shop whose only buyer does this.
+/// A system whose only client runs `work`.
 fn buyer<F>(work: impl Fn() -> F + Clone + Send + Sync + 'static) -> Closure
 where
     F: Future + 'static,
@@ -31,21 +31,28 @@ fn a_client_that_ends_ends_the_run() {
 }
 
 #[test]
-fn an_error_a_panic_and_work_without_end_are_findings() {
+fn an_error_a_panic_and_an_unfinished_client_are_findings() {
     let sold_out = || async { Err::<(), _>(std::io::Error::other("sold out")) };
-    finds(buyer(sold_out), "client-succeeds", "on buyer: the client returned an error: sold out");
+    assert_finds(
+        buyer(sold_out),
+        "client-succeeds",
+        "on buyer: the client returned an error: sold out",
+    );
     let broke = || async { assert!(pending::<()>().now_or_never().is_some(), "no money") };
-    finds(buyer(broke), "panic", "buyer panicked: no money");
+    assert_finds(buyer(broke), "panic", "buyer panicked: no money");
     let for_ever = || buyer(pending::<()>);
-    finds(for_ever(), "everything-settles", "buyer had not finished 60 s after all faults healed");
-    finds(
+    assert_finds(
+        for_ever(),
+        "everything-settles",
+        "buyer had not finished 60 s after all faults healed",
+    );
+    assert_finds(
         for_ever().settles_within(Duration::from_secs(5)),
         "everything-settles",
         "not finished 5 s",
     );
 }
 
-/// What is waited for is every client, and nobody else.
 #[test]
 fn a_run_waits_for_all_clients_and_for_no_other_host() {
     let shop = system("shop", |world| {

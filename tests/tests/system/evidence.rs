@@ -1,4 +1,4 @@
-//! Events of a type of one's own are evidence like those of the vocabulary.
+//! Custom event types are evidence, like the built-in ones.
 
 use std::time::Duration;
 
@@ -36,18 +36,18 @@ fn charges(cents: u64, faults: Vec<PlannedFault>) -> Run {
 }
 
 #[test]
-fn what_an_event_says_is_in_the_digest() {
+fn event_contents_enter_the_digest() {
     let digest = |cents| charges(cents, Vec::new()).digest;
     assert_eq!(digest(4_200), digest(4_200));
     assert_ne!(digest(4_200), digest(4_201));
 }
 
 #[test]
-fn events_of_ones_own_are_shown_and_found_by_their_type() {
+fn custom_events_are_shown_and_found_by_type() {
     let run = charges(4_200, Vec::new());
-    let told = timeline::of(&run, &[], Page::default());
+    let text = timeline::of(&run, &[], Page::default());
     for part in ["buyer", "CardCharged { cents: 4200 }", "Mrs Miller", "CameBack"] {
-        assert!(told.contains(part), "no {part} in {told}");
+        assert!(text.contains(part), "no {part} in {text}");
     }
     let kinds: Vec<_> = run.records.iter().map(|record| record.event.kind().to_string()).collect();
     assert_eq!(kinds, ["card-charged", "sent", "came-back"]);
@@ -56,12 +56,16 @@ fn events_of_ones_own_are_shown_and_found_by_their_type() {
 }
 
 #[test]
-fn a_fault_can_wait_for_an_event_of_ones_own() {
+fn a_custom_event_can_trigger_a_fault() {
     let at = |kind: &str| PlannedFault {
         trigger: Trigger::Event { kind: kind.into(), nth: 1, host: None },
         fault: Fault::Freeze { host: "buyer".into(), for_us: 40_000 },
     };
     let run = charges(1, vec![at("card-charged"), at("card-declined")]);
     assert_eq!(run.faults_fired.len(), 1, "nothing was declined");
-    assert!(run.settled_at >= Duration::from_millis(40), "it was frozen: {:?}", run.settled_at);
+    assert!(
+        run.settled_at >= Duration::from_millis(40),
+        "the freeze was injected: {:?}",
+        run.settled_at
+    );
 }

@@ -1,4 +1,4 @@
-//! The same system under the same seeds is the same in two processes.
+//! Runs are deterministic across processes.
 
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use holdover::system::system;
 use holdover::time::timeout;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// Each process has an address space, hash keys and an environment of its own.
+/// Each process has its own address space, hash keys and environment.
 #[test]
 fn two_processes_agree_about_every_run_of_a_closure() {
     let digest = |value: &str| {
@@ -20,7 +20,10 @@ fn two_processes_agree_about_every_run_of_a_closure() {
             .output()
             .unwrap();
         let out = String::from_utf8(output.stdout).unwrap();
-        let line = out.lines().find_map(|line| line.split_once("digest ")).expect("it was printed");
+        let line = out
+            .lines()
+            .find_map(|line| line.split_once("digest "))
+            .expect("the child prints a digest");
         line.1.to_owned()
     };
     let first = digest("C");
@@ -31,7 +34,7 @@ fn two_processes_agree_about_every_run_of_a_closure() {
 #[test]
 #[ignore = "another test runs it in processes of their own"]
 fn a_digest_is_printed() {
-    async fn ask() -> std::io::Result<u8> {
+    async fn request() -> std::io::Result<u8> {
         let mut stream = TcpStream::connect("server:80").await?;
         stream.write_u8(7).await?;
         stream.read_u8().await
@@ -48,7 +51,7 @@ fn a_digest_is_printed() {
         for client in ["client-1", "client-2"] {
             world.client(client, || async {
                 for turn in 0..5_u32 {
-                    let answer = timeout(Duration::from_millis(500), ask()).await;
+                    let answer = timeout(Duration::from_millis(500), request()).await;
                     emit(format!("{turn}: {answer:?}"));
                 }
             });

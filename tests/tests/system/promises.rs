@@ -1,4 +1,4 @@
-//! What the environment promises is kept by every part of the search, and by shrinking.
+//! The search and the shrinker respect the environment's assumptions.
 
 use std::io::Write;
 use std::time::Duration;
@@ -13,10 +13,9 @@ use holdover::system::{Environment, system};
 use holdover::time::timeout;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// Two stores that write down what they are told, and a client of both, which counts on being told
-/// within a second.
+/// Two stores that persist each request, and a client that expects a response from each within a second.
 fn stores(environment: Environment) -> Sweep {
-    async fn tell(store: &str) -> std::io::Result<()> {
+    async fn write(store: &str) -> std::io::Result<()> {
         let mut stream = TcpStream::connect((store, 80)).await?;
         stream.write_u8(1).await?;
         stream.read_u8().await.map(drop)
@@ -29,8 +28,8 @@ fn stores(environment: Environment) -> Sweep {
                     let mut file =
                         OpenOptions::new().append(true).create(true).open("/log").unwrap();
                     while let Ok(byte) = stream.read_u8().await {
-                        let is_kept = file.write_all(&[byte]).and_then(|()| file.sync_all());
-                        if is_kept.is_err() || stream.write_u8(byte).await.is_err() {
+                        let written = file.write_all(&[byte]).and_then(|()| file.sync_all());
+                        if written.is_err() || stream.write_u8(byte).await.is_err() {
                             break;
                         }
                     }
@@ -39,15 +38,15 @@ fn stores(environment: Environment) -> Sweep {
         }
         world.client("client", || async {
             for store in ["store-1", "store-2"] {
-                let told = timeout(Duration::from_secs(1), tell(store)).await;
-                holdover::ensure!("in-time", told.is_ok(), "{store} was silent for a second");
+                let result = timeout(Duration::from_secs(1), write(store)).await;
+                holdover::ensure!("in-time", result.is_ok(), "{store} was silent for a second");
             }
         });
     });
     stores.environment(environment).sweep()
 }
 
-fn promised() -> Environment {
+fn assumptions() -> Environment {
     Environment::default()
         .without([FaultKind::Late, FaultKind::Delay])
         .never_crashes("store-1")
@@ -58,9 +57,9 @@ fn promised() -> Environment {
 }
 
 #[test]
-fn no_plan_of_any_source_breaks_a_promise() {
+fn no_generated_plan_violates_an_assumption() {
     for mix in ["matrix=1", "swarm=1", "swarm=1,mutation=3"] {
-        let sweep = stores(promised()).mix(mix.parse().unwrap());
+        let sweep = stores(assumptions()).mix(mix.parse().unwrap());
         let environment = sweep.guide.environment();
         let mut search = sweep.search();
         let mut kinds = std::collections::BTreeSet::new();
@@ -75,15 +74,15 @@ fn no_plan_of_any_source_breaks_a_promise() {
                 search.learn(&plan, &features(&run));
             }
         }
-        assert!(kinds.len() > 5, "{mix}: there is not much left to go wrong: {kinds:?}");
+        assert!(kinds.len() > 5, "{mix}: too few fault kinds remain: {kinds:?}");
     }
 }
 
 #[test]
-fn shrinking_keeps_the_promises() {
-    let sweep = stores(promised());
+fn shrinking_respects_the_assumptions() {
+    let sweep = stores(assumptions());
     let outcome = sweep.clone().runs(100).run();
-    assert!(!outcome.failures.is_empty(), "a store that freezes is silent");
+    assert!(!outcome.failures.is_empty(), "a frozen store misses the deadline");
     for failure in outcome.failures.iter().take(5) {
         let (plan, finding) = (&failure.plan, &failure.finding);
         let small = sweep.shrink(plan, finding, Effort::runs(300), &mut |_| ()).unwrap();
@@ -93,8 +92,8 @@ fn shrinking_keeps_the_promises() {
 }
 
 #[test]
-fn what_was_promised_is_said_with_the_result() {
-    let outcome = stores(promised()).runs(1).run();
+fn the_summary_lists_the_assumptions() {
+    let outcome = stores(assumptions()).runs(1).run();
     let summary = holdover::report::terminal::summary(&outcome);
     for part in [
         "store-1 never crashes",

@@ -1,4 +1,4 @@
-//! What code logs with `tracing` is evidence like what it emits, whoever else listens.
+//! `tracing` receipts are evidence like emitted events, with or without another subscriber.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -26,12 +26,12 @@ use tracing::Subscriber;
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt as _};
 use tracing_subscriber::registry::LookupSpan;
 
-use super::{finds, found, run_with};
+use super::{assert_finds, found, run_with};
 
 const INTENT: &str = "sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
 
-/// How the bank says that a card was charged: at which try, and the how-manieth charge it was.
-type Tell = fn(u32, u64);
+/// Reports a charge, given its attempt id and the number of charges so far.
+type Report = fn(u32, u64);
 
 fn emits(attempt_id: u32, charges: u64) {
     let version = |number| ResourceVersion { version: Version(number), ..Default::default() };
@@ -68,8 +68,8 @@ fn writes_a_receipt(attempt_id: u32, charges: u64) {
     });
 }
 
-/// A bank that charges a card, and a buyer who asks again if there is no answer.
-fn payment(knows_payments: bool, tell: Tell) -> Closure {
+/// A bank that charges a card, and a buyer that retries on a timeout.
+fn payment(deduplicates: bool, report: Report) -> Closure {
     let bank = system("payment", move |world| {
         world.host("bank", move || async move {
             let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
@@ -77,9 +77,9 @@ fn payment(knows_payments: bool, tell: Tell) -> Closure {
             loop {
                 let (mut stream, _) = listener.accept().await.unwrap();
                 let Ok(attempt) = stream.read_u32().await else { continue };
-                if charges == 0 || !knows_payments {
+                if charges == 0 || !deduplicates {
                     charges += 1;
-                    tell(attempt, charges);
+                    report(attempt, charges);
                 }
                 let _ = stream.write_u8(1).await;
             }
@@ -101,21 +101,21 @@ fn payment(knows_payments: bool, tell: Tell) -> Closure {
 }
 
 #[test]
-fn what_is_logged_is_judged_as_if_it_had_been_emitted() {
-    // The answer is lost, at the moment at which the event says that the card was charged.
+fn logged_receipts_equal_emitted_events() {
+    // The partition starts at the charge, so the response is lost.
     let trigger = Trigger::Event { kind: "effect-committed".into(), nth: 1, host: None };
     let fault =
         Fault::Partition { a: vec!["bank".into()], b: vec!["buyer".into()], for_us: 1_500_000 };
-    for (knows_payments, expected) in [(false, Some("at-most-one-effect")), (true, None)] {
-        let run = |tell| {
+    for (deduplicates, expected) in [(false, Some("at-most-one-effect")), (true, None)] {
+        let run = |report| {
             let fault = PlannedFault { trigger: trigger.clone(), fault: fault.clone() };
-            run_with(payment(knows_payments, tell), vec![fault])
+            run_with(payment(deduplicates, report), vec![fault])
         };
         let emitted = run(emits);
         assert_eq!(emitted.finding.as_ref().map(Finding::class), expected);
         assert_eq!(emitted.faults_fired.len(), 1);
-        for told in [logs, writes_a_receipt] {
-            let logged = run(told);
+        for report in [logs, writes_a_receipt] {
+            let logged = run(report);
             assert_eq!(logged.finding, emitted.finding);
             assert_eq!(logged.records, emitted.records);
             assert_eq!(logged.digest, emitted.digest);
@@ -123,48 +123,48 @@ fn what_is_logged_is_judged_as_if_it_had_been_emitted() {
     }
 }
 
-/// A system of one host that does this.
+/// A system with one client that runs `code`.
 fn host(code: fn()) -> Closure {
     system("host", move |world| world.client("host", move || async move { code() }))
 }
 
 #[test]
-fn a_receipt_that_is_none_is_a_finding_with_its_event_its_field_and_its_place() {
+fn an_invalid_receipt_names_its_event_field_and_location() {
     let lacks =
         || tracing::info!(target: "holdover", resource = "card", epoch = 1, "takeover-complete");
-    let says = "takeover-complete lacks `worker`: expected a non-empty string (tests/tests/system/receipts.rs:";
-    finds(host(lacks), "evidence-is-whole", says);
+    let expected = "takeover-complete lacks `worker`: expected a non-empty string (tests/tests/system/receipts.rs:";
+    assert_finds(host(lacks), "evidence-is-whole", expected);
     let malformed = || tracing::info!(target: "holdover", operation_id = "op", attempt_id = -1, "outcome-unknown");
-    let says = "`attempt_id` of outcome-unknown cannot be read: expected a number below 2^32 (tests/tests/system";
-    finds(host(malformed), "evidence-is-whole", says);
+    let expected = "`attempt_id` of outcome-unknown cannot be read: expected a number below 2^32 (tests/tests/system";
+    assert_finds(host(malformed), "evidence-is-whole", expected);
     let misspelt = || tracing::info!(target: "holdover", "outcome-unkown");
-    finds(host(misspelt), "evidence-is-whole", "unknown event `outcome-unkown`");
+    assert_finds(host(misspelt), "evidence-is-whole", "unknown event `outcome-unkown`");
     let elsewhere = || tracing::info!(target: "holdovers", "outcome-unkown");
     assert_eq!(found(host(elsewhere)), None);
 }
 
 #[test]
-fn what_only_some_invariants_need_may_be_missing_if_they_are_not_asked() {
+fn a_field_is_required_only_by_the_invariants_that_use_it() {
     let without_version = || {
         tracing::info!(
             target: "holdover", operation_id = "payment-7", intent_hash = INTENT, resource = "card", worker = "bank",
             epoch = 1, version_after = 1, "effect-committed"
         );
     };
-    let asked = |invariant: InvariantId| {
+    let checking = |invariant: InvariantId| {
         host(without_version)
             .rule(move || Invariants::claiming(Guarantee::default()).only(&[invariant]))
     };
-    assert_eq!(found(asked(AtMostOneEffect)), None);
-    let says = "effect-committed lacks `version_before`, which no-lost-update requires (tests/tests/system/receipts";
-    finds(asked(NoLostUpdate), "evidence-is-whole", says);
+    assert_eq!(found(checking(AtMostOneEffect)), None);
+    let expected = "effect-committed lacks `version_before`, which no-lost-update requires (tests/tests/system/receipts";
+    assert_finds(checking(NoLostUpdate), "evidence-is-whole", expected);
 }
 
 /// The target of an event, and the span in which it was logged.
-type Heard = (String, Option<&'static str>);
+type Logged = (String, Option<&'static str>);
 
 #[derive(Clone, Default)]
-struct Notes(Arc<Mutex<Vec<Heard>>>);
+struct Notes(Arc<Mutex<Vec<Logged>>>);
 
 impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for Notes {
     fn on_event(&self, event: &tracing::Event<'_>, context: Context<'_, S>) {
@@ -174,7 +174,7 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for Notes {
 }
 
 #[test]
-fn whoever_listened_before_hears_everything_with_its_spans() {
+fn an_existing_subscriber_receives_every_event_with_its_span() {
     #[tracing::instrument]
     async fn charges() {
         tokio::task::yield_now().await;
@@ -182,7 +182,7 @@ fn whoever_listened_before_hears_everything_with_its_spans() {
         logs(1, 1);
         emits(2, 2);
     }
-    // Somebody may have been there while nobody listened.
+    // The call site may have been reached before there was a subscriber.
     logs(1, 1);
 
     let notes = Notes::default();
@@ -192,6 +192,7 @@ fn whoever_listened_before_hears_everything_with_its_spans() {
     world.client("bank", charges);
     let _ = world.run_for(Duration::from_secs(1));
     assert_eq!(world.records().len(), 2);
-    let heard = ["shop", "holdover", "holdover"].map(|target| (target.to_owned(), Some("charges")));
-    assert_eq!(*notes.0.lock().unwrap(), heard);
+    let logged =
+        ["shop", "holdover", "holdover"].map(|target| (target.to_owned(), Some("charges")));
+    assert_eq!(*notes.0.lock().unwrap(), logged);
 }

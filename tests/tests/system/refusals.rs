@@ -1,4 +1,4 @@
-//! Whoever uses it wrongly is told so: what was wrong, and what would be right.
+//! Misuse of the API gets an error that names the problem and the remedy.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -13,7 +13,7 @@ use holdover::system::{AnySystem, Closure, Environment, System, system};
 use holdover::world::World;
 use proptest::prelude::*;
 
-use super::finds;
+use super::assert_finds;
 
 fn shop() -> Closure {
     system("shop", |world| {
@@ -22,15 +22,15 @@ fn shop() -> Closure {
     })
 }
 
-/// What a panic says.
-fn panics(doing: impl FnOnce()) -> String {
-    let panic = catch_unwind(AssertUnwindSafe(doing)).expect_err("it is refused");
+/// The message of the panic that `action` must cause.
+fn panic_message(action: impl FnOnce()) -> String {
+    let panic = catch_unwind(AssertUnwindSafe(action)).expect_err("the call panics");
     let text = panic.downcast_ref::<String>().cloned();
     text.or_else(|| panic.downcast_ref::<&str>().map(ToString::to_string)).unwrap()
 }
 
 #[track_caller]
-fn says(error: &str, parts: &[&str]) {
+fn assert_contains(error: &str, parts: &[&str]) {
     for part in parts {
         assert!(error.contains(part), "no {part:?} in {error:?}");
     }
@@ -41,19 +41,19 @@ fn a_host_that_was_never_added() {
     let shop = system("shop", |world| {
         world.client("buyer", || async { TcpStream::connect("till:80").await.map(drop) });
     });
-    finds(shop, "client-succeeds", "till");
+    assert_finds(shop, "client-succeeds", "till");
 }
 
 #[test]
-fn a_fault_for_a_host_that_is_not_there() {
+fn a_fault_on_an_unknown_host() {
     let system = AnySystem::from(shop());
     let fault = Fault::Freeze { host: "tills".into(), for_us: 1 };
     let faults = vec![PlannedFault { trigger: Trigger::At { at_us: 0 }, fault }];
     let error = run(&system, &Plan { faults, ..quiet(system.simplest()) }).unwrap_err();
-    says(&error.to_string(), &["`tills`", "expected one of: till, buyer"]);
+    assert_contains(&error.to_string(), &["`tills`", "expected one of: till, buyer"]);
 }
 
-/// How many there are may be up to the work.
+/// The number of workers can depend on the workload.
 #[test]
 fn a_plan_that_takes_away_the_only_worker() {
     let shop = |workers: &'static [&str]| {
@@ -70,7 +70,7 @@ fn a_plan_that_takes_away_the_only_worker() {
     let plan = Plan { faults, ..quiet(().into()) };
     assert!(run(&shop(&["a", "b"]), &plan).is_ok());
     let error = run(&shop(&["a"]), &plan).unwrap_err().to_string();
-    says(&error, &["one of a, b may fail permanently, but no other exists"]);
+    assert_contains(&error, &["one of a, b may fail permanently, but no other exists"]);
 }
 
 #[test]
@@ -79,17 +79,17 @@ fn two_hosts_of_one_name() {
         world.host("till", || async {});
         world.client("till", || async {});
     });
-    says(&panics(|| drop(twins.sweep())), &["`till`", "already"]);
+    assert_contains(&panic_message(|| drop(twins.sweep())), &["`till`", "already"]);
 }
 
 #[test]
-fn nobody_who_asks_for_anything() {
+fn a_system_without_a_client() {
     let idle = system("idle", |world| world.host("till", || async {}));
     let error = Sweep::try_new(idle).unwrap_err().to_string();
-    says(&error, &["`idle` has no client", "world.client("]);
+    assert_contains(&error, &["`idle` has no client", "world.client("]);
 }
 
-/// A system whose works are numbers that no strategy finds, or that it does not admit.
+/// A system that admits only large workloads, and optionally cannot generate any.
 struct Picky {
     draws_nothing: bool,
 }
@@ -116,12 +116,15 @@ impl System for Picky {
 }
 
 #[test]
-fn a_work_that_cannot_be_drawn_or_done() {
+fn a_workload_that_cannot_be_generated_or_admitted() {
     let nothing = || drop(AnySystem::from(Picky { draws_nothing: true }).draw(Seed(1)));
-    says(&panics(nothing), &["`picky` generates no workload", "instead of filtering"]);
+    assert_contains(
+        &panic_message(nothing),
+        &["`picky` generates no workload", "instead of filtering"],
+    );
     let picky = AnySystem::from(Picky { draws_nothing: false });
     let error = run(&picky, &quiet(7.into())).unwrap_err().to_string();
-    says(&error, &["invalid workload for `picky`", "7 is below 1000"]);
+    assert_contains(&error, &["invalid workload for `picky`", "7 is below 1000"]);
 }
 
 fn saved() -> SavedPlan {
@@ -133,13 +136,16 @@ fn saved() -> SavedPlan {
 fn a_saved_plan_of_another_system_or_of_another_version_of_its_work() {
     let shop = AnySystem::from(shop());
     let error = shop.is_of("plan.toml", &saved()).unwrap_err().to_string();
-    says(&error, &["plan.toml", "`picky`", "not `shop`"]);
-    // The works of `picky` have become numbers; this one was a list of them.
+    assert_contains(&error, &["plan.toml", "`picky`", "not `shop`"]);
+    // The workload is a number, but this plan stores a list.
     let mut old = saved();
     old.plan.work = vec![1_234].into();
     let picky = AnySystem::from(Picky { draws_nothing: false });
     assert!(matches!(replay(&picky, old.clone()), Err(PlanError::Work { .. })));
-    says(&replay(&picky, old).unwrap_err().to_string(), &["invalid workload for `picky`", "u32"]);
+    assert_contains(
+        &replay(&picky, old).unwrap_err().to_string(),
+        &["invalid workload for `picky`", "u32"],
+    );
 }
 
 #[test]
@@ -147,5 +153,8 @@ fn a_saved_plan_of_another_format() {
     let text = saved().to_toml();
     assert_eq!(SavedPlan::from_toml("plan.toml", &text).unwrap(), saved());
     let error = SavedPlan::from_toml("plan.toml", &text.replace("format = 2", "format = 3"));
-    says(&error.unwrap_err().to_string(), &["plan.toml", "format 3", "reads formats 1 to 2"]);
+    assert_contains(
+        &error.unwrap_err().to_string(),
+        &["plan.toml", "format 3", "reads formats 1 to 2"],
+    );
 }

@@ -1,4 +1,4 @@
-//! Acceptance rows of one's own.
+//! Custom acceptance rows.
 
 use holdover::accept::{Acceptance, Status};
 use holdover::fault::{Fault, PlannedFault, Trigger};
@@ -16,7 +16,7 @@ use serde::Serialize;
 #[derive(Debug, Serialize)]
 struct Refused;
 
-/// A gate that refuses whoever knocks a third time, and lets in whoever knocks a fifth.
+/// A gate that refuses a visitor with three knocks, and wrongly opens for five.
 struct Gate;
 
 impl System for Gate {
@@ -43,12 +43,16 @@ impl System for Gate {
 
     fn acceptance(&self) -> Vec<Row> {
         let knocks = || {
-            situation!("knocks", "Somebody knocks.", Sight::Point { name: "before-knocking", .. })
+            situation!(
+                "knocks",
+                "The visitor knocks.",
+                Sight::Point { name: "before-knocking", .. }
+            )
         };
         let refused = || {
             Situation::new(
                 "refused",
-                "Somebody is refused.",
+                "The visitor is refused.",
                 || |sight: &Sight<'_>| matches!(sight, Sight::Event(record) if record.event.get::<Refused>().is_some()),
             )
         };
@@ -69,14 +73,18 @@ impl System for Gate {
             row("five-knocks", knocks()).unless_broken(["closed"]).happens_in(&5_u32, vec![]),
             row(
                 "never",
-                situation!("never", "Nobody has this name.", Sight::Down { host: "Godot", .. }),
+                situation!(
+                    "never",
+                    "An unknown host goes down.",
+                    Sight::Down { host: "Godot", .. }
+                ),
             ),
         ]
     }
 }
 
 #[test]
-fn a_row_passes_fails_or_was_not_come_to() {
+fn a_row_passes_fails_or_is_not_exercised() {
     let table = Acceptance::new(Sweep::new(Gate)).seeds(0).run().unwrap();
     let status = |name| table.row(name).unwrap().status;
     assert_eq!(status("three-knocks"), Status::Pass);
@@ -84,8 +92,8 @@ fn a_row_passes_fails_or_was_not_come_to() {
     assert_eq!(status("five-knocks"), Status::Fail);
     assert_eq!(status("never"), Status::NotExercised);
     assert!(!table.is_accepted());
-    let told = terminal(&table, &Saved::new());
-    assert!(told.contains("NOT ACCEPTED gate"), "{told}");
+    let text = terminal(&table, &Saved::new());
+    assert!(text.contains("NOT ACCEPTED gate"), "{text}");
     let packet = markdown(&table, &Saved::new());
     assert!(packet.contains("# Acceptance of `gate`: not accepted"), "{packet}");
     assert!(packet.contains("| Knock | It is refused | **pass** |"), "{packet}");

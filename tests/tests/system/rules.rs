@@ -1,4 +1,4 @@
-//! Rules of one's own, and the built-in ones for a system of one's own.
+//! Custom rules, and built-in invariants on a custom system.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -19,8 +19,8 @@ use holdover_model::lease::Epoch;
 use serde::Serialize;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::{finds, found, run_with};
-use crate::situations::story::receipt;
+use super::{assert_finds, found, run_with};
+use crate::situations::script::receipt;
 
 #[derive(Debug, Serialize)]
 struct Paid {
@@ -28,7 +28,7 @@ struct Paid {
     cents: u64,
 }
 
-/// A buyer who pays for these orders.
+/// A buyer that pays for these orders.
 fn pays(orders: &'static [(u32, u64)]) -> Closure {
     system("shop", move |world| {
         world.client("buyer", move || async move {
@@ -48,11 +48,11 @@ fn paid_once() -> Rule<BTreeSet<u32>> {
 #[test]
 fn a_rule_folds_over_the_events_of_its_type() {
     assert_eq!(found(pays(&[(1, 5), (2, 5)]).rule(paid_once)), None);
-    finds(pays(&[(1, 5), (2, 5), (1, 5)]).rule(paid_once), "paid-once", "order 1 again");
+    assert_finds(pays(&[(1, 5), (2, 5), (1, 5)]).rule(paid_once), "paid-once", "order 1 again");
 }
 
 #[test]
-fn a_rule_can_be_asked_once_at_the_end() {
+fn a_rule_can_be_checked_at_the_end() {
     let all_paid = || {
         Rule::new("all-paid", "In the end all is paid.", 0)
             .on(|sum, paid: &Paid| {
@@ -62,20 +62,20 @@ fn a_rule_can_be_asked_once_at_the_end() {
             .at_end(|sum| if *sum == 10 { Ok(()) } else { Err(format!("{sum} of 10")) })
     };
     assert_eq!(found(pays(&[(1, 5), (2, 5)]).rule(all_paid)), None);
-    finds(pays(&[(1, 5)]).rule(all_paid), "all-paid", "5 of 10");
+    assert_finds(pays(&[(1, 5)]).rule(all_paid), "all-paid", "5 of 10");
 }
 
 #[test]
-fn a_rule_can_hear_everything_with_who_said_it() {
+fn a_rule_can_receive_every_event_with_its_host() {
     let silence = || {
-        Rule::new("silence", "Nobody says anything.", ())
+        Rule::new("silence", "No event is emitted.", ())
             .on_any(|(), record| Err(format!("{} says {:?}", record.host, record.event)))
     };
-    finds(pays(&[(1, 5)]).rule(silence), "silence", "buyer says Paid");
+    assert_finds(pays(&[(1, 5)]).rule(silence), "silence", "buyer says Paid");
 }
 
 #[test]
-fn what_has_to_hold_at_one_place_is_said_there() {
+fn a_failed_ensure_is_a_finding() {
     let shop = |price: u32| {
         system("shop", move |world| {
             world.client("buyer", move || async move {
@@ -84,11 +84,10 @@ fn what_has_to_hold_at_one_place_is_said_there() {
         })
     };
     assert_eq!(found(shop(4)), None);
-    finds(shop(6), "cheap", "on buyer: it costs 6");
+    assert_finds(shop(6), "cheap", "on buyer: it costs 6");
 }
 
-/// A counter over TCP that forgets when it crashes, and somebody who adds to it until it has heard
-/// twice that it was counted.
+/// A volatile counter over TCP, and a client that retries until two increments are acknowledged.
 fn counter() -> Closure {
     system("counter", |world| {
         world.host("counter", || async {
@@ -108,23 +107,23 @@ fn counter() -> Closure {
         });
         world.client("client", || async {
             for order in 0..2 {
-                while !matches!(timeout(Duration::from_secs(1), ask(1)).await, Ok(Ok(_))) {}
+                while !matches!(timeout(Duration::from_secs(1), add(1)).await, Ok(Ok(_))) {}
                 emit(Paid { order, cents: 1 });
             }
         });
     })
 }
 
-/// Adds to the counter; gives what it is then.
-async fn ask(more: u8) -> std::io::Result<u8> {
+/// Adds to the counter and returns its new value.
+async fn add(more: u8) -> std::io::Result<u8> {
     let mut stream = TcpStream::connect("counter:80").await?;
     stream.write_u8(more).await?;
     stream.read_u8().await
 }
 
-/// Through the system's own interface, when everything has healed.
+/// The inspection uses the system's own interface, after all faults have healed.
 #[test]
-fn somebody_can_look_at_the_system_afterwards() {
+fn a_rule_can_inspect_the_system_afterwards() {
     let nothing_lost = || {
         Rule::new("nothing-lost", "What was acknowledged is there in the end.", 0)
             .on(|acknowledged, _: &Paid| {
@@ -134,7 +133,7 @@ fn somebody_can_look_at_the_system_afterwards() {
             .afterwards(|acknowledged| {
                 let acknowledged = *acknowledged;
                 async move {
-                    let count = ask(0).await.map_err(|error| error.to_string())?;
+                    let count = add(0).await.map_err(|error| error.to_string())?;
                     if count >= acknowledged {
                         return Ok(());
                     }
@@ -150,7 +149,7 @@ fn somebody_can_look_at_the_system_afterwards() {
     assert_eq!(finding.class(), "nothing-lost");
     assert!(finding.explanation().contains("2 were acknowledged, 1 are there"), "{finding:?}");
 
-    // And the whole machinery finds that by itself, as long as machines can crash.
+    // A default sweep finds the bug, unless crashes are excluded.
     let outcome = counter().rule(nothing_lost).sweep().runs(60).run();
     assert_eq!(outcome.first_of_each_class()[0].finding.class(), "nothing-lost");
     let never = Environment::default().never_crashes("counter").without([FaultKind::GoneCrash]);
@@ -158,18 +157,17 @@ fn somebody_can_look_at_the_system_afterwards() {
     assert!(outcome.holds(), "{}", terminal::summary(&outcome));
 }
 
-/// A rule whose events never come holds for lack of evidence. That is no reason to be calm.
+/// Such a rule holds only vacuously.
 #[test]
 fn a_rule_that_never_saw_its_event_is_named() {
-    let heard = |shop: Closure| shop.rule(paid_once).sweep().runs(9).run();
-    assert_eq!(heard(pays(&[(1, 5)])).unheard, [""; 0]);
-    let silent = heard(pays(&[]));
+    let sweep_of = |shop: Closure| shop.rule(paid_once).sweep().runs(9).run();
+    assert_eq!(sweep_of(pays(&[(1, 5)])).unheard, [""; 0]);
+    let silent = sweep_of(pays(&[]));
     assert_eq!(silent.unheard, ["paid-once: Paid"]);
     let summary = terminal::summary(&silent);
     assert!(summary.contains("never received the event:\n  paid-once: Paid"), "{summary}");
 }
 
-/// One effect under two attempts of an operation.
 fn applies_twice() -> Closure {
     system("shop", |world| {
         world.client("store", || async {
@@ -182,17 +180,21 @@ fn applies_twice() -> Closure {
 }
 
 #[test]
-fn the_built_in_invariants_can_be_asked_of_any_system_by_name() {
+fn built_in_invariants_can_be_selected_for_any_system() {
     let all = || Invariants::claiming(Guarantee::default());
-    // What is broken first: nobody was granted that lease.
-    finds(applies_twice().rule(all), InvariantId::NoForgedEpoch.as_str(), "worker-A");
-    let asked = |invariant| applies_twice().rule(move || all().only(&[invariant]));
-    finds(asked(InvariantId::AtMostOneEffect), InvariantId::AtMostOneEffect.as_str(), "op_1");
-    assert_eq!(found(asked(InvariantId::EpochMonotonic)), None);
+    // The first violation is that the lease was never granted.
+    assert_finds(applies_twice().rule(all), InvariantId::NoForgedEpoch.as_str(), "worker-A");
+    let checking = |invariant| applies_twice().rule(move || all().only(&[invariant]));
+    assert_finds(
+        checking(InvariantId::AtMostOneEffect),
+        InvariantId::AtMostOneEffect.as_str(),
+        "op_1",
+    );
+    assert_eq!(found(checking(InvariantId::EpochMonotonic)), None);
 }
 
 #[test]
-fn an_event_of_the_vocabulary_that_lacks_its_resource_is_named() {
+fn a_built_in_event_without_its_resource_is_a_finding() {
     let shop = system("shop", |world| {
         world.client("store", || async {
             let (resource, admits, epoch) = ("".into(), None, Epoch(1));
@@ -200,5 +202,9 @@ fn an_event_of_the_vocabulary_that_lacks_its_resource_is_named() {
         });
     });
     let all = || Invariants::claiming(Guarantee::default());
-    finds(shop.rule(all), "evidence-is-whole", "store emitted fence-advanced without its resource");
+    assert_finds(
+        shop.rule(all),
+        "evidence-is-whole",
+        "store emitted fence-advanced without its resource",
+    );
 }

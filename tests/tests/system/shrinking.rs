@@ -1,4 +1,4 @@
-//! Any work becomes small, whatever it consists of: over its data, with nothing known of its meaning.
+//! Any workload shrinks through its serialized form, without knowledge of its meaning.
 
 use holdover::ensure;
 use holdover::shrink::Effort;
@@ -32,7 +32,7 @@ struct Shipment {
     is_urgent: bool,
 }
 
-/// A scale that refuses everything but letters from 1,700 grams on.
+/// A scale that fails for parcels and pallets of 1,700 grams or more.
 struct Scale;
 
 impl System for Scale {
@@ -75,7 +75,7 @@ impl System for Scale {
 }
 
 #[test]
-fn lists_options_numbers_texts_and_variants_become_as_small_as_the_failure_allows() {
+fn lists_options_numbers_strings_and_variants_shrink() {
     let sweep = Sweep::new(Scale).seeds(0..40);
     let outcome = sweep.run();
     assert!(outcome.failures.len() > 20, "{} failures", outcome.failures.len());

@@ -74,14 +74,13 @@ fn shop(orders: u32) -> Closure {
     })
 }
 
-/// A plan without faults.
-fn calm() -> Plan {
+fn fault_free() -> Plan {
     Plan { heal_at_us: 60_000_000, ..quiet(().into()) }
 }
 
 /// The till's last response is lost while Ben is frozen.
-fn bad(orders: u32) -> Plan {
-    let mut plan = calm();
+fn lost_response(orders: u32) -> Plan {
+    let mut plan = fault_free();
     let lost = Fault::LoseDatagrams {
         from: "till".into(),
         to: "anna".into(),
@@ -99,10 +98,12 @@ fn bad(orders: u32) -> Plan {
 fn browser() -> Option<OsString> {
     let usual = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome"];
     let named = env::var_os("HOLDOVER_CHROMIUM");
-    let folders = env::var_os("PATH").unwrap_or_default();
+    let directories = env::var_os("PATH").unwrap_or_default();
     let on_path = || {
-        let folders = env::split_paths(&folders);
-        folders.flat_map(|folder| usual.map(|name| folder.join(name))).find(|file| file.is_file())
+        let directories = env::split_paths(&directories);
+        directories
+            .flat_map(|directory| usual.map(|name| directory.join(name)))
+            .find(|file| file.is_file())
     };
     let found = named.or_else(|| on_path().map(Into::into));
     if found.is_none() {
@@ -117,8 +118,8 @@ fn browser() -> Option<OsString> {
 
 /// Opens a page. Returns the resulting DOM.
 fn open(browser: &OsString, page: &str) -> String {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("page.html");
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("page.html");
     fs::write(&file, page).unwrap();
     let output = Command::new(browser)
         .args([
@@ -129,23 +130,23 @@ fn open(browser: &OsString, page: &str) -> String {
             "--enable-logging=stderr",
             WINDOW,
         ])
-        .arg(format!("--user-data-dir={}", folder.path().join("profile").display()))
+        .arg(format!("--user-data-dir={}", directory.path().join("profile").display()))
         .arg("--dump-dom")
         .arg(format!("file://{}", file.display()))
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&output.stderr);
-    let console: Vec<_> = said.lines().filter(|line| line.contains("CONSOLE")).collect();
-    assert!(console.is_empty(), "the page has said something on the console: {console:#?}");
+    let printed = String::from_utf8_lossy(&output.stderr);
+    let console: Vec<_> = printed.lines().filter(|line| line.contains("CONSOLE")).collect();
+    assert!(console.is_empty(), "the page logged to the console: {console:#?}");
     String::from_utf8(output.stdout).unwrap()
 }
 
 /// Runs `check.js` in a timeline. Returns its result.
-fn look(browser: &OsString, page: &str) -> Value {
+fn inspect(browser: &OsString, page: &str) -> Value {
     let checked = page.replace("</body>", &format!("<script>{CHECK}</script></body>"));
     let page = open(browser, &checked);
     let found = page.split_once(r#"<script type="application/json" id="checked">"#);
-    let found = found.unwrap_or_else(|| panic!("the page was not looked at: {page}")).1;
+    let found = found.unwrap_or_else(|| panic!("`check.js` did not run: {page}")).1;
     serde_json::from_str(found.split("</script>").next().unwrap()).unwrap()
 }
 
@@ -158,10 +159,10 @@ fn evaluate(browser: &OsString, page: &str, expression: &str) -> Value {
 }
 
 #[test]
-fn lanes_arrows_and_what_broke_are_where_the_data_say_and_the_keys_work() {
+fn the_timeline_matches_its_trace_and_responds_to_keys() {
     let Some(browser) = browser() else { return };
-    let trace = Trace::of(&shop(2).into(), &bad(2)).unwrap();
-    let seen = look(&browser, &html::timeline(&trace));
+    let trace = Trace::of(&shop(2).into(), &lost_response(2)).unwrap();
+    let seen = inspect(&browser, &html::timeline(&trace));
     assert_eq!(seen["heading"], "order-0001 was sold again");
     assert_eq!(seen["violation_is_seen"], true, "{seen}");
 
@@ -176,40 +177,44 @@ fn lanes_arrows_and_what_broke_are_where_the_data_say_and_the_keys_work() {
         assert!((from - lane(&message.from)).abs() <= 2, "{arrow} {message:?} {seen}");
         let fate = serde_json::to_value(message.fate).unwrap();
         assert_eq!(arrow[2], fate);
-        let is_there = (to - lane(&message.to)).abs() <= 4;
-        assert_eq!(is_there, !message.arrives.is_empty(), "what is lost does not arrive: {arrow}");
+        let has_arrived = (to - lane(&message.to)).abs() <= 4;
+        assert_eq!(
+            has_arrived,
+            !message.arrives.is_empty(),
+            "only delivered messages reach their lane: {arrow}"
+        );
     }
     assert!(arrows.iter().any(|arrow| arrow[2] == "lost"), "{seen}");
     let spans = seen["spans"].as_array().unwrap();
     let frozen = spans.iter().find(|span| span[1] == "frozen").unwrap();
     assert!((frozen[0].as_i64().unwrap() - lane("ben")).abs() <= 2, "{seen}");
 
-    // It rests on the two sales of the same order.
+    // The evidence is the two sales of one order.
     assert_eq!(
         seen["grounds"],
         serde_json::json!(["sold: order id order-0001", "sold: order id order-0001"])
     );
 
     let keys = &seen["keys"];
-    let says = |key: &str, part: &str| {
+    let assert_key = |key: &str, part: &str| {
         assert!(keys[key].as_str().is_some_and(|text| text.contains(part)), "{key}: {keys}");
     };
-    says("v", "sold-once");
-    says("up", "order-0001");
-    says("enter", "order_id");
+    assert_key("v", "sold-once");
+    assert_key("up", "order-0001");
+    assert_key("enter", "order_id");
     assert_eq!((&keys["escape"], &keys["slash"]), (&true.into(), &"search".into()));
-    says("plus", "17px");
+    assert_key("plus", "17px");
 }
 
 #[test]
 fn a_timeline_of_2000_events_opens_and_has_less_than_2_mib() {
     let Some(browser) = browser() else { return };
-    // All holds, so that nothing is left out.
-    let trace = Trace::of(&shop(1_000).into(), &calm()).unwrap();
+    // The run passes, so no entries are omitted.
+    let trace = Trace::of(&shop(1_000).into(), &fault_free()).unwrap();
     assert_eq!((trace.events.len(), trace.messages.len()), (2_000, 2_000));
     let page = html::timeline(&trace);
     assert!(page.len() < 2 << 20, "{} bytes", page.len());
-    let seen = look(&browser, &page);
+    let seen = inspect(&browser, &page);
     assert_eq!(seen["rows"], 4_000, "{}", seen["heading"]);
     println!("{} KiB, open after {} ms", page.len() >> 10, seen["opened_ms"]);
 }
@@ -237,7 +242,7 @@ fn repeated_entries_are_counted_and_the_finding_is_stated_once() {
                 .map(drop)
         });
     });
-    let page = html::timeline(&Trace::of(&poller.into(), &calm()).unwrap());
+    let page = html::timeline(&Trace::of(&poller.into(), &fault_free()).unwrap());
     let text = evaluate(&browser, &page, "document.body.innerText");
     let text = text.as_str().unwrap();
     for entry in [
@@ -280,7 +285,7 @@ fn a_missing_browser_fails_in_ci_and_is_reported_elsewhere() {
 }
 
 #[test]
-#[ignore = "it fails: the next test runs it"]
+#[ignore = "fails on purpose; the next test runs it"]
 fn a_test_that_fails() {
     let closed = holdover::system("closed", |world| {
         world.client("anna", || async { Err("it is closed on Sundays") });
@@ -289,16 +294,16 @@ fn a_test_that_fails() {
 }
 
 #[test]
-fn a_failing_test_writes_its_timeline_where_it_is_told_to() {
-    let folder = tempfile::tempdir().unwrap();
+fn a_failing_test_writes_its_timeline_to_holdover_html() {
+    let directory = tempfile::tempdir().unwrap();
     let output = Command::new(env::current_exe().unwrap())
         .args(["--ignored", "--exact", "a_test_that_fails"])
-        .env("HOLDOVER_HTML", folder.path().join("pages"))
+        .env("HOLDOVER_HTML", directory.path().join("pages"))
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    let page = said.lines().find_map(|line| line.strip_prefix("timeline: "));
-    let page = fs::read_to_string(page.unwrap_or_else(|| panic!("{said}"))).unwrap();
+    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    let page = printed.lines().find_map(|line| line.strip_prefix("timeline: "));
+    let page = fs::read_to_string(page.unwrap_or_else(|| panic!("{printed}"))).unwrap();
     assert!(page.contains("it is closed on Sundays"));
 }
 
@@ -338,7 +343,7 @@ fn lease_holder() -> Closure {
 #[test]
 fn a_conversation_folds_its_polls_and_shows_a_statement_on_selection() {
     let Some(browser) = browser() else { return };
-    let page = html::timeline(&Trace::of(&lease_holder().into(), &calm()).unwrap());
+    let page = html::timeline(&Trace::of(&lease_holder().into(), &fault_free()).unwrap());
     assert!(!page.contains("anna") && !page.contains("4711"));
     let seen = evaluate(
         &browser,

@@ -10,7 +10,7 @@ use holdover::process::{Postgres, Program, Redis, check_machine};
 use holdover::run::Run;
 use holdover::system::{AnySystem, Closure};
 
-/// Whether the test must be skipped, which it then says. CI fails instead.
+/// Whether the test must be skipped, in which case a notice is printed. CI fails instead.
 pub(crate) fn is_skipped() -> bool {
     let servers =
         || Postgres::new().locate().and(Redis::new().locate()).map_err(|error| error.to_string());

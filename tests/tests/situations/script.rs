@@ -1,4 +1,4 @@
-//! A run told by hand, sight by sight, to a single detector.
+//! Scripted sequences of sights, for testing one detector.
 
 use std::sync::Arc;
 
@@ -16,31 +16,31 @@ use holdover_model::resource::{ResourceId, ResourceVersion};
 use holdover_model::role::{Actor, Consent, Message};
 use holdover_reference::situation::catalogue;
 
-/// What has been told so far.
-pub(crate) struct Story {
+/// Feeds sights to a detector.
+pub(crate) struct Script {
     lookout: Lookout,
     at_ms: u64,
     records: u64,
 }
 
-/// Tells a story to the detector of a situation; whether it is reached.
-fn told(name: &str, tell: &dyn Fn(&mut Story)) -> bool {
+/// Whether a script reaches the named situation.
+fn reaches(name: &str, play: &dyn Fn(&mut Script)) -> bool {
     let situation = catalogue().into_iter().find(|one| one.name() == name);
     let situation = situation.unwrap_or_else(|| panic!("no situation is called {name}"));
-    let mut story = Story { lookout: Lookout::new(&[situation]), at_ms: 0, records: 0 };
-    tell(&mut story);
-    !story.lookout.reached().is_empty()
+    let mut script = Script { lookout: Lookout::new(&[situation]), at_ms: 0, records: 0 };
+    play(&mut script);
+    !script.lookout.reached().is_empty()
 }
 
-/// The first story reaches the situation, all others nearly do.
+/// Asserts that only the first script reaches the situation.
 #[track_caller]
-pub(crate) fn only_the_first_reaches(name: &str, stories: &[&dyn Fn(&mut Story)]) {
-    let reached: Vec<_> = stories.iter().map(|tell| told(name, *tell)).collect();
-    let expected: Vec<_> = (0..stories.len()).map(|index| index == 0).collect();
+pub(crate) fn only_the_first_reaches(name: &str, scripts: &[&dyn Fn(&mut Script)]) {
+    let reached: Vec<_> = scripts.iter().map(|play| reaches(name, *play)).collect();
+    let expected: Vec<_> = (0..scripts.len()).map(|index| index == 0).collect();
     assert_eq!(reached, expected, "{name}");
 }
 
-impl Story {
+impl Script {
     fn at_ns(&self) -> u64 {
         self.at_ms * 1_000_000
     }
@@ -49,7 +49,6 @@ impl Story {
         self.lookout.sees(sight);
     }
 
-    /// Time passes.
     pub(crate) fn later_ms(&mut self, ms: u64) -> &mut Self {
         self.at_ms += ms;
         self
@@ -68,12 +67,12 @@ impl Story {
         self
     }
 
-    pub(crate) fn hears(&mut self, host: &str, from: Actor, message: Message) -> &mut Self {
+    pub(crate) fn receives(&mut self, host: &str, from: Actor, message: Message) -> &mut Self {
         self.sees(&Sight::Shown { at_ns: self.at_ns(), host, what: &(from, message) });
         self
     }
 
-    pub(crate) fn strikes(&mut self, fault: &Fault) -> &mut Self {
+    pub(crate) fn injects(&mut self, fault: &Fault) -> &mut Self {
         self.sees(&Sight::Struck { at_ns: self.at_ns(), fault });
         self
     }
@@ -113,7 +112,7 @@ impl Story {
         self
     }
 
-    // What the roles do, as far as a detector can tell.
+    // The protocol's steps, as a detector sees them.
 
     /// A lease is granted, and its holder is ready.
     pub(crate) fn ready(&mut self, letter: &str, epoch: u64) -> &mut Self {
@@ -139,7 +138,7 @@ impl Story {
         self.emits(&format!("worker-{letter}"), event)
     }
 
-    /// The write of a try arrives.
+    /// An attempt's write arrives at the destination.
     pub(crate) fn arrives(&mut self, letter: &str, epoch: u64, attempt: u32) -> &mut Self {
         let apply = Message::Apply {
             envelope: envelope(attempt),
@@ -148,7 +147,7 @@ impl Story {
             expected: None,
             payload: Payload::new("any"),
         };
-        self.hears("destination", worker(letter), apply)
+        self.receives("destination", worker(letter), apply)
     }
 
     pub(crate) fn commits(&mut self, letter: &str, epoch: u64, attempt: u32) -> &mut Self {
@@ -180,7 +179,7 @@ impl Story {
         self.emits("destination", Event::FenceAdvanced { resource: rule(), admits, epoch })
     }
 
-    pub(crate) fn is_unanswered(&mut self, attempt: u32) -> &mut Self {
+    pub(crate) fn times_out(&mut self, attempt: u32) -> &mut Self {
         let (operation_id, attempt_id) = ("op_1".into(), AttemptId(attempt));
         self.emits("worker-A", Event::OutcomeUnknown { operation_id, attempt_id })
     }
@@ -200,10 +199,10 @@ impl Story {
         };
         let proposal = proposal.map(Into::into);
         let claim = Message::Claim { intent, proposal, consent, request_number: 1 };
-        self.hears("ledger", worker("A"), claim)
+        self.receives("ledger", worker("A"), claim)
     }
 
-    /// The ledger has given `op_1` to an intent.
+    /// The ledger assigns `op_1` to an intent.
     pub(crate) fn is_claimed(&mut self, intent: &Intent) -> &mut Self {
         let event = Event::OperationClaimed {
             operation_id: "op_1".into(),
@@ -231,7 +230,7 @@ fn rule() -> ResourceId {
     ResourceId::new("gateway/staging/rule")
 }
 
-/// What all stories are about, or a step like it.
+/// The intent of a step. All other fields are fixed.
 pub(crate) fn intent(step: &str) -> Intent {
     Intent {
         run_id: "cc-9021".into(),
