@@ -117,7 +117,7 @@ fn every_example_replays_from_its_file() {
 }
 
 #[test]
-fn the_packet_has_what_a_review_needs_and_no_payload() {
+fn the_review_packet_has_every_section_and_no_payload() {
     let table = table("push-before-ready", 40);
     let packet = markdown(&table, &Saved::new());
     for part in [

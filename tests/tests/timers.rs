@@ -95,7 +95,7 @@ fn timers_work_outside_of_a_simulation() {
         let started = Instant::now();
         holdover::time::sleep(Duration::from_millis(5)).await;
         assert!(started.elapsed() >= Duration::from_millis(5));
-        holdover::point("nobody-listens").await;
+        holdover::point("unwatched").await;
         world::emit(Event::FenceAdvanced {
             resource: ResourceId::new("rule/1"),
             admits: None,

@@ -134,8 +134,8 @@ pub(crate) fn read_into<T>(
         let (head, tail) = bytes.split_at(buffer.len().min(bytes.len()));
         // SAFETY: `head` is no longer than `buffer`, and lies in a separate allocation.
         unsafe {
-            buffer.as_mut_ptr().cast::<u8>().copy_from_nonoverlapping(head.as_ptr(), head.len())
-        };
+            buffer.as_mut_ptr().cast::<u8>().copy_from_nonoverlapping(head.as_ptr(), head.len());
+        }
         bytes = tail;
     }
     Some(result)

@@ -9,12 +9,12 @@ use holdover_model::check::Budget;
 use crate::stack::{Effect, Forgery, Intervention, Misuse};
 use holdover_engine::fault::{FaultKind, ProxyFaultKind};
 
-/// How the checker models a fault.
+/// The checker's model of a fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Counterpart {
     /// The budgets that the fault consumes, if any.
     pub budgets: &'static [Budget],
-    /// How they model the fault, or why none is needed.
+    /// A description of the model, or the reason that none is needed.
     pub how: &'static str,
 }
 

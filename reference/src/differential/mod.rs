@@ -68,7 +68,7 @@ pub enum Agreement {
         invariant: InvariantId,
         /// The bounds that contain the violation.
         within: Box<Bounds>,
-        /// Why simulation did not reproduce it. Set by [`explained`](Self::explained).
+        /// The reason that simulation did not reproduce it. Set by [`explained`](Self::explained).
         why_not: Option<NotShown>,
     },
     /// A simulated run fails, but the checker finds the design safe.

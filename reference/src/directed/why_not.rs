@@ -37,7 +37,7 @@ impl fmt::Display for NotInTheWorld {
     }
 }
 
-/// Why a counterexample was not reproduced.
+/// The reason that a counterexample was not reproduced.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum NotShown {
     /// The checker found no violation.

@@ -42,7 +42,7 @@ pub struct Timing {
     /// The silence after which the supervisor suspects a worker.
     #[serde(deserialize_with = "wait")]
     pub suspicion_us: u64,
-    /// How long the ledger and the destination retain an operation, if the design limits retention.
+    /// The retention period of the ledger and the destination, if the design limits it.
     #[serde(default = "a_day_us", deserialize_with = "span", skip_serializing_if = "is_a_day")]
     pub retention_us: u64,
 }

@@ -298,7 +298,7 @@ fn code_that_never_awaits_is_found_with_seed_plan_and_host() {
 
 /// The hung thread must not keep the process alive.
 #[test]
-fn a_process_whose_sweep_hangs_fails_and_says_why() {
+fn a_hung_sweep_fails_its_process_with_a_report() {
     let arguments = ["--exact", "a_sweep_that_hangs", "--ignored", "--nocapture"];
     let output = Command::new(std::env::current_exe().unwrap())
         .args(arguments)

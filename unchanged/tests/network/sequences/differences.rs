@@ -18,7 +18,7 @@ pub(super) struct Attempt<'a> {
 }
 
 impl Attempt<'_> {
-    /// Why the call would give another result than on Linux, if it would.
+    /// The reason that the call's result would differ from Linux's, if it would.
     pub(super) fn known_difference(&self) -> Option<&'static str> {
         let Self { call, slot, .. } = *self;
         let binds = matches!(call, Call::BindFree | Call::BindTaken);
