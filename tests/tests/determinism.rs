@@ -120,7 +120,7 @@ fn the_order_of_a_hash_map_is_found() {
 #[test]
 fn a_real_clock_is_found() {
     assert_diverges(|world, _| {
-        add(world, || async { send([format!("{:?}", SystemTime::now())]).await })
+        add(world, || async { send([format!("{:?}", SystemTime::now())]).await });
     });
     assert_diverges(|world, _| {
         add(world, || async { send([format!("{:?}", std::time::Instant::now())]).await });

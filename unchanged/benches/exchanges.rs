@@ -77,7 +77,7 @@ fn run(seed: u64, is_http: bool) {
     } else {
         for server in 0..SERVERS {
             world.host(&format!("server-{server}"), || async {
-                echo().await.expect("the server runs")
+                echo().await.expect("the server runs");
             });
         }
     }

@@ -1,6 +1,6 @@
 //! System calls by number, which behave like the libc functions of the same name.
 
-#![expect(clippy::many_single_char_names, code = "system call arguments are `a` to `f`")]
+#![expect(clippy::many_single_char_names, reason = "system call arguments are `a` to `f`")]
 
 use holdover_engine::world::machine;
 use holdover_engine::world::syscall::{is_on_host, is_simulated};

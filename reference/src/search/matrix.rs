@@ -68,7 +68,7 @@ impl Scenario {
     }
 
     /// Ranks the scenario's faults, without those that other scenarios cover.
-    fn ranked(self) -> search::Use__ {
+    fn ranked(self) -> search::Use {
         let mut faults = Vec::new();
         for (number, site) in self.sites.iter().enumerate() {
             let first = rank(&self, site);

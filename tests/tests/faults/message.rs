@@ -42,7 +42,7 @@ async fn receive_jobs(diary: Diary) {
 
 fn scene() -> Scene {
     let mut scene = Scene::new();
-    scene.host("worker", take);
+    scene.host("worker", receive_jobs);
     scene.host("queue", send_jobs);
     scene
 }

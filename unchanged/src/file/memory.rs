@@ -66,7 +66,7 @@ impl Memory for Shared {
         self.0.address.addr().get()
     }
 
-    fn to_libc_length(&self) -> usize {
+    fn length(&self) -> usize {
         self.0.length
     }
 
