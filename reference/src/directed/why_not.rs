@@ -37,10 +37,10 @@ impl fmt::Display for NotInTheWorld {
     }
 }
 
-/// Why a counterexample was not reproduced.
+/// The reason that a counterexample was not reproduced.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum NotShown {
-    /// The checker has found nothing.
+    /// The checker found no violation.
     NoCounterexample,
     /// Directed plans cannot express the counterexample.
     NotInTheWorld(NotInTheWorld),
