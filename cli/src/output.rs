@@ -37,7 +37,7 @@ pub fn say(text: &str) {
     let _ = try_say(text);
 }
 
-/// Like [`say`], for a command that stops when nobody reads its output.
+/// Like [`say`], for a command that stops when its output is closed.
 pub(crate) fn try_say(text: &str) -> std::io::Result<()> {
     if is_quiet() {
         return Ok(());

@@ -1,15 +1,15 @@
 //! Lints that the compiler cannot enforce: determinism, pure roles and layering.
 //!
-//! A rule bans a word; an exception names the file and says why it may.
+//! A rule bans a word; an exception names a file and gives its reason.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// A banned word, why it is banned, and who may use it all the same.
+/// A banned word, the reason for the ban, and the files that are exempt.
 struct Ban {
     word: &'static str,
     reason: &'static str,
-    /// In which folders it is banned.
+    /// The directories to which the ban applies.
     folders: &'static [&'static str],
     exceptions: &'static [(&'static str, &'static str)],
 }
@@ -24,7 +24,7 @@ const SIMULATED: &[&str] = &[
     "mcp/agents/src",
     "mcp/src",
 ];
-/// Where there is code.
+/// The directories that contain code.
 const FOLDERS: &[&str] = &[
     "audit/src",
     "audit/tests",
@@ -272,16 +272,52 @@ fn is_test_code(file: &str) -> bool {
     file.split(['/', '.']).any(|part| matches!(part, "tests" | "testing"))
 }
 
-/// The lines of code: without comments, and without the unit tests at the end.
+/// The numbered lines of a file, without comments and without top-level items under `#[cfg(test)]`.
 fn code(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    text.lines()
-        .enumerate()
-        .take_while(|(_, line)| *line != "#[cfg(test)]")
-        .map(|(index, line)| (index + 1, line.split("//").next().unwrap()))
+    let mut is_in_test_item = false;
+    let is_code = move |(_, line): &(usize, &str)| {
+        let is_skipped = is_in_test_item || *line == "#[cfg(test)]";
+        // rustfmt indents every line of an item but its first and last.
+        let ends_item = !line.starts_with([' ', '/']) && line.ends_with([';', '}']);
+        is_in_test_item = is_skipped && !ends_item;
+        !is_skipped
+    };
+    (1..)
+        .zip(text.lines())
+        .filter(is_code)
+        .map(|(number, line)| (number, line.split("//").next().unwrap()))
 }
 
 #[test]
-fn no_leak_of_determinism_and_no_impure_role() {
+fn only_test_items_and_comments_are_skipped() {
+    let text = "use a;\n#[cfg(test)]\nmod tests;\nfn b() {} // c\n#[cfg(test)]\nmod more {\n    fn d() {}\n\n}\nfn e() {}";
+    assert_eq!(
+        code(text).collect::<Vec<_>>(),
+        [(1, "use a;"), (4, "fn b() {} "), (10, "fn e() {}")]
+    );
+}
+
+#[test]
+fn comments_name_their_subject() {
+    let mut offences = Vec::new();
+    for (file, text) in FOLDERS.iter().flat_map(|folder| sources(folder)) {
+        let comments =
+            (1..).zip(text.lines()).filter(|(_, line)| line.trim_start().starts_with("//"));
+        for (number, comment) in comments {
+            let lower = comment.to_lowercase();
+            if ["anybody", "everybody", "nobody", "somebody", "whoever"]
+                .iter()
+                .any(|word| lower.contains(word))
+            {
+                offences.push(format!("{file}:{number}: {}", comment.trim()));
+            }
+        }
+    }
+    assert!(offences.is_empty(), "name the subject:\n{}", offences.join("\n"));
+}
+
+#[test]
+fn banned_words_are_absent() {
     let mut offences = Vec::new();
     for Ban { word, reason, folders, exceptions } in BANS {
         for (file, text) in folders.iter().flat_map(|folder| sources(folder)) {
@@ -328,7 +364,7 @@ fn every_select_is_biased() {
 }
 
 #[test]
-fn every_file_says_what_it_is_for() {
+fn every_file_has_a_module_comment() {
     for folder in FOLDERS {
         for (file, text) in sources(folder) {
             assert!(text.starts_with("//! "), "{file} does not begin with its purpose");

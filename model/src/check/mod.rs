@@ -191,6 +191,8 @@ pub(crate) fn explore(
 ) -> Explored {
     let began = Instant::now();
     let Query { system, mut reduction_set, settings_to_test, states_max } = query;
+    // On ordered links, an eager delivery could overtake earlier messages, or block later ones.
+    reduction_set.reductions.partial_order &= !options.assumptions.ordered_links;
     let bounds = system.bounds();
     let checks_livelocks = options.checks_livelocks && livelock::applies_to(bounds);
     let checks_settling =

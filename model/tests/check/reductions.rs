@@ -159,3 +159,17 @@ fn symmetry_preserves_message_order() {
     };
     assert_eq!((states(false), states(true)), (2463, 1243));
 }
+
+#[test]
+fn ordered_links_get_no_partial_order_reduction() {
+    let states = |partial_order| {
+        let options = Options {
+            reductions: Reductions { partial_order, ..Reductions::none() },
+            assumptions: Assumptions { ordered_links: true, ..Assumptions::none() },
+            ..Options::default()
+        };
+        let bounds = Bounds { attempts_max: 1, is_conditional: false, ..Bounds::default() };
+        check(&Design::default(), &[bounds], options).unique_states()
+    };
+    assert_eq!(states(true), states(false));
+}

@@ -90,10 +90,11 @@
 //! The omission condition covers safety only: an extra message in flight can help a state to
 //! settle. The deadlock check therefore discards the supervisor's messages, but it keeps others.
 //!
-//! Two cases are not covered, although the reduction stays enabled in them. On ordered links, an
-//! undelivered message blocks later ones, and an eager delivery can overtake earlier ones. And if a
-//! worker can crash while a second request for the same intent is on its way to it, the new job's
-//! ledger requests can overtake the old job's, which the ledger rule does not consider.
+//! The reduction is off on ordered links, where an undelivered message blocks later ones.
+//!
+//! One case is not covered, although the reduction stays enabled in it. If a worker can crash while
+//! a second request for the same intent is on its way to it, the new job's ledger requests can
+//! overtake the old job's, which the ledger rule does not consider.
 //!
 //! Eager steps can lengthen a run, so a safety counterexample is searched for again without this
 //! reduction.

@@ -26,7 +26,7 @@ const NEW_ROOT: &str = "/sys/root";
 /// Directories that show nothing of the machine, and whose contents a power loss erases.
 pub(crate) const VOLATILE: [&str; 4] = ["/dev", "/proc", "/run", "/sys"];
 
-/// Directories in which services expect to create files, whoever owns the real ones.
+/// Directories in which services expect to create files, even if another user owns the real ones.
 const WRITABLE: [&str; 5] = ["/tmp", "/var/cache", "/var/lib", "/var/log", "/var/tmp"];
 
 /// Files outside any overlay are copied up to this size. Larger ones are read-only.
