@@ -58,7 +58,7 @@ impl OwnedReadHalf {
             return Err(ReuniteError(self, other));
         }
         other.forget();
-        Ok(Arc::into_inner(self.0).expect("nobody has a third half"))
+        Ok(Arc::into_inner(self.0).expect("a stream has only two halves"))
     }
 }
 
@@ -85,7 +85,7 @@ impl OwnedWriteHalf {
 impl Drop for OwnedWriteHalf {
     fn drop(&mut self) {
         if self.ends_with_it {
-            // It may have ended already.
+            // Writing may already be shut down.
             let _ = self.stream.end_writes();
         }
     }

@@ -17,7 +17,7 @@ use super::{HostOptions, RunEnd, World, nanoseconds, request};
 /// # use holdover::{prelude::*, time::sleep, world::{RunEnd, WorldConfig}};
 /// # let mut world = World::new(Seed(1), WorldConfig::default());
 /// # use holdover::world::Ended;
-/// struct Rung(u32); // How often.
+/// struct Rung(u32); // The number of rings.
 /// impl Ended for Rung {
 ///     fn error(self) -> Option<String> {
 ///         (self.0 < 3).then(|| format!("the bell was rung {} times instead of 3", self.0))
@@ -52,7 +52,7 @@ impl Ended for ExitCode {
 
 impl<E: fmt::Display> Ended for Result<(), E> {
     fn error(self) -> Option<String> {
-        // Errors that have a cause show it so, where they are asked to.
+        // The alternate format includes the causes of errors such as anyhow's.
         self.err().map(|error| format!("{error:#}"))
     }
 }
@@ -67,8 +67,9 @@ const HOST_SUCCEEDS: &str = "host-succeeds";
 impl World {
     /// Adds a [host](Self::host) whose main task returns a `Result`, so that it can use `?`.
     ///
-    /// An error breaks the rule `host-succeeds`. After `Ok`, the tasks that the host spawned keep running.
-    /// With a [restart policy](Self::restart_policy), the process exits instead in both cases.
+    /// An error breaks the rule `host-succeeds`. After `Ok`, the tasks that the host spawned keep
+    /// running. With a [restart policy](Self::restart_policy), the process exits instead in both
+    /// cases.
     ///
     /// # Panics
     ///
@@ -137,7 +138,7 @@ impl World {
             }
         });
         let core = &mut *self.core.borrow_mut();
-        core.hosts.last_mut().expect("it was just added").client = Some(Workload::Busy);
+        core.hosts.last_mut().expect("the host was just added").client = Some(Workload::Busy);
     }
 
     /// Adds a client that is [off](Self::host_off) and has nothing to do until it is switched on.
@@ -148,7 +149,7 @@ impl World {
         F::Output: Ended,
     {
         self.client(name, work);
-        self.is_off_at_first();
+        self.start_switched_off();
     }
 
     /// Returns the names of the clients that have not finished.
@@ -177,9 +178,9 @@ impl World {
         if self.busy_clients().is_empty() {
             return RunEnd::Stopped;
         }
-        self.core.borrow_mut().ends_with_clients = true;
+        self.core.borrow_mut().ending.with_clients = true;
         let end = self.run_until_ns(nanoseconds(at));
-        self.core.borrow_mut().ends_with_clients = false;
+        self.core.borrow_mut().ending.with_clients = false;
         end
     }
 }
@@ -230,8 +231,8 @@ impl Core {
         }
         self.hosts[host].client = Some(Workload::Done);
         self.set_ready(host);
-        if self.ends_with_clients && !self.has_busy_client() {
-            self.stopped = true;
+        if self.ending.with_clients && !self.has_busy_client() {
+            self.ending.stopped = true;
             self.interrupt(host);
         }
     }
@@ -240,7 +241,7 @@ impl Core {
         if self.hosts[host].has_dialled_loopback {
             explanation += "; note that localhost is the simulated host: servers on the real machine are unreachable";
         }
-        self.is_broken(host, rule, explanation);
+        self.report_violation(host, rule, explanation);
     }
 
     pub(super) fn has_busy_client(&self) -> bool {
@@ -248,16 +249,16 @@ impl Core {
     }
 
     /// Records a violation. Only the first one is kept.
-    pub(super) fn is_broken(&mut self, host: usize, rule: &str, explanation: String) {
-        if self.is_heard(host) {
+    pub(super) fn report_violation(&mut self, host: usize, rule: &str, explanation: String) {
+        if self.accepts_violation(host) {
             let (name, rule) = (self.hosts[host].name.to_string(), rule.to_owned());
-            self.broken = Some(RunEnd::Broken { host: name, rule, explanation });
+            self.ending.broken = Some(RunEnd::Broken { host: name, rule, explanation });
             self.interrupt(host);
         }
     }
 
     /// Whether a violation on this host would be recorded.
-    pub(super) fn is_heard(&self, host: usize) -> bool {
-        !self.hosts[host].is_down() && !self.stopped && self.broken.is_none()
+    pub(super) fn accepts_violation(&self, host: usize) -> bool {
+        !self.hosts[host].is_down() && !self.ending.is_due()
     }
 }

@@ -1,7 +1,7 @@
-//! What each fault does to the world when it strikes, and how it ends.
+//! The effects of faults: how each one begins and ends.
 //!
-//! A new kind of fault is an arm in [`Core::begin`] and one in [`Core::end`]. Faults of one
-//! kind may overlap, so what is on is counted, never just set.
+//! A new kind of fault needs an arm in [`Core::begin`] and one in [`Core::end`]. Faults of one kind
+//! may overlap, so active faults are counted rather than flagged.
 
 mod by_hand;
 mod crash_loop;
@@ -14,8 +14,9 @@ mod stop;
 mod suspend;
 mod throttle;
 
-use super::active::{Active, Cause, State, Waiting};
-use super::engine::{Core, Happening};
+use super::active::{Active, Cause, State};
+use super::clock::capped_ns;
+use super::engine::{Core, ScheduledEvent};
 use super::host::{Sigterm, Workload};
 use super::link::remove_one;
 use super::network::{Half, Loss};
@@ -28,8 +29,7 @@ pub(crate) use stall::StallId;
 pub(super) use stop::SIGTERM_ADDRESS;
 pub use stop::{ProcessExit, SigtermHandled};
 
-/// How long a fault is on once it has taken hold; `None` for what happens once and is over,
-/// waits for something, or never ends.
+/// The duration of a fault. `None` if it is instantaneous, waits for a target or never ends.
 fn lasts_us(fault: &Fault) -> Option<u64> {
     match *fault {
         Fault::Freeze { for_us, .. }
@@ -69,113 +69,98 @@ fn lasts_us(fault: &Fault) -> Option<u64> {
 }
 
 impl Core {
-    /// A planned fault strikes.
-    pub(super) fn strike(&mut self, plan_index: usize) {
-        // What was written before this moment has left.
+    /// Injects a planned fault.
+    pub(super) fn inject(&mut self, plan_index: usize) {
+        // Data written before the fault must leave first.
         self.flush();
-        self.strike_now(plan_index);
+        self.inject_unflushed(plan_index);
     }
 
-    /// The same in the middle of sending, when there is nothing left to flush.
-    pub(super) fn strike_now(&mut self, plan_index: usize) {
-        self.befall(self.plans.planned[plan_index].fault.clone(), Cause::Plan(plan_index));
+    /// Like [`inject`](Self::inject), for use during a flush.
+    pub(super) fn inject_unflushed(&mut self, plan_index: usize) {
+        self.apply_fault(self.plans.planned[plan_index].fault.clone(), Cause::Plan(plan_index));
     }
 
-    /// A fault strikes, of the plan or not.
-    fn befall(&mut self, fault: Fault, cause: Cause) {
+    /// Records and applies a fault, planned or not.
+    fn apply_fault(&mut self, fault: Fault, cause: Cause) {
         let (plan_index, host) = match cause {
             Cause::Plan(plan_index) => (Some(plan_index), None),
             Cause::Host(host) => (None, Some(host)),
             Cause::Other => (None, None),
         };
-        let (at_ns, after_events) = (self.now_ns, self.records.len() as u64);
+        let (at_ns, after_events) = (self.now_ns, self.history.records.len() as u64);
         let fired = FiredFault { at_ns, after_events, plan_index, fault: fault.clone() };
-        self.digest.fault(host, &fired);
-        self.fired.push(fired);
+        self.history.digest.fault(host, &fired);
+        self.history.fired.push(fired);
         self.locate_fault(&fault, plan_index);
         self.halt_after_fault();
         if self.begin(&fault, cause) {
-            self.see(&Sight::Struck { at_ns: self.now_ns, fault: &fault });
+            self.observers.see(&Sight::Struck { at_ns: self.now_ns, fault: &fault });
             if let Some(lasts_us) = lasts_us(&fault) {
-                let is_last = plan_index.is_some_and(|index| self.plans.is_by_hand(index));
-                let id = self.put_on_for_good(fault, State::Plain, cause);
-                self.ends_after(id, lasts_us, is_last);
+                let is_manual = plan_index.is_some_and(|index| self.plans.is_by_hand(index));
+                let id = self.faults.activate(fault, State::Plain, cause, self.now_ns);
+                self.schedule_end(id, lasts_us, is_manual);
             }
         }
     }
 
-    /// A fault has taken hold that follows from something else. It ends in its time.
-    pub(super) fn holds(&mut self, fault: Fault) {
+    /// Registers a derived fault that is already in effect, and schedules its end.
+    pub(super) fn activate_derived(&mut self, fault: Fault) {
         if let Some(lasts_us) = lasts_us(&fault) {
-            self.put_on(fault, State::Plain, lasts_us);
+            self.activate_for(fault, State::Plain, lasts_us);
         }
     }
 
-    /// From now on a fault is on, for so long.
-    fn put_on(&mut self, fault: Fault, state: State, for_us: u64) -> u64 {
-        let id = self.put_on_for_good(fault, state, Cause::Other);
-        self.ends_after(id, for_us, false);
+    /// Registers an active fault that ends after `for_us`.
+    fn activate_for(&mut self, fault: Fault, state: State, for_us: u64) -> u64 {
+        let id = self.faults.activate(fault, state, Cause::Other, self.now_ns);
+        self.schedule_end(id, for_us, false);
         id
     }
 
-    fn ends_after(&mut self, id: u64, for_us: u64, is_last: bool) {
+    fn schedule_end(&mut self, id: u64, for_us: u64, is_manual: bool) {
         if for_us == FOR_EVER_US {
             return;
         }
         let ends_ns = self.now_ns.saturating_add(for_us.saturating_mul(1_000));
-        let happening = Happening::FaultEnds { id };
-        if is_last {
-            self.queue.push_last(ends_ns, Last::Ends, happening);
+        let event = ScheduledEvent::FaultEnds { id };
+        if is_manual {
+            self.queue.push_last(ends_ns, Last::Ends, event);
         } else {
-            self.queue.push(ends_ns, happening);
+            self.queue.push(ends_ns, event);
         }
     }
 
-    /// From now on a fault is on.
-    fn put_on_for_good(&mut self, fault: Fault, state: State, cause: Cause) -> u64 {
-        let id = self.next_active;
-        self.next_active += 1;
-        self.active.push(Active { id, fault, state, cause, since_ns: self.now_ns });
-        id
-    }
-
-    pub(super) fn fault_ends(&mut self, id: u64) {
-        if let Some(index) = self.active.iter().position(|active| active.id == id) {
-            let active = self.active.remove(index);
-            let retry_ns = self.now_ns.saturating_add(self.now_ns - active.since_ns);
-            self.retried_by_ns = self.retried_by_ns.max(retry_ns);
-            let was_resting = matches!(active.state, State::Rests);
-            self.end(&active);
-            self.see(&Sight::Ended { at_ns: self.now_ns, fault: &active.fault });
-            if let Fault::CrashLoop { .. } = active.fault {
-                self.go_on_crashing(active.fault, was_resting);
-            }
+    pub(super) fn end_fault(&mut self, id: u64) {
+        let Some(active) = self.faults.deactivate(id, self.now_ns) else { return };
+        self.end(&active);
+        self.observers.see(&Sight::Ended { at_ns: self.now_ns, fault: &active.fault });
+        if let Fault::CrashLoop { .. } = active.fault {
+            self.continue_crash_loop(active.fault, matches!(active.state, State::BetweenCrashes));
         }
     }
 
-    /// All faults end but those for good, and those that still wait never strike.
+    /// Ends all faults except permanent ones, and cancels those that are still armed.
     pub(super) fn heal(&mut self) {
-        if !self.unsent.is_empty() {
+        if !self.egress.unsent.is_empty() {
             self.flush();
         }
-        self.plans.disarm();
-        self.healed_ns = Some(self.now_ns);
-        self.healed_plans = self.plans.planned.len();
+        self.plans.cancel_all();
+        self.faults.disarm(self.now_ns);
         self.network.losses.clear();
         self.network.late.clear();
         self.network.proxies.armed.clear();
-        self.waiting = Waiting::default();
         self.heal_terminations();
-        let active = std::mem::take(&mut self.active).into_iter();
-        let (kept, over): (Vec<_>, Vec<_>) =
+        let active = std::mem::take(&mut self.faults.active).into_iter();
+        let (kept, ended): (Vec<_>, Vec<_>) =
             active.partition(|active| self.outlasts_healing(active));
-        self.active = kept;
-        for active in over {
+        self.faults.active = kept;
+        for active in ended {
             self.end(&active);
-            self.see(&Sight::Ended { at_ns: self.now_ns, fault: &active.fault });
+            self.observers.see(&Sight::Ended { at_ns: self.now_ns, fault: &active.fault });
         }
         for (from, to) in self.network.forget_late() {
-            self.hurry(from, to);
+            self.reschedule_delayed(from, to);
         }
     }
 
@@ -190,7 +175,7 @@ impl Core {
         }
     }
 
-    /// Tells whether there was anything for the fault to take hold of.
+    /// Applies a fault. Returns `false` if it had no target.
     fn begin(&mut self, fault: &Fault, cause: Cause) -> bool {
         match fault {
             Fault::Freeze { host, .. } => return self.freeze(self.host_of(host)),
@@ -208,10 +193,12 @@ impl Core {
             Fault::LoseResponse { from, to } => self.lose(from, to, Half::Response),
             Fault::Delay { from, to, extra_us, .. } => {
                 let (from, to) = (self.host_of(from), self.host_of(to));
-                self.network.link(from, to).extra_ns += extra_ns(*extra_us);
+                self.network.link(from, to).extra_ns += capped_ns(*extra_us);
             }
             Fault::Disk(fault) => self.begin_disk(fault),
-            Fault::Stall { host, point, .. } => self.await_stall(host, point, fault.clone()),
+            Fault::Stall { host, point, .. } => {
+                self.faults.arm_stall(self.host_of(host), point, fault.clone());
+            }
             Fault::CrashLoop { host, times, .. } => {
                 if *times == 0 {
                     return false;
@@ -227,10 +214,10 @@ impl Core {
                 }
             }
             Fault::ClockDrift { host, ppm, .. } => self.drift(host, i64::from(*ppm)),
-            Fault::PartitionGroups { groups, .. } => self.part(groups),
+            Fault::PartitionGroups { groups, .. } => self.partition_groups(groups),
             Fault::Late { from, to, extra_us } => {
                 let (from, to) = (self.host_of(from), self.host_of(to));
-                self.network.late.push((from, to, extra_ns(*extra_us)));
+                self.network.late.push((from, to, capped_ns(*extra_us)));
             }
             Fault::Reset { a, b } => self.reset_connections(self.host_of(a), self.host_of(b)),
             Fault::SlowLink { from, to, bytes_per_s, .. } => {
@@ -243,15 +230,15 @@ impl Core {
                 self.link_between(from, to).datagrams.duplication.push(*percent);
             }
             Fault::ReorderDatagrams { from, to, percent, extra_us, .. } => {
-                let how = (*percent, extra_ns(*extra_us));
-                self.link_between(from, to).datagrams.reordering.push(how);
+                let reordering = (*percent, capped_ns(*extra_us));
+                self.link_between(from, to).datagrams.reordering.push(reordering);
             }
             Fault::LoseMessage { .. } | Fault::Redeliver { .. } => match fault.check_proxy() {
                 Ok(Some(proxy)) => self.begin_proxy(&proxy, cause),
                 Ok(None) => self.await_message(fault),
                 Err(problem) => self.reject_proxy(fault, problem),
             },
-            Fault::Gone(fault) => return self.lose_for_good(fault),
+            Fault::Gone(fault) => return self.begin_permanent(fault),
             Fault::Throttle { host, by_us, .. } => self.throttle(self.host_of(host), *by_us),
             Fault::Kill { host, .. } => return self.kill(self.host_of(host)),
             Fault::Terminate { host, grace_us, restart_after_us } => {
@@ -292,21 +279,21 @@ impl Core {
             }
             Fault::Delay { from, to, extra_us, .. } => {
                 let (from, to) = (self.host_of(from), self.host_of(to));
-                self.network.link(from, to).extra_ns -= extra_ns(*extra_us);
-                self.hurry(from, to);
+                self.network.link(from, to).extra_ns -= capped_ns(*extra_us);
+                self.reschedule_delayed(from, to);
             }
             Fault::Disk(fault) => self.end_disk(fault),
             Fault::Stall { .. } => self.end_stall(&active.state),
             Fault::CrashLoop { host, .. } => {
-                if !matches!(active.state, State::Rests) {
+                if !matches!(active.state, State::BetweenCrashes) {
                     self.restart(self.host_of(host));
                 }
             }
             Fault::ClockDrift { host, ppm, .. } => self.drift(host, -i64::from(*ppm)),
-            Fault::PartitionGroups { groups, .. } => self.join(groups),
+            Fault::PartitionGroups { groups, .. } => self.rejoin_groups(groups),
             Fault::SlowLink { from, to, bytes_per_s, .. } => {
                 remove_one(&mut self.link_between(from, to).bytes_per_s, bytes_per_s);
-                self.hurry(self.host_of(from), self.host_of(to));
+                self.reschedule_delayed(self.host_of(from), self.host_of(to));
             }
             Fault::LoseDatagrams { from, to, percent, .. } => {
                 remove_one(&mut self.link_between(from, to).datagrams.loss, percent);
@@ -315,9 +302,9 @@ impl Core {
                 remove_one(&mut self.link_between(from, to).datagrams.duplication, percent);
             }
             Fault::ReorderDatagrams { from, to, percent, extra_us, .. } => {
-                let how = (*percent, extra_ns(*extra_us));
-                remove_one(&mut self.link_between(from, to).datagrams.reordering, &how);
-                self.hurry(self.host_of(from), self.host_of(to));
+                let reordering = (*percent, capped_ns(*extra_us));
+                remove_one(&mut self.link_between(from, to).datagrams.reordering, &reordering);
+                self.reschedule_delayed(self.host_of(from), self.host_of(to));
             }
             Fault::Throttle { host, by_us, .. } => {
                 self.end_throttle(self.host_of(host), *by_us);
@@ -347,19 +334,19 @@ impl Core {
         }
     }
 
-    /// A host never comes back: what begins here is not put on, so that nothing ends it.
-    fn lose_for_good(&mut self, fault: &GoneFault) -> bool {
+    /// Applies a permanent fault. It is not registered as active, so nothing ends it.
+    fn begin_permanent(&mut self, fault: &GoneFault) -> bool {
         let host = self.host_of(fault.host());
         match fault {
             GoneFault::Crash { .. } => self.crash(host),
             GoneFault::Freeze { .. } => {
-                let is_there = self.freeze(host);
-                self.hosts[host].frozen_for_good += u32::from(is_there);
-                return is_there;
+                let has_process = self.freeze(host);
+                self.hosts[host].permanent_freezes += u32::from(has_process);
+                return has_process;
             }
             GoneFault::CutOff { .. } => self.isolate(host),
             GoneFault::Stall { host, point } => {
-                self.await_stall(host, point, Fault::Gone(fault.clone()));
+                self.faults.arm_stall(self.host_of(host), point, Fault::Gone(fault.clone()));
             }
         }
         true
@@ -373,11 +360,10 @@ impl Core {
         }
     }
 
-    /// From now on the clocks of a host run faster by this much, or slower.
     fn drift(&mut self, host: &str, by_ppm: i64) {
         let host = self.host_of(host);
         self.hosts[host].clock.drift(self.now_ns, by_ppm);
-        // Its deadlines come earlier now, or later.
+        // The host's deadlines now fall at different world times.
         self.schedule_timers(host);
     }
 
@@ -388,9 +374,9 @@ impl Core {
         }
         state.frozen += 1;
         let is_first = state.frozen == 1;
-        if self.running == Some(host) {
+        if self.scheduler.running() == Some(host) {
             state.cut_off = true;
-            self.cut_off.push(host);
+            self.egress.cut_off.push(host);
             self.interrupt(host);
         }
         if is_first {
@@ -418,13 +404,13 @@ impl Core {
             self.dispatch((host, to), packet);
         }
         if self.hosts[host].lifecycle.exit_at_thaw.is_some() {
-            self.queue.push(self.now_ns, Happening::Supervise { host });
+            self.queue.push(self.now_ns, ScheduledEvent::Supervise { host });
         }
         self.timers_due(host);
         self.mark_ready(host);
     }
 
-    /// The power is gone.
+    /// Cuts a host's power.
     fn crash(&mut self, host: usize) {
         self.stop(host);
         self.hosts[host].disk.lose_power(0);
@@ -450,7 +436,7 @@ impl Core {
         self.resume(host);
         // These faults end with the process that they affected.
         let name = self.hosts[host].name.clone();
-        self.active.retain(|active| {
+        self.faults.active.retain(|active| {
             !matches!(&active.fault, Fault::Freeze { host, .. }
                 | Fault::FreezeOne { host, .. }
                 | Fault::Suspend { host, .. }
@@ -468,13 +454,13 @@ impl Core {
         if std::mem::take(&mut state.lifecycle.start_ns).is_none() && !state.is_down() {
             state.lifecycle.stopped_ns = self.now_ns;
         }
-        state.frozen = state.frozen_for_good;
+        state.frozen = state.permanent_freezes;
         state.lifecycle.sigterm = Sigterm::default();
         state.lifecycle.exit_at_thaw = None;
         state.slow_call_ends_ns = 0;
         state.thaw_wakers.clear();
         state.timers.clear();
-        state.throttle.give_up();
+        state.throttle.cancel_turn();
         let mut unsent: Vec<_> = state.outbox.drain(..).collect();
         for freeze in state.partial_freezes.drain(..) {
             for name in freeze.threads {
@@ -482,7 +468,7 @@ impl Core {
             }
             unsent.extend(freeze.outbox);
         }
-        self.crashed.push(host);
+        self.scheduler.crashed.push(host);
         unsent
     }
 
@@ -496,8 +482,8 @@ impl Core {
     fn come_up(&mut self, host: usize) {
         see!(self, host, Up);
         let state = &mut self.hosts[host];
-        // To its peers it was silent, so they have been sending again and again: what they
-        // sent arrives soon, and finds a kernel that knows none of it.
+        // The peers have been retransmitting to a silent host. Their segments now reach a kernel
+        // that no longer knows the connections.
         for (from, packet) in std::mem::take(&mut state.inbox) {
             self.transmit((from, host), packet);
         }
@@ -529,9 +515,4 @@ impl Core {
         }
         pairs
     }
-}
-
-/// Far beyond any run, and small enough that many of them can be added.
-fn extra_ns(extra_us: u64) -> u64 {
-    extra_us.saturating_mul(1_000).min(u64::MAX >> 20)
 }

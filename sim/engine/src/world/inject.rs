@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::engine::{Core, Happening};
+use super::engine::{Core, ScheduledEvent};
 use super::queue::Last;
 use super::{SentPacket, UnknownHost, World, nanoseconds};
 use crate::fault::{DiskFault, Fault, PlannedFault, Trigger};
@@ -53,15 +53,15 @@ impl World {
     #[doc(hidden)]
     pub fn knows_hosts_of(&self, planned: &PlannedFault) -> Result<(), UnknownHost> {
         let hosts = [planned.trigger.hosts(), planned.fault.hosts()].concat();
-        self.core.borrow().knows(&hosts)
+        self.core.borrow().check_hosts(&hosts)
     }
 
     /// Ends all faults except permanent ones. Frozen hosts resume, crashed hosts restart, and
-    /// faults that have not triggered yet are cancelled. Grace periods and slow disk calls that have
-    /// started run to their end.
+    /// faults that have not triggered yet are cancelled. Grace periods and slow disk calls that
+    /// have started run to their end.
     pub fn heal(&mut self) {
-        // A run may have been stopped in the very moment of a crash.
-        self.bury_crashed();
+        // The run may have stopped at the instant of a crash.
+        self.drop_crashed();
         self.core.borrow_mut().heal();
     }
 
@@ -74,29 +74,31 @@ impl World {
         })
     }
 
-    /// The time of the last fault or start of a process, or of the last retry after a fault, which may
-    /// lie ahead. `None` while a fault is active, armed or planned for a time, or a start is due.
+    /// The time of the last fault or start of a process, or of the last retry after a fault, which
+    /// may lie ahead. `None` while a fault is active, armed or planned for a time, or a start is
+    /// due.
     #[doc(hidden)]
     pub fn undisturbed_since(&self) -> Option<Duration> {
         let core = self.core.borrow();
         let is_armed = !(core.network.losses.is_empty()
             && core.network.late.is_empty()
-            && core.network.proxies.armed.is_empty()
-            && core.waiting.stalls.is_empty()
-            && core.waiting.messages.is_empty());
-        let is_scheduled = core.queue.iter().any(|happening| {
+            && core.network.proxies.armed.is_empty());
+        let is_scheduled = core.queue.iter().any(|event| {
             matches!(
-                happening,
-                Happening::Planned { .. } | Happening::Supervise { .. } | Happening::Start { .. }
+                event,
+                ScheduledEvent::Planned { .. }
+                    | ScheduledEvent::Supervise { .. }
+                    | ScheduledEvent::Start { .. }
             )
         });
-        let has_lost_host = core.fired.iter().any(|fired| fired.fault.takes_away().is_some());
-        if is_armed || is_scheduled || has_lost_host || !core.active.is_empty() {
+        let has_lost_host =
+            core.history.fired.iter().any(|fired| fired.fault.takes_away().is_some());
+        if is_armed || is_scheduled || has_lost_host || !core.faults.is_empty() {
             return None;
         }
         let starts_ns = core.hosts.iter().map(|host| host.lifecycle.started_ns);
-        let times_ns = starts_ns.chain(core.fired.last().map(|fired| fired.at_ns));
-        let ahead_ns = core.retried_by_ns.max(core.proxies_act_until_ns());
+        let times_ns = starts_ns.chain(core.history.fired.last().map(|fired| fired.at_ns));
+        let ahead_ns = core.faults.retried_by_ns.max(core.proxies_act_until_ns());
         let since = Duration::from_nanos(times_ns.fold(ahead_ns, u64::max));
         (!self.has_lingering_faults()).then_some(since)
     }
@@ -104,22 +106,24 @@ impl World {
     /// Schedules [`heal`](Self::heal) for a time since the start.
     pub fn heal_at(&mut self, at: Duration) {
         let core = &mut *self.core.borrow_mut();
-        core.queue.push(nanoseconds(at).max(core.now_ns), Happening::Heal);
+        core.queue.push(nanoseconds(at).max(core.now_ns), ScheduledEvent::Heal);
     }
 }
 
 impl Core {
-    /// Plans a fault, whose hosts are known to be there, and gives its index.
+    /// Plans a fault whose hosts have been checked, and returns its index.
     pub(super) fn plan(&mut self, planned: PlannedFault) -> usize {
         let trigger = planned.trigger.clone();
-        let plan_index = self.keep(planned);
+        let plan_index = self.add_to_plan(planned);
         let in_ns = |at_us: u64| at_us.saturating_mul(1_000).max(self.now_ns);
-        let happening = Happening::Planned { plan_index };
+        let event = ScheduledEvent::Planned { plan_index };
         match trigger {
-            Trigger::At { at_us } => self.queue.push(in_ns(at_us), happening),
-            Trigger::After { at_us: None } if !self.has_started => self.strike(plan_index),
+            Trigger::At { at_us } => self.queue.push(in_ns(at_us), event),
+            Trigger::After { at_us: None } if !self.scheduler.has_started => {
+                self.inject(plan_index);
+            }
             Trigger::After { at_us } => {
-                self.queue.push_last(in_ns(at_us.unwrap_or(0)), Last::Begins, happening);
+                self.queue.push_last(in_ns(at_us.unwrap_or(0)), Last::Begins, event);
             }
             Trigger::Point { .. } | Trigger::BeforePacket { .. } | Trigger::Event { .. } => {}
         }
@@ -127,7 +131,7 @@ impl Core {
     }
 
     /// Adds a fault to the plan, and sets up the backups or the proxy that it needs.
-    pub(super) fn keep(&mut self, planned: PlannedFault) -> usize {
+    pub(super) fn add_to_plan(&mut self, planned: PlannedFault) -> usize {
         self.back_up_for(&planned.fault);
         self.install_proxy_for(&planned.fault);
         let Self { hosts, plans, .. } = self;
@@ -137,11 +141,11 @@ impl Core {
         plans.add(planned, host_of)
     }
 
-    /// Has the disk backed up that a fault restores, if it does.
+    /// Starts backups of the disk that a fault restores, if any.
     pub(super) fn back_up_for(&mut self, fault: &Fault) {
         if let Fault::Disk(DiskFault::Restore { host, .. }) = fault {
             let host = self.host_of(host);
-            self.hosts[host].disk.back_up(self.now_ns, self.backup_every_ns);
+            self.hosts[host].disk.back_up(self.now_ns, self.settings.backup_every_ns);
         }
     }
 }

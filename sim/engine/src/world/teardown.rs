@@ -8,24 +8,24 @@ use crate::kernel::descriptor::Descriptors;
 
 impl World {
     /// Drops the processes of hosts that have crashed, were killed or have exited.
-    pub(super) fn bury_crashed(&mut self) {
+    pub(super) fn drop_crashed(&mut self) {
         // This follows every fault, before a program runs again or is dropped.
         self.locate_stopped_programs();
-        if !self.core.borrow().crashed.is_empty() {
-            self.bury();
+        if !self.core.borrow().scheduler.crashed.is_empty() {
+            self.drop_crashed_processes();
         }
     }
 
     #[cold]
-    fn bury(&mut self) {
+    fn drop_crashed_processes(&mut self) {
         loop {
-            let Some(host) = self.core.borrow_mut().crashed.pop() else { return };
+            let Some(host) = self.core.borrow_mut().scheduler.crashed.pop() else { return };
             self.stop_guest(host);
             self.core.borrow_mut().stop_collecting_events(host);
             // A host can also crash while it is down.
             if let Some(process) = self.machines[host].process.take() {
-                // tokio drops tasks in an order that differs between runs, and after a kill the peers
-                // would see it. So destructors do not get to close the sockets.
+                // tokio drops tasks in an order that differs between runs, and after a kill the
+                // peers would see it. So destructors do not get to close the sockets.
                 let is_killed = self.core.borrow().hosts[host].lifecycle.is_unreaped;
                 let open = is_killed.then(|| self.core.borrow_mut().sockets(host).take());
                 self.drop_process(host, process);
@@ -41,20 +41,21 @@ impl World {
         }
     }
 
-    /// Drops a process where its destructors can do no harm.
+    /// Drops a process within its host's context, so that its destructors' calls stay simulated.
     fn drop_process(&self, host: usize, process: Process) {
         {
             // These keep the runtime's descriptors open, which have to be closed on their host.
             let core = &mut *self.core.borrow_mut();
-            (core.hosts[host].process, core.runtimes[host]) = (None, None);
+            core.hosts[host].process = None;
+            core.scheduler.set_runtime(host, None);
         }
         let _host = context::enter(&self.core, host);
         process.end();
         threads::end(&self.core, host);
         let mut core = self.core.borrow_mut();
-        let panic = context::take_panic().or(core.panic.take());
-        if let Some(Panic { message, is_of_world: true }) = panic {
-            core.broken =
+        let panic = context::take_panic().or(core.thread_reports.panic.take());
+        if let Some(Panic { message, is_in_engine: true }) = panic {
+            core.ending.broken =
                 Some(RunEnd::Panicked { host: core.hosts[host].name.to_string(), message });
         }
     }
@@ -62,17 +63,16 @@ impl World {
 
 impl Drop for World {
     fn drop(&mut self) {
-        // The run is over: what destructors emit is not part of it.
+        // The run is over, so events from destructors must not be observed.
         self.core.borrow_mut().observers.clear();
-        self.core.borrow_mut().watchers.clear();
         for host in 0..self.machines.len() {
             if let Some(process) = self.machines[host].process.take() {
                 self.drop_process(host, process);
             }
         }
-        if self.lives.is_some() {
+        if self.thread_claim.is_some() {
             machine::finish_thread();
         }
-        machine::world_ends();
+        machine::unseed_thread();
     }
 }

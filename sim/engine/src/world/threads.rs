@@ -1,11 +1,11 @@
-//! The threads of a host beside that of its runtime.
+//! Scheduling the extra threads of a host.
 //!
-//! They are real ones, but hold still until they are given a turn. The world's own thread runs the runtime of
-//! each host, and when that has nothing to do gives the turn to one thread of the host after the other, until
-//! none can go on at this instant. So at any time one thread of a world runs, and all that is said here of "the
-//! calling thread" is true on each of them.
+//! They are real threads that block until they get a turn. The world's thread runs each host's
+//! runtime. When that is idle, it gives the turn to one of the host's threads after another, until
+//! none is runnable at this instant. Only one thread of a world runs at a time, so "the calling
+//! thread" in this crate can be any of them.
 //!
-//! What makes threads real is in `holdover-unchanged`; without it no host has a second one.
+//! `holdover-unchanged` creates the threads. Without it, every host has only one.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -14,35 +14,22 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use super::context;
-pub use super::context::Place;
-use super::deferred::Later;
+use super::deferred::Deferred;
 use super::engine::Core;
 use super::host::Host;
 use super::orphans;
 use super::polling::ClockPolling;
 use super::pulse::Pulse;
+use super::seat::{Place, Seat};
 use super::syscall::is_any_ready;
 use crate::kernel::descriptor::host_of;
 use crate::kernel::threads::{Name, Waited};
 
-/// How many turns a thread has to come to its own end, once its process is over.
+/// The number of turns that a thread gets to exit after its process has ended.
 const LAST_TURNS: u32 = 30;
 
-/// A thread that holds still until it is given a turn.
-pub trait Seat: Send + Sync {
-    /// Gives the turn to the thread, at this place, and waits until it gives it back. Says whether there will be
-    /// another: `false` if the thread has ended.
-    fn take_turn(&self, place: Place) -> bool;
-
-    /// Gives the turn back, and waits for the next one. For the thread itself.
-    fn rest(&self);
-
-    /// There will be no turn any more.
-    fn leave_behind(&self);
-}
-
-/// Has the threads of a host take turns until none can go on at this instant, but no more than so many. Gives how
-/// many it were.
+/// Runs a host's threads until none is runnable at this instant, for at most `turns_max` turns.
+/// Returns the number of turns.
 pub(super) fn take_turns(
     core: &Rc<RefCell<Core>>,
     host: usize,
@@ -57,8 +44,7 @@ pub(super) fn take_turns(
                 break;
             }
             core.end_thread_turn(host);
-            let is_held = core.stopped || core.broken.is_some() || !core.hosts[host].runs();
-            if is_held {
+            if core.ending.is_due() || !core.hosts[host].can_run() {
                 break;
             }
             core.next_thread(host)
@@ -74,7 +60,8 @@ pub(super) fn take_turns(
     turns
 }
 
-/// Waits on the thread of the runtime: the others go on, and when none can, time does for this host.
+/// Blocks the runtime's thread. The other threads run meanwhile, and when none can, the host's
+/// clock advances.
 pub(super) fn wait(core: &Rc<RefCell<Core>>, host: usize) -> Waited {
     loop {
         let next = core.borrow_mut().next_thread(host);
@@ -84,17 +71,17 @@ pub(super) fn wait(core: &Rc<RefCell<Core>>, host: usize) -> Waited {
             None => {
                 let core = &mut *core.borrow_mut();
                 let Some(until_ns) = core.next_deadline_ns(host) else {
-                    core.hosts[host].threads.give_up();
+                    core.hosts[host].threads.abandon_wait();
                     return Waited::CannotEnd;
                 };
-                core.stand_still_until(host, until_ns);
+                core.block_process_until(host, until_ns);
             }
         }
     }
 }
 
-/// The process of a host is over. Its threads can come to their own end: for them time flies, and nothing that
-/// they do has an effect. Who does not end is left behind.
+/// Lets the threads of a dead process exit. Their timeouts expire at once and their actions have no
+/// effect. A thread that does not exit is abandoned.
 pub(super) fn end(core: &Rc<RefCell<Core>>, host: usize) {
     let mut turns = BTreeMap::new();
     while !core.borrow().hosts[host].threads.is_alone() {
@@ -114,45 +101,45 @@ pub(super) fn end(core: &Rc<RefCell<Core>>, host: usize) {
         }
         let mut core = core.borrow_mut();
         let Some(until_ns) = core.next_deadline_ns(host) else { break };
-        core.hosts[host].stands_until_ns = until_ns;
+        core.hosts[host].blocked_until_ns = until_ns;
     }
     let host = &mut core.borrow_mut().hosts[host];
-    host.stands_until_ns = 0;
+    host.blocked_until_ns = 0;
     host.polling = ClockPolling::default();
     orphans::abandon(host.threads.sleepers());
     std::mem::take(&mut host.threads).seats().for_each(|seat| seat.leave_behind());
 }
 
 fn give_turn(core: &Rc<RefCell<Core>>, host: usize, name: Name, seat: &dyn Seat) {
-    let goes_on = seat.take_turn(Place::new(core, host));
+    let is_alive = seat.take_turn(Place { core: core.clone(), host });
     let threads = &mut core.borrow_mut().hosts[host].threads;
-    if !goes_on {
+    if !is_alive {
         threads.end(name);
     }
-    threads.is_back();
+    threads.return_to_main();
 }
 
 impl Core {
-    /// Whether running a host could do anything.
-    pub(super) fn can_go_on(&mut self, host: usize) -> bool {
-        if self.was_woken(host) {
+    /// Whether a host has a woken task or a runnable thread.
+    pub(super) fn is_runnable(&mut self, host: usize) -> bool {
+        if self.scheduler.was_woken(host) {
             return true;
         }
-        // Most hosts have no other thread, and this is asked of all of them at each instant.
+        // The fast path: this runs for every host at each instant, and most have one thread.
         if self.hosts[host].threads.is_alone() {
             return false;
         }
         let now_ns = self.monotonic_ns(host);
         let Host { threads, descriptors, sockets, .. } = &mut self.hosts[host];
-        threads.can_go_on(now_ns, |wanted| is_any_ready(descriptors, sockets, wanted))
+        threads.is_runnable(now_ns, |wanted| is_any_ready(descriptors, sockets, wanted))
     }
 
-    /// Wakes so many at most of those who wait at an address, on whatever host. Gives how many it were.
+    /// Wakes up to `at_most` threads that wait on an address, on any host. Returns their number.
     pub(super) fn wake(&mut self, address: usize, bits: u32, at_most: usize) -> usize {
         let mut woken = 0;
         for host in 0..self.hosts.len() {
             let more = self.hosts[host].threads.wake(address, bits, at_most - woken);
-            if more > 0 && self.running != Some(host) {
+            if more > 0 && self.scheduler.running() != Some(host) {
                 self.mark_ready(host);
             }
             woken += more;
@@ -160,23 +147,23 @@ impl Core {
         woken
     }
 
-    /// Sees to what was done to threads while no host could be asked.
-    pub(super) fn see_to_threads(&mut self) {
-        if self.later.is_empty() && !context::has_later() {
-            return; // Like nearly always, and this is asked all the time.
+    /// Applies the deferred wake-ups.
+    pub(super) fn apply_deferred(&mut self) {
+        if self.thread_reports.deferred.is_empty() && !context::has_deferred() {
+            return; // The fast path.
         }
-        let mut later = std::mem::take(&mut self.later);
-        later.extend(context::take_later());
-        for what in later {
-            match what {
-                Later::Wake { address, bits, at_most } => {
+        let mut deferred = std::mem::take(&mut self.thread_reports.deferred);
+        deferred.extend(context::take_deferred());
+        for wake_up in deferred {
+            match wake_up {
+                Deferred::Wake { address, bits, at_most } => {
                     self.wake(address, bits, at_most);
                 }
-                Later::Write { descriptor } => {
+                Deferred::Write { descriptor } => {
                     let host = host_of(descriptor);
-                    // The world knows by itself when the runtime of a host was woken.
+                    // The world detects a woken runtime by itself.
                     if self.hosts.get(host).is_some_and(|host| !host.threads.is_alone()) {
-                        // What is closed wakes nobody.
+                        // A closed descriptor has no waiter to wake.
                         let _ = self.write(host, descriptor, &[IoSlice::new(&1_u64.to_ne_bytes())]);
                     }
                 }
@@ -190,7 +177,7 @@ impl Core {
         threads.next(now_ns, |wanted| is_any_ready(descriptors, sockets, wanted))
     }
 
-    /// The time of the world at which the first deadline of a thread of this host comes.
+    /// The world time of the earliest deadline among a host's threads.
     fn next_deadline_ns(&self, host: usize) -> Option<u64> {
         let Host { threads, clock, .. } = &self.hosts[host];
         threads

@@ -6,7 +6,7 @@ use std::time::Duration;
 use holdover_events::lease::Timestamp;
 use tokio::time::Instant;
 
-use super::engine::{Core, Happening};
+use super::engine::{Core, ScheduledEvent};
 use super::host::{Host, TimerId};
 use super::nanoseconds;
 use super::sight::see;
@@ -14,7 +14,7 @@ use super::tap::Tapped;
 use crate::fault::Fault;
 
 impl Core {
-    /// Wakes `waker` when the host's clock shows `deadline`; `None` if it does already.
+    /// Wakes `waker` when the host's clock reaches `deadline`. Returns `None` if it already has.
     pub(crate) fn register_timer(
         &mut self,
         host: usize,
@@ -34,12 +34,12 @@ impl Core {
         Some(id)
     }
 
-    /// Keeps a registered deadline, with another waker; `false` if it has come.
+    /// Replaces the waker of a timer. Returns `false` if the timer is due.
     pub(crate) fn keep_timer(&mut self, host: usize, id: TimerId, waker: &Waker) -> bool {
         let state = &mut self.hosts[host];
         let waits = id.0 > state.clock.monotonic_ns(self.now_ns);
         if waits {
-            state.timers.rewake(id, waker);
+            state.timers.replace_waker(id, waker);
         }
         waits
     }
@@ -49,7 +49,7 @@ impl Core {
     }
 
     pub(crate) fn wall_clock(&self, host: usize) -> Timestamp {
-        self.hosts[host].clock.wall(self.start_unix_ns, self.local_ns(host))
+        self.hosts[host].clock.wall(self.settings.start_unix_ns, self.local_ns(host))
     }
 
     pub(super) fn monotonic_ns(&self, host: usize) -> u64 {
@@ -66,53 +66,54 @@ impl Core {
         self.hosts[host].clock.boot_time(self.local_ns(host))
     }
 
-    /// The world's time as far as the process of a host has got.
+    /// The world time as a host's process sees it, which is ahead after a blocking sleep.
     pub(super) fn local_ns(&self, host: usize) -> u64 {
-        self.now_ns.max(self.hosts[host].stands_until_ns)
+        self.now_ns.max(self.hosts[host].blocked_until_ns)
     }
 
-    /// The process does nothing for so long.
-    pub(super) fn stand_still(&mut self, host: usize, for_ns: u64) {
-        self.stand_still_until(host, self.local_ns(host).saturating_add(for_ns));
+    /// Blocks a process for `for_ns`.
+    pub(super) fn block_process(&mut self, host: usize, for_ns: u64) {
+        self.block_process_until(host, self.local_ns(host).saturating_add(for_ns));
     }
 
-    /// The process does nothing until then. What it still does before its next await happens at once, but its
-    /// clocks go on.
-    pub(super) fn stand_still_until(&mut self, host: usize, until_ns: u64) {
-        self.hosts[host].stands_until_ns = until_ns;
+    /// Blocks a process until `until_ns`. Its clocks advance at once, and it freezes at its next
+    /// await.
+    pub(super) fn block_process_until(&mut self, host: usize, until_ns: u64) {
+        self.hosts[host].blocked_until_ns = until_ns;
         if self.hosts[host].suspended_from.is_some() {
-            self.hosts[host].clock.runs_until(until_ns);
+            self.hosts[host].clock.mark_suspension(until_ns);
         }
         let lasts_us = (until_ns - self.now_ns).div_ceil(1_000);
         self.flush();
         if self.freeze(host) {
             let host = self.hosts[host].name.to_string();
-            self.holds(Fault::Freeze { host, for_us: lasts_us });
+            self.activate_derived(Fault::Freeze { host, for_us: lasts_us });
         }
     }
 
     pub(super) fn timers_due(&mut self, host: usize) {
-        if !self.hosts[host].runs() {
-            return; // They are overdue when it runs again.
+        if !self.hosts[host].can_run() {
+            return; // They fire when it runs again.
         }
         let state = &mut self.hosts[host];
         let monotonic_ns = state.clock.monotonic_ns(self.now_ns);
         state.timers.fire(monotonic_ns);
-        if state.timers.has_rested(monotonic_ns) || self.can_go_on(host) {
+        if state.timers.take_park_timeout(monotonic_ns) || self.is_runnable(host) {
             self.mark_ready(host);
         }
         self.schedule_timers(host);
     }
 
-    /// The runtime of a host has nothing to do at this instant, and before so much time has passed.
-    pub(super) fn rests(&mut self, host: usize, at_most: Option<Duration>) {
+    /// Parks a host's runtime for up to `at_most`, and ends its turn.
+    pub(super) fn park_runtime(&mut self, host: usize, at_most: Option<Duration>) {
         if let Some(timeout) = at_most.filter(|_| !self.hosts[host].is_guest) {
-            self.taps
+            self.observers
+                .taps
                 .report(|| Tapped::RuntimeWait { host: self.hosts[host].name.clone(), timeout });
         }
         let until_ns =
             at_most.map(|time| self.monotonic_ns(host).saturating_add(nanoseconds(time)));
-        self.hosts[host].timers.rests_until_ns = until_ns;
+        self.hosts[host].timers.parked_until_ns = until_ns;
         self.schedule_timers(host);
         if let Some(process) = &self.hosts[host].process {
             process.idle.end_run();
@@ -121,9 +122,9 @@ impl Core {
 
     /// Reports the calling thread's deadline to taps.
     pub(super) fn note_thread_wait(&mut self, host: usize, until_ns: u64) {
-        /// How long an idle thread of tokio's blocking pool waits for work.
+        /// The time for which an idle thread of tokio's blocking pool waits for work.
         const KEEP_ALIVE: Duration = Duration::from_secs(10);
-        if self.taps.senders.is_empty() {
+        if self.observers.taps.senders.is_empty() {
             return;
         }
         let timeout = Duration::from_nanos(until_ns.saturating_sub(self.monotonic_ns(host)));
@@ -132,10 +133,10 @@ impl Core {
             && tokio::task::try_id().is_none();
         let Host { name, threads, .. } = &self.hosts[host];
         if !is_idle_pool {
-            self.taps.report(|| Tapped::ThreadWait {
+            self.observers.taps.report(|| Tapped::ThreadWait {
                 host: name.clone(),
                 timeout,
-                is_main: threads.is_first(),
+                is_main: threads.is_main_running(),
             });
         }
     }
@@ -143,13 +144,13 @@ impl Core {
     pub(super) fn schedule_timers(&mut self, host: usize) {
         let now_ns = self.monotonic_ns(host);
         let Host { timers, threads, clock, .. } = &mut self.hosts[host];
-        // A thread whose deadline has come gets its turn now.
+        // A thread whose deadline has passed runs now, and needs no entry.
         let deadlines = timers.earliest_ns().into_iter().chain(threads.earliest_ns(now_ns));
         let Some(earliest_ns) = deadlines.min() else { return };
         let earliest_ns = clock.world_ns(earliest_ns);
         if timers.scheduled_ns.is_none_or(|scheduled_ns| earliest_ns < scheduled_ns) {
             timers.scheduled_ns = Some(earliest_ns);
-            self.queue.push(earliest_ns, Happening::Timers { host });
+            self.queue.push(earliest_ns, ScheduledEvent::Timers { host });
         }
     }
 }

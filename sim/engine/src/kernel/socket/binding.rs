@@ -1,4 +1,4 @@
-//! Who is at which address: binding, free ports, and where a packet comes from.
+//! Binding sockets, allocating ports and selecting source addresses.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -7,10 +7,10 @@ use libc::{
     EADDRINUSE, EADDRNOTAVAIL, EAFNOSUPPORT, EBADF, EINVAL, SO_REUSEADDR, SO_REUSEPORT, SOL_SOCKET,
 };
 
-use super::{Ends, Family, Kind, Socket, SocketId, Sockets, What, canonical, error};
+use super::{Ends, Family, Kind, Socket, SocketId, Sockets, State, canonical, error};
 
 impl Sockets {
-    /// `bind`. Port 0 is any that is free.
+    /// `bind`. Port 0 selects a free port.
     pub(crate) fn bind(&mut self, id: SocketId, address: SocketAddr) -> io::Result<()> {
         let socket = self.get(id)?;
         if socket.local.is_some() {
@@ -18,7 +18,7 @@ impl Sockets {
         }
         let address = socket.admit(address)?;
         let ip = address.ip();
-        let is_group = ip.is_multicast() && matches!(socket.what, What::Datagrams(_));
+        let is_group = ip.is_multicast() && matches!(socket.state, State::Datagrams(_));
         if !(ip.is_unspecified() || is_group || self.is_own(ip)) {
             return Err(error(EADDRNOTAVAIL));
         }
@@ -36,7 +36,7 @@ impl Sockets {
     /// Binds an unbound socket. A bound one may have shared its port, which a listener must not.
     pub(super) fn bind_for_listening(&mut self, id: SocketId) -> io::Result<()> {
         let socket = self.get(id)?;
-        let any = SocketAddr::new(socket.family.nobody(), 0);
+        let any = SocketAddr::new(socket.family.wildcard(), 0);
         match socket.local {
             Some(local) => self.check_unclaimed(id, local),
             None => self.bind(id, any),
@@ -74,7 +74,9 @@ impl Sockets {
             .range(first..)
             .take_while(move |(ends, _)| kind == Kind::Stream && ends.own_port == port)
             .filter_map(|(_, id)| Some((*id, self.all.get(*id)?)))
-            .filter(|(_, socket)| matches!(&socket.what, What::Stream(stream) if stream.holds_address()));
+            .filter(|(_, Socket { state, .. })| {
+matches!(state, State::Stream(stream) if stream.holds_address())
+});
         self.bound_at(kind, port).chain(connections)
     }
 
@@ -94,12 +96,13 @@ impl Sockets {
             return self.disconnect_local(id);
         }
         if let (Some(_), Some(local)) = (socket.peer.take(), &mut socket.local) {
-            local.set_ip(socket.bound_as.map_or(socket.family.nobody(), |bound_as| bound_as.ip()));
+            local
+                .set_ip(socket.bound_as.map_or(socket.family.wildcard(), |bound_as| bound_as.ip()));
         }
         Ok(())
     }
 
-    /// Whether an address is one of this machine.
+    /// Whether an address belongs to this machine.
     pub(crate) fn is_own(&self, ip: IpAddr) -> bool {
         ip.is_loopback() || self.addresses.contains(&ip)
     }
@@ -123,7 +126,7 @@ impl Sockets {
         }
     }
 
-    /// The next port that nobody has.
+    /// The next unused ephemeral port.
     fn free_port(&mut self, kind: Kind) -> Option<u16> {
         for _ in Self::FIRST_EPHEMERAL..=u16::MAX {
             let port = self.next_port;
@@ -135,7 +138,7 @@ impl Sockets {
         None
     }
 
-    /// Sees to it that a socket has an address from which `target` can be reached.
+    /// Binds a socket if necessary, and returns its source address for `target`.
     pub(super) fn bind_towards(
         &mut self,
         id: SocketId,
@@ -147,7 +150,7 @@ impl Sockets {
         } else {
             let kind = self.get(id)?.kind();
             let port = self.free_port(kind).ok_or_else(|| error(EADDRNOTAVAIL))?;
-            let local = SocketAddr::new(self.get(id)?.family.nobody(), port);
+            let local = SocketAddr::new(self.get(id)?.family.wildcard(), port);
             self.take_port(id, local)?;
             local
         };
@@ -158,7 +161,7 @@ impl Sockets {
         Ok(SocketAddr::new(source, local.port()))
     }
 
-    /// From which address of this machine another one is reached.
+    /// The local address from which `target` is reached.
     fn source_for(&self, target: IpAddr) -> Option<IpAddr> {
         if self.is_own(target) {
             return Some(target);
@@ -166,7 +169,7 @@ impl Sockets {
         self.addresses.iter().copied().find(|own| own.is_ipv4() == target.is_ipv4())
     }
 
-    /// The sockets that take what is sent to an address, those that name it before those that take all.
+    /// The sockets that receive packets for `target`: exact matches first, then wildcards.
     pub(super) fn bound_to(
         &self,
         kind: Kind,
@@ -175,7 +178,7 @@ impl Sockets {
         let bound = self.bound_at(kind, target.port());
         let is_at = move |socket: &Socket, names: bool| {
             socket.local.is_some_and(|local| {
-                local.ip().is_unspecified() != names && socket.takes_at(local.ip(), target.ip())
+                local.ip().is_unspecified() != names && socket.receives_at(local.ip(), target.ip())
             })
         };
         bound
@@ -187,32 +190,32 @@ impl Sockets {
 
 impl Socket {
     pub(super) fn kind(&self) -> Kind {
-        match &self.what {
-            What::Local(local) => local.kind,
-            What::Datagrams(_) => Kind::Datagram,
-            What::Unconnected | What::Listener(_) | What::Stream(_) => Kind::Stream,
+        match &self.state {
+            State::Local(local) => local.kind,
+            State::Datagrams(_) => Kind::Datagram,
+            State::Unconnected | State::Listener(_) | State::Stream(_) => Kind::Stream,
         }
     }
 
     /// Whether this socket keeps `socket` from its port at the address `ip`.
     fn excludes(&self, socket: &Self, ip: IpAddr) -> bool {
         let Some(theirs) = self.local.map(|local| local.ip()) else { return false };
-        // Where both could be meant, if there is such an address.
+        // The addresses at which the two could overlap.
         let contested: &[IpAddr] = match (theirs.is_unspecified(), ip.is_unspecified()) {
             (true, true) => &[Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()],
             (true, false) => &[ip],
             (false, _) => &[theirs],
         };
-        let meet = |at: &IpAddr| self.takes_at(theirs, *at) && socket.takes_at(ip, *at);
+        let meet = |at: &IpAddr| self.receives_at(theirs, *at) && socket.receives_at(ip, *at);
         let both =
             |option| [self, socket].iter().all(|socket| socket.options.is_on(SOL_SOCKET, option));
         let share =
-            both(SO_REUSEPORT) || both(SO_REUSEADDR) && !matches!(self.what, What::Listener(_));
+            both(SO_REUSEPORT) || both(SO_REUSEADDR) && !matches!(self.state, State::Listener(_));
         contested.iter().any(meet) && !share
     }
 
-    /// Whether it can have to do with an address of this family.
-    fn takes_family(&self, ip: IpAddr) -> bool {
+    /// Whether the socket supports the family of `ip`.
+    fn supports_family(&self, ip: IpAddr) -> bool {
         match self.family {
             Family::Unix => false,
             Family::V4 => ip.is_ipv4(),
@@ -220,34 +223,35 @@ impl Socket {
         }
     }
 
-    /// Whether it gets what is sent to an address, if it is bound to this one.
-    fn takes_at(&self, bound: IpAddr, ip: IpAddr) -> bool {
-        if bound.is_unspecified() { self.takes_family(ip) } else { bound == ip }
+    /// Whether the socket receives packets for `ip` when it is bound to `bound`.
+    fn receives_at(&self, bound: IpAddr, ip: IpAddr) -> bool {
+        if bound.is_unspecified() { self.supports_family(ip) } else { bound == ip }
     }
 
-    /// An address that was given to it, if it can do with such a one.
+    /// Checks an address's family, and returns its canonical form.
     pub(super) fn admit(&self, address: SocketAddr) -> io::Result<SocketAddr> {
         let is_of_family = address.is_ipv4() == (self.family != Family::V6);
         let address = canonical(address);
-        if !is_of_family || !self.takes_family(address.ip()) {
+        if !is_of_family || !self.supports_family(address.ip()) {
             return Err(error(EAFNOSUPPORT));
         }
         Ok(address)
     }
 
-    /// The same for the other end. A socket for datagrams of IPv6 takes addresses of IPv4 there as they are.
+    /// Like [`admit`](Self::admit), for a peer's address. An IPv6 datagram socket also accepts
+    /// plain IPv4 addresses.
     pub(super) fn admit_target(&self, target: SocketAddr) -> io::Result<SocketAddr> {
-        let is_mapped_for_it = target.is_ipv4()
+        let accepts_plain_ipv4 = target.is_ipv4()
             && self.family == Family::V6
-            && matches!(self.what, What::Datagrams(_))
+            && matches!(self.state, State::Datagrams(_))
             && !self.options.is_v6_only();
-        if is_mapped_for_it { Ok(target) } else { self.admit(target) }
+        if accepts_plain_ipv4 { Ok(target) } else { self.admit(target) }
     }
 }
 
 impl Family {
-    /// The address that stands for none in particular.
-    pub(super) fn nobody(self) -> IpAddr {
+    /// The wildcard address.
+    pub(super) fn wildcard(self) -> IpAddr {
         match self {
             Self::V4 | Self::Unix => Ipv4Addr::UNSPECIFIED.into(),
             Self::V6 => Ipv6Addr::UNSPECIFIED.into(),

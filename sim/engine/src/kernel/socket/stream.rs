@@ -1,4 +1,4 @@
-//! Connections: bytes in both directions, in order, until each direction has ended.
+//! TCP connections.
 
 mod listener;
 mod timer;
@@ -16,49 +16,49 @@ use libc::{
 pub(super) use self::listener::Listener;
 use super::buffer::{fill, take};
 use super::timeout::Timeouts;
-use super::{Capacity, Direction, Ends, Ready, Socket, SocketId, Sockets, What, error};
+use super::{Capacity, Direction, Ends, Ready, Socket, SocketId, Sockets, State, error};
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 
-/// How many bytes one segment carries over a network, and within a machine.
+/// The maximum segment size over the network, and over loopback.
 const SEGMENT_BYTES: usize = 1_460;
 const LOCAL_SEGMENT_BYTES: usize = 65_483;
 
 /// One end of a connection.
-#[expect(clippy::struct_excessive_bools, reason = "they have nothing to do with each other")]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 #[derive(Debug)]
 pub(super) struct Stream {
     connection: u32,
     is_opener: bool,
     phase: Phase,
     connect_result: ConnectResult,
-    /// What has arrived and was not read.
+    /// The data that has arrived but has not been read.
     received: VecDeque<Bytes>,
-    /// What was written and has not left.
+    /// The data that has been written but not sent.
     written: Vec<u8>,
-    /// How much was written that the other end has not read, as far as it is known here.
-    under_way: usize,
-    /// How much was read of which the other end has not been told.
-    untold: usize,
-    /// The process wants to read no more, or to write no more.
+    /// The number of written bytes that the peer has not reported as read.
+    in_flight: usize,
+    /// The number of bytes read since the last window update.
+    unreported: usize,
+    /// Whether the process has shut down each direction.
     reads_ended: bool,
     writes_ended: bool,
-    /// The end has left.
+    /// Whether the `FIN` has been sent.
     end_was_sent: bool,
     peer_has_ended: bool,
-    /// No process has it any more.
+    /// Whether the process has closed the socket.
     is_abandoned: bool,
     timeouts: Timeouts,
 }
 
-/// How far a connection is.
+/// The state of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Phase {
-    /// It was asked for.
+    /// The `SYN` has been sent.
     Opening,
-    /// It was granted, and a listener waits for the confirmation.
+    /// This listener has responded to the `SYN`, and waits for the `ACK`.
     Granted(SocketId),
     Open,
-    /// Nothing comes or goes any more.
+    /// The connection was reset or has timed out.
     Over,
 }
 
@@ -72,14 +72,14 @@ enum ConnectResult {
     Discarded,
 }
 
-/// Which directions of a connection end.
+/// The directions that `shutdown` ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Ended {
-    /// Nothing more is read.
+    /// `SHUT_RD`.
     Reads,
-    /// Nothing more is written.
+    /// `SHUT_WR`.
     Writes,
-    /// Neither.
+    /// `SHUT_RDWR`.
     Both,
 }
 
@@ -96,8 +96,8 @@ impl Stream {
             },
             received: VecDeque::new(),
             written: Vec::new(),
-            under_way: 0,
-            untold: 0,
+            in_flight: 0,
+            unreported: 0,
             reads_ended: false,
             writes_ended: false,
             end_was_sent: false,
@@ -133,11 +133,11 @@ impl Stream {
 
     pub(super) fn ready(&self, capacity: &Capacity) -> Ready {
         let is_over = self.phase == Phase::Over;
-        let has_room = self.is_open() && self.under_way < capacity.stream_bytes;
+        let has_room = self.is_open() && self.in_flight < capacity.stream_bytes;
         let reads_ended = self.peer_has_ended || self.reads_ended || is_over;
         Ready {
-            to_read: !self.received.is_empty() || reads_ended,
-            to_write: has_room || self.writes_ended || is_over,
+            is_readable: !self.received.is_empty() || reads_ended,
+            is_writable: has_room || self.writes_ended || is_over,
             peer_has_ended: reads_ended,
             is_over: is_over || reads_ended && self.writes_ended,
             has_failed: false,
@@ -146,12 +146,12 @@ impl Stream {
 }
 
 impl Sockets {
-    /// `connect`. A connection is there when the socket can be written to, or an error is.
+    /// A non-blocking `connect`. The attempt has ended once the socket is writable or has an error.
     pub(crate) fn connect(&mut self, id: SocketId, target: SocketAddr) -> io::Result<()> {
         let socket = self.get(id)?;
         let mut target = socket.admit_target(target)?;
         if target.ip().is_unspecified() {
-            // Whoever asks for nobody in particular gets the machine itself.
+            // As on Linux, the wildcard address means this machine.
             let is_v4 = target.is_ipv4();
             target.set_ip(if is_v4 {
                 Ipv4Addr::LOCALHOST.into()
@@ -159,11 +159,11 @@ impl Sockets {
                 Ipv6Addr::LOCALHOST.into()
             });
         }
-        match &socket.what {
-            What::Datagrams(_) => return self.connect_datagrams(id, target),
-            What::Unconnected => {}
-            What::Stream(_) => return self.finish_connect(id),
-            What::Listener(_) | What::Local(_) => return Err(error(EISCONN)),
+        match &socket.state {
+            State::Datagrams(_) => return self.connect_datagrams(id, target),
+            State::Unconnected => {}
+            State::Stream(_) => return self.finish_connect(id),
+            State::Listener(_) | State::Local(_) => return Err(error(EISCONN)),
         }
         let source = self.bind_towards(id, target)?;
         if let Some(earlier) = self.connections.get(&Ends::new(source, target)).copied() {
@@ -176,7 +176,7 @@ impl Sockets {
         self.next_connection = connection.wrapping_add(1);
         let socket = self.get(id)?;
         (socket.local, socket.peer, socket.error) = (Some(source), Some(target), None);
-        socket.what = What::Stream(Stream::new(connection, true, Phase::Opening));
+        socket.state = State::Stream(Stream::new(connection, true, Phase::Opening));
         self.connections.insert(Ends::new(source, target), id);
         self.signal(id, Signal::Open);
         self.arm_timer(id);
@@ -186,7 +186,7 @@ impl Sockets {
     /// The result of an earlier `connect`. After a failure, the socket can connect again.
     pub(crate) fn finish_connect(&mut self, id: SocketId) -> io::Result<()> {
         let socket = self.get(id)?;
-        if let What::Stream(stream) = &mut socket.what {
+        if let State::Stream(stream) = &mut socket.state {
             match stream.connect_result {
                 ConnectResult::Returned => return Err(error(EISCONN)),
                 ConnectResult::Discarded => return Err(error(EINVAL)),
@@ -207,9 +207,9 @@ impl Sockets {
     fn make_unconnected(&mut self, id: SocketId) {
         self.forget_ends(id);
         let Some(socket) = self.all.get_mut(id) else { return };
-        (socket.what, socket.peer) = (What::Unconnected, None);
+        (socket.state, socket.peer) = (State::Unconnected, None);
         self.restore_binding(id);
-        self.tell(id, &[Direction::Read, Direction::Write]);
+        self.notify(id, &[Direction::Read, Direction::Write]);
     }
 
     /// Makes way for a new connection between the same addresses.
@@ -223,30 +223,30 @@ impl Sockets {
 
     /// The connection of a socket, unless the socket has none or is gone.
     fn stream(&mut self, id: SocketId) -> Option<&mut Stream> {
-        match &mut self.all.get_mut(id)?.what {
-            What::Stream(stream) => Some(stream),
+        match &mut self.all.get_mut(id)?.state {
+            State::Stream(stream) => Some(stream),
             _ => None,
         }
     }
 
-    /// How many bytes a connection has received that were not read.
+    /// The number of unread bytes of a connection.
     pub(crate) fn received(&self, id: SocketId) -> usize {
-        match self.all.get(id).map(|socket| &socket.what) {
-            Some(What::Stream(stream)) => stream.received.iter().map(Bytes::len).sum(),
+        match self.all.get(id).map(|socket| &socket.state) {
+            Some(State::Stream(stream)) => stream.received.iter().map(Bytes::len).sum(),
             _ => 0,
         }
     }
 
-    /// `read`, `recv`: as much as there is, and room for. Nothing is the end.
+    /// `read`, `recv`. Returns 0 at the end of the stream.
     pub(crate) fn receive(
         &mut self,
         id: SocketId,
         buffers: &mut [IoSliceMut<'_>],
-        takes_nothing: bool,
+        peek: bool,
     ) -> io::Result<usize> {
         let capacity = self.capacity.stream_bytes;
         let socket = self.get(id)?;
-        let What::Stream(stream) = &mut socket.what else {
+        let State::Stream(stream) = &mut socket.state else {
             return Err(error(socket.error.take().unwrap_or(ENOTCONN)));
         };
         if buffers.iter().all(|buffer| buffer.is_empty()) {
@@ -263,20 +263,21 @@ impl Sockets {
             };
         }
         let length = fill(buffers, stream.received.iter());
-        if takes_nothing {
+        if peek {
             return Ok(length);
         }
         take(&mut stream.received, length);
-        stream.untold += length;
-        // Seldom enough to cost nothing, and often enough that who writes need not stop.
-        if stream.is_open() && !stream.peer_has_ended && stream.untold >= capacity.div_ceil(4) {
-            let told = u32::try_from(std::mem::take(&mut stream.untold)).unwrap_or(u32::MAX);
-            self.signal(id, Signal::Read(told));
+        stream.unreported += length;
+        // Updates are rare enough to be cheap, and frequent enough not to stall the writer.
+        if stream.is_open() && !stream.peer_has_ended && stream.unreported >= capacity.div_ceil(4) {
+            let read_bytes =
+                u32::try_from(std::mem::take(&mut stream.unreported)).unwrap_or(u32::MAX);
+            self.signal(id, Signal::Read(read_bytes));
         }
         Ok(length)
     }
 
-    /// `write`, `send`: as much as there is room for.
+    /// `write`, `send`: accepts as much as fits in the window.
     pub(crate) fn send(&mut self, id: SocketId, buffers: &[IoSlice<'_>]) -> io::Result<usize> {
         let capacity = self.capacity.stream_bytes;
         let Self { now_ns, has_short_writes, .. } = *self;
@@ -284,19 +285,19 @@ impl Sockets {
         if let Some(code) = socket.error.take() {
             return Err(error(code));
         }
-        let What::Stream(stream) = &mut socket.what else { return Err(error(EPIPE)) };
+        let State::Stream(stream) = &mut socket.state else { return Err(error(EPIPE)) };
         if stream.writes_ended || stream.phase == Phase::Over {
             return Err(error(EPIPE));
         }
         let wanted: usize = buffers.iter().map(|buffer| buffer.len()).sum();
-        // As long as there is any room, there is some for a whole segment.
-        let room = capacity.saturating_sub(stream.under_way).next_multiple_of(SEGMENT_BYTES);
+        // Any free space is rounded up to a whole segment.
+        let room = capacity.saturating_sub(stream.in_flight).next_multiple_of(SEGMENT_BYTES);
         if !stream.is_open() || room == 0 && wanted > 0 {
             return Err(error(EAGAIN));
         }
         let length = room.min(if has_short_writes { wanted.div_ceil(2) } else { wanted });
         if stream.written.is_empty() {
-            // What leaves with the first write has no more room than it needs, and so is not copied.
+            // An exact capacity lets the buffer become `Bytes` without a copy.
             stream.written.reserve_exact(length);
         }
         let mut left = length;
@@ -305,27 +306,27 @@ impl Sockets {
             stream.written.extend_from_slice(piece);
             left -= piece.len();
         }
-        stream.under_way += length;
-        if stream.under_way >= capacity {
+        stream.in_flight += length;
+        if stream.in_flight >= capacity {
             stream.timeouts.window_closed_since_ns.get_or_insert(now_ns);
             self.arm_timer(id);
         } else if length < wanted {
             // An edge-triggered caller takes a short write for a full buffer, and waits.
-            self.tell(id, &[Direction::Write]);
+            self.notify(id, &[Direction::Write]);
         }
-        self.has_written(id);
+        self.mark_unsent(id);
         Ok(length)
     }
 
     /// `shutdown`.
     pub(crate) fn end(&mut self, id: SocketId, ended: Ended) -> io::Result<()> {
         let socket = self.get(id)?;
-        let stream = match &mut socket.what {
-            What::Stream(stream) => stream,
-            What::Unconnected => return Err(error(ENOTCONN)),
-            What::Datagrams(_) => return self.end_datagrams(id, ended),
-            What::Local(_) => return self.end_local(id, ended),
-            What::Listener(_) => {
+        let stream = match &mut socket.state {
+            State::Stream(stream) => stream,
+            State::Unconnected => return Err(error(ENOTCONN)),
+            State::Datagrams(_) => return self.end_datagrams(id, ended),
+            State::Local(_) => return self.end_local(id, ended),
+            State::Listener(_) => {
                 if ended != Ended::Writes {
                     self.stop_listening(id);
                 }
@@ -346,32 +347,33 @@ impl Sockets {
         }
         stream.reads_ended |= ended != Ended::Writes;
         stream.writes_ended |= ended != Ended::Reads;
-        self.has_written(id);
-        self.tell(id, &[Direction::Read, Direction::Write]);
+        self.mark_unsent(id);
+        self.notify(id, &[Direction::Read, Direction::Write]);
         Ok(())
     }
 
     /// `close` of a connection.
     pub(super) fn close_stream(&mut self, id: SocketId) {
         let Some(socket) = self.all.get_mut(id) else { return };
-        let is_cut_short = socket.options.ends_at_once();
-        let What::Stream(stream) = &mut socket.what else { return };
+        let resets_on_close = socket.options.resets_on_close();
+        let State::Stream(stream) = &mut socket.state else { return };
         stream.is_abandoned = true;
         if !stream.is_open() {
             return self.remove(id);
         }
         // Unread data causes a reset (RFC 2525, 2.17), unless both directions have ended already.
         let has_ended = stream.peer_has_ended && stream.writes_ended;
-        if (!stream.received.is_empty() || is_cut_short) && !has_ended {
+        if (!stream.received.is_empty() || resets_on_close) && !has_ended {
             self.send_written(id);
             self.signal(id, Signal::Reset);
             return self.remove(id);
         }
         stream.writes_ended = true;
-        self.has_written(id);
+        self.mark_unsent(id);
     }
 
-    /// The connections with other machines, as (own end, other end, which, whether it was opened here).
+    /// The open connections: local address, peer address, serial number, and whether this end is
+    /// the opener.
     pub(crate) fn open_connections(
         &self,
     ) -> impl Iterator<Item = (SocketAddr, SocketAddr, u32, bool)> + '_ {
@@ -389,7 +391,7 @@ impl Sockets {
 
     /// Whether any socket accepts TCP connections.
     pub(crate) fn listens(&self) -> bool {
-        self.all.values().any(|socket| matches!(socket.what, What::Listener(_)))
+        self.all.values().any(|socket| matches!(socket.state, State::Listener(_)))
     }
 
     fn connections_where(
@@ -397,37 +399,35 @@ impl Sockets {
         is_wanted: fn(&Stream) -> bool,
     ) -> impl Iterator<Item = (SocketAddr, SocketAddr, u32, bool)> + '_ {
         self.connections.values().filter_map(move |id| match self.all.get(*id)? {
-            Socket { local: Some(local), peer: Some(peer), what: What::Stream(stream), .. }
-                if is_wanted(stream) =>
-            {
-                Some((*local, *peer, stream.connection, stream.is_opener))
-            }
+            Socket {
+                local: Some(local), peer: Some(peer), state: State::Stream(stream), ..
+            } if is_wanted(stream) => Some((*local, *peer, stream.connection, stream.is_opener)),
             _ => None,
         })
     }
 
-    /// How many open connections its processes have.
+    /// The number of connections that the process has open.
     pub(crate) fn connection_count(&self) -> usize {
-        let is_had = |socket: &&Socket| match &socket.what {
-            What::Stream(stream) => stream.is_open() && !stream.is_abandoned,
-            What::Local(local) => local.is_connected_stream(),
+        let is_owned = |socket: &&Socket| match &socket.state {
+            State::Stream(stream) => stream.is_open() && !stream.is_abandoned,
+            State::Local(local) => local.is_connected_stream(),
             _ => false,
         };
-        self.all.values().filter(is_had).count()
+        self.all.values().filter(is_owned).count()
     }
 
-    /// Something was written, or ended, and leaves when what is to be sent is taken.
-    fn has_written(&mut self, id: SocketId) {
+    /// Queues a socket whose data or `FIN` leaves with the next outgoing packets.
+    fn mark_unsent(&mut self, id: SocketId) {
         if !self.unsent.contains(&id) {
             self.unsent.push(id);
         }
     }
 
-    /// What was written leaves.
+    /// Turns the written data into segments.
     pub(super) fn send_written(&mut self, id: SocketId) {
         let Some(socket) = self.all.get_mut(id) else { return };
         let Some(target) = socket.peer else { return };
-        let What::Stream(stream) = &mut socket.what else { return };
+        let State::Stream(stream) = &mut socket.state else { return };
         if !stream.is_open() {
             return;
         }
@@ -437,8 +437,8 @@ impl Sockets {
             SEGMENT_BYTES
         };
         let ends = stream.writes_ended && !stream.end_was_sent;
-        // With the last of the data, if there are any.
-        let is_told = !stream.written.is_empty();
+        // The `FIN` travels with the last data, if there is any.
+        let has_data = !stream.written.is_empty();
         let mut written = Bytes::from(std::mem::take(&mut stream.written));
         stream.end_was_sent |= ends;
         let is_done = stream.is_abandoned && stream.has_ended();
@@ -447,7 +447,7 @@ impl Sockets {
             let is_last = ends && written.is_empty();
             self.signal(id, Signal::Data { bytes, is_last });
         }
-        if ends && !is_told {
+        if ends && !has_data {
             self.signal(id, Signal::Data { bytes: Bytes::new(), is_last: true });
         }
         if is_done {
@@ -455,11 +455,11 @@ impl Sockets {
         }
     }
 
-    /// Sends something over a connection.
+    /// Sends a segment on a socket's connection.
     fn signal(&mut self, id: SocketId, signal: Signal) {
         let Some(socket) = self.all.get_mut(id) else { return };
-        let (Some(source), Some(target), What::Stream(stream)) =
-            (socket.local, socket.peer, &mut socket.what)
+        let (Some(source), Some(target), State::Stream(stream)) =
+            (socket.local, socket.peer, &mut socket.state)
         else {
             return;
         };
@@ -479,9 +479,9 @@ impl Sockets {
             Some((id, is_same))
         });
         match (known, &segment.signal) {
-            (Some((id, true)), _) => self.hear(id, packet),
+            (Some((id, true)), _) => self.receive_segment(id, packet),
             (Some((id, false)), Signal::Open) => {
-                // Its opener knows nothing any more of the one that was there before.
+                // The opener has forgotten the earlier connection between these addresses.
                 self.supersede(id);
                 self.grant(packet);
             }
@@ -491,9 +491,11 @@ impl Sockets {
         }
     }
 
-    /// Something arrives over a connection.
-    fn hear(&mut self, id: SocketId, packet: Packet) {
-        let Some(Socket { what: What::Stream(stream), .. }) = self.all.get_mut(id) else { return };
+    /// Handles a segment of an existing connection.
+    fn receive_segment(&mut self, id: SocketId, packet: Packet) {
+        let Some(Socket { state: State::Stream(stream), .. }) = self.all.get_mut(id) else {
+            return;
+        };
         let refuses_data = stream.is_abandoned || stream.reads_ended && stream.writes_ended;
         if stream.is_open() && refuses_data && packet.has_data() {
             self.outgoing.extend(packet.refusal(Signal::Reset));
@@ -506,12 +508,12 @@ impl Sockets {
                 stream.phase = Phase::Open;
                 self.signal(id, Signal::Confirm);
                 self.arm_timer(id);
-                self.tell(id, &[Direction::Write]);
+                self.notify(id, &[Direction::Write]);
             }
             (Phase::Granted(listener), Signal::Confirm) => {
                 stream.phase = Phase::Open;
                 self.arm_timer(id);
-                self.has_opened(listener, id);
+                self.finish_handshake(listener, id);
             }
             (Phase::Open, Signal::Data { bytes, is_last }) => {
                 if !bytes.is_empty() {
@@ -521,32 +523,32 @@ impl Sockets {
                 if stream.is_abandoned && stream.has_ended() {
                     return self.remove(id);
                 }
-                self.tell(id, &[Direction::Read]);
+                self.notify(id, &[Direction::Read]);
             }
             (Phase::Open, Signal::Read(bytes)) => {
-                stream.under_way = stream.under_way.saturating_sub(bytes as usize);
-                let is_closed = stream.under_way >= self.capacity.stream_bytes;
+                stream.in_flight = stream.in_flight.saturating_sub(bytes as usize);
+                let is_closed = stream.in_flight >= self.capacity.stream_bytes;
                 stream.timeouts.window_closed_since_ns = is_closed.then_some(self.now_ns);
                 self.arm_timer(id);
-                self.tell(id, &[Direction::Write]);
+                self.notify(id, &[Direction::Write]);
             }
             (Phase::Opening, Signal::Reset) => self.fail(id, ECONNREFUSED),
             (_, Signal::NoRoute) => self.fail(id, EHOSTUNREACH),
             (Phase::Opening, Signal::NoAnswer) => self.fail(id, ETIMEDOUT),
             (_, Signal::Reset) if stream.peer_has_ended => self.fail(id, EPIPE),
             (_, Signal::Reset) => self.fail(id, ECONNRESET),
-            // A copy, or something that has crossed with an end.
+            // A duplicate, or a segment that crossed with a close.
             _ => {}
         }
     }
 
-    /// A connection is over, and not as it should be.
+    /// Aborts a connection with the error `code`.
     fn fail(&mut self, id: SocketId, code: i32) {
         let Some(socket) = self.all.get_mut(id) else { return };
-        let What::Stream(stream) = &mut socket.what else { return };
+        let State::Stream(stream) = &mut socket.state else { return };
         if let Phase::Granted(listener) = stream.phase {
             self.remove(id);
-            return self.has_not_opened(listener, id);
+            return self.abort_handshake(listener, id);
         }
         if stream.is_abandoned {
             return self.remove(id);
@@ -555,6 +557,6 @@ impl Sockets {
         stream.written.clear();
         socket.error = Some(code);
         self.forget_ends(id);
-        self.tell(id, &[Direction::Read, Direction::Write]);
+        self.notify(id, &[Direction::Read, Direction::Write]);
     }
 }

@@ -13,6 +13,7 @@ use crate::kernel::error;
 use crate::kernel::file::{Files, Filesystem, Inode, ROOT, Survivors};
 use crate::random::Seed;
 use crate::world::World;
+use crate::world::clock::capped_ns;
 use crate::world::engine::Core;
 
 impl World {
@@ -47,7 +48,7 @@ impl Core {
             }
             DiskFault::FailMetadata { .. } => self.hosts[host].disk.failing_metadata += 1,
             DiskFault::Latency { by_us, .. } => {
-                self.hosts[host].disk.latency_ns += slowed_ns(*by_us);
+                self.hosts[host].disk.latency_ns += capped_ns(*by_us);
             }
             DiskFault::Restore { age_us, .. } => {
                 self.stop(host);
@@ -55,7 +56,7 @@ impl Core {
                 self.hosts[host].disk.restore(taken_by_ns);
             }
             DiskFault::Fail { .. } => self.hosts[host].disk.failing += 1,
-            DiskFault::Slow { by_us, .. } => self.hosts[host].disk.slowed_ns += slowed_ns(*by_us),
+            DiskFault::Slow { by_us, .. } => self.hosts[host].disk.slowed_ns += capped_ns(*by_us),
             DiskFault::Fill { free_bytes, .. } => {
                 let disk = &mut self.hosts[host].disk;
                 let room = if disk.fills == 0 { u64::MAX } else { disk.free_bytes };
@@ -75,14 +76,14 @@ impl Core {
             DiskFault::FailSync { .. } => disk.failing_syncs -= 1,
             DiskFault::FailMetadata { no_space: true, .. } => disk.full_metadata -= 1,
             DiskFault::FailMetadata { .. } => disk.failing_metadata -= 1,
-            DiskFault::Latency { by_us, .. } => disk.latency_ns -= slowed_ns(*by_us),
+            DiskFault::Latency { by_us, .. } => disk.latency_ns -= capped_ns(*by_us),
             DiskFault::Fail { .. } => disk.failing -= 1,
-            DiskFault::Slow { by_us, .. } => disk.slowed_ns -= slowed_ns(*by_us),
+            DiskFault::Slow { by_us, .. } => disk.slowed_ns -= capped_ns(*by_us),
             DiskFault::Fill { .. } => disk.fills -= 1,
         }
     }
 
-    /// A host crashes because its own process says so.
+    /// Crashes a host at its own request.
     pub(in crate::world) fn fail_stop(&mut self, host: usize, restart_after_us: u64) {
         if self.hosts[host].is_down() {
             return; // The rest of a poll in which the host crashed.
@@ -91,18 +92,19 @@ impl Core {
         self.stop(host);
         self.hosts[host].disk.lose_power(0);
         let host = self.hosts[host].name.to_string();
-        self.holds(Fault::Crash { host, restart_after_us });
+        self.activate_derived(Fault::Crash { host, restart_after_us });
     }
 
-    /// The process of a host that has crashed is gone.
+    /// Resets the working directory and applies the disk's losses, once a dead process has been
+    /// dropped.
     pub(in crate::world) fn forget_process(&mut self, host: usize) {
-        self.hosts[host].folder = ROOT;
-        self.hosts[host].disk.is_cut_off(self.now_ns);
+        self.hosts[host].working_directory = ROOT;
+        self.hosts[host].disk.apply_losses(self.now_ns);
     }
 
-    // What code on a host does to its files.
+    // File operations of host code.
 
-    /// The files of a host, and what time it is there.
+    /// Returns a host's files, with their clocks and metadata fault up to date.
     pub(in crate::world) fn files(&mut self, host: usize) -> &mut Files {
         self.stop_collecting_events(host);
         let now_ns = self.wall_clock(host).unix_ns;
@@ -112,7 +114,7 @@ impl Core {
         &mut disk.files
     }
 
-    /// Gives how many bytes were written.
+    /// Returns the number of bytes written.
     pub(in crate::world) fn write_file(
         &mut self,
         host: usize,
@@ -121,7 +123,7 @@ impl Core {
         bytes: &[u8],
     ) -> io::Result<usize> {
         for plan_index in self.plans.at_point(host, WRITE) {
-            self.strike(plan_index);
+            self.inject(plan_index);
         }
         let is_down = self.hosts[host].is_down();
         let files = self.files(host);
@@ -144,14 +146,14 @@ impl Core {
         length: u64,
     ) -> io::Result<()> {
         if !self.hosts[host].is_down() {
-            self.hosts[host].disk.is_writable()?;
+            self.hosts[host].disk.check_writable()?;
         }
         let files = self.files(host);
         files.write_back(inode);
         files.set_length(inode, length)
     }
 
-    /// Makes a file durable, or the names in a folder.
+    /// Makes a file's data or a directory's entries durable.
     pub(in crate::world) fn sync_file(&mut self, host: usize, inode: Inode) -> io::Result<()> {
         self.sync_file_range(host, inode, &(0..usize::MAX))
     }
@@ -169,7 +171,7 @@ impl Core {
         let now_ns = self.now_ns;
         self.files(host).write_back(inode);
         let disk = &mut self.hosts[host].disk;
-        disk.is_writable()?;
+        disk.check_writable()?;
         disk.last_write.take_if(|write| write.inode == inode);
         if disk.failing_syncs > 0 && disk.files.has_dirty_pages(inode) {
             disk.files.drop_dirty_pages(inode);
@@ -198,14 +200,14 @@ impl Core {
         }
         let now_ns = self.now_ns;
         let disk = &mut self.hosts[host].disk;
-        disk.is_writable()?;
+        disk.check_writable()?;
         disk.files.sync_all(now_ns);
         disk.last_write = None;
         self.block(host);
         Ok(())
     }
 
-    /// Makes a file so long, and is sure that there is room for it.
+    /// Extends a file to `length`, or fails if the space is not available.
     pub(in crate::world) fn allocate_file(
         &mut self,
         host: usize,
@@ -216,7 +218,7 @@ impl Core {
         let growth = length.saturating_sub(self.files(host).stat(inode).length);
         let disk = &mut self.hosts[host].disk;
         if !is_down {
-            disk.is_writable()?;
+            disk.check_writable()?;
             if disk.fills > 0 && growth > disk.free_bytes {
                 return Err(error(ENOSPC));
             }
@@ -233,9 +235,9 @@ impl Core {
         }
         // A task that has blocked is ahead of the world, and may be past the end of a fault.
         let local_ns = self.local_ns(host);
-        let ended = self.active.iter().filter_map(|active| match &active.fault {
+        let ended = self.faults.active.iter().filter_map(|active| match &active.fault {
             Fault::Disk(DiskFault::Latency { host, by_us, for_us }) if **host == *state.name => {
-                ((local_ns - active.since_ns) / 1_000 > *for_us).then(|| slowed_ns(*by_us))
+                ((local_ns - active.since_ns) / 1_000 > *for_us).then(|| capped_ns(*by_us))
             }
             _ => None,
         });
@@ -264,12 +266,7 @@ impl Core {
         self.flush();
         if self.freeze(host) {
             let host = self.hosts[host].name.to_string();
-            self.holds(Fault::Freeze { host, for_us });
+            self.activate_derived(Fault::Freeze { host, for_us });
         }
     }
-}
-
-/// Far beyond any run, and small enough that many of them can be added.
-fn slowed_ns(by_us: u64) -> u64 {
-    by_us.saturating_mul(1_000).min(u64::MAX >> 20)
 }

@@ -1,4 +1,4 @@
-//! Messages of a named kind that are lost, or delivered again.
+//! Dropping and redelivering application-level messages.
 
 use std::time::Duration;
 
@@ -21,31 +21,17 @@ impl Core {
         let (from, to) = (self.host_of(from), self.host_of(to));
         if left > 0 {
             let kind = kind.clone();
-            self.waiting.messages.push(MessageFault { from, to, kind, left, delivery });
+            self.faults.arm_message(MessageFault { from, to, kind, left, delivery });
         }
     }
 
-    /// What becomes of a message that a host is about to send.
+    /// Decides how to deliver a message that a host is about to send.
     pub(crate) fn delivery(&mut self, from: usize, to: &str, kind: &str) -> Delivery {
         if !self.hosts[from].is_down() {
             see!(self, from, Sends, to: to, kind: kind);
         }
-        if self.waiting.messages.is_empty() {
-            return Delivery::Once;
-        }
-        let hosts = &self.hosts;
-        let is_met = |fault: &MessageFault| {
-            fault.from == from && *hosts[fault.to].name == *to && fault.kind == kind
-        };
-        let Some(index) = self.waiting.messages.iter().position(is_met) else {
-            return Delivery::Once;
-        };
-        let fault = &mut self.waiting.messages[index];
-        fault.left -= 1;
-        let delivery = fault.delivery;
-        if fault.left == 0 {
-            self.waiting.messages.remove(index);
-        }
-        delivery
+        self.faults.take_delivery(|fault| {
+            fault.from == from && *self.hosts[fault.to].name == *to && fault.kind == kind
+        })
     }
 }

@@ -88,7 +88,7 @@ impl Kernel {
 
     /// The wall-clock time at which the run started.
     pub fn start_unix_ns(&self) -> u64 {
-        self.core.borrow().start_unix_ns
+        self.core.borrow().settings.start_unix_ns
     }
 
     /// Reads the clocks.
@@ -106,16 +106,16 @@ impl Kernel {
         let core = &mut *self.core.borrow_mut();
         let (now, uptime) = (core.uptime(self.host), monotonic_ns.map(Duration::from_nanos));
         if uptime.is_some_and(|uptime| uptime <= now) {
-            core.let_run(self.host);
+            core.mark_ready_unthrottled(self.host);
         } else if !core.hosts[self.host].is_down() {
-            core.rests(self.host, uptime.map(|uptime| uptime.saturating_sub(now)));
+            core.park_runtime(self.host, uptime.map(|uptime| uptime.saturating_sub(now)));
         }
     }
 
     /// Whether the guest may go on. Any call can trigger a fault or end the run.
     pub fn can_run(&self) -> bool {
         let core = self.core.borrow();
-        core.hosts[self.host].runs() && !core.stopped && core.broken.is_none()
+        core.hosts[self.host].can_run() && !core.ending.is_due()
     }
 
     /// Whether a fault has just ended the guest's processes.
@@ -130,7 +130,7 @@ impl Kernel {
 
     /// Whether the run has had a fault, on any host.
     pub fn has_injected_faults(&self) -> bool {
-        !self.core.borrow().fired.is_empty()
+        !self.core.borrow().history.fired.is_empty()
     }
 
     /// Whether the run has halted, and a command [visits](super::Visitable) any of its hosts.
@@ -172,7 +172,7 @@ impl Kernel {
 
     /// Replaces the world's [secrets](crate::world::World::secret) in text that is only displayed.
     pub fn mask<'a>(&self, text: &'a str) -> Cow<'a, str> {
-        self.core.borrow().secrets.mask(text)
+        self.core.borrow().settings.secrets.mask(text)
     }
 
     /// Passes a value to watchers.
@@ -182,7 +182,7 @@ impl Kernel {
 
     /// Records that the program has evaluated an assertion.
     pub fn note_assertion(&self) {
-        self.core.borrow_mut().has_assertion = true;
+        self.core.borrow_mut().history.has_assertion = true;
     }
 
     /// Records events that happened together.
@@ -220,7 +220,7 @@ impl Kernel {
     pub fn exit(&self, status: i32, detail: &str) {
         let core = &mut *self.core.borrow_mut();
         core.exit(self.host, status);
-        if let Some(RunEnd::Broken { rule, explanation, .. }) = &mut core.broken
+        if let Some(RunEnd::Broken { rule, explanation, .. }) = &mut core.ending.broken
             && rule == CLIENT_SUCCEEDS
         {
             explanation.push_str(detail);
@@ -231,6 +231,6 @@ impl Kernel {
     pub fn fail(&self, rule: &str, explanation: String) {
         let core = &mut *self.core.borrow_mut();
         let (host, rule) = (core.hosts[self.host].name.to_string(), rule.into());
-        core.broken.get_or_insert(RunEnd::Broken { host, rule, explanation });
+        core.ending.fail(RunEnd::Broken { host, rule, explanation });
     }
 }

@@ -1,19 +1,19 @@
 //! Bringing a world to a standstill, and waking its servers on demand.
 //!
-//! The run never continues, so whatever it would do next is discarded: faults, restarts, and all data
-//! that no process has read yet.
+//! The run never continues, so all of its pending work is discarded: faults, restarts, and all
+//! data that no process has read yet.
 
 use std::collections::BTreeSet;
 use std::mem;
 
-use super::state::{At, Stance, Visit};
+use super::state::{Stance, Visit};
 use crate::kernel::packet::Packet;
 use crate::world::active::State;
-use crate::world::engine::{Core, Happening};
+use crate::world::engine::{Core, ScheduledEvent};
 use crate::world::host::{Sigterm, Workload};
 use crate::world::network::Network;
-use crate::world::tap::Taps;
-use crate::world::{LinkProfile, Order, Watches, World};
+use crate::world::observers::Observers;
+use crate::world::{LinkProfile, Order, World};
 
 /// A fast network lets a command take little simulated time.
 const LINK: LinkProfile = LinkProfile { latency_us_min: 50, latency_us_max: 50 };
@@ -22,8 +22,8 @@ const LINK: LinkProfile = LinkProfile { latency_us_min: 50, latency_us_max: 50 }
 const RESPONSE_NS: u64 = 10_000_000;
 
 impl World {
-    /// Pauses every host, and powers on those that are off. Returns the stance of each host that has
-    /// not finished its work or stayed off.
+    /// Pauses every host, and powers on those that are off. Returns the stance of each host that
+    /// has not finished its work or stayed off.
     pub(super) fn stand_still(&mut self, visited: usize) -> Vec<(String, Stance)> {
         (self.config.steps_max, self.config.memory_max_bytes) = (u64::MAX, u64::MAX);
         self.core.borrow_mut().stop_observing();
@@ -40,7 +40,8 @@ impl World {
         let mut stances = Vec::new();
         for (index, host) in core.hosts.iter_mut().enumerate() {
             visit.gaps.extend(host.sockets.discard_unread());
-            (host.crashes, host.frozen, host.frozen_for_good) = (0, u32::from(index != visited), 0);
+            (host.crashes, host.frozen, host.permanent_freezes) =
+                (0, u32::from(index != visited), 0);
             host.lifecycle.has_ended = !has_process[index] && index != visited;
             host.lifecycle.sigterm = Sigterm::default();
             host.lifecycle.awaits.clear();
@@ -60,7 +61,8 @@ impl World {
         stances
     }
 
-    /// Closes the sockets of programs that have failed or are about to exit, so that nobody waits for them.
+    /// Closes the sockets of programs that have failed or are about to exit, so that their peers do
+    /// not wait for them.
     pub(super) fn end_failed_programs(&mut self) {
         for (host, machine) in self.machines.iter().enumerate() {
             let core = &mut *self.core.borrow_mut();
@@ -70,16 +72,14 @@ impl World {
                 core.kill(host);
             }
         }
-        self.bury_crashed();
+        self.drop_crashed();
     }
 }
 
 impl Core {
     fn stop_observing(&mut self) {
         self.plans.disarm();
-        self.observers.clear();
-        self.watchers.clear();
-        (self.halt, self.watched, self.taps) = (At::End, Watches::NOTHING, Taps::default());
+        (self.observers, self.ending.halt) = (Observers::new(), None);
     }
 
     /// Undoes the effects of faults on clocks, disks and links. Returns every undelivered packet.
@@ -87,12 +87,13 @@ impl Core {
         for host in &mut self.hosts {
             host.frozen += 1;
         }
-        // A stalled task stays where it is. It keeps no other task from answering.
-        let stalls = self.active.extract_if(.., |one| matches!(one.state, State::Stalls { .. }));
+        // A stalled task stays stalled. It does not keep other tasks from responding.
+        let stalls =
+            self.faults.active.extract_if(.., |one| matches!(one.state, State::Stall { .. }));
         let stalls = stalls.collect();
         self.flush();
         self.heal();
-        self.active = stalls;
+        self.faults.active = stalls;
 
         let fresh = Network::new(self.seed, LINK, Order::Uniform);
         let old = mem::replace(&mut self.network, fresh);
@@ -103,10 +104,11 @@ impl Core {
             let held = host.outbox.drain(..).chain(host.inbox.drain(..));
             packets.extend(held.map(|(_, packet)| packet));
         }
-        let is_timer =
-            |what: &Happening| matches!(what, Happening::Timers { .. } | Happening::Tick);
-        for (_, what) in self.queue.take(|what| !is_timer(what)) {
-            if let Happening::Arrival { packet, .. } = what {
+        let is_timer = |event: &ScheduledEvent| {
+            matches!(event, ScheduledEvent::Timers { .. } | ScheduledEvent::Tick)
+        };
+        for (_, event) in self.queue.take(|event| !is_timer(event)) {
+            if let ScheduledEvent::Arrival { packet, .. } = event {
                 packets.push(packet);
             }
         }
