@@ -56,6 +56,12 @@
 //! simulated crash. On Linux, [`isolated`](system::Closure::isolated) gives each host its own process,
 //! and runs unmodified code without another crate.
 //!
+//! # Running programs
+//!
+//! On x86-64 Linux, a host can also run an unmodified program in any language, or a real PostgreSQL
+//! or Redis server. Pass a `holdover::process::Program` to `World::program`. To test programs without
+//! writing Rust, describe them in a system file, which `holdover init` creates.
+//!
 //! # Building tools
 //!
 //! More modules are exported here, as `holdover::run` and so on, with the same stability.

@@ -39,8 +39,9 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// Finds two kinds of bug: a stale worker that still writes, and a receipt that maps to two
 /// intents.
 ///
-/// Use `check`, `ablate` and `repair` to analyse a design; `run`, `sweep`, `replay` and `accept` to
-/// test running code under injected faults; and `audit` to check production logs.
+/// To test unmodified programs in any language under injected faults, start with `init`, then use
+/// `run`, `sweep` and `replay`. Use `mcp` to test an MCP server; `check`, `ablate` and `repair` to
+/// analyse a design; and `audit` to check production logs.
 #[derive(Parser)]
 #[command(name = "holdover", version = VERSION, max_term_width = 100)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]

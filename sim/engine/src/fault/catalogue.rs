@@ -142,7 +142,8 @@ pub fn to_markdown() -> String {
          The faults that holdover can inject. A plan pairs each fault with a trigger: a time, a \
          failpoint, an outgoing\npacket or an event. Every trigger works with every fault.\n\n\
          By default, `holdover sweep` samples parameters log-uniformly from the ranges below. Times \
-         are in\nmicroseconds (`_us`). Handwritten plans may exceed the ranges.\n\n\
+         are in\nmicroseconds (`_us`). Durations grow to outlast the system's \
+         [timeouts](timeouts.md).\nHandwritten plans may exceed the ranges.\n\n\
          Faults named `gone.*` are permanent: the workload must complete without the host. A plan \
          may remove at most\none host, and only one that the environment declares expendable.\n\n\
          The last four faults are those of [proxies and NATs](network.md#proxies-and-nats). System \
