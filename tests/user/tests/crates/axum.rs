@@ -1,4 +1,4 @@
-//! axum: a shop is replaced by its next version while people buy, and nobody is thrown out.
+//! axum: graceful shutdown during an upgrade completes the requests in flight.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -41,7 +41,7 @@ async fn sell(
     Path(buyer): Path<String>,
     Json(order): Json<Order>,
 ) -> (StatusCode, Json<Order>) {
-    sleep(Duration::from_millis(20)).await; // The bank is asked.
+    sleep(Duration::from_millis(20)).await; // Stands for a call to the bank.
     emit(Event::Sold { version: shop.version });
     let mut orders = shop.orders.lock().unwrap();
     (StatusCode::CREATED, Json(orders.entry(buyer).or_insert(order).clone()))
@@ -68,7 +68,7 @@ async fn buy(buyer: &str) {
     for loaves in 1..=5 {
         let order =
             client.put(format!("http://shop/orders/{buyer}-{loaves}")).json(&Order { loaves });
-        // Between two versions nobody listens.
+        // Connections are refused between versions.
         let answer = loop {
             match order.try_clone().unwrap().send().await {
                 Ok(answer) if answer.status() == StatusCode::CREATED => {
@@ -84,9 +84,9 @@ async fn buy(buyer: &str) {
     }
 }
 
-/// `with_graceful_shutdown` returns when all requests are answered that were there, and no earlier.
+/// `with_graceful_shutdown` returns only after every request in flight has a response.
 #[test]
-fn whoever_is_being_served_when_the_shop_closes_is_served() {
+fn graceful_shutdown_completes_requests_in_flight() {
     holdover::system("axum", |world| {
         world.host("shop", shop);
         for buyer in BUYERS {
@@ -115,7 +115,7 @@ fn whoever_is_being_served_when_the_shop_closes_is_served() {
     })
     .situation(situation!("closes", "A version is closed.", Sight::Event(record)
         if matches!(record.event.get(), Some(Event::Closed { .. }))))
-    // It has no disk, so it would forget its orders.
+    // Orders are kept only in memory.
     .environment(Environment::default().never_crashes("shop"))
     .sweep()
     .runs(runs(60))

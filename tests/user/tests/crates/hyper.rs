@@ -1,4 +1,4 @@
-//! hyper: a library sends a book page by page, and nobody takes half of it for the whole.
+//! hyper: a truncated streaming body is never reported as complete.
 
 use std::convert::Infallible;
 use std::error::Error;
@@ -59,7 +59,7 @@ fn readers() -> Closure {
         world.host("library", library);
         world.client("reader", || async {
             loop {
-                // An answer says that it is over, so whoever has one has all of it.
+                // Chunked encoding marks the end, so a successful read has the whole body.
                 if let Ok(Ok(book)) = timeout(Duration::from_secs(2), borrow()).await {
                     let pages: Vec<_> = book.chunks(PAGE).map(|page| page[0]).collect();
                     ensure!("whole", pages.into_iter().eq(0..PAGES), "{} bytes", book.len());
@@ -72,7 +72,7 @@ fn readers() -> Closure {
 }
 
 #[test]
-fn half_an_answer_is_none() {
+fn a_truncated_body_is_an_error() {
     readers().sweep().runs(runs(60)).assert_holds();
     let reset = Fault::Reset { a: "library".into(), b: "reader".into() };
     let books: Vec<Book> = struck(readers(), Duration::from_millis(100), reset);

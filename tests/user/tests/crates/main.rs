@@ -1,7 +1,6 @@
-//! The crates that people use, on hosts of a world, without a line of them changed: each does a small piece of
-//! its real business while things go wrong, and does what its documentation says.
+//! Popular crates, unmodified, behave as documented on simulated hosts under faults.
 //!
-//! One program for all, because linking takes longer than running it.
+//! The tests share one binary, because linking takes longer than running them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +25,7 @@ mod tokio_postgres;
 mod tonic;
 mod tower;
 
-/// How many runs a sweep has: more if there is time.
+/// Scales a run count up if `HOLDOVER_LONG` is set.
 fn runs(runs: u64) -> u64 {
     if std::env::var_os("HOLDOVER_LONG").is_some() { 50 * runs } else { runs }
 }
@@ -50,16 +49,16 @@ fn assert_meets_deadlines(system: Closure) {
     system.environment(assumed.never("buyer", [Throttle])).sweep().runs(runs(60)).assert_holds();
 }
 
-/// What is emitted in a run in which this happens and nothing else.
+/// The events of a run with a single fault at time `at`.
 fn struck<E: Clone + 'static>(system: Closure, at: Duration, fault: Fault) -> Vec<E> {
-    let at_us = at.as_micros().try_into().expect("no run takes that long");
+    let at_us = at.as_micros().try_into().expect("the time fits in a u64");
     struck_by(system, PlannedFault { trigger: Trigger::At { at_us }, fault })
 }
 
-/// The events of a run with this one fault.
+/// The events of a run with a single planned fault.
 fn struck_by<E: Clone + 'static>(system: Closure, fault: PlannedFault) -> Vec<E> {
     let (system, faults) = (AnySystem::from(system), vec![fault]);
-    // Later than anything here takes.
+    // Later than the end of any of these workloads.
     let heal_at_us = 60_000_000;
     let plan = Plan { faults, heal_at_us, ..quiet(system.simplest()) };
     let run = run(&system, &plan).expect("the plan names its hosts");

@@ -1,4 +1,4 @@
-//! A file of receipts on a machine that crashes: what was synced is there, and numbers go on.
+//! Synced receipts survive a crash, and their numbering continues after the restart.
 
 use std::fs;
 use std::future::pending;
@@ -19,14 +19,14 @@ use holdover_receipts::receipt;
 use serde::Serialize;
 use tracing_subscriber::layer::SubscriberExt as _;
 
-/// So many receipts are written, and two or three stand in a file.
+/// The number of receipts to write. Each rotated file holds two or three.
 const RECEIPTS: u64 = 6;
 
-/// So many receipts were there at a start.
+/// The number of receipts found at startup.
 #[derive(Debug, Serialize)]
 struct Found(u64);
 
-/// So many were said to be on disk.
+/// The number of receipts claimed to be durable.
 #[derive(Debug, Serialize)]
 struct Synced(u64);
 
@@ -74,7 +74,7 @@ fn write(syncs: bool) -> io::Result<()> {
     })
 }
 
-/// How many lines are whole. Their numbers have to go up from file to file.
+/// Counts complete lines, and checks that their numbers increase across files.
 fn whole_lines() -> io::Result<u64> {
     let mut files = Vec::new();
     for entry in fs::read_dir("/")? {
@@ -96,7 +96,7 @@ fn whole_lines() -> io::Result<u64> {
     Ok(lines)
 }
 
-/// Has the service crash once in each run, before each of its writes and syncs in turn, and says what was found.
+/// Crashes the service before each write and sync, one per run, and returns the findings.
 fn crashes(syncs: bool) -> Vec<String> {
     let service = AnySystem::from(service(syncs));
     let host = || "service".to_owned();

@@ -1,4 +1,4 @@
-//! redis: its connection manager connects again by itself, and repeats no command.
+//! redis: the connection manager reconnects automatically and never repeats a command.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ enum Counted {
     Unknown,
 }
 
-/// A door at which visitors are counted, one each second.
+/// A client that increments a visitor counter once a second.
 fn door() -> Closure {
     holdover::system("redis", |world| {
         world.program("counter", Redis::new());
@@ -52,7 +52,7 @@ fn a_lost_command_is_reported_and_not_repeated() {
     door().sweep().runs(runs(30)).assert_holds();
     let reset = Fault::Reset { a: "door".into(), b: "counter".into() };
     let counted: Vec<Counted> = struck(door(), Duration::from_millis(2_500), reset);
-    // The fourth visitor finds out that the connection is gone.
+    // The fourth command fails on the reset connection.
     let known = |count| Counted::To(count);
     let (before, after) = ((1..=3).map(known), (4..=9).map(known));
     assert!(

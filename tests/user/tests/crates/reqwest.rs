@@ -1,4 +1,4 @@
-//! reqwest: whoever asks gets an answer or an error in time, and the pool gives no dead connection twice.
+//! reqwest: requests respect their timeout, and the pool discards a dead connection.
 
 use std::time::{Duration, Instant};
 
@@ -34,7 +34,7 @@ async fn ask(client: &Client) -> Answer {
     }
 }
 
-/// Somebody who asks for a price now and then, each second in the mean.
+/// A shop, and a buyer that requests a price with a one-second pause between requests.
 fn shop(questions: u32, configured: fn(ClientBuilder) -> ClientBuilder) -> Closure {
     holdover::system("reqwest", move |world| {
         world.host("shop", || async {
@@ -52,7 +52,7 @@ fn shop(questions: u32, configured: fn(ClientBuilder) -> ClientBuilder) -> Closu
     })
 }
 
-/// What the buyer hears in a run in which this happens after the first answer.
+/// The buyer's results when `fault` is injected after the first response.
 fn heard(configured: fn(ClientBuilder) -> ClientBuilder, fault: Fault) -> Vec<Answer> {
     struck(shop(4, configured), Duration::from_millis(500), fault)
 }
@@ -62,16 +62,16 @@ fn price() -> Answer {
 }
 
 #[test]
-fn a_request_ends_when_its_time_is_up() {
+fn a_request_to_a_frozen_server_times_out() {
     let frozen = Fault::Freeze { host: "shop".into(), for_us: 2_000_000 };
     let late = Answer::TimedOut { after: TIMEOUT };
     assert_eq!(heard(|client| client, frozen), [price(), late, price(), price()]);
 }
 
-/// A shop that has lost its power says goodbye to nobody: the next question finds that out, unless the
-/// connection was too old to be asked at all.
+/// A crashed host does not close its connections, so the next request fails unless the pooled
+/// connection has already expired.
 #[test]
-fn a_dead_connection_is_given_out_once_at_most() {
+fn a_dead_connection_is_reused_at_most_once() {
     let crash = Fault::Crash { host: "shop".into(), restart_after_us: 100_000 };
     let patient = heard(|client| client, crash.clone());
     assert_eq!(patient, [price(), Answer::Broken, price(), price()]);
@@ -80,7 +80,7 @@ fn a_dead_connection_is_given_out_once_at_most() {
 }
 
 #[test]
-fn whatever_goes_wrong_an_answer_comes_in_time() {
+fn timeouts_fire_on_time_under_faults() {
     let on_time = || {
         Rule::new("on-time", "Nobody waits for longer than he wanted.", ()).on(
             |(), answer: &Answer| {
@@ -93,7 +93,7 @@ fn whatever_goes_wrong_an_answer_comes_in_time() {
     };
     let system = shop(10, |client| client)
         .rule(on_time)
-        // Whoever stands still himself notices nothing in time.
+        // A frozen client cannot meet its deadline.
         .environment(Environment::default().never("buyer", [FaultKind::Freeze]));
     assert_meets_deadlines(system);
 }

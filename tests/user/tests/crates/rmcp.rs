@@ -1,4 +1,4 @@
-//! rmcp: an assistant uses the tool of a server over streamable HTTP, also when the server has forgotten it.
+//! rmcp: tool calls over streamable HTTP succeed even after the server loses the session.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{runs, struck};
 
-/// Has a tool that doubles a number.
+/// A server with one tool, which doubles a number.
 struct Calculator;
 
 impl ServerHandler for Calculator {
@@ -98,13 +98,13 @@ fn office() -> Closure {
 }
 
 #[test]
-fn every_call_gets_its_own_answer() {
+fn every_call_gets_its_own_response() {
     office().sweep().runs(runs(40)).assert_holds();
 }
 
-/// The server says that it knows no such session, and the client begins a new one by itself.
+/// The server rejects the unknown session, and rmcp opens a new one automatically.
 #[test]
-fn a_session_that_the_server_has_forgotten_is_replaced() {
+fn a_lost_session_is_replaced() {
     let crash = Fault::Crash { host: "server".into(), restart_after_us: 50_000 };
     let said: Vec<Said> = struck(office(), Duration::from_millis(450), crash);
     assert_eq!(said.iter().filter(|said| **said == Said::Connected).count(), 1, "{said:?}");

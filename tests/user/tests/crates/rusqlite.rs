@@ -1,4 +1,4 @@
-//! `SQLite`, as it comes with rusqlite, on the disk of a host that crashes.
+//! rusqlite's bundled `SQLite` on the disk of a host that crashes.
 
 use std::future::pending;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use serde::Serialize;
 
 const PAYMENTS: u32 = 3;
 
-/// The payments up to this one were there at a start.
+/// The number of payments found at startup.
 #[derive(Debug, Serialize)]
 struct Found(u32);
 
@@ -26,7 +26,7 @@ struct Found(u32);
 #[derive(Debug, Serialize)]
 struct Committed(u32);
 
-/// A shop that writes down each payment, and goes on where it was after a crash.
+/// A shop that commits one payment per transaction and resumes after a crash.
 fn shop(journal: &'static str, synchronous: &'static str) -> Closure {
     let shop = move || async move {
         if let Err(error) = pay(journal, synchronous) {
@@ -79,7 +79,7 @@ fn pay(journal: &str, synchronous: &str) -> rusqlite::Result<()> {
     Ok(())
 }
 
-/// Has the shop crash once in each run, before each of its writes and syncs in turn, and says what was found.
+/// Crashes the shop before each write and sync, one per run, and returns the findings.
 fn crashes(journal: &'static str, synchronous: &'static str) -> Vec<String> {
     let shop = AnySystem::from(shop(journal, synchronous));
     let host = || "shop".to_owned();
@@ -155,8 +155,8 @@ fn no_partial_power_loss_or_disk_error_corrupts_the_database() {
     }
 }
 
-/// `SQLite` says so itself: `FULL` does not sync the folder after it has removed the journal, so a crash can bring the
-/// journal back, and with it the state from before the last transaction.
+/// As `SQLite` documents, `FULL` does not sync the directory after deleting the journal. A crash
+/// can restore the journal, which rolls back the last transaction.
 #[test]
 fn with_full_syncs_the_last_transaction_can_be_undone() {
     let found = crashes("DELETE", "FULL");
@@ -165,15 +165,15 @@ fn with_full_syncs_the_last_transaction_can_be_undone() {
 }
 
 #[test]
-fn without_syncs_it_does_not_survive() {
+fn a_crash_loses_data_without_syncs() {
     for journal in ["DELETE", "WAL"] {
         assert!(!crashes(journal, "OFF").is_empty(), "{journal}");
     }
 }
 
-/// The same without saying where: the search finds the moment by itself.
+/// The search finds the crash point without a handwritten plan.
 #[test]
-fn a_sweep_finds_what_is_not_synced() {
+fn a_sweep_finds_the_missing_sync() {
     let runs = if std::env::var_os("HOLDOVER_LONG").is_some() { 2_000 } else { 60 };
     let careful = shop("WAL", "FULL").sweep().runs(runs).run();
     assert!(careful.holds(), "{:?}", careful.failures.first());

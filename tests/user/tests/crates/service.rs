@@ -1,4 +1,4 @@
-//! A service as people write it, with the crates that they use: its runs are the same in every process.
+//! A typical service built from popular crates has identical runs in every process.
 
 use std::collections::HashMap;
 use std::env;
@@ -19,11 +19,11 @@ use tokio::task::spawn_blocking;
 use tokio::time::{interval, sleep};
 use uuid::Uuid;
 
-/// What a customer was told.
+/// The response or error that a customer received.
 #[derive(Debug, Serialize)]
 struct Told(String);
 
-/// What the service has at hand. In which order a hash map gives it, nobody knows.
+/// The service's state. Responses expose the hash map's iteration order.
 #[derive(Clone)]
 struct Shop {
     store: Arc<Mutex<Connection>>,
@@ -34,7 +34,7 @@ async fn shop() {
     let store = Connection::open("orders.db").expect("the disk has room");
     store
         .execute("CREATE TABLE IF NOT EXISTS orders (id TEXT PRIMARY KEY, what TEXT)", ())
-        .expect("it is a table");
+        .expect("the table is created");
     let shop = Shop { store: Arc::new(Mutex::new(store)), recent: Arc::default() };
     let recent = Arc::clone(&shop.recent);
     tokio::spawn(async move {
@@ -47,7 +47,7 @@ async fn shop() {
     });
     let listener = TcpListener::bind("0.0.0.0:80").await.expect("the port is free");
     let app = Router::new().route("/orders", post(order)).with_state(shop);
-    serve(listener, app).await.expect("it serves");
+    serve(listener, app).await.expect("the server runs");
 }
 
 async fn order(State(shop): State<Shop>, what: String) -> String {
@@ -61,7 +61,7 @@ async fn order(State(shop): State<Shop>, what: String) -> String {
         store.query_row("SELECT count(*) FROM orders", (), |row| row.get(0))
     })
     .await
-    .expect("it does not panic")
+    .expect("the task does not panic")
     .expect("the disk has room");
     sleep(Duration::from_millis(3)).await;
     let recent = shop.recent.lock().unwrap();
@@ -71,7 +71,7 @@ async fn order(State(shop): State<Shop>, what: String) -> String {
 async fn customer() {
     let client = reqwest::Client::builder().timeout(Duration::from_millis(300)).build().unwrap();
     for what in ["shoes", "books", "tea"] {
-        // What goes wrong on the way is not its fault, and is told as it comes.
+        // Errors are expected under faults, and are emitted so that the digest covers them.
         let told = match client.post("http://shop/orders").body(what).send().await {
             Ok(answer) => answer.text().await.unwrap_or_else(|error| format!("{error:?}")),
             Err(error) => format!("{error:?}"),
@@ -88,12 +88,12 @@ fn sweep(runs: u64) -> Outcome {
             world.client(name, customer);
         }
     })
-    // It gives up when its disk fails, as many do.
+    // The service panics on disk errors.
     .environment(Environment::default().disk_never_fails("shop"));
     shop.sweep().seeds(0..runs).check_determinism().run()
 }
 
-/// Says for how many runs another process is to give the digest.
+/// If set, the test is the child process and prints the digest of this many runs.
 const RUNS: &str = "HOLDOVER_TEST_SERVICE_RUNS";
 
 #[test]

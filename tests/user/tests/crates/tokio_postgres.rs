@@ -60,7 +60,7 @@ fn library() -> Closure {
                             break;
                         }
                         Ok(Err(error)) if error.is_closed() => emit(Said::Closed),
-                        // Whoever does not wait for an answer cannot use the connection for others.
+                        // After a timeout or another error, the connection's state is unknown.
                         _ => client = None,
                     }
                 }
@@ -72,7 +72,7 @@ fn library() -> Closure {
 }
 
 #[test]
-fn everybody_hears_the_own_answer() {
+fn each_pipelined_query_gets_its_own_result() {
     library().sweep().runs(runs(20)).assert_holds();
 }
 

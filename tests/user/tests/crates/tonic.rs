@@ -1,4 +1,4 @@
-//! tonic: a client watches whether a bakery has bread, by the health service that comes with tonic.
+//! tonic: a client watches a status through the streaming health service.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use super::{runs, struck};
 
 const PING_EVERY: Duration = Duration::from_secs(2);
 const PING_TIMEOUT: Duration = Duration::from_secs(1);
-/// How often the bread is sold out and there is new one.
+/// The number of status updates before the final one.
 const CHANGES: u32 = 10;
 
 async fn bakery() {
@@ -42,7 +42,7 @@ enum Seen {
     Gone { after: Duration },
 }
 
-/// Watches until it is said that there is nothing more to be known.
+/// Watches, reconnecting after errors, until the status is `Unknown`.
 async fn watch(mut bakery: HealthClient<Channel>) {
     loop {
         let question = HealthCheckRequest { service: "bread".into() };
@@ -75,9 +75,9 @@ fn street() -> Closure {
     })
 }
 
-/// Whoever only listens hears nothing of a server that is gone, but for the pings.
+/// A client that only receives depends on keepalive pings to detect an unreachable server.
 #[test]
-fn a_stream_without_an_end_ends_when_nobody_is_there() {
+fn keepalive_ends_a_stream_during_a_partition() {
     street().sweep().runs(runs(40)).assert_holds();
     let (a, b) = (vec!["bakery".into()], vec!["neighbour".into()]);
     let apart = Fault::Partition { a, b, for_us: 6_000_000 };
@@ -87,5 +87,5 @@ fn a_stream_without_an_end_ends_when_nobody_is_there() {
         Seen::Status(_) => None,
     });
     let longest = PING_EVERY + PING_TIMEOUT + Duration::from_millis(50);
-    assert!(gone.expect("it has noticed") <= longest, "{gone:?}");
+    assert!(gone.expect("the stream ends") <= longest, "{gone:?}");
 }

@@ -1,4 +1,4 @@
-//! tower: its layers try again and give up, as often and as late as they were told; what that costs is seen.
+//! tower: the retry and timeout layers respect their limits, and retries duplicate effects.
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 #[derive(Debug, Serialize)]
 struct Paid(u32);
 
-/// Tries again while there are tries left.
+/// Retries errors until the attempts run out.
 #[derive(Clone)]
 struct Again {
     tries: u32,
@@ -43,7 +43,7 @@ impl Policy<Request, Response, BoxError> for Again {
     }
 }
 
-/// A buyer who pays for ten things.
+/// A bank, and a buyer that pays for ten orders.
 fn shop() -> Closure {
     holdover::system("tower", |world| {
         world.host("bank", || async {
@@ -66,11 +66,11 @@ fn shop() -> Closure {
             }
         });
     })
-    // Whoever stands still himself is late.
+    // A frozen client cannot meet its deadline.
     .environment(Environment::default().never("buyer", [FaultKind::Freeze]))
 }
 
-/// Nothing is paid more often than this.
+/// The rule that each order is paid at most `times` times.
 fn at_most(times: u32) -> impl Fn() -> Rule<[u32; 10]> {
     move || {
         Rule::new("at-most", "Nothing is paid too often.", [0; 10]).on(
@@ -84,13 +84,13 @@ fn at_most(times: u32) -> impl Fn() -> Rule<[u32; 10]> {
 }
 
 #[test]
-fn no_more_tries_and_no_more_time_than_allowed() {
+fn attempts_and_time_stay_within_their_limits() {
     assert_meets_deadlines(shop().rule(at_most(TRIES)));
 }
 
-/// The layer knows nothing of what it repeats: an answer that is lost is a payment that is made again.
+/// The retry layer ignores idempotency, so a lost response causes a second payment.
 #[test]
-fn who_tries_again_pays_again() {
+fn a_retry_duplicates_a_payment() {
     let failure = shop().rule(at_most(1)).sweep().runs(200).first_failure().unwrap();
     assert_eq!(failure.finding.class(), "at-most");
 }

@@ -174,7 +174,7 @@ pub fn store<F: Future<Output = ()> + 'static>(name: &str, main: fn() -> F) -> C
     .rule(right_answer)
 }
 
-/// Such a store, with a file for each key, which `save` writes.
+/// A [`store`] server with one file per key, written by `save`.
 pub async fn file_store(directory: &'static str, save: fn(&str) -> io::Result<()>) {
     let prepare = || {
         std::fs::create_dir_all(directory)?;

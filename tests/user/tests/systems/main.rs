@@ -1,13 +1,13 @@
-//! Systems that nobody here wrote, unchanged, tried with what can go wrong and judged by what they promise.
+//! Unmodified third-party systems, checked against their guarantees under faults.
 //!
-//! One program for all, because linking takes longer than running it.
+//! The tests share one binary, because linking takes longer than running them.
 
 use holdover_unchanged as _;
 
 mod foca;
 mod openraft;
 
-/// How many runs a sweep has: more if there is time.
+/// Scales a run count up if `HOLDOVER_LONG` is set.
 fn runs(runs: u64) -> u64 {
     if std::env::var_os("HOLDOVER_LONG").is_some() { 100 * runs } else { runs }
 }

@@ -1,15 +1,15 @@
-//! Who the members are, which each user of foca says for itself.
+//! The member identity, which foca leaves to the application.
 
 use std::net::SocketAddr;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
 
-/// Who somebody is: after a restart somebody else.
+/// Identifies one incarnation of a member, so it changes on restart.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Identity {
     pub number: u8,
-    /// In milliseconds after 1970.
+    /// The start time, in milliseconds since the Unix epoch.
     pub since: u64,
 }
 

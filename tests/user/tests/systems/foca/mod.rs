@@ -1,4 +1,4 @@
-//! foca: five members tell each other over UDP who is there, and agree on it when all is well again.
+//! foca: five members gossip over UDP, and membership converges after faults heal.
 
 mod identity;
 
@@ -20,7 +20,7 @@ use super::runs;
 
 const MEMBERS: u8 = 5;
 
-/// Whom somebody knows, whenever that changes.
+/// A member's view of the cluster, emitted on every change.
 #[derive(Debug, Serialize)]
 struct Knows {
     number: u8,
@@ -41,12 +41,12 @@ fn config() -> Config {
     }
 }
 
-/// When a member calls out for the one that it knows from the start.
+/// The condition under which a member announces itself to its seed peer.
 #[derive(Clone, Copy)]
 enum Calls {
-    /// While it knows nobody.
+    /// The member knows no peers.
     Alone,
-    /// While it does not know that one.
+    /// The member does not know its seed peer.
     Apart,
 }
 
@@ -78,7 +78,7 @@ async fn member(number: u8, config: Config, calls: Calls) {
             Calls::Apart => !known.contains(&friend),
         };
         let next = timers.peek().map(|Reverse((at, _))| *at);
-        // An error is a message that is old or about somebody who is gone.
+        // Errors come from stale messages or messages about departed members.
         let _ = tokio::select! {
             Ok(length) = socket.recv(&mut datagram) => {
                 foca.handle_data(&datagram[..length], &mut runtime)
@@ -99,7 +99,7 @@ fn club(config: fn() -> Config, calls: Calls) -> Closure {
         for number in 1..=MEMBERS {
             world.host(&format!("member-{number}"), move || member(number, config(), calls));
         }
-        // Nobody has to be asked anything: the members talk all the time.
+        // The members gossip on their own, so the client only sets the length of the run.
         world.client("evening", || sleep(Duration::from_secs(3)));
     })
     .rule(|| {
@@ -124,16 +124,16 @@ fn club(config: fn() -> Config, calls: Calls) -> Closure {
 }
 
 #[test]
-fn members_find_each_other_again() {
+fn membership_converges_after_faults() {
     club(config, Calls::Apart).sweep().runs(runs(20)).assert_holds();
 }
 
-/// Both sides of a network that was cut believe for ever that the others are dead, if nobody asks the dead and whoever
-/// knows somebody is content.
+/// A partition becomes permanent if members never announce to peers marked down, and announce to
+/// their seed peer only when alone.
 #[test]
-fn a_club_that_never_greets_the_dead_is_found() {
+fn never_announcing_to_down_members_prevents_convergence() {
     let silent = || Config { periodic_announce_to_down_members: None, ..config() };
     let divided = club(silent, Calls::Alone);
-    let failure = divided.sweep().runs(1_000).first_failure().expect("they stay apart");
+    let failure = divided.sweep().runs(1_000).first_failure().expect("the cluster stays split");
     assert_eq!(failure.finding.class(), "converges");
 }

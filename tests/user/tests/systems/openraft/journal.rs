@@ -1,6 +1,5 @@
-//! A store of a node in a file: each change is a line of it, and is on the disk before it counts.
-//!
-//! What the lines say is kept by the store that comes with openraft.
+//! A file-backed store that appends each change as a line, then applies it to openraft's
+//! `MemStore`.
 
 use std::fmt::Debug;
 use std::fs::{File, OpenOptions};
@@ -18,11 +17,11 @@ use serde::{Deserialize, Serialize};
 
 type Result<T> = std::result::Result<T, StorageError<u64>>;
 
-/// When what was written is on the disk.
+/// The journal's sync policy.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Sync {
     BeforeItCounts,
-    /// Whenever the machine likes.
+    /// Never syncs, and relies on background writeback.
     SomeTime,
 }
 
@@ -43,16 +42,16 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// The store as it was, or an empty one.
+    /// Replays the journal, creating it if necessary.
     pub async fn open(sync: Sync) -> io::Result<Self> {
         let mut file = OpenOptions::new().read(true).append(true).create(true).open("/journal")?;
         if sync == Sync::BeforeItCounts {
-            // A file whose folder is not synced can be gone after a crash, whatever was synced of it.
+            // A crash can lose a synced file unless its directory is synced too.
             File::open("/")?.sync_all()?;
         }
         let mut text = String::new();
         file.read_to_string(&mut text)?;
-        // A line that was not finished never counted.
+        // An incomplete line was never acknowledged.
         // Sectors that did not reach the disk read as zeros.
         text.truncate(text.find('\0').unwrap_or(text.len()));
         let whole = text.rfind('\n').map_or(0, |end| end + 1);
@@ -70,7 +69,7 @@ impl Journal {
     }
 
     async fn change(&mut self, change: Change) -> Result<Vec<ClientResponse>> {
-        let line = serde_json::to_string(&change).expect("it has no maps") + "\n";
+        let line = serde_json::to_string(&change).expect("a change serializes to JSON") + "\n";
         let mut written = self.file.write_all(line.as_bytes());
         if self.sync == Sync::BeforeItCounts {
             written = written.and_then(|()| self.file.sync_all());

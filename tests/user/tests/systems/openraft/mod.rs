@@ -1,6 +1,6 @@
-//! openraft: three nodes agree on a log, over HTTP, with a store in memory or in a file.
+//! openraft: three nodes replicate a log over HTTP, with an in-memory or file-backed store.
 //!
-//! The store in memory comes with openraft, and outlives a crash. The page about it is `docs/field/openraft.md`.
+//! The in-memory store is openraft's own, and survives crashes here. See `docs/field/openraft.md`.
 
 mod journal;
 mod network;
@@ -31,7 +31,7 @@ enum Event {
         term: u64,
         node: u64,
     },
-    /// A node has applied an entry of the log, or a client was told that it is there.
+    /// A node applied a log entry, or a client received its acknowledgement.
     Committed {
         index: u64,
         term: u64,
@@ -43,7 +43,7 @@ fn committed(at: LogId<u64>, entry: &EntryPayload<TypeConfig>) -> Event {
     Event::Committed { index: at.index, term: at.leader_id.term, entry: format!("{entry:?}") }
 }
 
-/// Says what a node comes to, until it has stopped: that it does when its disk fails.
+/// Runs a node and emits its leaderships and commits. Returns if a disk error stops the node.
 async fn node(id: u64, mut store: impl RaftStorage<TypeConfig, LogReader = Arc<MemStore>>) {
     let mut log = store.get_log_reader().await;
     let raft = start(id, store).await;
@@ -66,7 +66,7 @@ async fn node(id: u64, mut store: impl RaftStorage<TypeConfig, LogReader = Arc<M
     }
 }
 
-/// Writes one entry after the other, each until somebody says that it is there.
+/// Writes ten entries in order, retrying each until it is acknowledged.
 async fn write(client: &str) {
     let mut leader = Peers::beginning_with(1);
     for serial in 1..=10 {
@@ -76,7 +76,7 @@ async fn write(client: &str) {
     }
 }
 
-/// Nodes that begin one after the other, so far apart. They write to a file, or have memory that lasts.
+/// Three nodes that start `apart_ms` apart. Without `file`, they use the in-memory store.
 fn cluster(file: Option<Sync>, apart_ms: u64) -> Closure {
     holdover::system("openraft", move |world| {
         for (name, id) in NODES.into_iter().zip(1..) {
@@ -93,7 +93,7 @@ fn cluster(file: Option<Sync>, apart_ms: u64) -> Closure {
                             }
                         }
                     }
-                    // Somebody starts it again.
+                    // Models a restart by a supervisor.
                     match fail_stop(Duration::from_millis(500)).await {}
                 }
             });
@@ -125,26 +125,26 @@ fn cluster(file: Option<Sync>, apart_ms: u64) -> Closure {
 }
 
 #[test]
-fn nodes_that_keep_what_they_know_agree() {
+fn nodes_with_durable_stores_agree() {
     for file in [None, Some(Sync::BeforeItCounts)] {
         cluster(file, 50).sweep().runs(runs(20)).assert_holds();
     }
 }
 
-/// A node that forgets what it has confirmed: its leader counts on that, and stops with a panic.
+/// A follower loses entries that it acknowledged, which makes the leader panic.
 #[test]
 fn a_file_that_is_not_synced_is_found() {
     let cluster = cluster(Some(Sync::SomeTime), 50);
-    let failure = cluster.sweep().runs(1_000).first_failure().expect("a node forgets");
+    let failure =
+        cluster.sweep().runs(1_000).first_failure().expect("a node loses acknowledged entries");
     assert!(["one-leader", "one-log", "panic"].contains(&failure.finding.class()), "{failure:?}");
 }
 
-/// openraft draws how long a node waits for a leader once, and looks every one and a half heartbeats whether it
-/// has. So nodes that begin at once may all vote for themselves, again and again. Its version 0.10 draws anew
-/// for each election.
+/// openraft draws each node's election timeout once and checks it every 1.5 heartbeats, so nodes
+/// that start together can split the vote forever. Version 0.10 redraws it for each election.
 #[test]
-fn nodes_that_vote_for_themselves_for_ever_are_found() {
+fn an_endless_split_vote_is_found() {
     let lively = cluster(None, 0).settles_within(Duration::from_secs(5));
-    let failure = lively.sweep().seeds(0..200).first_failure().expect("they never agree");
+    let failure = lively.sweep().seeds(0..200).first_failure().expect("no leader is elected");
     assert_eq!(failure.finding.class(), "everything-settles");
 }

@@ -1,4 +1,4 @@
-//! How nodes talk to each other: each question of the protocol is a request over HTTP.
+//! The Raft transport: one HTTP request per RPC.
 
 use std::error::Error;
 use std::time::Duration;
@@ -27,7 +27,7 @@ use super::node::Raft;
 
 type WriteError = RPCError<u64, (), RaftError<u64, ClientWriteError<u64, ()>>>;
 
-/// The other nodes, or one of them.
+/// An HTTP client, and the node that it currently targets.
 #[derive(Clone, Default)]
 pub struct Peers {
     client: Client,
@@ -55,7 +55,7 @@ impl Peers {
         }
     }
 
-    /// Asks one node after the other until the one that leads says where the entry stands.
+    /// Retries, following leader hints, until the leader returns the entry's log id.
     pub async fn write(&mut self, entry: &ClientRequest) -> LogId<u64> {
         loop {
             let answer: Result<ClientWriteResponse<TypeConfig>, WriteError> =
@@ -107,7 +107,7 @@ impl RaftNetwork<TypeConfig> for Peers {
     }
 }
 
-/// Answers what others ask of a node, and clients.
+/// Serves Raft RPCs and client writes.
 pub async fn serve(raft: Raft) {
     let service = Router::new()
         .route(

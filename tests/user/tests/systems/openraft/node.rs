@@ -1,4 +1,4 @@
-//! How a node is started, and for how long it waits.
+//! Node configuration and startup.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ pub async fn start(id: u64, store: impl RaftStorage<TypeConfig>) -> Raft {
         heartbeat_interval: 100,
         election_timeout_min: 300,
         election_timeout_max: 600,
-        // So that runs come to it.
+        // Low enough that short runs take snapshots.
         snapshot_policy: SnapshotPolicy::LogsSinceLast(8),
         max_in_snapshot_log_to_keep: 2,
         ..Config::default()
@@ -25,7 +25,7 @@ pub async fn start(id: u64, store: impl RaftStorage<TypeConfig>) -> Raft {
     let (log, machine) = Adaptor::new(store);
     let raft = Raft::new(id, Arc::new(config), Peers::default(), log, machine).await.unwrap();
     tokio::spawn(serve(raft.clone()));
-    // Each may, if all say the same; who has been there before is told so.
+    // Every node may initialize with the same membership. The call fails after a restart.
     let _ = raft.initialize(BTreeSet::from([1, 2, 3])).await;
     raft
 }
