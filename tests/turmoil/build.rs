@@ -1,5 +1,5 @@
-//! Takes turmoil's tests out of a checkout, if there is one, such that each is judged by what is expected
-//! of it. See `src/lib.rs`.
+//! Copies turmoil's tests from a checkout, if one is given, and wraps each in a check of its
+//! expected outcome. See `src/lib.rs`.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -31,7 +31,7 @@ fn main() {
     println!("cargo::rustc-check-cfg=cfg(has_checkout)");
     let Some(checkout) = env::var_os(CHECKOUT).map(PathBuf::from) else { return };
     println!("cargo::rustc-cfg=has_checkout");
-    let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo says where"));
+    let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
     for (suite, files) in SUITES {
         let mut modules = String::new();
         for file in files {
@@ -48,10 +48,10 @@ fn main() {
 }
 
 fn write(file: &Path, text: &str) {
-    fs::write(file, text).expect("it can be written where cargo says");
+    fs::write(file, text).expect("OUT_DIR is writable");
 }
 
-/// The same file with the body of each test handed to `judge`. No line moves to another place.
+/// Wraps the body of each test in a call to `judge`, preserving line numbers.
 fn judge_each(module: &str, text: &str) -> String {
     let mut judged = String::new();
     let mut rest = text;
@@ -64,16 +64,16 @@ fn judge_each(module: &str, text: &str) -> String {
         rest = after;
     }
     (judged + rest)
-        // Their addresses are those of one link, which on Linux says nothing without the link's name.
+        // On Linux, a link-local address needs an interface name.
         .replace("0xfe80,", "0xfd00,")
-        // What their permissions have themselves, those of `std` have by this trait.
+        // turmoil's permissions have inherent methods that `std` provides through this trait.
         .replace("{FileExt, OpenOptionsExt}", "{FileExt, OpenOptionsExt, PermissionsExt}")
-        // They are in modules of their own here, and not in a crate.
+        // The generated suite declares these modules itself.
         .replace("\nmod tcp;\nmod udp;\n", "\n\n\n")
         .replace("use test_case::test_case;", "")
 }
 
-/// One item with its attributes, which may be a test.
+/// Rewrites an item if its attributes mark it as a test.
 fn judge(module: &str, item: &str) -> String {
     let Some((attributes, function)) = item.split_once("\nfn ") else { return item.to_owned() };
     let cases: Vec<_> =
@@ -85,7 +85,7 @@ fn judge(module: &str, item: &str) -> String {
     let name = format!("{module}::{name}");
     let (head, body) = function.split_once(" {\n").expect("a test has a body");
     let (head, returns) = head.split_once(" -> ").unwrap_or((head, "()"));
-    let body = body.strip_suffix("}\n").expect("it ends at the margin");
+    let body = body.strip_suffix("}\n").expect("a test ends with an unindented brace");
     let panics = attributes.lines().find_map(|line| line.strip_prefix("#[should_panic"));
     let panics =
         panics.map(|how| how.trim_matches(['(', ')', ']']).trim_start_matches("expected = "));

@@ -1,26 +1,25 @@
-//! turmoil's interface over holdover, so that turmoil's own tests can be run here: others have written
-//! them, against another implementation.
+//! turmoil's API implemented on holdover, so that turmoil's tests can check holdover independently.
 //!
-//! The tests are taken from a checkout of [its repository](https://github.com/tokio-rs/turmoil), and nothing of them is
-//! kept in this one:
+//! The tests are not vendored. They are read from a checkout of
+//! [turmoil](https://github.com/tokio-rs/turmoil):
 //!
 //! ```text
 //! TURMOIL_CHECKOUT=../turmoil cargo test -p holdover-turmoil
 //! ```
 //!
-//! | at commit 481407d | tests | pass | of these by what is written here |
+//! | at commit 481407d | tests | pass | pass through emulation |
 //! | --- | --- | --- | --- |
 //! | `tests/net` | 96 | 90 | 5 |
 //! | `tests/fs`, without `io_uring` | 104 | 94 | 7 |
 //!
-//! `tests/expected` says which do not, and why; a test fails here if it does not end as is said there. Some state what
-//! turmoil has chosen, and Linux does otherwise: there `tests/tests/conformance` decides, which asks a real kernel.
+//! `tests/expected` lists the expected failures with their reasons; any other outcome fails. Where
+//! turmoil differs from Linux, holdover follows Linux, as checked by `tests/tests/conformance`.
 //!
-//! The last column is of tests that say nothing about `holdover`, because this crate itself does what they ask for: it
-//! refuses addresses of the other version (`bind_ipv4_version_missmatch` and its like, four) and a second `shutdown`
-//! (`shutdown_write`), and lets calls for files take time (all of `cache` that pass, `tokio_io_latency`,
-//! `tokio_file_io_latency`). Elsewhere it translates: errors and their words, how long a simulation may take, when a
-//! connection counts as there, and how often a disk fails. Each such place says so.
+//! The tests in the last column do not exercise holdover, because this crate emulates the
+//! behaviour. It rejects addresses of the other IP version (four tests, such as
+//! `bind_ipv4_version_missmatch`) and a second `shutdown` (`shutdown_write`), and adds disk latency
+//! (the passing `cache` tests, `tokio_io_latency`, `tokio_file_io_latency`). It also adapts errors,
+//! the time limit, the moment at which `connect` returns, and disk failure rates.
 
 pub mod fs;
 pub mod net;
@@ -34,7 +33,7 @@ use std::time::Duration;
 
 use holdover::world::{by_hand, connections, host_name, since_start};
 
-/// What hosts and tests give back.
+/// The result of a host or test.
 pub type Result<T = ()> = std::result::Result<T, Box<dyn Error>>;
 
 /// The address of a host.
@@ -42,9 +41,9 @@ pub fn lookup(host: &str) -> IpAddr {
     holdover::world::lookup(host)
 }
 
-/// For how long there has been a simulation.
+/// The simulated time since the start of the run.
 pub fn elapsed() -> Duration {
-    since_start().expect("only hosts ask")
+    since_start().expect("called on a host")
 }
 
 /// See [`holdover::world::connections`].
@@ -52,9 +51,9 @@ pub fn established_tcp_stream_count_on(host: &str) -> usize {
     connections(host)
 }
 
-/// The same for the calling host.
+/// The number of connections on the calling host.
 pub fn established_tcp_stream_count() -> usize {
-    connections(&host_name().expect("only hosts ask"))
+    connections(&host_name().expect("called on a host"))
 }
 
 /// See [`holdover::world::ByHand::partition`].

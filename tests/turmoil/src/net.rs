@@ -1,5 +1,4 @@
-//! Sockets, with what is turmoil's own: what it says when something does not work, and that a simulation has
-//! addresses of one kind only.
+//! Sockets with turmoil's error messages and its limit of one IP version per simulation.
 
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -11,7 +10,7 @@ use tokio::io::AsyncWriteExt;
 
 use crate::sim::{current, IpVersion};
 
-/// Each is the socket of this name in `holdover`, but for what it is made by.
+/// Defines wrappers that dereference to holdover's sockets of the same names.
 macro_rules! sockets {
     ($($name:ident),+) => {$(
         #[doc = concat!("See [`holdover::net::", stringify!($name), "`].")]
@@ -45,16 +44,16 @@ impl TcpListener {
 }
 
 impl TcpStream {
-    /// Asks for a connection, and waits until the other end has it, too.
+    /// Connects, and waits until the peer has also established the connection.
     ///
     /// # Panics
     ///
-    /// When no port is left: turmoil gives no error there.
+    /// If no ephemeral port is free, as turmoil does.
     pub async fn connect(address: impl ToSocketAddrs) -> io::Result<Self> {
         let connected = holdover::net::TcpStream::connect(address).await;
         let stream = connected.map_err(|error| match error.kind() {
             ErrorKind::AddrNotAvailable => panic!("{error}"),
-            // Who is not there, or cannot be reached, refuses, too.
+            // turmoil reports a missing or unreachable host as a refused connection.
             ErrorKind::ConnectionRefused | ErrorKind::HostUnreachable | ErrorKind::TimedOut => {
                 io::Error::new(ErrorKind::ConnectionRefused, "Connection refused")
             }
@@ -66,7 +65,7 @@ impl TcpStream {
         Ok(Self(stream))
     }
 
-    /// Writes no more. To say so twice is an error, which it is not on Linux.
+    /// Shuts down the write half. Unlike on Linux, a second call fails.
     pub async fn shutdown(&mut self) -> io::Result<()> {
         self.0.try_write(&[]).map_err(|_| ErrorKind::NotConnected)?;
         self.0.shutdown().await
@@ -79,20 +78,20 @@ impl TcpStream {
 }
 
 impl UdpSocket {
-    /// Takes an address of this host.
+    /// Binds to an address of this host.
     pub async fn bind(address: impl ToSocketAddrs) -> io::Result<Self> {
         let address = own(address).await?;
         let bound = holdover::net::UdpSocket::bind(address).await;
         bound.map(Self).map_err(|error| not_bound(error, address.ip()))
     }
 
-    /// Takes whatever is an address.
+    /// Sends a datagram without waiting.
     pub fn try_send_to(&self, data: &[u8], target: impl Into<SocketAddr>) -> io::Result<usize> {
         self.0.try_send_to(data, target.into())
     }
 }
 
-/// The address that somebody wants to have.
+/// Resolves an address to bind, and panics if it has the wrong IP version.
 async fn own(address: impl ToSocketAddrs) -> io::Result<SocketAddr> {
     let address = lookup_host(address).await?.next().ok_or(ErrorKind::InvalidInput)?;
     let is_v4 = current().version == IpVersion::V4;

@@ -1,4 +1,4 @@
-//! A simulation as turmoil builds and runs it.
+//! turmoil's `Builder` and `Sim`.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use holdover::world::{self, Capacity, LinkProfile, RunEnd, World, WorldConfig};
 
 use crate::{fs, Result};
 
-/// Which addresses hosts have, as far as a test is concerned: in `holdover` they have both.
+/// The IP version that a test may bind. holdover's hosts have addresses of both versions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum IpVersion {
     /// `192.168.0.0/16`.
@@ -22,20 +22,19 @@ pub enum IpVersion {
     V6,
 }
 
-/// How much longer a simulation may take than by turmoil, which refuses at once where TCP asks again for minutes.
+/// Added to the time limit, because TCP retries for minutes where turmoil refuses immediately.
 const PATIENCE: Duration = Duration::from_secs(180);
 
-/// What sockets and files have to know of the simulation on their thread.
+/// The simulation settings that sockets and files read from a thread-local.
 #[derive(Clone, Copy)]
 pub(crate) struct Facts {
     pub(crate) version: IpVersion,
-    /// The largest latency of its network.
+    /// The maximum network latency.
     pub(crate) latency: Duration,
-    /// How long calls take that wait for a disk.
     pub(crate) disk_latency: Duration,
-    /// Whether a read need not wait for it.
+    /// Whether buffered reads skip the disk latency.
     pub(crate) is_cached: bool,
-    /// Whether each write is durable at once.
+    /// Whether every write is immediately durable.
     pub(crate) syncs_itself: bool,
 }
 
@@ -44,15 +43,15 @@ thread_local! {
 }
 
 pub(crate) fn current() -> Facts {
-    CURRENT.get().expect("only code in a simulation asks")
+    CURRENT.get().expect("called in a simulation")
 }
 
-/// The calling thread is in such a simulation.
+/// Sets the calling thread's simulation settings.
 pub(crate) fn know(facts: Facts) {
     CURRENT.set(Some(facts));
 }
 
-/// What a simulation is like.
+/// Configures a simulation.
 pub struct Builder {
     config: WorldConfig,
     disk: fs::Config,
@@ -69,7 +68,7 @@ impl Default for Builder {
 }
 
 impl Builder {
-    /// With turmoil's own defaults.
+    /// Creates a builder with turmoil's defaults.
     pub fn new() -> Self {
         let link = LinkProfile { latency_us_min: 0, latency_us_max: 100_000 };
         let capacity = Capacity { datagrams: 64, ..Capacity::default() };
@@ -83,19 +82,19 @@ impl Builder {
         }
     }
 
-    /// How long it may take until all clients have ended.
+    /// Sets the time limit for all clients to finish.
     pub fn simulation_duration(&mut self, lasts: Duration) -> &mut Self {
         self.lasts = lasts;
         self
     }
 
-    /// How much time passes in a step, within which no timer goes off.
+    /// Sets the length of a step and the timer resolution.
     pub fn tick_duration(&mut self, tick: Duration) -> &mut Self {
         self.tick = tick;
         self
     }
 
-    /// The smallest latency.
+    /// Sets the minimum latency.
     pub fn min_message_latency(&mut self, latency: Duration) -> &mut Self {
         let link = &mut self.config.link;
         link.latency_us_min = in_us(latency);
@@ -103,53 +102,53 @@ impl Builder {
         self
     }
 
-    /// The largest latency.
+    /// Sets the maximum latency.
     pub fn max_message_latency(&mut self, latency: Duration) -> &mut Self {
         self.config.link.latency_us_max = in_us(latency);
         self
     }
 
-    /// How often links break. The tests only say that they do not.
+    /// Accepts only a link failure rate of zero, which is all that the tests use.
     pub fn fail_rate(&mut self, rate: f64) -> &mut Self {
         assert!(rate <= 0.0, "links break by faults");
         self
     }
 
-    /// Which addresses hosts have.
+    /// Sets the IP version.
     pub fn ip_version(&mut self, version: IpVersion) -> &mut Self {
         self.version = version;
         self
     }
 
-    /// How much can be written to a connection that nobody has read: here bytes, there writes.
+    /// Limits a connection's unread data. holdover counts bytes, whereas turmoil counts writes.
     pub fn tcp_capacity(&mut self, capacity: usize) -> &mut Self {
         self.config.capacity.stream_bytes = capacity;
         self
     }
 
-    /// How many datagrams wait for their reader.
+    /// Limits a socket's unread datagrams.
     pub fn udp_capacity(&mut self, capacity: usize) -> &mut Self {
         self.config.capacity.datagrams = capacity;
         self
     }
 
-    /// Which ports are given to who asks for none. Here there are always as many as on a machine.
+    /// Ignored: holdover's ephemeral port range is fixed.
     pub fn ephemeral_ports(&mut self, _ports: RangeInclusive<u16>) -> &mut Self {
         self
     }
 
-    /// What disks are like.
+    /// Returns the disk settings.
     pub fn fs(&mut self) -> &mut fs::Config {
         &mut self.disk
     }
 
-    /// Where all randomness comes from.
+    /// Sets the seed.
     pub fn rng_seed(&mut self, seed: u64) -> &mut Self {
         self.seed = Seed(seed);
         self
     }
 
-    /// A simulation without hosts.
+    /// Builds a simulation without hosts.
     pub fn build<'a>(&self) -> Sim<'a> {
         know(Facts {
             version: self.version,
@@ -176,7 +175,7 @@ impl Builder {
 }
 
 fn in_us(time: Duration) -> u64 {
-    u64::try_from(time.as_micros()).expect("no latency is so large")
+    u64::try_from(time.as_micros()).expect("the duration fits in a u64")
 }
 
 /// A simulation.
@@ -186,9 +185,10 @@ pub struct Sim<'a> {
     disk: fs::Config,
     lasts: Duration,
     tick: Duration,
-    /// With what a host has ended first.
+    /// The first error that a host or client returned.
     error: Rc<RefCell<Option<Box<dyn Error>>>>,
-    /// Makes what each host runs when it boots next. A world wants to own that, and tests lend it.
+    /// Prepares each host's next boot. The closures borrow from the test, so `World` cannot own
+    /// them.
     boots: BTreeMap<String, Box<dyn Fn() + 'a>>,
 }
 
@@ -205,7 +205,7 @@ impl<'a> Sim<'a> {
         self.world.host(name, move || {
             let (work, error) = (runs.take(), Rc::clone(&error));
             async move {
-                let work = work.expect("whoever bounces a host says what it runs");
+                let work = work.expect("`bounce` prepares the next boot");
                 if let Err(found) = work.await {
                     let explanation = found.to_string();
                     error.borrow_mut().get_or_insert(found);
@@ -217,12 +217,12 @@ impl<'a> Sim<'a> {
         self.furnish(name);
     }
 
-    /// Adds a client, for whose end runs wait.
+    /// Adds a client. A run ends when all clients have finished.
     pub fn client(&mut self, name: impl AsRef<str>, work: impl Future<Output = Result> + 'static) {
         let error = Rc::clone(&self.error);
         let work = Cell::new(Some(work));
         self.world.client(name.as_ref(), move || {
-            let work = work.take().expect("a client does not boot anew");
+            let work = work.take().expect("a client never restarts");
             let error = Rc::clone(&error);
             async move {
                 work.await.map_err(|found| {
@@ -235,7 +235,7 @@ impl<'a> Sim<'a> {
         self.furnish(name.as_ref());
     }
 
-    /// Gives a new host its disk.
+    /// Injects the configured disk faults into a new host.
     fn furnish(&mut self, name: &str) {
         for fault in self.disk.faults(name, self.seed.0) {
             self.world.by_hand().strike(fault);
@@ -254,7 +254,7 @@ impl<'a> Sim<'a> {
         }
     }
 
-    /// Runs for a tick; says whether all clients have ended.
+    /// Runs for one tick and returns whether all clients have finished.
     pub fn step(&mut self) -> Result<bool> {
         let end = self.world.run_for(self.tick);
         self.outcome(end)?;

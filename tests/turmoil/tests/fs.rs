@@ -1,4 +1,4 @@
-//! turmoil's tests of its file system, over the files of `std` as they are.
+//! turmoil's file system tests, run against unmodified `std::fs`.
 #![allow(
     clippy::all,
     clippy::pedantic,

@@ -1,4 +1,4 @@
-//! turmoil's tests of its network.
+//! turmoil's network tests.
 #![allow(
     clippy::all,
     clippy::pedantic,

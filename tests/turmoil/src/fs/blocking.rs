@@ -11,12 +11,12 @@ pub use std::os::unix::fs::symlink;
 
 use crate::sim::current;
 
-/// Whether there is something.
+/// Returns whether the path exists.
 pub fn exists(path: impl AsRef<Path>) -> bool {
     path.as_ref().exists()
 }
 
-/// Makes the names in a folder durable.
+/// Makes a directory's entries durable.
 pub fn sync_dir(path: impl AsRef<Path>) -> io::Result<()> {
     File::open(path)?.sync_all()
 }
@@ -28,7 +28,7 @@ pub struct OpenOptions {
     pub(super) is_direct: bool,
 }
 
-/// What is set as in `std`, for each kind of options.
+/// Defines setters that forward to `self.options`.
 macro_rules! options {
     ($($name:ident: $kind:ty),+) => {$(
         #[doc = concat!("See `std::fs::OpenOptions::", stringify!($name), "`.")]
@@ -41,7 +41,7 @@ macro_rules! options {
 pub(super) use options;
 
 impl OpenOptions {
-    /// Nothing is set.
+    /// Creates options with every flag off.
     #[expect(clippy::new_without_default, reason = "as in turmoil")]
     pub fn new() -> Self {
         Self { options: std::fs::OpenOptions::new(), is_direct: false }
@@ -49,7 +49,7 @@ impl OpenOptions {
 
     options!(read: bool, write: bool, append: bool, truncate: bool, create: bool, create_new: bool, mode: u32);
 
-    /// Whether it is read and written past the cache.
+    /// Sets whether I/O bypasses the page cache.
     pub fn direct_io(&mut self, is_direct: bool) -> &mut Self {
         self.is_direct = is_direct;
         self

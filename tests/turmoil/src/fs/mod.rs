@@ -1,5 +1,5 @@
-//! Files. Those of `std` and tokio are taken as they are: in a program with `holdover-unchanged` they are on the disk
-//! of the calling host.
+//! turmoil's file API over `std` and tokio, which `holdover-unchanged` redirects to the calling
+//! host's disk.
 
 pub mod blocking;
 mod config;
@@ -9,31 +9,31 @@ pub use config::{Cache, Config, Latency};
 
 use crate::sim::{current, know, Facts};
 
-/// Where turmoil has them.
+/// The module paths that turmoil uses.
 pub mod shim {
-    /// In the place of `std`.
+    /// Replaces `std`.
     pub mod std {
         pub use crate::fs::blocking as fs;
     }
 
-    /// In the place of `tokio`.
+    /// Replaces `tokio`.
     pub mod tokio {
         pub use crate::fs::waiting as fs;
     }
 }
 
-/// Lets a thread have the files of a host. Here one that was made on a host has them anyway, but does not know what
-/// they are like in the simulation.
+/// Passes the simulation's settings to another thread. A thread spawned on a host already has
+/// access to the host's files.
 #[derive(Clone, Copy)]
 pub struct FsHandle(Facts);
 
 impl FsHandle {
-    /// That of the calling host.
+    /// Returns the calling host's handle.
     pub fn current() -> Self {
         Self(current())
     }
 
-    /// Has them from now on.
+    /// Applies the settings to the calling thread.
     #[must_use]
     pub fn enter(&self) -> Self {
         know(self.0);

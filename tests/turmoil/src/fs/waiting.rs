@@ -1,4 +1,4 @@
-//! Files as in `tokio::fs`, whose calls take as long as a simulation says.
+//! `tokio::fs` with the configured disk latency.
 
 use std::io;
 use std::ops::{Deref, DerefMut};
@@ -12,7 +12,6 @@ pub use tokio::fs::{
 use super::blocking::{self, options};
 use crate::sim::current;
 
-/// Waits for the disk.
 async fn disk() {
     tokio::time::sleep(current().disk_latency).await;
 }
@@ -35,7 +34,7 @@ pub struct OpenOptions {
 }
 
 impl OpenOptions {
-    /// Nothing is set.
+    /// Creates options with every flag off.
     #[expect(clippy::new_without_default, reason = "as in turmoil")]
     pub fn new() -> Self {
         Self { options: blocking::OpenOptions::new() }
@@ -58,12 +57,12 @@ pub struct File {
 }
 
 impl File {
-    /// Makes a file.
+    /// Opens a file for writing, creating it if necessary.
     pub async fn create(path: impl AsRef<Path>) -> io::Result<Self> {
         OpenOptions::new().write(true).create(true).open(path).await
     }
 
-    /// Reads at a place.
+    /// Reads at `offset`.
     pub async fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         if self.is_direct || !current().is_cached {
             disk().await;
@@ -71,19 +70,19 @@ impl File {
         self.file.try_clone().await?.into_std().await.read_at(buffer, offset)
     }
 
-    /// Writes at a place.
+    /// Writes at `offset`.
     pub async fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<usize> {
         disk().await;
         self.file.try_clone().await?.into_std().await.write_at(bytes, offset)
     }
 
-    /// Makes it durable.
+    /// Makes the file durable.
     pub async fn sync_all(&self) -> io::Result<()> {
         disk().await;
         self.file.sync_all().await
     }
 
-    /// What is known of it.
+    /// Returns the file's metadata.
     pub async fn metadata(&self) -> io::Result<std::fs::Metadata> {
         disk().await;
         self.file.metadata().await

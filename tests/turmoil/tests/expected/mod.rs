@@ -1,7 +1,6 @@
-//! Which of turmoil's tests do not pass, and why. Whatever else fails is a finding, and so is what passes though it
-//! stands here.
+//! The turmoil tests that are expected to fail. A listed test that passes is an error.
 
-/// By their names, which may go on with that of a case.
+/// Each entry has a test name, with the case title if there is one, and a reason.
 pub(crate) const FAILING: &[(&str, &str)] = &[
     ("net::tcp::accept_front_of_line_dropped", "Linux connects before anybody accepts"),
     ("net::tcp::loopback_delivery", "there a machine hears itself only in the next step"),

@@ -1,13 +1,13 @@
-//! Whether a test ends as it is expected to.
+//! Compares a test's outcome with the expected one.
 
 #[path = "../expected/mod.rs"]
 mod expected;
 
 use std::panic::{catch_unwind, AssertUnwindSafe};
 
-/// What a test gives back.
+/// The return type of a test.
 pub trait Outcome {
-    /// What went wrong, if something did.
+    /// The error message, if the test failed.
     fn problem(self) -> Option<String>;
 }
 
@@ -23,7 +23,7 @@ impl Outcome for turmoil::Result {
     }
 }
 
-/// Runs a test, which may have to panic with these words.
+/// Runs a test. `panics` is the expected message of a `#[should_panic]` test.
 pub fn judge<T: Outcome>(name: &str, panics: Option<&str>, test: impl FnOnce() -> T) {
     let outcome = catch_unwind(AssertUnwindSafe(test));
     let problem = match (outcome, panics) {
@@ -49,6 +49,6 @@ pub fn judge<T: Outcome>(name: &str, panics: Option<&str>, test: impl FnOnce() -
 #[cfg(not(has_checkout))]
 #[test]
 #[ignore = "TURMOIL_CHECKOUT has to name a checkout of turmoil's repository"]
-fn a_checkout_is_there() {
+fn turmoil_checkout_is_set() {
     panic!("none of turmoil's tests is here");
 }
