@@ -77,7 +77,7 @@ impl System for Shop {
     }
 }
 
-/// Its client only submits, and exits at once.
+/// The client submits and exits immediately.
 fn shop(build: impl Fn(&mut World) + Send + Sync + 'static) -> Shop {
     let build = move |world: &mut World| {
         build(world);
@@ -117,7 +117,7 @@ fn starts_are_aligned_in_proportion_to_the_downtime() {
     };
     let faults = vec![
         kill(1_010_000, 20_000),
-        // This one ends the process at the instant of its start, before it prints.
+        // This fault kills the process at the instant of its start, before it prints.
         PlannedFault { trigger: Trigger::After { at_us: Some(1_125_000) }, ..kill(0, 0) },
         at(2_100_000, Fault::Crash { host: "worker".into(), restart_after_us: 1_500_000 }),
         kill(5_000_000, 20_000_000),

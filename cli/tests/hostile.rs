@@ -55,11 +55,11 @@ const STRANGE: [&[u8]; 24] = [
 enum Edit {
     /// Replaces this many bytes with a fragment.
     Put(&'static [u8], usize),
-    /// So many bytes come once more.
+    /// Duplicates this many bytes.
     Repeat(usize),
-    /// So many bytes are moved there from elsewhere.
+    /// Inserts a copy of this many bytes from another offset.
     Bring(Index, usize),
-    /// It ends there.
+    /// Truncates the input.
     Cut,
 }
 
@@ -91,7 +91,7 @@ fn edited(mut text: Vec<u8>, edits: &[(Index, Edit)]) -> Vec<u8> {
     text
 }
 
-/// The files of some folders with this ending.
+/// The files with this suffix in these directories.
 fn files(folders: &[&str], ending: &str) -> Vec<PathBuf> {
     let of_folder = |folder: &&str| fs::read_dir(Path::new(ROOT).join(folder)).unwrap();
     let files = folders.iter().flat_map(of_folder).map(|entry| entry.unwrap().path());
@@ -140,7 +140,7 @@ fn as_text(read: impl Fn(&str)) -> impl Fn(&[u8]) {
 }
 
 #[test]
-fn an_audit_accounts_for_every_line_whatever_it_is() {
+fn an_audit_accounts_for_every_line() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("log");
     answers(&files(&["tests/hostile"], "jsonl"), |text| {

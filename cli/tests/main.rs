@@ -1,4 +1,4 @@
-//! What the `holdover` command, the zoo, and all who read files answer: in one program, because each takes its time to link.
+//! Tests of the `holdover` command, the zoo and the file readers, in one binary to save link time.
 
 mod boots;
 mod checkpoints;

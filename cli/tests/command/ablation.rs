@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::{ONE_TAKEOVER, folder, holdover, is_refused, json, text};
 
-/// What is said of a setting: its own line, and those below it.
+/// A setting's section of the report: its heading and the indented lines below it.
 fn of<'a>(out: &'a str, setting: &str) -> Vec<&'a str> {
     let mut lines = out.lines().skip_while(|line| !line.starts_with(&format!("{setting} = ")));
     let own = lines.next().unwrap_or_else(|| panic!("no {setting} in {out}"));
@@ -12,7 +12,7 @@ fn of<'a>(out: &'a str, setting: &str) -> Vec<&'a str> {
 }
 
 #[test]
-fn each_safeguard_is_listed_with_what_its_loss_breaks() {
+fn each_safeguard_is_listed_with_the_invariant_that_needs_it() {
     let arguments =
         [&["ablate", "no-automatic-takeover", "--pairs", "--simulate", "1"][..], &ONE_TAKEOVER]
             .concat();
@@ -40,7 +40,7 @@ fn each_safeguard_is_listed_with_what_its_loss_breaks() {
     let covered = "  covered        \"none\": by destination.version: if that is \"none\", \
                    at-most-one-effect breaks";
     assert!(dedupe[1].starts_with(covered), "{dedupe:?}");
-    // A list of fields is said by what is missing.
+    // A list of fields is described by the field that it omits.
     let binds = of(&out, "identity.binds");
     assert_eq!(binds[0], "identity.binds = every field");
     assert!(binds[3].contains(" every field but principal: "), "{binds:?}");
@@ -95,7 +95,7 @@ fn json_has_a_flat_row_for_each_value() {
 }
 
 #[test]
-fn nothing_is_taken_away_from_what_is_broken() {
+fn a_broken_design_is_not_ablated() {
     let ablate = ["ablate", "push-before-ready", "--demand", "fenced-from=grant"];
     let arguments = [&ablate[..], &ONE_TAKEOVER].concat();
     let output = holdover(folder().path(), &arguments);
@@ -115,7 +115,7 @@ fn nothing_is_taken_away_from_what_is_broken() {
 }
 
 #[test]
-fn what_was_not_exhausted_is_not_called_anything() {
+fn an_incomplete_ablation_is_not_reported_safe() {
     let ablate = ["ablate", "push-before-ready", "--takeovers", "1", "--memory-mib", "1"];
     let output = holdover(folder().path(), &ablate);
     let out = text(&output.stdout);

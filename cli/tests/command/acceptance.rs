@@ -34,7 +34,7 @@ fn a_sweep_counts_situations_and_names_those_that_were_not_reached() {
 }
 
 #[test]
-fn a_sweep_fails_without_what_is_required() {
+fn a_sweep_fails_if_a_required_situation_is_unreached() {
     let folder = folder();
     let output = holdover(folder.path(), &["sweep", "--seeds", "3", "--require", "all"]);
     let out = text(&output.stdout);

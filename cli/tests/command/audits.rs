@@ -9,11 +9,11 @@ use serde_json::Value;
 
 use super::{folder, holdover, is_refused, json, text};
 
-/// A stale write lands in it.
+/// A saved plan with a stale write.
 const SAVED: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../seeds/highest-seen-no-stale-effect-11.toml");
 
-/// Two successors, one after the other.
+/// Two consecutive takeovers.
 const TAKEOVERS: [&str; 2] = [
     r#"{"event":"lease-granted","resource":"routes","worker":"A","epoch":2,"granted_at_ns":1,"expires_at_ns":5}"#,
     r#"{"event":"lease-granted","resource":"routes","worker":"B","epoch":3,"granted_at_ns":9,"expires_at_ns":15}"#,
@@ -26,7 +26,7 @@ fn log(folder: &Path, run: &str) {
 }
 
 #[test]
-fn what_a_failing_run_would_have_logged_is_found_in_the_logs() {
+fn the_logs_of_a_failing_run_fail_the_audit() {
     let folder = folder();
     log(folder.path(), SAVED);
     let audit = ["audit", "logs", "--design", "highest-seen"];
@@ -55,9 +55,9 @@ fn what_a_failing_run_would_have_logged_is_found_in_the_logs() {
     assert!(case.contains(r#""came":"failed""#), "{case}");
 }
 
-/// The logs are those of an authority that forgets its epochs when it restarts.
+/// The logs come from an authority that loses its epochs on restart.
 #[test]
-fn a_design_that_is_not_the_one_that_runs_is_found_out() {
+fn logs_that_contradict_the_design_are_reported() {
     let folder = folder();
     let seeds = concat!(env!("CARGO_MANIFEST_DIR"), "/../seeds");
     log(folder.path(), &format!("{seeds}/epoch-in-memory-epoch-monotonic-49.toml"));
@@ -72,7 +72,7 @@ fn a_design_that_is_not_the_one_that_runs_is_found_out() {
 }
 
 #[test]
-fn the_page_shows_what_is_said() {
+fn the_documented_example_matches_the_output() {
     let folder = folder();
     fs::create_dir(folder.path().join("seeds")).unwrap();
     let plan = Path::new(SAVED);
@@ -89,7 +89,7 @@ fn the_page_shows_what_is_said() {
 }
 
 #[test]
-fn what_a_safe_run_would_have_logged_is_clean() {
+fn the_logs_of_a_safe_run_are_clean() {
     let folder = folder();
     log(folder.path(), "3");
     let output = holdover(folder.path(), &["audit", "logs"]);
@@ -99,7 +99,7 @@ fn what_a_safe_run_would_have_logged_is_clean() {
 }
 
 #[test]
-fn what_is_left_out_is_named_and_then_nothing_passes() {
+fn skipped_lines_are_reported_and_prevent_a_pass() {
     let folder = folder();
     let lines = [
         TAKEOVERS[0],
@@ -239,7 +239,7 @@ fn a_log_that_no_rule_could_fail_does_not_pass() {
 
 #[cfg(unix)]
 #[test]
-fn a_log_that_is_followed_is_judged_as_it_grows() {
+fn a_followed_log_is_audited_as_it_grows() {
     let folder = folder();
     let path = folder.path().join("log");
     fs::write(&path, format!("{}\n", TAKEOVERS[0])).unwrap();

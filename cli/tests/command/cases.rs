@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::{ONE_TAKEOVER, folder, holdover, is_refused, text};
 
-/// Runs a command that writes its cases, and gives them by group and name; the XML has the same.
+/// Runs a command and returns each case's name and result. Checks that the XML lists them too.
 fn cases(folder: &Path, arguments: &[&str]) -> Vec<(String, String)> {
     let files = ["--quiet", "--junit", "cases.xml", "--jsonl", "cases.jsonl"];
     let output = holdover(folder, &[arguments, &files].concat());
@@ -26,11 +26,11 @@ fn cases(folder: &Path, arguments: &[&str]) -> Vec<(String, String)> {
     lines.lines().map(of_line).collect()
 }
 
-/// Whether it keeps to what all build servers read: suites with their counts, cases with a class and a name,
-/// in them at most one word about what was wrong.
+/// Asserts the structure that CI servers expect: suites with correct counts, and no more failures
+/// and skips than cases.
 #[track_caller]
 fn is_valid(file: &Path, xml: &str) {
-    // It is well formed, where there is somebody who knows.
+    // Check well-formedness if `xmllint` is installed.
     if let Ok(output) = Command::new("xmllint").arg("--noout").arg(file).output() {
         assert!(output.status.success(), "{}", text(&output.stderr));
     }
@@ -83,7 +83,7 @@ fn a_sweep_has_a_case_for_each_rule_and_situation() {
 }
 
 #[test]
-fn so_have_checks_tables_and_saved_plans() {
+fn check_accept_and_replay_write_cases() {
     let folder = folder();
     let checked = cases(folder.path(), &[&["check", "highest-seen"][..], &ONE_TAKEOVER].concat());
     assert_eq!(came(&checked, "highest-seen.check no-stale-effect"), "failed");
@@ -108,7 +108,7 @@ fn so_have_checks_tables_and_saved_plans() {
 }
 
 #[test]
-fn in_a_workflow_failures_are_annotations() {
+fn failures_become_annotations_in_github_actions() {
     let folder = folder();
     let output = Command::new(env!("CARGO_BIN_EXE_holdover"))
         .args(["check", "highest-seen", "--json"])
@@ -124,7 +124,7 @@ fn in_a_workflow_failures_are_annotations() {
 }
 
 #[test]
-fn a_file_that_cannot_be_written_is_known_before_the_work() {
+fn an_unwritable_report_path_is_refused_up_front() {
     let arguments = ["sweep", "--junit", "nowhere/cases.xml"];
     is_refused(folder().path(), &arguments, &["--junit nowhere/cases.xml", "does not exist"]);
 }

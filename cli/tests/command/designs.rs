@@ -41,7 +41,7 @@ fn a_broken_design_comes_with_a_counterexample() {
 }
 
 #[test]
-fn json_has_what_it_promises() {
+fn json_has_the_documented_fields() {
     let safe = [&["check", "push-before-ready", "--json"][..], &ONE_TAKEOVER].concat();
     let report = json(&holdover(folder().path(), &safe));
     assert_eq!(report["design"], "push-before-ready");
@@ -69,9 +69,9 @@ fn json_has_what_it_promises() {
     }
 }
 
-/// Without a restored backup within the bound, it does not matter what the authority does after one.
+/// The restore policy is irrelevant unless the bounds allow a restore.
 #[test]
-fn what_had_no_say_is_named_and_not_called_safe() {
+fn unexercised_settings_are_listed() {
     let names = |more: &[&str]| {
         let check = [&["check", "push-before-ready"][..], &ONE_TAKEOVER, more].concat();
         let out = text(&holdover(folder().path(), &check).stdout);
@@ -87,14 +87,14 @@ fn what_had_no_say_is_named_and_not_called_safe() {
     assert!(!names(&["--restores", "1"]).contains(&restore));
     assert!(!names(&[]).contains(&"fence.check".to_owned()));
 
-    // The ledger asks what to do if an id comes again for something else. But does it ever?
+    // The ledger consults this setting on a retry, but it matters only if an id is reused.
     let mismatch = "identity.on-mismatch".to_owned();
     assert!(names(&["--retries", "1"]).contains(&mismatch));
     assert!(!names(&["--reused-ids", "1"]).contains(&mismatch));
 }
 
 #[test]
-fn what_was_not_exhausted_never_looks_safe() {
+fn an_incomplete_search_is_not_reported_safe() {
     let arguments = ["check", "push-before-ready", "--takeovers", "1", "--memory-mib", "1"];
     let output = holdover(folder().path(), &arguments);
     let out = text(&output.stdout);
@@ -116,7 +116,7 @@ fn more_can_be_demanded_than_a_design_claims() {
 }
 
 #[test]
-fn reductions_can_be_switched_off_and_the_answer_stays() {
+fn disabling_reductions_keeps_the_verdict() {
     let check = [&["check", "push-before-ready", "--json"][..], &ONE_TAKEOVER].concat();
     let reduced = json(&holdover(folder().path(), &check));
     let all = json(&holdover(folder().path(), &[&check[..], &["--no-reduction", "all"]].concat()));
@@ -228,7 +228,7 @@ fn settings_are_listed_and_explained_and_designs_printed() {
         "on-first-write"
     );
 
-    // What is printed is a design file.
+    // The output is itself a valid design file.
     let printed = text(&run(&["design", "highest-seen"]).stdout);
     fs::write(folder.path().join("printed.toml"), &printed).unwrap();
     assert_eq!(printed, text(&run(&["design", "printed.toml"]).stdout));

@@ -1,7 +1,7 @@
-//! Every command that README and guide show is one that there is.
+//! Every command in the README and the guide is valid.
 //!
-//! What is over at once is run; of all else it is asked whether its flags exist, and `HOLDOVER_DOCS=1` runs
-//! what stands in a listing as well, which takes a quarter of an hour.
+//! Quick commands run in full; the others run with `--help`, which checks their flags.
+//! `HOLDOVER_DOCS=1` also runs every command in a code block, which takes about 15 minutes.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use super::{folder, holdover, text};
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
-/// How a command begins in the pages.
+/// The prefixes that mark a command in a page.
 const BEGINNINGS: [&str; 2] = ["cargo run --release -- ", "holdover "];
 
 fn pages() -> Vec<PathBuf> {
@@ -23,8 +23,7 @@ fn pages() -> Vec<PathBuf> {
     pages
 }
 
-/// The commands of a page, and whether each stands in a listing: what is only named in the text may lack
-/// something.
+/// A page's commands, and whether each is in a code block. Inline commands may be incomplete.
 fn commands(page: &str) -> Vec<(String, bool)> {
     let listings = page.split("```").skip(1).step_by(2).flat_map(str::lines);
     let prose = page.split("```").step_by(2).flat_map(|text| text.split('`').skip(1).step_by(2));

@@ -8,9 +8,8 @@ use std::thread;
 
 use serde_json::Value;
 
-/// Starts a command, waits until it has written a line on standard error that begins like this,
-/// interrupts it, and gives its exit code with what it wrote: on standard error as text, on
-/// standard output as JSON.
+/// Interrupts a command once a line of its stderr starts with `after`. Returns its exit code, its
+/// stderr, and its stdout parsed as JSON.
 #[track_caller]
 fn interrupted(arguments: &[&str], after: &str) -> (Option<i32>, String, Value) {
     let mut child = Command::new(env!("CARGO_BIN_EXE_holdover"))
@@ -20,7 +19,7 @@ fn interrupted(arguments: &[&str], after: &str) -> (Option<i32>, String, Value) 
         .spawn()
         .unwrap();
     let mut stderr = BufReader::new(child.stderr.take().unwrap());
-    // Meanwhile: a report can be larger than what a pipe holds.
+    // Read concurrently, because the report can exceed the pipe's capacity.
     let mut stdout = child.stdout.take().unwrap();
     let report = thread::spawn(move || {
         let mut report = Vec::new();
@@ -43,8 +42,8 @@ fn interrupted(arguments: &[&str], after: &str) -> (Option<i32>, String, Value) 
 }
 
 #[test]
-fn an_interrupted_ablation_says_what_it_has_found_so_far() {
-    // After two seconds it says where it stands. Within the portfolio it takes minutes.
+fn an_interrupted_ablation_prints_partial_results() {
+    // Progress appears after two seconds, and the whole portfolio takes minutes.
     let arguments = ["ablate", "push-before-ready", "--threads", "1", "--json"];
     let (code, said, report) = interrupted(&arguments, "one at a time: ");
     assert_eq!(code, Some(1), "{said}");
@@ -57,7 +56,7 @@ fn an_interrupted_ablation_says_what_it_has_found_so_far() {
 }
 
 #[test]
-fn an_interrupted_repair_says_what_it_has_found_so_far() {
+fn an_interrupted_repair_prints_partial_results() {
     let arguments = ["repair", "push-before-ready", "--json"];
     let (code, said, report) = interrupted(&arguments, "holdover ");
     assert_eq!(code, Some(1), "{said}");
@@ -67,12 +66,12 @@ fn an_interrupted_repair_says_what_it_has_found_so_far() {
 }
 
 #[test]
-fn an_interrupted_sweep_says_what_it_has_found_so_far() {
+fn an_interrupted_sweep_prints_partial_results() {
     let folder = super::folder();
     let save = folder.path().display().to_string();
     let sweep =
         ["sweep", "--seeds", "1000000", "--design", "highest-seen", "--json", "--save", &save];
-    // After two seconds it says where it stands.
+    // Progress appears after two seconds.
     let (code, said, report) = interrupted(&sweep, "runs: ");
     assert_eq!(code, Some(1), "{said}");
     let progress = said.lines().find(|line| line.starts_with("runs: ")).unwrap();

@@ -1,7 +1,6 @@
-//! The command line as a stranger uses it: exit codes, one-line errors, JSON, replay.
+//! End-to-end tests of the command line: exit codes, one-line errors, JSON and replay.
 //!
-//! It stands here and not in `tests/`, because cargo tells only a package's own tests where
-//! its binary is.
+//! They are in this package because Cargo gives a binary's path only to its own package's tests.
 
 mod ablation;
 mod acceptance;
@@ -59,7 +58,7 @@ fn json(output: &Output) -> Value {
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
-/// A folder of this test's own, empty.
+/// An empty temporary directory.
 fn folder() -> tempfile::TempDir {
     tempfile::tempdir().unwrap()
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::{folder, holdover, is_refused, text};
 
-/// The ledger is frozen, and the worker's write lands after its lease was over.
+/// The ledger freezes, and the worker's write lands after its lease has ended.
 const SAVED: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../seeds/highest-seen-no-stale-effect-11.toml");
 
@@ -17,7 +17,7 @@ fn read(folder: &Path, file: &str) -> String {
 }
 
 #[test]
-fn a_replay_is_written_as_a_page_for_perfetto_and_as_data() {
+fn a_replay_exports_html_perfetto_and_json() {
     let folder = folder();
     let files = ["--html", "run.html", "--perfetto", "run.perfetto.json", "--trace", "run.json"];
     let output = holdover(folder.path(), &[&["replay", SAVED], &files[..]].concat());
@@ -51,7 +51,7 @@ fn a_replay_is_written_as_a_page_for_perfetto_and_as_data() {
 }
 
 #[test]
-fn a_run_is_held_against_the_nearest_that_holds() {
+fn a_run_is_compared_with_the_nearest_passing_run() {
     let folder = folder();
     let against = ["replay", SAVED, "--html", "pair.html", "--against"];
     holdover(folder.path(), &against);
@@ -64,7 +64,7 @@ fn a_run_is_held_against_the_nearest_that_holds() {
 }
 
 #[test]
-fn a_counterexample_has_a_picture_that_goes_by_steps() {
+fn a_counterexample_is_drawn_by_steps() {
     let folder = folder();
     let check = ["check", "highest-seen", "--html", "found.html", "--trace", "found.json"];
     let output = holdover(folder.path(), &check);
@@ -80,7 +80,7 @@ fn a_counterexample_has_a_picture_that_goes_by_steps() {
     assert_eq!(last.kind, "effect-committed");
 }
 
-/// The texts of an SVG file, whose elements are all closed in their order.
+/// The text nodes of an SVG file. Checks that its elements nest correctly.
 fn texts(svg: &str) -> Vec<&str> {
     let mut open = Vec::new();
     let mut texts = Vec::new();
@@ -101,7 +101,7 @@ fn texts(svg: &str) -> Vec<&str> {
 }
 
 #[test]
-fn a_small_system_is_drawn_as_a_whole_and_another_around_its_counterexample() {
+fn a_graph_shows_all_states_or_those_near_the_counterexample() {
     let folder = folder();
     let graph = ["--graph", "graph.svg"];
     let small = ["check", "chubby-sequencer", "--operations", "1", "--attempts", "1"];

@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use super::host_keys::{assert_has, project};
 use super::{folder, is_refused, text};
 
-/// The client prints what its set-up has left in the volume, and fails.
+/// The client prints the data that `setup` left in the volume, and fails.
 fn with_setup(script: &str, files: &[(&str, &str)]) -> TempDir {
     let system = format!(
         "[clients.till]

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{ONE_TAKEOVER, folder, holdover, is_refused, json, text};
 
-/// A file of a team's own: old tokens are refused once a newer one has been seen.
+/// A user's design file, in which old tokens are rejected once a newer one has been seen.
 const OURS: &str = "\
 # The billing adapter.
 [fence]
@@ -14,7 +14,7 @@ check = \"at-least-highest-seen\"  # as in the paper
 advance = \"on-first-write\"       # it learns of a takeover by a write
 ";
 
-/// What nobody can change: everything.
+/// Flags that forbid changing any safeguard.
 const ALL_FIXED: [&str; 14] = [
     "--fixed",
     "authority",
@@ -33,7 +33,7 @@ const ALL_FIXED: [&str; 14] = [
 ];
 
 #[test]
-fn what_is_safe_has_nothing_to_repair() {
+fn a_safe_design_needs_no_repair() {
     let folder = folder();
     let repair = ["repair", "push-before-ready", "--no-verify", "--write", "new.toml"];
     let arguments = [&repair[..], &ONE_TAKEOVER].concat();
@@ -51,7 +51,7 @@ fn what_is_safe_has_nothing_to_repair() {
 }
 
 #[test]
-fn a_repair_is_a_change_of_the_file_that_was_given() {
+fn a_repair_is_an_edit_of_the_input_file() {
     let folder = folder();
     fs::write(folder.path().join("ours.toml"), OURS).unwrap();
     let repair = ["repair", "ours.toml", "--no-verify", "--repairs", "1", "--write", "new.toml"];
@@ -75,7 +75,7 @@ fn a_repair_is_a_change_of_the_file_that_was_given() {
     let check = [&["check", "new.toml"][..], &ONE_TAKEOVER].concat();
     assert_eq!(holdover(folder.path(), &check).status.code(), Some(0));
 
-    // What exists is not written over, unless that is said; and that is known before the search.
+    // Overwriting a file needs `--force`, which is checked before the search.
     is_refused(folder.path(), &arguments, &["--write new.toml", "already exists", "--force"]);
     let output = holdover(folder.path(), &[&arguments[..], &["--force", "--json"]].concat());
     assert_eq!(output.status.code(), Some(0));
@@ -94,7 +94,7 @@ fn a_repair_is_a_change_of_the_file_that_was_given() {
 }
 
 #[test]
-fn what_is_demanded_is_written_into_the_file() {
+fn demanded_claims_are_written_to_the_file() {
     let folder = folder();
     let repair =
         ["repair", "push-before-ready", "--no-verify", "--repairs", "1", "--write", "new.toml"];
@@ -112,7 +112,7 @@ fn what_is_demanded_is_written_into_the_file() {
 }
 
 #[test]
-fn where_nothing_may_be_changed_the_safe_answer_is_shown_and_written_if_accepted() {
+fn the_safe_fallback_is_shown_and_written_only_if_accepted() {
     let folder = folder();
     let repair = ["repair", "highest-seen", "--no-verify", "--write", "new.toml"];
     let arguments = [&repair[..], &ALL_FIXED, &ONE_TAKEOVER].concat();

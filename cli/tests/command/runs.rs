@@ -27,9 +27,9 @@ fn a_safe_design_holds() {
     assert!(!folder.path().join("seeds").exists(), "nothing failed, so nothing is saved");
 }
 
-/// What is chosen says nothing about a rate.
+/// Matrix cells are not random samples, so they do not count towards the rate.
 #[test]
-fn a_failure_rate_is_that_of_the_seeds_among_the_runs() {
+fn the_failure_rate_counts_only_random_seeds() {
     let folder = folder();
     for (arguments, seeds_drawn, says) in [
         (&["--seeds", "0..50"][..], 50, "Over 50 random seeds, the failure rate"),
@@ -45,8 +45,8 @@ fn a_failure_rate_is_that_of_the_seeds_among_the_runs() {
     }
 }
 
-/// A seed in which `highest-seen` fails. Which seeds do depends on everything that a plan
-/// can have in it, so it is looked for.
+/// Searches for a seed on which `highest-seen` fails. A fixed seed would break whenever plan
+/// generation changes.
 fn failing_seed() -> u64 {
     static SEED: OnceLock<u64> = OnceLock::new();
     *SEED.get_or_init(|| {
@@ -57,7 +57,7 @@ fn failing_seed() -> u64 {
     })
 }
 
-/// The same as a range for a sweep.
+/// The `--seeds` range that contains only that seed.
 fn failing_seeds() -> String {
     format!("{}..{}", failing_seed(), failing_seed() + 1)
 }
@@ -80,7 +80,7 @@ fn an_unsafe_design_fails_and_its_plan_replays() {
     assert!(out.contains("same digest, same verdict"), "{out}");
 }
 
-/// Each process has an address space, hash keys and an environment of its own.
+/// The processes differ in address layout, hash keys and environment.
 #[test]
 fn two_processes_and_any_number_of_jobs_agree() {
     let folder = folder();
@@ -112,13 +112,13 @@ fn the_reference_system_is_repeatable() {
 }
 
 #[test]
-fn patience_has_to_be_positive() {
+fn hang_after_must_be_positive() {
     let arguments = ["sweep", "--hang-after", "0"];
     is_refused(folder().path(), &arguments, &["--hang-after 0", "one second"]);
 }
 
 #[test]
-fn json_has_what_it_promises() {
+fn json_has_the_documented_fields() {
     let folder = folder();
     let seed = failing_seed();
     let seeds = format!("{seed}..{}", seed + 10);
@@ -194,7 +194,7 @@ fn wrong_input_is_refused_in_one_line() {
 }
 
 #[test]
-fn a_folder_that_cannot_be_written_is_noticed_before_the_sweep() {
+fn an_unwritable_save_directory_is_refused_up_front() {
     let folder = folder();
     let file = folder.path().join("occupied");
     fs::write(&file, "precious").unwrap();
@@ -234,7 +234,7 @@ fn a_damaged_or_truncated_plan_is_refused_and_kept() {
 }
 
 #[test]
-fn a_reader_that_leaves_changes_no_verdict() {
+fn a_closed_stdout_keeps_the_exit_code() {
     let folder = folder();
     let mut sweep = Command::new(env!("CARGO_BIN_EXE_holdover"))
         .args(["sweep", "--seeds", &failing_seeds(), "--design", "highest-seen"])
@@ -260,7 +260,7 @@ fn a_second_sweep_overwrites_nothing() {
 }
 
 #[test]
-fn a_failure_is_saved_whole_if_that_is_wanted() {
+fn no_shrink_saves_the_original_plan() {
     let folder = folder();
     let seeds = failing_seeds();
     let arguments =
@@ -273,7 +273,7 @@ fn a_failure_is_saved_whole_if_that_is_wanted() {
 }
 
 #[test]
-fn what_failed_once_is_run_first() {
+fn a_sweep_replays_saved_plans_first() {
     let folder = folder();
     let saved = saved_plan(folder.path());
     let sweep = ["sweep", "--seeds", "1", "--design", "highest-seen"];
@@ -287,7 +287,7 @@ fn what_failed_once_is_run_first() {
 }
 
 #[test]
-fn a_corpus_replays_at_once() {
+fn replay_all_checks_the_corpus() {
     let folder = folder();
     let here = folder.path();
     is_refused(here, &["replay", "--all"], &["seeds", "no saved plans"]);
@@ -300,7 +300,7 @@ fn a_corpus_replays_at_once() {
     assert_eq!(code, Some(0), "what is expected to break breaks: {out}");
     assert!(out.contains("1 of 1 plans reproduce their verdict"), "{out}");
 
-    // The code has moved.
+    // A changed digest with the same verdict.
     let whole = fs::read_to_string(&saved).unwrap();
     let digest = whole.lines().find(|line| line.starts_with("digest = ")).unwrap();
     let stale = whole.replace(digest, &format!("digest = \"{}\"", "0".repeat(64)));
@@ -311,7 +311,7 @@ fn a_corpus_replays_at_once() {
     replay(&["--update"]);
     assert_eq!(fs::read_to_string(&saved).unwrap(), whole);
 
-    // The bug is not what it was.
+    // A changed verdict.
     fs::write(&saved, whole.replace("\"no-stale-effect\"\nfault", "\"no-lost-update\"\nfault"))
         .unwrap();
     let (code, out) = replay(&["--json"]);
@@ -326,9 +326,9 @@ fn a_corpus_replays_at_once() {
     is_refused(here, &["replay"], &["FILE|SEED|DIR"]);
 }
 
-/// Where a plan comes from is said, and a plan that no seed stands for is saved whole.
+/// A plan that no seed generates is saved in full, so it still replays.
 #[test]
-fn a_sweep_says_where_its_failing_plan_comes_from() {
+fn a_failure_reports_the_origin_of_its_plan() {
     let folder = folder();
     for (mix, origin) in [("matrix=1", "cell"), ("swarm=1", "seed")] {
         let arguments =

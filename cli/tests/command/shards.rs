@@ -221,7 +221,7 @@ fn a_shard_does_not_start_if_its_store_cannot_be_written() {
     fs::write(folder.path().join("file"), "").unwrap();
     let error = refusal(folder.path(), "--quiet --store file/store");
     assert!(error.contains("cannot write to file/store (not a directory)"), "{error}");
-    // This one can be read, and not even root can write to it.
+    // This directory is readable, but not even root can write to it.
     if cfg!(target_os = "linux") {
         assert!(refusal(folder.path(), "--store /proc/store").contains("write to /proc/store ("));
     }

@@ -38,7 +38,7 @@ fn help_fits_and_shows_how_a_command_is_used() {
 }
 
 #[test]
-fn a_near_miss_is_answered_with_what_may_have_been_meant() {
+fn a_typo_gets_a_suggestion() {
     let folder = folder();
     fs::write(folder.path().join("ours.toml"), "").unwrap();
     for (arguments, meant) in [
@@ -81,7 +81,7 @@ fn a_version_comes_with_its_commit() {
     let said = text(&holdover(folder().path(), &["--version"]).stdout);
     let version = concat!("holdover ", env!("CARGO_PKG_VERSION"));
     let commit = said.trim_end().strip_prefix(version).expect(&said);
-    // Nobody knows it where this is built from neither a checkout nor a package.
+    // The commit is unknown in a build from neither a checkout nor a package.
     let is_commit = |text: &str| text.len() == 12 && text.chars().all(|c| c.is_ascii_hexdigit());
     let commit = commit.strip_prefix(" (").and_then(|commit| commit.strip_suffix(')'));
     assert!(commit.is_none_or(is_commit), "{said}");
@@ -110,7 +110,7 @@ fn a_timeline_fits_the_terminal_and_has_no_colours_in_a_file() {
 }
 
 #[test]
-fn shells_and_manuals_know_every_command() {
+fn completions_and_man_pages_cover_every_command() {
     let folder = folder();
     for shell in ["bash", "zsh", "fish"] {
         let script = text(&holdover(folder.path(), &["completions", shell]).stdout);
