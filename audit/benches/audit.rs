@@ -21,13 +21,13 @@ use holdover_audit::{Audit, Next, Report, Source, Step};
 use holdover_model::design::Design;
 use holdover_model::event::line::Fields;
 
-/// As in the command.
+/// The allocator that the `holdover` command uses.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const OPEN: u64 = 100_000;
 const RESOURCES: u64 = 1_000;
-/// How many operations a resource has under one epoch, and how many of them between two renewals.
+/// The number of operations on a resource between takeovers, and between renewals.
 const TAKEOVER_EVERY: u64 = 100;
 const RENEWAL_EVERY: u64 = 25;
 const HOSTS: [&str; 5] = ["agent", "authority", "destination", "ledger", "worker"];
@@ -47,17 +47,17 @@ impl Source for Log {
         if self.read == self.text.len() {
             self.text.clear();
             self.read = 0;
-            // The same memory all the time, as when files are read.
+            // Reuse the buffer, as a file reader does.
             std::mem::swap(&mut self.text, &mut self.written.borrow_mut());
             if self.text.is_empty() {
                 return Next::Later;
             }
         }
         let rest = &self.text[self.read..];
-        let end = memchr::memchr(b'\n', rest.as_bytes()).expect("each line has an end");
+        let end = memchr::memchr(b'\n', rest.as_bytes()).expect("each line ends with a newline");
         self.read += end + 1;
         self.line += 1;
-        Next::Line(self.line, Fields::quick(&rest[..end]).expect("it is a plain object"))
+        Next::Line(self.line, Fields::quick(&rest[..end]).expect("the line is a flat object"))
     }
 }
 
@@ -74,12 +74,13 @@ impl Writer {
         self.lines += 1;
         let text = &mut *self.written[host].borrow_mut();
         write!(text, r#"{{"holdover":1,"host":"{name}-1","number":{number},"#)
-            .expect("it is a text");
+            .expect("writing to a string succeeds");
         if self.has_order {
-            write!(text, r#""order":{number},"#).expect("it is a text");
+            write!(text, r#""order":{number},"#).expect("writing to a string succeeds");
         }
         let at_ns = 1_790_000_000_000_000_000 + number * 1_000;
-        writeln!(text, r#""at_ns":{at_ns},"event":"{event}",{fields}}}"#).expect("it is a text");
+        writeln!(text, r#""at_ns":{at_ns},"event":"{event}",{fields}}}"#)
+            .expect("writing to a string succeeds");
     }
 
     fn begin(&mut self, operation: u64) {
@@ -152,13 +153,13 @@ struct Worked(File);
 
 impl Worked {
     fn new() -> Self {
-        Self(File::open("/proc/self/schedstat").expect("this is measured on Linux"))
+        Self(File::open("/proc/self/schedstat").expect("/proc is available"))
     }
 
     /// Returns the CPU time in nanoseconds.
     fn ns(&self) -> u64 {
         let mut text = [0; 64];
-        let length = self.0.read_at(&mut text, 0).expect("it can be read again");
+        let length = self.0.read_at(&mut text, 0).expect("schedstat is readable");
         let digits = text[..length].iter().take_while(|byte| byte.is_ascii_digit());
         digits.fold(0, |number, digit| number * 10 + u64::from(digit - b'0'))
     }
@@ -166,9 +167,10 @@ impl Worked {
 
 /// Returns the peak resident memory.
 fn memory_mib_max() -> u64 {
-    let text = fs::read_to_string("/proc/self/status").expect("this is measured on Linux");
-    let line = text.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("it is there");
-    line.trim().trim_end_matches(" kB").parse::<u64>().expect("it is a number") / 1024
+    let text = fs::read_to_string("/proc/self/status").expect("/proc is available");
+    let line =
+        text.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("the status has VmHWM");
+    line.trim().trim_end_matches(" kB").parse::<u64>().expect("VmHWM is a number") / 1024
 }
 
 /// Generates and audits `lines` lines, and returns the audit's CPU time.
@@ -186,7 +188,7 @@ fn judge(lines: u64, has_order: bool) -> (Report, u64) {
     let worked = Worked::new();
     let (mut operation, mut taken_ns) = (0, 0);
     while writer.lines < lines {
-        // As much as is read from a file at once.
+        // Generate about one file read's worth of lines.
         for _ in 0..100 {
             writer.begin(operation);
             if let Some(earlier) = operation.checked_sub(OPEN) {
@@ -264,10 +266,10 @@ fn main() {
         orders.iter().find(|(name, _)| arguments.iter().any(|one| one == name))
     else {
         // Each row runs in a fresh process, so that its memory is measured alone.
-        let itself = std::env::current_exe().expect("it is running");
+        let itself = std::env::current_exe().expect("the executable has a path");
         for (name, _) in orders {
             let status = Command::new(&itself).args([&lines.to_string(), name]).status();
-            assert!(status.expect("it can be run again").success());
+            assert!(status.expect("the child process starts").success());
         }
         return;
     };

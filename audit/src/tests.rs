@@ -7,12 +7,12 @@ use holdover_model::invariant::InvariantId;
 
 use crate::{Audit, Next, Place, Report, Source, Step, Verdict};
 
-/// The hash of an intent that has so many digits of one kind.
+/// An intent hash that repeats one digit.
 fn hash(digit: char) -> String {
     format!("sha256:{}", String::from(digit).repeat(64))
 }
 
-/// A file of which the fields of each line are given as JSON without its braces.
+/// An in-memory log with one JSON object per line.
 struct File {
     lines: Vec<String>,
     read: usize,
@@ -25,7 +25,7 @@ impl Source for File {
             return if self.is_growing { Next::Later } else { Next::End };
         };
         self.read += 1;
-        Next::Line(self.read as u64, serde_json::from_str(line).expect("it is an object"))
+        Next::Line(self.read as u64, serde_json::from_str(line).expect("the line is a JSON object"))
     }
 }
 
@@ -52,7 +52,7 @@ fn ready(worker: &str, epoch: u64) -> String {
     )
 }
 
-/// An effect of an operation that is named by a digit, as is its intent.
+/// A committed effect. The digit `operation` determines its operation id and intent hash.
 fn effect(operation: char, worker: &str, epoch: u64, version: u64) -> String {
     let (intent, after) = (hash(operation), version + 1);
     format!(
@@ -65,7 +65,7 @@ fn authority() -> File {
 }
 
 #[test]
-fn a_write_after_one_of_the_successor_is_stale_whatever_clocks_say() {
+fn a_write_after_the_successors_write_is_stale() {
     let writes = [effect('1', "A", 1, 0), effect('2', "B", 2, 1), effect('3', "A", 1, 2)];
     let report = audit(vec![file(&writes), authority()]);
     assert_eq!(report.broken.get(&InvariantId::NoStaleEffect), Some(&1), "{report:?}");
@@ -78,7 +78,7 @@ fn a_write_after_one_of_the_successor_is_stale_whatever_clocks_say() {
 }
 
 #[test]
-fn a_write_of_which_nobody_knows_whether_it_came_before_the_takeover_is_undetermined() {
+fn a_write_unordered_with_the_takeover_is_undetermined() {
     let report = audit(vec![file(&[effect('1', "A", 1, 0)]), authority()]);
     assert_eq!(report.undetermined.get(&InvariantId::NoStaleEffect), Some(&1), "{report:?}");
     assert!(report.broken.is_empty(), "{report:?}");
@@ -87,7 +87,7 @@ fn a_write_of_which_nobody_knows_whether_it_came_before_the_takeover_is_undeterm
 }
 
 #[test]
-fn an_order_of_all_lines_decides_that() {
+fn a_total_order_decides_whether_a_write_is_stale() {
     for (order, broken) in [(25, 0), (45, 1)] {
         let authority = [granted("A", 1), ready("A", 1), granted("B", 2), ready("B", 2)];
         let authority =
@@ -100,7 +100,7 @@ fn an_order_of_all_lines_decides_that() {
 }
 
 #[test]
-fn a_file_that_is_there_twice_is_counted_once() {
+fn a_duplicated_file_counts_once() {
     let lines = [r#""number":1,"host":"d","#.to_owned() + &effect('1', "A", 1, 0)];
     let report = audit(vec![file(&lines), file(&lines)]);
     assert_eq!((report.counts.lines, report.counts.repeated), (2, 1));
@@ -111,7 +111,7 @@ fn a_file_that_is_there_twice_is_counted_once() {
 }
 
 #[test]
-fn what_cannot_be_judged_is_said_with_the_field_that_is_missing() {
+fn an_unjudged_invariant_names_its_missing_evidence() {
     let write = effect('1', "A", 1, 0).replace(r#","version_before":0"#, "");
     let report = audit(vec![file(&[write])]);
     let lacks = |invariant, event, field| {
@@ -125,7 +125,7 @@ fn what_cannot_be_judged_is_said_with_the_field_that_is_missing() {
 }
 
 #[test]
-fn a_late_repetition_is_found_when_its_operation_was_let_go_long_ago() {
+fn a_duplicate_effect_is_found_after_its_operation_is_evicted() {
     let settled = |number: u64| {
         let intent = format!("sha256:{number:064x}");
         format!(
@@ -159,7 +159,7 @@ fn a_violation_in_a_growing_log_is_found_before_it_ends() {
 }
 
 #[test]
-fn a_missing_line_is_missed_when_everybody_has_caught_up() {
+fn a_missing_line_is_reported_once_all_sources_catch_up() {
     let intent = hash('1');
     let about = format!(r#""intent_hash":"{intent}","resource":"routes""#);
     let dispatched = r#""event":"dispatched","operation_id":"op-1","worker":"A","epoch":1"#;
@@ -179,7 +179,7 @@ fn a_missing_line_is_missed_when_everybody_has_caught_up() {
 }
 
 #[test]
-fn what_has_not_ended_is_told_and_is_no_violation() {
+fn an_unfinished_operation_is_reported_without_a_violation() {
     let intent = hash('1');
     let lines = [
         format!(r#""event":"operation-claimed","operation_id":"op-1","intent_hash":"{intent}","resource":"routes""#),
@@ -194,7 +194,7 @@ fn what_has_not_ended_is_told_and_is_no_violation() {
 }
 
 #[test]
-fn what_has_not_ended_when_all_was_at_rest_is_a_violation() {
+fn an_unfinished_operation_at_rest_is_a_violation() {
     let requested =
         format!(r#""event":"intent-requested","intent_hash":"{}","resource":"routes""#, hash('1'));
     let answered =

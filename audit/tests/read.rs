@@ -1,4 +1,4 @@
-//! Logs as they are found: in every usual form, packed, rotated, followed, damaged.
+//! Reading logs in each common format, and compressed, rotated, followed or damaged logs.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::Write;
@@ -11,7 +11,7 @@ use holdover_audit::{Next, Source};
 use holdover_model::event::Event;
 use holdover_model::event::line::Field;
 
-/// An event in one line: a takeover, told apart by its epoch.
+/// A log line for a takeover, identified by its epoch.
 fn line(epoch: u64) -> String {
     format!(r#"{{"event":"takeover-complete","resource":"routes","worker":"B","epoch":{epoch}}}"#)
         + "\n"
@@ -23,7 +23,7 @@ fn gzip(text: &str) -> Vec<u8> {
     encoder.finish().unwrap()
 }
 
-/// The epochs of all takeovers that are there; of a log that is followed, of those that are there by now.
+/// Reads the epochs of all takeovers or, if `is_followed`, of those written so far.
 fn epochs(log: &mut Log, is_followed: bool) -> Vec<u64> {
     let mut epochs = Vec::new();
     loop {
@@ -32,7 +32,7 @@ fn epochs(log: &mut Log, is_followed: bool) -> Vec<u64> {
             Next::Later if !is_followed => continue,
             Next::Later | Next::End => return epochs,
         };
-        match fields.read().expect("it is whole").event {
+        match fields.read().expect("the event is valid").event {
             Event::TakeoverComplete { holder, .. } => epochs.push(holder.epoch.0),
             event => panic!("another event: {event}"),
         }
@@ -43,7 +43,7 @@ fn open(folder: &Path) -> Logs {
     Logs::open(&[folder.to_owned()], false).unwrap()
 }
 
-/// The epochs in a file, what was wrong in which line, and how much was somebody else's.
+/// A file's epochs, its problems by line, and its number of unrelated records.
 type Read = (Vec<u64>, Vec<(Option<u64>, Problem)>, u64);
 
 fn read(text: &[u8]) -> Read {
@@ -56,7 +56,7 @@ fn read(text: &[u8]) -> Read {
 }
 
 #[test]
-fn an_event_is_read_in_every_form_in_which_it_is_logged() {
+fn an_event_is_read_in_every_log_format() {
     let attributes = r#"[{"key":"resource","value":{"stringValue":"routes"}},
         {"key":"worker","value":{"stringValue":"B"}},{"key":"epoch","value":{"intValue":"7"}}]"#;
     let record = format!(
@@ -65,14 +65,14 @@ fn an_event_is_read_in_every_form_in_which_it_is_logged() {
     let resource = r#"{"attributes":[{"key":"host.name","value":{"stringValue":"node"}},
         {"key":"service.instance.id","value":{"stringValue":"b-1"}}]}"#;
     for text in [
-        // Ours.
+        // holdover's own format.
         r#"{"holdover":1,"host":"b-1","at_ns":1790000000000000000,"event":"takeover-complete","resource":"routes","worker":"B","epoch":7}"#,
-        // `tracing_subscriber::fmt().json()`, as it is and flattened.
+        // `tracing_subscriber::fmt().json()`, nested and flattened.
         r#"{"timestamp":"2026-09-21T14:13:20.000000Z","level":"INFO","fields":{"message":"takeover-complete","host":"b-1","resource":"routes","worker":"B","epoch":7},"target":"holdover","span":{"name":"x"}}"#,
         r#"{"timestamp":"2026-09-21T16:13:20+02:00","level":"INFO","message":"takeover-complete","host":"b-1","resource":"routes","worker":"B","epoch":"7","target":"holdover"}"#,
         // Loggers of other languages.
         r#"{"time":"2026-09-21T14:13:20Z","level":"INFO","msg":"takeover-complete","hostname":"b-1","resource":"routes","worker":"B","epoch":7}"#,
-        // OpenTelemetry: one record, and a batch; the order of names means nothing.
+        // OpenTelemetry: one record, and a batch. Key order is irrelevant.
         &format!(r#"{{"resource":{resource},{}"#, &record[1..]),
         &format!(
             r#"{{"resourceLogs":[{{"scopeLogs":[{{"scope":{{"name":"x"}},"logRecords":[{record}]}}],"resource":{resource}}}]}}"#
@@ -116,7 +116,7 @@ fn one_line_can_have_many_events() {
 }
 
 #[test]
-fn what_is_damaged_is_named_and_the_rest_is_read() {
+fn damaged_lines_are_reported_and_the_rest_are_read() {
     let (one, two) = (line(1), line(2));
     let with = |middle: &[u8]| [one.as_bytes(), middle, two.as_bytes()].concat();
     let no_json = |what: &str| Problem::NoJson(what.into());
@@ -172,7 +172,7 @@ fn what_is_damaged_is_named_and_the_rest_is_read() {
 }
 
 #[test]
-fn what_others_log_is_no_trouble_whatever_it_is() {
+fn unrelated_records_cause_no_errors() {
     for text in [
         r#"{"resource":["a",{"b":1}],"fields":[1,null],"attributes":"x","host":{"name":"n"}}"#,
         r#"{"resourceLogs":7}"#,
@@ -187,7 +187,7 @@ fn what_others_log_is_no_trouble_whatever_it_is() {
 }
 
 #[test]
-fn an_event_that_is_misspelt_is_not_taken_for_somebody_elses() {
+fn a_misspelt_event_is_not_treated_as_unrelated() {
     for name in ["takover-complete", "Takeover_Completed"] {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("log"), line(1).replace("takeover-complete", name)).unwrap();
@@ -198,14 +198,14 @@ fn an_event_that_is_misspelt_is_not_taken_for_somebody_elses() {
 }
 
 #[test]
-fn packed_and_rotated_files_are_one_log_in_its_order() {
+fn compressed_and_rotated_files_form_one_ordered_log() {
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &[u8]| fs::write(folder.path().join(name), text).unwrap();
     write("a.jsonl.3.gz", &[gzip(&line(1)), gzip(&line(2))].concat());
     write("a.jsonl.2", &zstd::encode_all(line(3).as_bytes(), 0).unwrap());
     write("a.jsonl.1", line(4).as_bytes());
     write("a.jsonl", line(5).as_bytes());
-    // It was packed, and is not deleted yet.
+    // Rotation has compressed this file but not yet deleted the original.
     write("a.jsonl.1.gz", &gzip(&line(4)));
     let Logs { mut logs, notes, copies, .. } = open(folder.path());
     assert_eq!((logs.len(), copies.len()), (1, 1));
@@ -215,7 +215,7 @@ fn packed_and_rotated_files_are_one_log_in_its_order() {
 }
 
 #[test]
-fn an_archive_that_was_cut_is_read_as_far_as_it_goes() {
+fn a_truncated_archive_is_read_up_to_the_cut() {
     let text: String = (0..9_000).map(line).collect();
     for packed in [gzip(&text), zstd::encode_all(text.as_bytes(), 0).unwrap()] {
         let (epochs, troubles, _) = read(&packed[..packed.len() / 2]);
@@ -226,7 +226,7 @@ fn an_archive_that_was_cut_is_read_as_far_as_it_goes() {
 }
 
 #[test]
-fn files_that_are_missing_are_all_named() {
+fn the_error_names_every_missing_file() {
     let missing = ["monday.jsonl", "tuesday.jsonl"].map(PathBuf::from);
     let Err(error) = Logs::open(&missing, false) else { panic!("there are none") };
     for file in missing {
@@ -239,7 +239,7 @@ fn files_that_are_missing_are_all_named() {
 }
 
 #[test]
-fn a_file_is_followed_when_it_grows_is_rotated_and_is_emptied() {
+fn following_survives_growth_rotation_and_truncation() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("log.jsonl");
     let old = |number: u32| folder.path().join(format!("log.jsonl.{number}"));
@@ -256,7 +256,7 @@ fn a_file_is_followed_when_it_grows_is_rotated_and_is_emptied() {
     write(&mut file, end);
     assert_eq!(epochs(log, true), [2]);
 
-    // It is put aside twice before anybody looks, and what still goes to the old file comes first.
+    // The file rotates twice between reads. Late writes to the old file come first.
     fs::rename(&path, old(1)).unwrap();
     assert!(epochs(log, true).is_empty());
     write(&mut file, &line(3));

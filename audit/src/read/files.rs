@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn the_files_of_a_log_are_in_the_order_in_which_they_were_written() {
+    fn rotated_files_sort_oldest_first() {
         are_grouped(
             &["a/r.jsonl", "a/r.jsonl.1", "a/r.jsonl.10.gz", "a/r.jsonl.2.gz", "b/r.jsonl"],
             &[&["a/r.jsonl.10.gz", "a/r.jsonl.2.gz", "a/r.jsonl.1", "a/r.jsonl"], &["b/r.jsonl"]],
@@ -180,13 +180,13 @@ mod tests {
     }
 
     #[test]
-    fn receipts_are_in_the_order_of_their_numbers() {
+    fn receipt_files_sort_by_number() {
         let [old, new] = [7, 12].map(|last| format!("r.{last:020}.jsonl"));
         are_grouped(&[&new, "r.jsonl", &old], &[&[&old, &new, "r.jsonl"]]);
     }
 
     #[test]
-    fn workers_with_numbers_are_not_one_log() {
+    fn numbered_workers_have_separate_logs() {
         are_grouped(
             &["worker-1.jsonl", "worker-2.jsonl"],
             &[&["worker-1.jsonl"], &["worker-2.jsonl"]],

@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_is_too_long_is_passed_and_the_next_one_read() {
+    fn an_overlong_line_is_skipped() {
         let long = repeat(b'x').take(LINE_BYTES_MAX as u64 + 1);
         let mut lines = lines(long.chain(&b"\nnext\n\nrest"[..]));
         assert_eq!(lines.next(false).unwrap(), Piece::TooLong(LINE_BYTES_MAX as u64 + 1));
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn the_beginning_of_a_line_waits_for_its_end() {
+    fn a_partial_line_is_buffered_until_its_newline() {
         struct Slow(Vec<&'static str>);
         impl Read for Slow {
             fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {

@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_packed_is_seen_from_its_first_bytes() {
+    fn compression_is_detected_by_magic_bytes() {
         let zstd = |text: &[u8]| zstd::encode_all(text, 0).unwrap();
         let pieces = |pack: &dyn Fn(&[u8]) -> Vec<u8>| [pack(b"one\n"), pack(b"two\n")].concat();
         assert_eq!(text(pieces(&|text| text.to_vec())).unwrap(), "one\ntwo\n");
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_unpacked_says_what_would_be() {
+    fn unsupported_and_truncated_archives_are_errors() {
         assert!(text(b"BZh91AY".to_vec()).unwrap_err().to_string().contains("expected gzip"));
         let whole = gzip(b"one\ntwo\n");
         assert!(text(whole[..whole.len() - 9].to_vec()).is_err(), "it was cut");
