@@ -1,4 +1,4 @@
-//! What is written to a file of receipts is there, in order, whatever happens to the process and the disk.
+//! Receipt files stay complete and ordered across restarts and rotation, and report disk errors.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -11,7 +11,7 @@ use holdover_receipts::receipt;
 use serde_json::Value;
 use tracing_subscriber::layer::SubscriberExt as _;
 
-/// Logs that the outcomes of these operations are unknown.
+/// Logs an `OutcomeUnknown` receipt for each operation.
 fn log(receipts: &ReceiptFile, operations: impl IntoIterator<Item = u64>) {
     let subscriber = tracing_subscriber::registry().with(receipts.layer());
     tracing::subscriber::with_default(subscriber, || {
@@ -31,7 +31,7 @@ fn numbers(path: &Path) -> Vec<Option<u64>> {
 }
 
 #[test]
-fn a_line_has_all_that_was_said_and_nothing_that_is_no_receipt() {
+fn only_receipts_are_written_with_all_their_fields() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("receipts.jsonl");
     let receipts = ReceiptFile::of("a\"1").open(&path).unwrap();
@@ -61,11 +61,11 @@ fn a_line_has_all_that_was_said_and_nothing_that_is_no_receipt() {
 }
 
 #[test]
-fn numbers_go_on_after_a_restart_also_where_a_line_was_cut_short() {
+fn numbering_continues_after_a_restart_and_a_torn_line() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("receipts.jsonl");
     let mut expected = Vec::new();
-    // Where the crash cuts the last line: not at all, within its fields, within its number, after the first byte.
+    // The last line is intact, or cut in its fields, in its number, or after its first byte.
     for (kept, is_cut) in [(usize::MAX, false), (40, true), (24, true), (1, true)] {
         log(&ReceiptFile::of("a").open(&path).unwrap(), [1, 2]);
         let next = expected.len() as u64 + 1;
@@ -81,7 +81,7 @@ fn numbers_go_on_after_a_restart_also_where_a_line_was_cut_short() {
 }
 
 #[test]
-fn a_full_file_is_put_aside_and_nothing_is_lost() {
+fn rotation_loses_no_receipt() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("receipts.jsonl");
     let open =
@@ -94,7 +94,7 @@ fn a_full_file_is_put_aside_and_nothing_is_lost() {
         }
     });
     drop(first);
-    // The numbers go on where there is nothing but what was put aside.
+    // Numbering continues even if only rotated files remain.
     if path.exists() {
         let _ = fs::rename(&path, folder.path().join("receipts.00000000000000002000.jsonl"));
     }
@@ -117,7 +117,7 @@ fn a_full_file_is_put_aside_and_nothing_is_lost() {
 }
 
 #[test]
-fn what_is_not_ours_is_left_alone() {
+fn a_locked_or_foreign_file_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("receipts.jsonl");
     let _first = ReceiptFile::of("a").open(&path).unwrap();
@@ -133,7 +133,7 @@ fn what_is_not_ours_is_left_alone() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn a_disk_that_is_full_is_told_once_and_nobody_believes_that_a_receipt_is_there() {
+fn a_full_disk_is_reported_once_and_fails_every_later_sync() {
     let (told, failures) = mpsc::channel();
     let tell = move |error: &std::io::Error| _ = told.send(error.to_string());
     let receipts = ReceiptFile::of("a").on_error(tell).open("/dev/full").unwrap();

@@ -15,7 +15,7 @@
 //! tracing::subscriber::with_default(subscriber, || {
 //!     receipt!(TakeoverComplete { resource: "routes/eu", worker: "B", epoch: 42 });
 //! });
-//! receipts.sync()?; // From here on it is there even if the power fails.
+//! receipts.sync()?; // The receipt now survives a power loss.
 //!
 //! let written = std::fs::read_to_string(&path)?;
 //! assert!(written.starts_with(r#"{"holdover":1,"number":1,"host":"payments-1","#));

@@ -21,7 +21,7 @@ fn number_of(line: &[u8]) -> Option<u64> {
 /// The end of a file.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) struct Tail {
-    /// The last number that is in it.
+    /// The last complete line number in the file.
     pub(super) last_number: Option<u64>,
     /// The last line was cut short.
     pub(super) is_cut: bool,
