@@ -32,7 +32,7 @@ const WORKLOADS: [Workload; 2] = [
 ];
 const RUN_MAX: Duration = Duration::from_secs(60);
 
-/// How long each contestant is measured, in slices that take turns.
+/// The length of one measurement. The engines alternate between slices.
 const SLICE: Duration = Duration::from_millis(450);
 const ROUNDS: usize = 10;
 
@@ -66,7 +66,7 @@ macro_rules! ask {
                 assert_eq!(&reply, b"ping");
                 done.set(done.get() + 1);
                 drop(stream);
-                // In the end this is the whole run, so that both engines simulate as much.
+                // Pace the requests so that both engines simulate the same duration.
                 $sleep_until(started + interval * exchange).await;
             }
             Ok(())
@@ -98,7 +98,7 @@ fn holdover(seed: u64, Workload { tasks, interval, .. }: Workload, plain_timers:
     let options = HostOptions { plain_timers };
     for server in 0..SERVERS {
         world.host_with(&format!("server-{server}"), options, || async {
-            serve().await.expect("a server serves");
+            serve().await.expect("the server runs");
         });
     }
     let counter = Rc::clone(&done);

@@ -1,8 +1,8 @@
-//! What a host costs: the time of a run grows with what happens, not with hosts times time.
+//! The cost per host. Run time should grow with activity, not with hosts times simulated time.
 //!
-//! Thirty simulated seconds with 5 to 200 hosts. In one column every host exchanges a message and its echo with its
-//! neighbour each second, in another only five do and the rest are idle. Booting is measured on its own, because that is
-//! done once for each host however long a run is. `cargo bench -p holdover --bench hosts`.
+//! Simulates 30 seconds with 5 to 200 hosts, of which either all or five exchange a message with a
+//! neighbour each second. Boot time is measured separately, because it does not depend on the
+//! length of the run. `cargo bench -p holdover --bench hosts`.
 
 mod common;
 
@@ -17,21 +17,21 @@ use holdover::time::sleep;
 use holdover::world::{HostOptions, World, WorldConfig};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// All timers are `holdover::time`'s.
+/// The hosts use only timers from `holdover::time`.
 const OPTIONS: HostOptions = HostOptions { plain_timers: false };
 
 const SECONDS: u64 = 30;
 const HOSTS: [u64; 4] = [5, 20, 50, 200];
-/// How long each row is measured, in rounds that take turns.
+/// The length of one measurement. The configurations alternate in each round.
 const MEASURED: Duration = Duration::from_millis(400);
 const ROUNDS: u32 = 5;
-/// By then everybody has booted and listens.
+/// Every host is listening by this time.
 const BOOTED: Duration = Duration::from_millis(50);
 
 async fn echo() {
     let listener = TcpListener::bind("0.0.0.0:80").await.expect("the port is free");
     loop {
-        let (mut stream, _) = listener.accept().await.expect("somebody connects");
+        let (mut stream, _) = listener.accept().await.expect("accept succeeds");
         tokio::task::spawn_local(async move {
             let mut request = [0; 4];
             while stream.read_exact(&mut request).await.is_ok() {
@@ -44,7 +44,7 @@ async fn echo() {
 }
 
 async fn ask(neighbour: String, done: Rc<Cell<u64>>) -> std::io::Result<()> {
-    // A moment for everybody to listen.
+    // Wait for the neighbour to listen.
     sleep(Duration::from_millis(100)).await;
     let mut stream = TcpStream::connect(neighbour).await?;
     loop {
@@ -55,7 +55,7 @@ async fn ask(neighbour: String, done: Rc<Cell<u64>>) -> std::io::Result<()> {
     }
 }
 
-/// What runs have taken.
+/// Totals over the measured runs.
 #[derive(Clone, Copy, Default)]
 struct Taken {
     runs: u32,

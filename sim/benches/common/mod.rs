@@ -1,11 +1,10 @@
-//! What benchmarks have in common: a clock that others on the machine do not move, and what that machine is.
+//! Benchmark helpers: a CPU-time stopwatch and a description of the machine.
 
 use std::time::Duration;
 
 use rustix::time::{ClockId, clock_gettime};
 
-/// Measures how long the calling thread has had a core. While others have it, this stands still; a clock on the wall
-/// would count that, and the machines on which this runs are seldom quiet.
+/// Measures the calling thread's CPU time, which excludes time spent waiting for a core.
 pub(crate) struct Stopwatch(Duration);
 
 impl Stopwatch {
@@ -20,10 +19,10 @@ impl Stopwatch {
 
 fn spent() -> Duration {
     let spent = clock_gettime(ClockId::ThreadCPUTime);
-    Duration::try_from(spent).expect("no thread has spent less than nothing")
+    Duration::try_from(spent).expect("CPU time is not negative")
 }
 
-/// The processor, and how many of its cores can be used.
+/// Describes the processor and the number of available cores.
 pub(crate) fn machine() -> String {
     let about = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let model = about.lines().find_map(|line| line.strip_prefix("model name")?.split_once(": "));

@@ -1,17 +1,15 @@
 //! Benchmarks the engine against madsim on the same workload, in one run, interleaved.
 //!
-//! `cd sim/benches/madsim && cargo run --release`. Cargo has to start in this folder: the cfg
-//! that makes madsim a simulator is in its `.cargo/config.toml`. For the same reason this is a
-//! workspace of its own, which the root's never builds.
+//! `cd sim/benches/madsim && cargo run --release`. This directory's `.cargo/config.toml` sets the
+//! cfg that enables madsim's simulator, so the benchmark is a separate workspace.
 //!
-//! The exchanges are those of `sim/benches/engine.rs`: five servers and a client; 30 simulated
-//! seconds; 30 requests and replies, one each second, round robin over the servers, each over a
-//! new TCP connection; latencies from 1 to 20 ms. Every run checks that all 30 replies came.
+//! The workload is `idle` from `sim/benches/engine.rs`: a client sends 30 requests, one per
+//! simulated second, to five servers in turn, each on a new TCP connection, with latencies of 1 to
+//! 20 ms. Every run checks that all responses arrived.
 //!
-//! The work behind them differs: madsim opens a connection without a handshake, hands a flushed
-//! write over whole and acknowledges nothing, and does not free all that a run allocated. Its
-//! overrides of libc's clock and randomness are linked in for both engines; outside of its
-//! runtime they call the originals.
+//! The engines do different work: madsim has no handshake or acknowledgements, delivers a flushed
+//! write whole, and leaks some of a run's memory. Its overrides of libc's clock and randomness are
+//! linked in for both engines, and call the originals outside its runtime.
 
 #[cfg(not(madsim))]
 compile_error!("start cargo in sim/benches/madsim: its .cargo/config.toml sets the cfg `madsim`");
@@ -36,7 +34,7 @@ const EXCHANGES: u32 = 30;
 const RUN: Duration = Duration::from_secs(30);
 const LATENCY: LinkProfile = LinkProfile { latency_us_min: 1_000, latency_us_max: 20_000 };
 
-/// How long each contestant is measured, in slices that take turns.
+/// The length of one measurement. The engines alternate between slices.
 const SLICE: Duration = Duration::from_millis(900);
 const ROUNDS: usize = 10;
 
@@ -51,7 +49,7 @@ macro_rules! serve {
                 let mut request = [0; 4];
                 stream.read_exact(&mut request).await?;
                 stream.write_all(&request).await?;
-                // madsim sends nothing before it is flushed.
+                // madsim buffers writes until a flush.
                 stream.flush().await?;
             }
         }
@@ -73,7 +71,7 @@ macro_rules! ask {
                 assert_eq!(&reply, b"ping");
                 done.fetch_add(1, Ordering::Relaxed);
                 drop(stream);
-                // In the end this is the whole run, so that both engines simulate as much.
+                // Pace the requests so that both engines simulate the same duration.
                 $sleep_until(started + RUN * exchange / EXCHANGES).await;
             }
             Ok(())
@@ -94,7 +92,7 @@ fn holdover(seed: u64, plain_timers: bool) {
     let options = HostOptions { plain_timers };
     for server in 0..SERVERS {
         world.host_with(&format!("server-{server}"), options, || async {
-            serve().await.expect("a server serves");
+            serve().await.expect("the server runs");
         });
     }
     let counter = Arc::clone(&done);
@@ -120,7 +118,7 @@ fn madsim(seed: u64) {
     let address = |host: u8| IpAddr::V4(Ipv4Addr::new(10, 0, 0, host + 1));
     for server in 0..SERVERS {
         runtime.create_node().ip(address(server)).build().spawn(async {
-            serve_madsim().await.expect("a server serves");
+            serve_madsim().await.expect("the server runs");
         });
     }
     let client = runtime.create_node().ip(address(SERVERS)).build();
