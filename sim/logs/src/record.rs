@@ -27,7 +27,7 @@ pub struct Record<'a> {
     class: Class,
 }
 
-/// How a record relates to the built-in events.
+/// A record's relation to the built-in events.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Class {
     BuiltIn(EventKind),

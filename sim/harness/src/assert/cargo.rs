@@ -1,4 +1,4 @@
-//! How Cargo built the running test: its target directory, and the arguments that select it.
+//! The running test's target directory, and the Cargo arguments that select the test.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs};

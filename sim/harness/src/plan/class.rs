@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_class_covers_what_needs_less_of_the_same() {
+    fn a_class_covers_its_simpler_subsets() {
         use FaultKind::{Crash, CrashLoop, Freeze, Late, Partition};
         let whole = class("panic", &[CrashLoop, Late], &["ledger", "worker"]);
         for less in [

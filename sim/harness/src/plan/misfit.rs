@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_field_is_found_in_its_line_and_one_that_is_missing_in_that_of_its_table() {
+    fn an_error_points_to_the_fields_line_or_else_its_table() {
         let text = "a = 1\n[b.c]\nd = [\n  2,\n  3,\n]\n[[e]]\nf = 4\n[[e]]\nf = 5\n";
         for (field, line) in [("a", 1), ("b.c.d[1]", 5), ("e[1].f", 10), ("b.c.g", 2), ("g", 1)] {
             assert_eq!(line_of(text, field), Some(line), "{field}");

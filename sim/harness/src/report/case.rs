@@ -286,7 +286,7 @@ mod tests {
         let rows =
             vec![Row::new("payment", "A buyer comes to the till", "It is paid", comes, pays)];
         let acceptance = Acceptance { rows, ..Acceptance::new(shop.sweep()).seeds(3) };
-        // A buyer comes to the till, and never pays.
+        // The buyer reaches the till but never pays.
         let cases = case::of_acceptance(&acceptance.run()?, &std::collections::BTreeMap::new());
         assert_eq!((&*cases[0].name, cases[0].came.as_str()), ("payment", "failed"));
         Ok(())

@@ -188,7 +188,7 @@ mod tests {
             let acceptance = Acceptance { rows: vec![row], ..Acceptance::new(sweep).seeds(1) };
             acceptance.run().unwrap().rows[0].status
         };
-        // It is paid in this shop, but too much.
+        // The row's evidence arrives, although the run breaks `cheap`.
         assert_eq!(status(row.clone()), Status::Pass);
         assert_eq!(status(row.unless_broken(["cheap"])), Status::Fail);
     }
@@ -208,7 +208,7 @@ mod tests {
         let fault = Fault::Freeze { host: "buyer".into(), for_us: 5_000 };
         let row = row.happens_in(&(), vec![PlannedFault { trigger, fault }]);
 
-        // Even without any seeds one run comes to it.
+        // The planned run reaches the row without any seeds.
         let acceptance =
             Acceptance { rows: vec![row], ..Acceptance::new(Sweep::new(shop)).seeds(0) };
         assert_eq!(acceptance.run()?.rows[0].runs, 1);

@@ -119,7 +119,7 @@ mod tests {
                 Ok(())
             })
             .on(|accounts, Paid(account, cents): &Paid| {
-                let left = accounts.get_mut(account).expect("it was opened");
+                let left = accounts.get_mut(account).expect("the account is open");
                 let is_covered = *cents <= *left;
                 *left = left.saturating_sub(*cents);
                 holds(is_covered, || format!("account {account} has paid too much"))
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_may_count_on_what_is_left_out() {
+    fn a_rule_may_panic_on_a_subset_of_events() {
         let bank = crate::system("bank", |world| {
             world.client("bank", || async {
                 for account in 0..20 {
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_changes_nothing_and_what_is_left_does() {
+    fn minimization_keeps_exactly_the_needed_events() {
         let needs = |needed: &'static [usize]| {
             move |places: &[usize]| needed.iter().all(|place| places.contains(place))
         };
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_that_say_the_same_the_later_one_stays() {
+    fn the_later_of_two_equivalent_events_is_kept() {
         let is_enough = |places: &[usize]| places.iter().any(|place| [10, 90].contains(place));
         assert_eq!(fewest(100, is_enough).unwrap(), [90]);
     }

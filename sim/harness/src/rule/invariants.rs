@@ -187,7 +187,7 @@ mod tests {
                 holdover_engine::emit(claimed("op-2"));
             });
         });
-        // One payment gets two operation ids. That is wrong if the shop claims that it gets one.
+        // One payment gets two operation ids, which violates a claim of stable identity.
         let holds = |stable_identity| {
             let claims = Guarantee { stable_identity, ..Guarantee::default() };
             let rule = move || Invariants::claiming(claims).only(&[OneOperationPerIntent]);
@@ -209,7 +209,7 @@ mod tests {
             });
         });
         let shop = shop.settles_within(std::time::Duration::from_secs(1));
-        // The shop emits few of the events yet: it never says that a buyer has an answer.
+        // The shop emits only some events, and never `IntentAnswered`.
         let all = || Invariants::claiming(Guarantee::default());
         let one = move || all().only(&[InvariantId::AtMostOneEffect]);
         assert!(shop.clone().rule(all).sweep().runs(1).first_failure().is_some());

@@ -46,13 +46,13 @@ pub(crate) use finding::EVERYTHING_SETTLES;
 use quiet::Quiet;
 use same_result::Purpose;
 
-/// How long a run continues after the workload finishes, to catch delayed effects.
+/// The time that a run continues after the workload finishes, to catch delayed effects.
 const WATCH_FOR: Duration = Duration::from_millis(1500);
 
 /// The default time that programs have to recover. Their leases, reapers and backoffs take minutes.
 const PROGRAMS_SETTLE_WITHIN: Duration = Duration::from_secs(300);
 
-/// How long it continues if a rule runs a program, which expects servers to have restarted.
+/// The time for servers to restart. It replaces `WATCH_FOR` if a rule runs a program.
 const RECOVER_FOR: Duration = Duration::from_secs(10);
 
 /// The step limit of a run.

@@ -28,7 +28,7 @@ const LONG_WAIT: Duration = Duration::from_secs(300);
 /// Fewer runs do not show what varies.
 const RUNS_MIN: usize = 3;
 
-/// How a fault-free run differs from the others, apart from its seeds.
+/// The difference between a fault-free run and the others, apart from its seeds.
 #[derive(Clone, Copy)]
 enum Timing {
     /// The largest latency.
@@ -53,7 +53,7 @@ const TIMINGS: [Timing; 8] = [
 /// The standard output of each rule's command.
 pub(super) type Outputs = BTreeMap<String, String>;
 
-/// What a run does with the outputs.
+/// Whether a run compares the outputs or collects them.
 pub(super) enum Purpose<'a> {
     Compare,
     /// Waits, and then collects them for a calibration.

@@ -28,7 +28,7 @@ pub struct Visit {
 pub struct Scene {
     /// The simulated time since the start.
     pub now: Duration,
-    /// What each host does, apart from clients that have finished.
+    /// The state of each host, apart from clients that have finished.
     pub stances: Vec<(String, Stance)>,
     /// Whether the two runs of the plan were identical up to this moment.
     pub is_deterministic: bool,

@@ -263,7 +263,7 @@ mod tests {
 
     /// Faults at the same trigger are not paired.
     #[test]
-    fn there_is_no_gap_where_there_are_few_pairs() {
+    fn cells_are_contiguous_even_with_few_pairs() {
         let mut alone = a_use(1);
         alone.faults.truncate(5);
         for candidate in &mut alone.faults[1..] {
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn every_cell_is_another_plan_up_to_the_last() {
+    fn every_cell_has_a_distinct_plan() {
         let as_it_is = Plan { work: "as it is".into(), ..a_use(9).plan };
         let matrix = Matrix::new(vec![a_use(1), a_use(4)], vec![(3, as_it_is)]);
         let cells = matrix.cells();

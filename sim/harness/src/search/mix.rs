@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn the_runs_for_some_cells_end_with_the_last_of_them() {
+    fn runs_with_cells_ends_at_the_last_cell() {
         for mix in [Mix::PROGRAMS, Mix::default(), Mix { matrix: 1, swarm: 7, mutation: 0 }] {
             for cells in 1..30 {
                 assert_eq!(mix.slot(mix.runs_with_cells(cells) - 1), (Slot::Matrix, cells - 1));
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_a_mix_is_refused_with_what_would_be_one() {
+    fn an_invalid_mix_is_rejected_with_the_accepted_form() {
         for text in
             ["", "matrix", "matrix=-1", "matrix=101", "swarm=0", "swarms=1", "matrix=1;swarm=2"]
         {

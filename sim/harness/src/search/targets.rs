@@ -348,11 +348,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn faults_strike_for_as_long_as_there_is_work() {
+    fn the_fault_window_covers_a_long_workload() {
         let slow = crate::system("slow", |world| {
             world.client("walker", || crate::time::sleep(Duration::from_secs(40)));
         });
-        let observed = Observed::new(&slow.into()).expect("it can be run");
+        let observed = Observed::new(&slow.into()).expect("the system runs");
         assert_eq!(
             (observed.lasts_us, observed.profile().fault_within_us),
             (40_000_000, 60_000_000)

@@ -202,7 +202,6 @@ mod tests {
 
     #[test]
     fn requests_and_responses_are_lost_first() {
-        // What is lost first of a request, and of an answer.
         let first = |packet, opens| Ways::default().about_a_packet(packet, opens)[0].to_string();
         assert_eq!(first(("buyer", "till"), true), "lose a request buyer -> till");
         assert_eq!(first(("till", "buyer"), false), "lose a response till -> buyer");

@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_tried_is_smaller_rounder_and_in_order() {
+    fn candidates_are_simpler_round_numbers_in_order() {
         assert_eq!(simpler(7_300, Meaning::Size), [1_000, 2_000, 5_000, 7_000]);
         assert_eq!(
             simpler(117_767, Meaning::Moment),

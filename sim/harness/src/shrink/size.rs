@@ -74,7 +74,7 @@ mod tests {
 
     /// The table of simpler kinds must agree with the simplifications actually produced.
     #[test]
-    fn every_form_is_of_a_kind_that_is_said_to_be_simpler() {
+    fn every_simplification_has_a_kind_listed_as_simpler() {
         let swarm = a_swarm();
         let cases = FaultKind::ALL.iter().flat_map(|kind| (0..20).map(|seed| (*kind, Seed(seed))));
         let faults = cases.filter_map(|(kind, seed)| swarm.fault(kind, seed, &Profile::default()));

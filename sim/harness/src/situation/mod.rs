@@ -197,7 +197,7 @@ mod tests {
 
     #[test]
     fn a_detector_sees_only_the_kinds_it_watches() {
-        // Any sight would do, but it is only shown those of machines that come up.
+        // The detector accepts any sight, but receives only `Up`.
         let first = Situation::new("first", "A machine is up.", || |_: &Sight<'_>| true);
         let lookout = Lookout::new(&[first.watching(&[SightKind::Up])]);
         lookout.sees(&Sight::Down { at_ns: 0, host: "till" });

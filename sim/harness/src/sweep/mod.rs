@@ -560,7 +560,7 @@ mod tests {
     #[test]
     fn from_seed_keeps_the_number_of_runs() {
         let shop = crate::system("shop", |world| world.client("buyer", || async {}));
-        let tonight = shop.sweep().runs(500).from_seed(2_000); // Last night ended there.
+        let tonight = shop.sweep().runs(500).from_seed(2_000); // Continues an earlier sweep.
         assert_eq!(tonight.seeds, 2_000..2_500);
     }
 

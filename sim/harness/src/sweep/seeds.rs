@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_names_no_seeds_is_refused_with_what_would_do() {
+    fn invalid_seeds_are_rejected_with_the_accepted_form() {
         for (text, part) in [
             ("9..3", "3..9"),
             ("4..4", "no seed"),

@@ -485,7 +485,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_there_may_depend_on_the_work() {
+    fn the_hosts_may_depend_on_the_workload() {
         let outcome = Sweep::new(Shop).runs(300).run();
         let examples = outcome.examples(Some(Effort::runs(200)), &mut |_| ());
         assert!(!examples.is_empty(), "no partition delayed a client");

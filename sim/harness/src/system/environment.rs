@@ -613,7 +613,7 @@ mod tests {
     }
 
     #[test]
-    fn a_promise_is_broken_by_what_it_is_about_and_by_nothing_else() {
+    fn an_assumption_excludes_only_its_own_faults() {
         let cut =
             |a: &str, b: &str| Fault::Partition { a: vec![a.into()], b: vec![b.into()], for_us: 1 };
         let groups = |groups: &[&[&str]]| Fault::PartitionGroups {
@@ -657,7 +657,7 @@ mod tests {
     }
 
     #[test]
-    fn what_can_be_made_to_fit_is() {
+    fn faults_are_clamped_to_the_assumptions_or_dropped() {
         let environment = Environment::default().clocks_drift_at_most(200);
         let drift = |ppm| planned(Fault::ClockDrift { host: "a".into(), ppm, for_us: 1 });
         assert_eq!(environment.fit(drift(-3_000)), Some(drift(-200)));
@@ -665,7 +665,7 @@ mod tests {
     }
 
     #[test]
-    fn of_several_one_at_most_is_gone() {
+    fn at_most_one_host_of_a_group_fails_permanently() {
         let environment = Environment::default().one_may_be_gone(["a", "b"]);
         let mut faults = vec![planned(gone("b")), planned(crash("a")), planned(gone("a"))];
         let (_, promise) = environment.admits(&faults).unwrap_err();

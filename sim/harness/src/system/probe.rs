@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn the_variants_of_an_enum_are_found_wherever_it_stands() {
+    fn enum_variants_are_found_at_any_depth() {
         let order = Order { pays: Pays::Never, express: Some(Pays::AtOnce) };
         let later = Order { pays: Pays::Later { days: 3 }, express: None };
         let work = Work { orders: vec![later, order], note: Some("never".into()) };

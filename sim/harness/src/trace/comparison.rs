@@ -77,7 +77,7 @@ mod tests {
             });
         });
         let mut plan = crate::search::quiet(().into());
-        // The buyer is quick, unless he is frozen.
+        // The buyer is late only if it is frozen.
         let fault = Fault::Freeze { host: "buyer".into(), for_us: 90_000 };
         plan.faults.push(PlannedFault { trigger: Trigger::At { at_us: 5_000 }, fault });
         let (nearest, without) = Trace::nearest_that_holds(&shop.into(), &plan)?.unwrap();

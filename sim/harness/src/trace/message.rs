@@ -32,9 +32,9 @@ pub struct Message {
     /// The [kind given by the sender](holdover_engine::message), the decoded request, or else the
     /// start of the payload.
     pub label: String,
-    /// When it was sent.
+    /// The time of sending.
     pub sent: Place,
-    /// When it arrived: never, once, or twice.
+    /// The times of arrival: none if it was lost, two if it was duplicated.
     pub arrives: Vec<Place>,
     /// The delivery status. Omitted from JSON if it is [`Fate::Arrived`].
     #[serde(default, skip_serializing_if = "Fate::is_usual")]
@@ -413,7 +413,7 @@ mod tests {
     use crate::trace::Trace;
 
     #[test]
-    fn a_message_is_called_what_http_says_or_how_it_begins() {
+    fn a_label_is_the_http_start_line_or_a_readable_prefix() {
         assert_eq!(label("POST /orders HTTP/1.1\r\nhost: shop"), "POST /orders");
         assert_eq!(label("HTTP/1.1 409 Conflict\r\n\r\ntaken"), "409 Conflict");
         assert_eq!(

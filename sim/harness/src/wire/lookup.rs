@@ -192,7 +192,7 @@ fn link(site: &Site) -> (&String, &String) {
     (&site.from, &site.to)
 }
 
-/// How closely a fault concerns the hosts of a site, or `None` if it must be meant for another one.
+/// Ranks a fault's match with a site's hosts. Returns `None` if it must target another site.
 fn relevance(site: &Site, fault: &Fault) -> Option<(bool, bool)> {
     let (client, server) =
         if site.is_response { (&*site.to, &*site.from) } else { (&*site.from, &*site.to) };

@@ -152,7 +152,7 @@ mod tests {
         let shop = crate::system("shop", |world| {
             world.client("buyer", || async { holdover_engine::emit("</script>") });
         });
-        // The buyer says something that would end the script of another page.
+        // The event's text would close the script element if it were not escaped.
         let page = html::timeline(&Trace::of(&shop.into(), &crate::search::quiet(().into()))?);
         assert_eq!(page.matches("</script>").count(), 2);
         Ok(())

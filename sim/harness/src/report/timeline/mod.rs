@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_stands_after_the_event_that_it_waited_for() {
+    fn a_fault_appears_after_its_triggering_event() {
         let timeline = told(Fault::ClockStep { host: "buyer".into(), by_us: 1 }, Page::default());
         let place = |part| timeline.find(part).unwrap_or_else(|| panic!("{part}: {timeline}"));
         assert!(
@@ -353,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn lanes_show_who_stands_still_while_others_go_on() {
+    fn lanes_mark_frozen_hosts() {
         let freeze = Fault::Freeze { host: "buyer".into(), for_us: 9_000 };
         let timeline = told(freeze, Page::default());
         let lanes: Vec<_> = timeline.lines().skip(1).map(|line| &line[17..19]).collect();

@@ -31,7 +31,7 @@ const DIFF_ROWS_MAX: usize = 2_000;
 /// The number of masked rows that are quoted as examples.
 const EXAMPLES_MAX: usize = 3;
 
-/// What the outputs of fault-free runs have in common.
+/// The structure and values that the outputs of fault-free runs share.
 #[derive(Debug)]
 pub(crate) struct Reference {
     masks: Masks,
@@ -52,7 +52,7 @@ struct Masks {
 struct Masked {
     lines: Vec<String>,
     shapes: Vec<String>,
-    /// How often each masked value occurs. A race may decide which row wins, but not how many do.
+    /// The count of each masked value. A race may decide which row wins, but not how many do.
     totals: BTreeMap<Total, usize>,
     /// The first row of each shape that has a mask.
     examples: BTreeMap<String, String>,

@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_two_faults_of_different_scenes_are_a_pair_once_and_early_ones_come_first() {
+    fn faults_of_different_scenes_pair_once_earliest_first() {
         let (block, _) = Block::new(a_use(1));
         let pairs: Vec<_> = (0..block.pairs()).map(|number| block.pair(number)).collect();
         let scene = |number: usize| block.faults[number].0;
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pair_has_one_turn_in_so_many_as_the_pace_says() {
+    fn the_pace_sets_the_interval_between_pairs() {
         let pace = 3;
         let (block, _) = Block::new(a_use(3));
         let had = (1..=30).filter(|turn| block.pair_of_turn(*turn).is_some());

@@ -207,7 +207,7 @@ mod tests {
                 holdover_engine::emit(format!("pays at {:?}", std::time::Instant::now()));
             });
         });
-        // The buyer comes, and then pays at the time of the machine's clock.
+        // The buyer's second event depends on the real clock.
         let outcome = shop.sweep().seeds(7..8).check_determinism().run();
         let first = outcome.divergences[0].first.as_ref().unwrap();
         assert_eq!(first.same_before, 1);
