@@ -104,7 +104,7 @@ fn selling_in_one_step_holds() {
 }
 
 #[test]
-fn what_broke_one_form_does_not_break_the_other() {
+fn saved_plans_break_only_the_buggy_version() {
     let replay = |form| {
         let saved = Corpus::load(Path::new("seeds")).unwrap();
         saved.replay(&|_| Ok(theatre(form).into())).unwrap()

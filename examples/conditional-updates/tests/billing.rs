@@ -25,9 +25,9 @@ fn a_key_that_is_stored_late_is_found() {
     let bases = if is_long() { 10 } else { 2 };
     for base in (0..bases).map(|base| base * 1_000) {
         let sweep = sweep.clone().seeds(base..base + 200);
-        let failure = sweep.clone().first_failure().expect("it is broken");
+        let failure = sweep.clone().first_failure().expect("the bug is found");
         let small = sweep.shrink(&failure.plan, &failure.finding, Effort::runs(500), &mut |_| ());
-        let faults = small.expect("it fails again").plan.faults;
+        let faults = small.expect("the failure reproduces").plan.faults;
         println!("seeds from {base}: run {} fails; shrunk to {faults:?}", failure.run + 1);
         assert!(faults.len() <= 2);
     }
@@ -40,7 +40,7 @@ fn a_key_that_is_stored_with_its_update_holds() {
 }
 
 #[test]
-fn what_broke_one_form_does_not_break_the_other() {
+fn saved_plans_break_only_the_buggy_version() {
     let replay = |form| {
         let saved = Corpus::load(Path::new("seeds")).unwrap();
         saved.replay(&|_| Ok(Billing(form).into())).unwrap()

@@ -17,13 +17,13 @@ fn billing(folder: &Path, arguments: &[&str], is_fixed: bool) -> (Option<i32>, S
 }
 
 #[test]
-fn a_system_of_ones_own_has_a_command_line_of_its_own() {
+fn a_custom_system_gets_its_own_command_line() {
     let folder = tempfile::tempdir().unwrap();
     let run = |arguments: &[&str], is_fixed| billing(folder.path(), arguments, is_fixed);
     let (code, told) = run(&["sweep", "--seeds", "60"], false);
     assert_eq!(code, Some(1), "{told}");
     let again = told.lines().find_map(|line| line.strip_prefix("replay with: billing "));
-    let again: Vec<_> = again.expect("it says how it is run again").split(' ').collect();
+    let again: Vec<_> = again.expect("the report has a replay command").split(' ').collect();
     let (code, told) = run(&again, false);
     assert_eq!(code, Some(1), "{told}");
     assert!(told.contains("same digest, same verdict"), "{told}");

@@ -64,7 +64,7 @@ where
             while let Some(Ok(line)) = lines.next().await {
                 let Ok(request) = serde_json::from_str(&line) else { return };
                 let answer = serde_json::to_string(&answer(request).await);
-                if lines.send(answer.expect("answers are plain data")).await.is_err() {
+                if lines.send(answer.expect("responses are plain data")).await.is_err() {
                     return;
                 }
             }

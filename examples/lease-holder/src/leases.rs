@@ -147,7 +147,7 @@ impl Leases {
                 self.jobs.insert(id, Job { change, attempts: AttemptId(0), receipt: None });
             }
             Entry::Given(id, lease) => {
-                let job = self.jobs.get_mut(&id).expect("it was wanted before");
+                let job = self.jobs.get_mut(&id).expect("the job was requested");
                 job.attempts = job.attempts.next();
                 self.given.insert(lease.resource.clone(), (lease, false));
             }
@@ -156,7 +156,7 @@ impl Leases {
                 if let Some((_, is_back)) = given.filter(|(lease, _)| lease.holder() == holder) {
                     *is_back = true;
                 }
-                let job = self.jobs.get_mut(&receipt.operation_id).expect("it was wanted before");
+                let job = self.jobs.get_mut(&receipt.operation_id).expect("the job was requested");
                 job.receipt = Some(receipt);
             }
         }

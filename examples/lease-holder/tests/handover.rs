@@ -20,27 +20,27 @@ fn is_long() -> bool {
 
 /// From each starting seed, the bug is found within 200 runs and shrinks to at most two faults.
 #[test]
-fn a_worker_that_asks_first_is_found_out() {
+fn the_check_then_act_bug_is_found() {
     let sweep = Sweep::new(Routing(Form::AsksFirst));
     let bases = if is_long() { 10 } else { 1 };
     for base in (0..bases).map(|base| base * 1_000) {
         let sweep = sweep.clone().runs(200).from_seed(base);
-        let failure = sweep.clone().first_failure().expect("it is broken");
+        let failure = sweep.clone().first_failure().expect("the bug is found");
         let small = sweep.shrink(&failure.plan, &failure.finding, Effort::runs(500), &mut |_| ());
-        let small = small.expect("it fails again");
+        let small = small.expect("the failure reproduces");
         println!("seeds from {base}: run {}, {}", failure.run + 1, small.class);
         assert!(small.plan.faults.len() <= 2, "{:?}", small.plan.faults);
     }
 }
 
 #[test]
-fn a_gateway_that_knows_the_holder_holds() {
+fn the_fenced_gateway_holds() {
     let runs = if is_long() { 5_000 } else { 150 };
     Sweep::new(Routing(Form::Fenced)).runs(runs).assert_holds();
 }
 
 #[test]
-fn what_the_system_claims_is_accepted_of_one_form_and_not_of_the_other() {
+fn only_the_fenced_version_passes_the_checklist() {
     let table = |form| Acceptance::new(Sweep::new(Routing(form))).seeds(0).run().unwrap();
     let fenced = table(Form::Fenced);
     let open = fenced.rows.iter().filter(|judged| judged.status != Status::Pass);
@@ -53,7 +53,7 @@ fn what_the_system_claims_is_accepted_of_one_form_and_not_of_the_other() {
 }
 
 #[test]
-fn what_broke_one_form_does_not_break_the_other() {
+fn saved_plans_break_only_the_buggy_version() {
     let replay = |form| {
         let saved = Corpus::load(Path::new("seeds")).unwrap();
         saved.replay(&|_| Ok(Routing(form).into())).unwrap()

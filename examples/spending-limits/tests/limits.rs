@@ -71,7 +71,7 @@ fn is_long() -> bool {
 
 /// From each starting seed, the bugs are found within 200 runs and shrink to at most two faults.
 #[test]
-fn what_is_wrong_is_found_and_made_small() {
+fn each_bug_is_found_and_shrunk() {
     if !is_long() {
         let failure = limits(Form::ChecksFirst).sweep().runs(200).first_failure().unwrap();
         return assert_eq!(failure.finding.class(), OWN_ANSWER);
@@ -88,13 +88,13 @@ fn what_is_wrong_is_found_and_made_small() {
 }
 
 #[test]
-fn an_adapter_whose_leases_billing_knows_holds() {
+fn the_fenced_adapter_holds() {
     let runs = if is_long() { 5_000 } else { 40 };
     limits(Form::Fenced).sweep().runs(runs).assert_holds();
 }
 
 #[test]
-fn what_is_asked_of_any_server_is_accepted_of_one_form_and_not_of_the_other() {
+fn only_the_fenced_adapter_passes_the_checklist() {
     let table = |form| Acceptance::new(limits(form).sweep()).seeds(0).run().unwrap();
     let fenced = table(Form::Fenced);
     let open: Vec<_> = fenced.rows.iter().filter(|judged| judged.status != Status::Pass).collect();
@@ -107,7 +107,7 @@ fn what_is_asked_of_any_server_is_accepted_of_one_form_and_not_of_the_other() {
 }
 
 #[test]
-fn what_broke_one_form_does_not_break_the_other() {
+fn saved_plans_break_only_the_buggy_versions() {
     let saved = || Corpus::load(Path::new("seeds")).unwrap();
     let broken = |saved: &SavedPlan| {
         let is_stale = saved.expected.finding == ADDS_UP;

@@ -111,7 +111,7 @@ impl System for Invoicing {
 pub(crate) fn add_services(world: &mut World, form: Form) {
     world.host_with("provider", TIMERS, || provider::run(25));
     world.host_with("queue", TIMERS, move || async move {
-        queue::run(form, 80, Path::new("/"), "provider:25").await.expect("it can listen");
+        queue::run(form, 80, Path::new("/"), "provider:25").await.expect("the port is free");
     });
 }
 

@@ -34,7 +34,7 @@ fn every_invoice_is_mailed_once() {
 
 /// The same system, defined with a closure instead of a `System` type.
 #[test]
-fn a_closure_is_enough_to_begin_with() {
+fn a_closure_can_define_the_system() {
     holdover::system("one invoice", |world| {
         invoicing::add_services(world, Form::Fixed);
         invoicing::add_worker(world, Form::Fixed, "worker");
@@ -50,16 +50,16 @@ fn a_closure_is_enough_to_begin_with() {
 /// Finds and shrinks the first failure of a buggy version within 200 seeds.
 fn first_failure(form: Form, from_seed: u64) -> (Sweep, Shrunk) {
     let sweep = sweep(form).seeds(from_seed..from_seed + 200);
-    let failure = sweep.clone().first_failure().expect("it is broken");
+    let failure = sweep.clone().first_failure().expect("the bug is found");
     let small = sweep.shrink(&failure.plan, &failure.finding, Effort::runs(1_000), &mut |_| ());
-    let small = small.expect("it fails again");
+    let small = small.expect("the failure reproduces");
     let (runs, faults, finding) = (failure.run + 1, small.plan.faults.len(), small.finding.class());
     println!("{form:?}, seeds from {from_seed}: {finding} in run {runs}, needs {faults} faults");
     (sweep, small)
 }
 
 #[test]
-fn a_broken_form_is_found_within_200_runs_and_needs_two_faults_at_most() {
+fn each_bug_is_found_within_200_runs_and_shrinks_to_two_faults() {
     for form in BROKEN {
         for from_seed in (0..if is_long() { 10 } else { 1 }).map(|thousand| thousand * 1_000) {
             let (_, small) = first_failure(form, from_seed);
@@ -69,15 +69,15 @@ fn a_broken_form_is_found_within_200_runs_and_needs_two_faults_at_most() {
 }
 
 #[test]
-fn what_broke_one_form_breaks_it_again_and_not_the_fixed_one() {
-    let corpus = Corpus::load(Path::new(SEEDS)).expect("they can be read");
+fn saved_plans_break_only_the_buggy_versions() {
+    let corpus = Corpus::load(Path::new(SEEDS)).expect("the corpus loads");
     assert_eq!(corpus.plans().len(), BROKEN.len());
     // Each plan's workload selects the version.
     let fixed = AnySystem::from(Invoicing { form: Form::Fixed });
-    for replayed in corpus.replay(&|_| Ok(fixed.clone())).expect("they can be run") {
+    for replayed in corpus.replay(&|_| Ok(fixed.clone())).expect("the plans are valid") {
         assert!(replayed.standing().is_refound(), "{}", replayed.file.display());
     }
-    for replayed in sweep(Form::Fixed).corpus(SEEDS).replay_corpus().expect("they can be run") {
+    for replayed in sweep(Form::Fixed).corpus(SEEDS).replay_corpus().expect("the plans are valid") {
         assert!(!replayed.has_failed(), "{}", replayed.file.display());
     }
 }
@@ -85,10 +85,10 @@ fn what_broke_one_form_breaks_it_again_and_not_the_fixed_one() {
 /// Regenerates the plans in `seeds/`.
 #[test]
 #[ignore = "it writes files"]
-fn save_what_breaks_the_broken_forms() {
+fn regenerate_saved_plans() {
     for (form, from_seed) in BROKEN.into_iter().zip([6_000, 0]) {
         let (sweep, small) = first_failure(form, from_seed);
         let saved = Shown::of_plan(&sweep, &small.plan).saved;
-        println!("{}", saved.save(Path::new(SEEDS)).expect("it can be written").display());
+        println!("{}", saved.save(Path::new(SEEDS)).expect("the plan is saved").display());
     }
 }

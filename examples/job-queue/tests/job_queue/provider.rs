@@ -16,7 +16,7 @@ pub(crate) struct Mailed {
 pub(crate) async fn run(port: u16) {
     let delivered = Arc::new(Mutex::new(BTreeSet::new()));
     let deliver = move |mail: Mail| {
-        if delivered.lock().expect("nobody panics with it").insert(mail.id) {
+        if delivered.lock().expect("no handler panics").insert(mail.id) {
             holdover::emit(Mailed { invoice: mail.invoice });
         }
         async {}
