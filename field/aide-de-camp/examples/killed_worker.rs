@@ -1,4 +1,4 @@
-//! A job is begun, its worker is gone, and nobody does it again: on this machine, without a simulation.
+//! Shows, without the simulator, that a job is never retried after its worker is killed.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -30,7 +30,7 @@ impl JobProcessor for Letter {
     }
 }
 
-/// A process that is there for so long, and then is killed.
+/// Schedules a job and runs a worker for `seconds`, then stops it abruptly.
 fn process(file: &str, letter: u8, seconds: u64) {
     let runtime = Runtime::new().unwrap();
     runtime.block_on(async {

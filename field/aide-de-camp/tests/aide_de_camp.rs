@@ -1,6 +1,4 @@
-//! aide-de-camp on trial: letters are jobs, and the post is not always there to take them.
-//!
-//! The page about it is `docs/field/aide-de-camp.md`.
+//! Tests aide-de-camp with jobs that call an unreliable service. See `docs/field/aide-de-camp.md`.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -18,24 +16,23 @@ use sqlx::SqlitePool;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteSynchronous};
 use tokio::time::{Duration, sleep};
 
-/// What becomes of a letter.
 #[derive(Debug, Serialize)]
 enum Event {
-    /// The queue has taken it.
+    /// The queue accepted the job.
     Queued { letter: u8 },
-    /// The post has it.
+    /// The post service acknowledged the letter.
     Posted { letter: u8 },
-    /// It is among the dead jobs.
+    /// The job is in the dead-letter queue.
     GivenUp { letter: u8 },
 }
 
-/// What an office does beyond what the documentation of the crate shows. Each has what those before it have.
+/// Workarounds beyond the crate's documented usage. Each includes the previous ones.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
 enum Office {
     AsDocumented,
-    /// A job never fails: it asks the post until that answers.
+    /// A job retries internally, so it never fails.
     Insists,
-    /// Whoever starts it frees the jobs that were begun before.
+    /// Startup releases the jobs that an earlier process claimed.
     Frees,
 }
 
@@ -62,7 +59,7 @@ impl JobProcessor for Letter {
 }
 
 async fn store(office: Office) -> anyhow::Result<SqlitePool> {
-    // Else a loss of power can undo what was committed just before it: SQLite says so.
+    // With `FULL`, a power loss can roll back the last commit, as SQLite documents.
     let options = SqliteConnectOptions::from_str("sqlite:///jobs.db?mode=rwc")?;
     let store = SqlitePool::connect_with(options.synchronous(SqliteSynchronous::Extra)).await?;
     MIGRATOR.run(&store).await?;
@@ -74,7 +71,7 @@ async fn store(office: Office) -> anyhow::Result<SqlitePool> {
 
 async fn work(office: Office) {
     let Ok(store) = store(office).await else {
-        // The disk has failed; somebody starts it again.
+        // Exit on a disk error. A supervisor restarts the process.
         match fail_stop(Duration::from_millis(500)).await {}
     };
     let queue = SqliteQueue::with_pool(store.clone());
@@ -129,18 +126,18 @@ fn letters(office: Office) -> Closure {
 }
 
 #[test]
-fn a_job_that_has_failed_for_good_is_nowhere() {
+fn a_permanently_failed_job_is_lost() {
     let letters = letters(Office::AsDocumented);
     let letters = letters.environment(Environment::default().never_crashes("office"));
     letters.sweep().corpus("seeds").runs(2_000).assert_finds("not-lost");
 }
 
 #[test]
-fn a_job_that_was_begun_is_lost_with_its_worker() {
+fn a_started_job_is_lost_with_its_worker() {
     letters(Office::Insists).sweep().corpus("seeds/worker").runs(2_000).assert_finds("not-lost");
 }
 
 #[test]
-fn jobs_that_never_fail_and_are_freed_at_the_start_are_done() {
+fn no_job_is_lost_with_both_workarounds() {
     letters(Office::Frees).sweep().runs(2_000).assert_holds();
 }

@@ -1,4 +1,4 @@
-//! Puts a hundred jobs into a queue. `strace` tells how often the disk was asked to keep something.
+//! Enqueues a hundred jobs, so that `strace` can count the syncs.
 
 use apalis::prelude::TaskSink;
 use apalis_sqlite::{SqlitePoolOptions, SqliteStorage};
@@ -16,6 +16,6 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     for job in 0..100 {
         queue.push(job).await?;
     }
-    // What comes at the end is not what a job can rely on.
+    // Skip the syncs at shutdown, which come too late to protect a job.
     std::process::exit(0);
 }

@@ -1,4 +1,4 @@
-//! A job keeps its worker's thread busy, and another worker begins with it: on this machine, without a simulation.
+//! Shows, without the simulator, that a second worker starts a job that blocks the first's thread.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -30,15 +30,16 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
             println!("after {:.0?}: {by} has written letter {letter}", begin.elapsed());
         };
         thread::spawn(move || {
-            let runtime = Builder::new_current_thread().enable_all().build().expect("a thread");
+            let runtime =
+                Builder::new_current_thread().enable_all().build().expect("the runtime starts");
             runtime.block_on(async {
-                let pool = options.connect(&url).await.expect("the file is there");
+                let pool = options.connect(&url).await.expect("the database exists");
                 WorkerBuilder::new(by).backend(queue(&pool)).build(write).run().await
             })
         });
     }
     sleep(Duration::from_secs(12)).await;
     let _ = std::fs::remove_file(file);
-    // The writers would go on for ever.
+    // The workers never exit.
     std::process::exit(0);
 }

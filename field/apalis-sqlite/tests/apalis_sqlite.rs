@@ -1,6 +1,4 @@
-//! apalis-sqlite on trial: letters are jobs, and the power fails.
-//!
-//! The page about it is `docs/field/apalis-sqlite.md`.
+//! Tests apalis-sqlite's durability under power loss. See `docs/field/apalis-sqlite.md`.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,19 +12,18 @@ use holdover_unchanged as _;
 use serde::Serialize;
 use tokio::time::sleep;
 
-/// What becomes of a letter.
 #[derive(Debug, Serialize)]
 enum Letter {
-    /// The queue has taken it.
+    /// The queue accepted the job.
     Queued { letter: u8 },
-    /// A worker has written it.
+    /// A worker completed the job.
     Written { letter: u8 },
 }
 
-/// What SQLite does before it says that something is written.
+/// The value of `PRAGMA synchronous`.
 #[derive(Clone, Copy)]
 enum Synchronous {
-    /// What the crate sets.
+    /// The crate's default.
     Off,
     Full,
 }
@@ -43,14 +40,14 @@ async fn store(synchronous: Synchronous) -> Result<SqlitePool, apalis_sqlite::Er
 
 async fn office(synchronous: Synchronous) {
     let Ok(pool) = store(synchronous).await else {
-        // The disk has failed; somebody starts it again.
+        // Exit on a disk error. A supervisor restarts the process.
         match fail_stop(Duration::from_millis(500)).await {}
     };
     let config = Config::default().heartbeat_interval(Duration::from_secs(1));
     let queue = SqliteStorage::<u8>::new(&pool).with_config(config);
     let backend = queue.clone();
     tokio::spawn(async move {
-        // After a restart a worker is told for a while that it is there already.
+        // After a restart, registration fails until the worker's old registration expires.
         while WorkerBuilder::new("writer")
             .backend(backend.clone())
             .build(write)
@@ -100,11 +97,11 @@ fn letters(synchronous: Synchronous) -> Closure {
 }
 
 #[test]
-fn a_job_is_lost_with_the_power() {
+fn a_power_loss_loses_a_job() {
     letters(Synchronous::Off).sweep().corpus("seeds").runs(2_000).assert_finds("done");
 }
 
 #[test]
-fn a_queue_that_waits_for_its_disk_loses_nothing() {
+fn synchronous_full_loses_no_job() {
     letters(Synchronous::Full).sweep().corpus("seeds").runs(2_000).assert_holds();
 }

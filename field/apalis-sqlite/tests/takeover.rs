@@ -1,6 +1,4 @@
-//! apalis-sqlite on trial: two workers, and a letter that takes long.
-//!
-//! The page about it is `docs/field/apalis-sqlite.md`.
+//! Tests apalis-sqlite with two workers and a slow job. See `docs/field/apalis-sqlite.md`.
 
 use std::collections::BTreeSet;
 use std::thread;
@@ -15,27 +13,27 @@ use serde::Serialize;
 use tokio::runtime::Builder;
 use tokio::time::sleep;
 
-/// What becomes of a letter.
 #[derive(Debug, Serialize)]
 enum Letter {
     Begun { letter: u8, by: &'static str },
     Written { letter: u8, by: &'static str },
 }
 
-/// How a letter is written. It takes four seconds, and who has not been heard of for two is taken for dead.
+/// The job's behaviour. It takes four seconds, and a worker is presumed dead after two missed
+/// one-second heartbeats.
 #[derive(Clone, Copy)]
 enum Work {
-    /// Nothing else happens on the thread meanwhile, as with a long calculation.
+    /// Blocks the thread, as a long computation does.
     Blocks,
-    /// The thread is free meanwhile.
+    /// Sleeps asynchronously.
     Waits,
-    /// Whoever begins waits for something that never comes.
+    /// Never completes.
     Hangs,
 }
 
 async fn store() -> SqlitePool {
     let options = SqlitePoolOptions::new().max_connections(1);
-    options.connect("sqlite:///jobs.db?mode=rwc").await.expect("nothing happens to the disk")
+    options.connect("sqlite:///jobs.db?mode=rwc").await.expect("disk faults are disabled")
 }
 
 fn queue(pool: &SqlitePool, missed_heartbeats: usize) -> SqliteStorage<u8> {
@@ -46,16 +44,16 @@ fn queue(pool: &SqlitePool, missed_heartbeats: usize) -> SqliteStorage<u8> {
 
 async fn office(work: Work, missed_heartbeats: usize) {
     let pool = store().await;
-    SqliteStorage::setup(&pool).await.expect("nothing happens to the disk");
+    SqliteStorage::setup(&pool).await.expect("disk faults are disabled");
     let queue = queue(&pool, missed_heartbeats);
     for by in ["ines", "jan"] {
-        // A thread each, as if they were two processes with one database.
+        // One thread per worker stands for two processes that share a database.
         thread::spawn(move || {
             let runtime = Builder::new_current_thread().enable_all().build();
-            runtime.expect("there is a thread").block_on(writer(work, missed_heartbeats, by));
+            runtime.expect("the runtime starts").block_on(writer(work, missed_heartbeats, by));
         });
     }
-    queue.clone().push(7).await.expect("nothing happens to the disk");
+    queue.clone().push(7).await.expect("disk faults are disabled");
     std::future::pending().await
 }
 
@@ -105,7 +103,7 @@ fn letters(work: Work, missed_heartbeats: usize) -> Closure {
 }
 
 #[test]
-fn a_job_whose_worker_says_nothing_is_done_by_two() {
+fn a_job_that_blocks_heartbeats_runs_twice() {
     letters(Work::Blocks, 2)
         .sweep()
         .corpus("seeds/blocks")
@@ -114,7 +112,7 @@ fn a_job_whose_worker_says_nothing_is_done_by_two() {
 }
 
 #[test]
-fn a_clock_that_is_set_forward_gives_a_job_to_two() {
+fn a_forward_clock_step_runs_a_job_twice() {
     letters(Work::Waits, 2).sweep().corpus("seeds/waits").runs(2_000).assert_finds("one-at-a-time");
 }
 
@@ -133,6 +131,6 @@ fn a_job_that_hangs_keeps_its_worker() {
 }
 
 #[test]
-fn a_job_whose_worker_may_be_silent_is_done_by_one() {
+fn a_high_missed_heartbeat_limit_prevents_takeover() {
     letters(Work::Blocks, 1_000).sweep().runs(2_000).assert_holds();
 }

@@ -1,4 +1,5 @@
-//! A customer hangs up, asks again with the same key, and pays twice: on this machine, without a simulation.
+//! Shows, without the simulator, that a client that disconnects and retries with the same key is
+//! charged twice.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +16,7 @@ async fn log_in(session: Session<MokaStore>) {
     session.set("is-known", &true, Ttl::new(60).unwrap(), None).await.unwrap();
 }
 
-/// Takes the money, and then is slow.
+/// Charges, then delays the response.
 async fn pay() {
     println!("charged");
     sleep(Duration::from_secs(1)).await;

@@ -1,6 +1,4 @@
-//! axum-idempotent on trial: customers pay once, and ask again when they hear nothing.
-//!
-//! The page about it is `docs/field/axum-idempotent.md`.
+//! Tests axum-idempotent with clients that retry payments. See `docs/field/axum-idempotent.md`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,12 +25,12 @@ struct Charged {
     payment: String,
 }
 
-/// What becomes of a request whose client has hung up.
+/// The handling of a request whose client has disconnected.
 #[derive(Clone, Copy, PartialEq)]
 enum Abandoned {
-    /// axum drops it, wherever it is.
+    /// axum drops the handler's future.
     IsDropped,
-    /// A task of its own brings it to its end.
+    /// A spawned task runs the handler to completion.
     IsFinished,
 }
 
@@ -59,7 +57,7 @@ async fn log_in(session: Session<MokaStore>) {
     session.set("is-known", &true, Ttl::new(3_600).unwrap(), None).await.unwrap();
 }
 
-/// Takes the money, and then has a receipt sent if that can be had within a second.
+/// Charges, then spends up to a second connecting to the receipt service.
 async fn pay(payment: String) {
     emit(Charged { payment });
     let _ = timeout(Duration::from_secs(1), TcpStream::connect("post:80")).await;
@@ -70,7 +68,7 @@ async fn post_office() {
     while door.accept().await.is_ok() {}
 }
 
-/// Pays, and asks again with the same key when there was no answer. By then the first request is long over.
+/// Pays, retrying with the same key after a pause that outlasts the previous request.
 async fn customer(name: &'static str) -> reqwest::Result<()> {
     let client = Client::builder().timeout(Duration::from_millis(300)).build()?;
     let cookie = loop {
@@ -105,17 +103,17 @@ fn payments(abandoned: Abandoned) -> Closure {
             },
         )
     })
-    // The sessions, and with them the answers, are in the memory of the shop.
+    // Sessions and cached responses are kept only in memory.
     .environment(Environment::default().never_crashes("shop"))
     .settles_within(Duration::from_secs(60))
 }
 
 #[test]
-fn who_hangs_up_pays_twice() {
+fn a_retry_after_a_disconnect_pays_twice() {
     payments(Abandoned::IsDropped).sweep().corpus("seeds").runs(2_000).assert_finds("pays-once");
 }
 
 #[test]
-fn a_request_that_is_finished_anyway_is_paid_once() {
+fn a_handler_that_runs_to_completion_charges_once() {
     payments(Abandoned::IsFinished).sweep().corpus("seeds").runs(2_000).assert_holds();
 }

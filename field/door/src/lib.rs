@@ -7,12 +7,12 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{sleep, timeout};
 
-/// How long anybody waits for a word of somebody who may be gone.
+/// The timeout for a request.
 const HASTE: Duration = Duration::from_millis(300);
 
-/// Hands each number that comes to this host to `take`, and answers it if that says so. Never ends.
+/// Serves forever: passes each received number to `take`, and echoes it if `take` returns true.
 pub async fn open(take: impl AsyncFn(u8) -> bool) {
-    let door = TcpListener::bind("0.0.0.0:80").await.expect("nobody else has the port");
+    let door = TcpListener::bind("0.0.0.0:80").await.expect("the port is free");
     loop {
         let Ok((mut client, _)) = door.accept().await else { continue };
         if let Ok(Ok(number)) = timeout(HASTE, client.read_u8()).await
@@ -27,7 +27,7 @@ pub async fn open(take: impl AsyncFn(u8) -> bool) {
 ///
 /// # Errors
 ///
-/// When there is no answer in time.
+/// Fails if the connection fails or the response times out.
 pub async fn ask(host: &str, number: u8) -> Result<()> {
     let answer = async {
         let mut host = TcpStream::connect((host, 80)).await?;
@@ -37,7 +37,7 @@ pub async fn ask(host: &str, number: u8) -> Result<()> {
     timeout(HASTE, answer).await.map_err(Error::other)?.map(|_| ())
 }
 
-/// Sends a number to a host again and again, until there is an answer.
+/// Sends a number to a host, retrying until it responds.
 pub async fn insist(host: &str, number: u8) {
     while ask(host, number).await.is_err() {
         sleep(Duration::from_millis(50)).await;

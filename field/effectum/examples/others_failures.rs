@@ -1,4 +1,4 @@
-//! A job fails, and another one that has never been tried is told that it was: on this machine, without a simulation.
+//! Shows, without the simulator, that one job's failure increments another job's attempt count.
 
 use std::time::Duration;
 

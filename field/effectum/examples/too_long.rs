@@ -1,4 +1,4 @@
-//! A job takes longer than it may, and is begun again while it goes on: on this machine, without a simulation.
+//! Shows, without the simulator, that a job that times out is retried while it is still running.
 
 use std::io::Result;
 use std::time::Duration;

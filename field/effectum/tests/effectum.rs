@@ -1,6 +1,4 @@
-//! effectum on trial: letters are jobs, and the post is not always there to take them.
-//!
-//! The page about it is `docs/field/effectum.md`.
+//! Tests effectum with jobs that call an unreliable service. See `docs/field/effectum.md`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -17,31 +15,30 @@ use uuid::Uuid;
 const RETRIES: u32 = 3;
 const AUTHORS: [&str; 3] = ["anna", "ben", "carla"];
 
-/// What becomes of a letter.
 #[derive(Debug, Serialize)]
 enum Letter {
-    /// The queue has taken it.
+    /// The queue accepted the job.
     Queued { of: &'static str },
-    /// A worker begins with it, and is told how often that was done before.
+    /// A worker started the job. `before` is effectum's count of earlier attempts.
     Tried { of: &'static str, before: i32 },
-    /// The post has it.
+    /// The post service acknowledged the letter.
     Posted { of: &'static str },
 }
 
-/// Which letters share a queue.
+/// Whether the jobs share a queue.
 #[derive(Clone, Copy)]
 enum Queues {
     OneForAll,
     OneForEach,
 }
 
-/// Takes letters into a queue, whose worker brings them to the post.
+/// Enqueues a job for each request. The worker sends the job's letter to the post service.
 async fn office(queues: Queues) {
     let mut open = Vec::new();
     let queues = if let Queues::OneForAll = queues { 1 } else { AUTHORS.len() };
     for number in 0..queues {
         let Ok(queue) = Queue::new(Path::new(&format!("/letters-{number}.db"))).await else {
-            // The disk has failed; somebody starts it again.
+            // Exit on a disk error. A supervisor restarts the process.
             match fail_stop(Duration::from_millis(500)).await {}
         };
         let letter = JobRunner::builder("letter", post_letter).build();
@@ -54,7 +51,7 @@ async fn office(queues: Queues) {
         let mut letter = letter.backoff_initial_interval(Duration::from_secs(1)).build();
         let id = Uuid::from_u128(number.into());
         letter.id = id;
-        // One that is there already is refused.
+        // The queue rejects a duplicate id.
         let _ = queue.add_job(letter).await;
         let is_there = queue.get_job_status(id).await.is_ok();
         if is_there {
@@ -73,7 +70,7 @@ async fn post_letter(letter: RunningJob, (): ()) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Sweeps of it have one run at a time: tokio's `parking_lot` has a table that all runs of a process would share.
+/// Sweep with `jobs(1)`: concurrent runs would share the global table of tokio's `parking_lot`.
 fn letters(queues: Queues) -> Closure {
     holdover::system("effectum", move |world| {
         world.host("office", move || office(queues));
@@ -114,7 +111,7 @@ fn not_lost() -> Rule<BTreeMap<&'static str, u32>> {
 }
 
 #[test]
-fn a_job_pays_for_the_failures_of_others() {
+fn a_failure_uses_up_the_attempts_of_other_jobs() {
     letters(Queues::OneForAll)
         .rule(own_tries)
         .sweep()
@@ -125,14 +122,14 @@ fn a_job_pays_for_the_failures_of_others() {
 }
 
 #[test]
-fn a_job_is_forgotten_when_the_disk_is_full_for_a_moment() {
+fn a_briefly_full_disk_loses_a_job() {
     let letters = letters(Queues::OneForEach).rule(not_lost);
     let letters = letters.environment(Environment::default().never_crashes("office"));
     letters.sweep().jobs(1).corpus("seeds/disk").runs(2_000).assert_finds("not-lost");
 }
 
 #[test]
-fn a_queue_for_each_job_on_a_sound_disk_holds() {
+fn separate_queues_hold_without_disk_errors() {
     let letters = letters(Queues::OneForEach).rule(own_tries).rule(not_lost);
     let letters = letters.environment(Environment::default().disk_never_fails("office"));
     letters.sweep().jobs(1).runs(2_000).assert_holds();

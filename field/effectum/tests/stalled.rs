@@ -1,6 +1,4 @@
-//! effectum on trial: what becomes of a job whose work takes longer than it may.
-//!
-//! The page about it is `docs/field/effectum.md`.
+//! Tests effectum with jobs that exceed their timeout. See `docs/field/effectum.md`.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -14,17 +12,16 @@ use holdover_unchanged as _;
 use serde::Serialize;
 use uuid::Uuid;
 
-/// What becomes of a letter, by its number.
 #[derive(Debug, Serialize)]
 enum Letter {
     Begun { letter: u8 },
     Posted { letter: u8 },
 }
 
-/// Takes letters into a queue, each of which may take so long.
+/// Enqueues a job with this timeout for each request.
 async fn office(timeout: Duration) {
     let Ok(queue) = Queue::new(Path::new("/letters.db")).await else {
-        // The disk has failed; somebody starts it again.
+        // Exit on a disk error. A supervisor restarts the process.
         match fail_stop(Duration::from_millis(500)).await {}
     };
     let runner = JobRunner::builder("letter", post_letter).build();
@@ -34,14 +31,14 @@ async fn office(timeout: Duration) {
         let letter = Job::builder("letter").timeout(timeout);
         let mut letter = letter.backoff_initial_interval(Duration::ZERO).build();
         letter.id = Uuid::from_u128(number.into());
-        // One that is there already is refused.
+        // The queue rejects a duplicate id.
         let _ = queue.add_job(letter).await;
         queue.get_job_status(Uuid::from_u128(number.into())).await.is_ok()
     })
     .await;
 }
 
-/// Asks the post until that answers, however long it takes.
+/// Retries until the post service responds, regardless of the job's timeout.
 async fn post_letter(job: RunningJob, (): ()) -> std::io::Result<()> {
     let letter = job.id.as_u128().try_into().unwrap();
     emit(Letter::Begun { letter });
@@ -50,7 +47,7 @@ async fn post_letter(job: RunningJob, (): ()) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Sweeps of it have one run at a time: tokio's `parking_lot` has a table that all runs of a process would share.
+/// Sweep with `jobs(1)`: concurrent runs would share the global table of tokio's `parking_lot`.
 fn letters(timeout: Duration) -> Closure {
     holdover::system("effectum-stalled", move |world| {
         world.host("office", move || office(timeout));
@@ -77,12 +74,12 @@ fn letters(timeout: Duration) -> Closure {
 }
 
 #[test]
-fn a_job_that_takes_too_long_is_done_by_two() {
+fn a_timed_out_job_runs_twice_concurrently() {
     let letters = letters(Duration::from_secs(1));
     letters.sweep().jobs(1).corpus("seeds/stalled").runs(2_000).assert_finds("one-at-a-time");
 }
 
 #[test]
-fn a_job_that_has_time_is_done_by_one() {
+fn a_long_timeout_prevents_concurrent_attempts() {
     letters(Duration::from_secs(300)).sweep().jobs(1).runs(2_000).assert_holds();
 }

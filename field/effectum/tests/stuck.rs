@@ -1,6 +1,4 @@
-//! effectum on trial: what becomes of a job whose work hangs, with a worker who says by himself that he is at it.
-//!
-//! The page about it is `docs/field/effectum.md`.
+//! Tests effectum's automatic heartbeats with a job that hangs. See `docs/field/effectum.md`.
 
 use std::path::Path;
 use std::time::Duration;
@@ -11,24 +9,23 @@ use holdover::system::Closure;
 use holdover_unchanged as _;
 use serde::Serialize;
 
-/// A letter was written.
 #[derive(Debug, Serialize)]
 struct Written;
 
-/// Has a letter written that may take two seconds. `autoheartbeat` is the crate's own word.
+/// Runs one job with a two-second timeout.
 async fn office(autoheartbeat: bool) {
-    let queue = Queue::new(Path::new("/letters.db")).await.expect("nothing happens to the disk");
+    let queue = Queue::new(Path::new("/letters.db")).await.expect("disk faults are disabled");
     let runner = JobRunner::builder("letter", write).autoheartbeat(autoheartbeat).build();
     let worker = Worker::builder(&queue, ()).max_concurrency(8).jobs([runner]);
-    let _worker = worker.build().await.expect("nothing happens to the disk");
+    let _worker = worker.build().await.expect("disk faults are disabled");
     let time = Duration::from_secs(2);
     let letter = Job::builder("letter").timeout(time).heartbeat_increment(time);
     let letter = letter.backoff_initial_interval(Duration::from_secs(1)).build();
-    queue.add_job(letter).await.expect("nothing happens to the disk");
+    queue.add_job(letter).await.expect("disk faults are disabled");
     std::future::pending().await
 }
 
-/// The first one who tries waits for something that never comes.
+/// The first attempt hangs.
 async fn write(job: RunningJob, (): ()) -> std::io::Result<()> {
     if job.current_try == 0 {
         std::future::pending().await
@@ -37,7 +34,7 @@ async fn write(job: RunningJob, (): ()) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Sweeps of it have one run at a time: tokio's `parking_lot` has a table that all runs of a process would share.
+/// Sweep with `jobs(1)`: concurrent runs would share the global table of tokio's `parking_lot`.
 fn letters(autoheartbeat: bool) -> Closure {
     holdover::system("effectum-stuck", move |world| {
         world.host("office", move || office(autoheartbeat))
@@ -54,11 +51,11 @@ fn letters(autoheartbeat: bool) -> Closure {
 }
 
 #[test]
-fn a_heartbeat_keeps_a_job_that_hangs() {
+fn a_hung_job_is_never_retried_with_autoheartbeat() {
     letters(true).sweep().jobs(1).corpus("seeds/stuck").runs(300).assert_finds("written");
 }
 
 #[test]
-fn a_job_that_hangs_is_tried_again_without() {
+fn a_hung_job_is_retried_without_autoheartbeat() {
     letters(false).sweep().jobs(1).runs(300).assert_holds();
 }

@@ -1,22 +1,22 @@
-//! In the place of `futures-timer`, whose timers all wait for one thread of the process: it belongs to the first world,
-//! and nobody in the next one would ever be woken. These are tokio's, so each host has its own.
+//! Replaces `futures-timer` with tokio's per-host timers. The original has one global timer thread,
+//! which would belong to the first world and never wake tasks in later ones.
 
 use std::future::Future;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-/// Is ready after a time.
+/// A future that completes after a duration.
 #[derive(Debug)]
 pub struct Delay(Pin<Box<tokio::time::Sleep>>);
 
 impl Delay {
-    /// Ready after this time.
+    /// Creates a timer that completes after `duration`.
     pub fn new(duration: Duration) -> Self {
         Self(Box::pin(tokio::time::sleep(duration)))
     }
 
-    /// Ready after this time from now on.
+    /// Moves the deadline to `duration` from now.
     pub fn reset(&mut self, duration: Duration) {
         self.0.as_mut().reset(tokio::time::Instant::now() + duration);
     }

@@ -24,7 +24,7 @@ impl LocalRedis {
             .stdout(Stdio::piped())
             .spawn()
             .map_err(|error| Error::other(format!("cannot start redis-server: {error}")))?;
-        let log = BufReader::new(process.stdout.take().expect("it is piped"));
+        let log = BufReader::new(process.stdout.take().expect("stdout is piped"));
         let server = Self { port, process };
         let is_ready =
             log.lines().map_while(Result::ok).any(|line| line.contains("Ready to accept"));

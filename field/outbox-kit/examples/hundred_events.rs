@@ -1,4 +1,4 @@
-//! Puts a hundred events into an outbox. `strace` tells how often the disk was asked to keep something.
+//! Appends a hundred events to an outbox, so that `strace` can count the syncs.
 
 use outbox_kit::{OutboxEvent, OutboxStore, SqliteStore};
 
@@ -12,6 +12,6 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     for _ in 0..100 {
         store.append(&OutboxEvent::new("orders", b"an order")?).await?;
     }
-    // What comes at the end is not what an event can rely on.
+    // Skip the syncs at shutdown, which come too late to protect an event.
     std::process::exit(0);
 }

@@ -1,6 +1,5 @@
-//! outbox-kit on trial: a shop puts orders into its outbox, from where they go to the warehouse.
-//!
-//! The page about it is `docs/field/outbox-kit.md`.
+//! Tests outbox-kit with a shop that dispatches orders to a warehouse. See
+//! `docs/field/outbox-kit.md`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -17,26 +16,25 @@ use outbox_kit::{
 use serde::Serialize;
 use uuid::Uuid;
 
-/// What becomes of an order.
 #[derive(Debug, Serialize)]
 enum Order {
-    /// The outbox has taken it.
+    /// The outbox accepted the order.
     Appended { order: u8 },
-    /// The warehouse has heard of it.
+    /// The warehouse received the order.
     Arrived { order: u8 },
 }
 
-/// What SQLite does before it says that something is written.
+/// The value of `PRAGMA synchronous`.
 #[derive(Clone, Copy)]
 enum Synchronous {
-    /// What the crate sets.
+    /// The crate's default.
     Normal,
     Full,
 }
 
 async fn shop(synchronous: Synchronous) {
     let Ok(store) = SqliteStore::open(Path::new("/outbox.db")) else {
-        // The disk has failed; somebody starts it again.
+        // Exit on a disk error. A supervisor restarts the process.
         match fail_stop(Duration::from_millis(500)).await {}
     };
     if let Synchronous::Full = synchronous {
@@ -54,7 +52,7 @@ async fn shop(synchronous: Synchronous) {
     tokio::spawn(Arc::new(Dispatcher::new(store.clone(), sender)).run());
     field_door::open(async |order| {
         let mut event = OutboxEvent::new("orders", &[order]).unwrap();
-        // Whoever asks again puts the same event there.
+        // A retry appends an event with the same id.
         event.id = EventId::from_uuid(Uuid::from_u128(order.into()));
         let is_there = store.append(&event).await.is_ok();
         if is_there {
@@ -101,11 +99,11 @@ fn orders(synchronous: Synchronous) -> Closure {
 }
 
 #[test]
-fn an_order_is_lost_with_the_power() {
+fn a_power_loss_loses_an_order() {
     orders(Synchronous::Normal).sweep().corpus("seeds").runs(2_000).assert_finds("arrives");
 }
 
 #[test]
-fn an_outbox_that_waits_for_its_disk_loses_nothing() {
+fn synchronous_full_loses_no_order() {
     orders(Synchronous::Full).sweep().corpus("seeds").runs(2_000).assert_holds();
 }

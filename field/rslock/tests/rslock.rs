@@ -1,6 +1,4 @@
-//! rslock on trial: three stores, and two clients who want the same lock.
-//!
-//! The page about it is `docs/field/rslock.md`.
+//! Tests rslock with three Redis servers and two competing clients. See `docs/field/rslock.md`.
 
 use std::time::Duration;
 
@@ -17,13 +15,13 @@ const TTL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Serialize)]
 enum Event {
-    /// A client has the lock, or has it anew, for so long.
+    /// A client acquired or extended the lock, which is valid for `for_ms`.
     Holds { client: &'static str, for_ms: u64 },
-    /// It is about to give it back.
+    /// A client is about to release the lock.
     Releases { client: &'static str },
 }
 
-/// What a client does whose work takes longer than it thought.
+/// Whether a client extends its lock to keep working.
 #[derive(Clone, Copy, PartialEq)]
 enum Work {
     ExtendsItsLock,
@@ -84,24 +82,24 @@ fn clients(how: Work, redis: Redis) -> Closure {
     })
 }
 
-/// The algorithm requires clocks that run alike. Redis expires keys by its wall clock.
+/// The algorithm requires bounded clock drift. Redis expires keys by its wall clock.
 fn environment() -> Environment {
     Environment::default().clocks_drift_at_most(4_000).without([FaultKind::ClockStep])
 }
 
 #[test]
-fn a_lock_that_could_not_be_extended_is_given_away_before_its_time() {
+fn a_failed_extension_releases_a_valid_lock() {
     let clients = clients(Work::ExtendsItsLock, Redis::new());
     clients.sweep().corpus("seeds").runs(300).assert_finds("one-holder");
 }
 
 #[test]
-fn a_lock_that_is_never_extended_is_held_by_one() {
+fn a_lock_that_is_never_extended_has_one_holder() {
     clients(Work::StopsInTime, Redis::new()).sweep().corpus("seeds").runs(300).assert_holds();
 }
 
 #[test]
-fn stores_that_forget_give_a_lock_twice() {
+fn stores_without_persistence_grant_a_lock_twice() {
     let clients = clients(Work::StopsInTime, Redis::new().setting("appendonly", "no"));
     clients.sweep().corpus("seeds/stores-that-forget").runs(300).assert_finds("one-holder");
 }

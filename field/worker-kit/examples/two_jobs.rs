@@ -1,4 +1,4 @@
-//! A worker has two jobs that are for the leader, and does one: on this machine, without a simulation or a fault.
+//! Shows, without the simulator or faults, that a leader runs only one of its two leader-only jobs.
 
 use std::sync::Arc;
 use std::time::Duration;

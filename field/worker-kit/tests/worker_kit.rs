@@ -1,6 +1,4 @@
-//! worker-kit on trial: two workers with the same jobs, which only their leader may do.
-//!
-//! The page about it is `docs/field/worker-kit.md`.
+//! Tests worker-kit's leader-only jobs with two workers. See `docs/field/worker-kit.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,7 +17,6 @@ const WORKERS: [&str; 2] = ["worker-1", "worker-2"];
 const JOBS: [&str; 2] = ["invoices", "reminders"];
 const EVERY: Duration = Duration::from_millis(200);
 
-/// What a worker does.
 #[derive(Debug, Serialize)]
 enum Work {
     Begins { job: &'static str },
@@ -28,13 +25,13 @@ enum Work {
 
 #[derive(Clone, Copy)]
 struct Setting {
-    /// Whether each job has a lease for itself.
+    /// Whether each job has its own lease.
     lease_for_each: bool,
     lease_ttl: Duration,
 }
 
 async fn worker(number: u64, setting: Setting) {
-    // It takes its name from its clock. Two that begin at the very same moment would be one to the store.
+    // The lease's holder id comes from the clock, so simultaneous starts would share an id.
     sleep(Duration::from_millis(number)).await;
     let mut supervisor = WorkerSupervisor::new(ShutdownGuard::new());
     supervisor.lease_ttl(setting.lease_ttl);
@@ -67,7 +64,7 @@ fn workers(setting: Setting) -> Closure {
             world.host(name, move || worker(number, setting));
             world.start_after(name, "store");
         }
-        // Nobody has to be asked anything: the workers know what to do.
+        // The workers run on timers, so the client only sets the length of the run.
         world.client("day", || sleep(Duration::from_secs(3)));
     })
     .settles_within(Duration::from_secs(5))
@@ -127,13 +124,13 @@ fn a_leader_with_two_jobs_does_only_one() {
 }
 
 #[test]
-fn a_lease_for_each_job_has_all_done() {
+fn every_job_runs_with_its_own_lease() {
     let setting = Setting { lease_for_each: true, ..SHARED };
     workers(setting).rule(each_is_done).sweep().corpus("seeds").runs(300).assert_holds();
 }
 
 #[test]
-fn two_workers_do_what_is_for_the_leader() {
+fn two_workers_run_a_leader_only_job_at_once() {
     workers(SHARED)
         .rule(one_at_a_time)
         .sweep()
