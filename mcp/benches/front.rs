@@ -1,5 +1,5 @@
-//! What MCP costs: runs of the reference system in a second on one core, with frames of its own, with MCP in front,
-//! and with a gateway, too. `cargo bench -p holdover-mcp`.
+//! The overhead of MCP: runs per second of the reference system on one core, with its native
+//! framing, with MCP, and with MCP through a gateway. `cargo bench -p holdover-mcp`.
 
 use std::time::{Duration, Instant};
 
@@ -8,12 +8,13 @@ use holdover_mcp::reference::Mcp;
 use holdover_model::design::Design;
 use holdover_reference::Reference;
 
-/// How long each contestant is measured, in slices that take turns.
+/// The length of one measurement. The transports alternate between slices.
 const SLICE: Duration = Duration::from_secs(1);
 const ROUNDS: u32 = 8;
 
 fn main() {
-    let system = || Reference::new(Design::named("push-before-ready").expect("it is in the zoo"));
+    let system =
+        || Reference::new(Design::named("push-before-ready").expect("the design is built in"));
     let contestants = [
         ("frames", system().sweep()),
         ("MCP", system().carried_by(Mcp::default()).sweep()),

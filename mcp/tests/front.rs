@@ -1,4 +1,5 @@
-//! The reference system with MCP in front gets the same verdicts as without. `HOLDOVER_LONG=1` asks about every design.
+//! The reference system gets the same verdicts with and without MCP. `HOLDOVER_LONG=1` checks every
+//! design.
 
 use holdover::accept::Acceptance;
 use holdover_mcp::gateway::Habits;
@@ -14,14 +15,14 @@ fn system(design: &str, mcp: Mcp) -> Reference {
     Reference::new(Design::named(design).unwrap()).carried_by(mcp)
 }
 
-/// What the first failure within so many runs breaks.
+/// The class of the first failure within `runs` runs.
 fn broken(system: Reference, runs: u64) -> Option<String> {
     let failure = system.sweep().runs(runs).first_failure()?;
     Some(failure.finding.class().to_owned())
 }
 
 #[test]
-fn the_safe_design_survives_behind_mcp_and_each_seed_is_one_run() {
+fn the_safe_design_holds_deterministically_over_mcp() {
     let runs = if is_long() { 5_000 } else { 50 };
     system("push-before-ready", Mcp::default())
         .sweep()
@@ -31,13 +32,13 @@ fn the_safe_design_survives_behind_mcp_and_each_seed_is_one_run() {
 }
 
 #[test]
-fn the_safe_design_survives_behind_a_gateway_that_sends_everything_again() {
+fn the_safe_design_holds_behind_a_resending_gateway() {
     let runs = if is_long() { 5_000 } else { 50 };
     let gateway = Habits { resends_max: 2, ..Habits::default() };
     system("push-before-ready", Mcp::behind(gateway)).sweep().runs(runs).assert_holds();
 }
 
-/// What a design is known to break, or at least what is found first without MCP, too.
+/// The finding must be one that the design expects, or the first one found without MCP.
 #[test]
 fn a_broken_design_breaks_the_same_invariant_behind_mcp() {
     let is_tried =
@@ -67,18 +68,18 @@ fn the_release_checklist_is_accepted_behind_mcp() {
     );
 }
 
-/// The design file says that operation ids get to the destination, and the gateway that runs is another one.
+/// The design claims that operation ids reach the destination, but the deployed gateway drops them.
 #[test]
-fn a_gateway_that_drops_the_envelope_behind_the_designs_back_is_found_at_once() {
+fn an_undeclared_envelope_drop_is_found_within_five_runs() {
     let gateway = Habits { carries_envelope: false, ..Habits::default() };
     let found = broken(system("push-before-ready", Mcp::behind(gateway)), 5);
     assert_eq!(found.as_deref(), Some("envelope-arrives"));
 }
 
 #[test]
-fn a_design_whose_gateway_drops_the_envelope_is_tried_with_one_that_does() {
+fn a_design_can_make_the_gateway_drop_the_envelope() {
     let found = broken(system("id-dropped-at-gateway", Mcp::behind(Habits::default())), 1_000);
     let expected = Design::named("id-dropped-at-gateway").unwrap().expect;
-    let found = found.expect("it is broken");
+    let found = found.expect("the design fails");
     assert!(expected.iter().any(|known| known.as_str() == found), "{found}");
 }

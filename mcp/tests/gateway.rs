@@ -1,4 +1,4 @@
-//! What gets through a gateway, and what happens when an answer does not.
+//! The gateway's handling of envelopes and lost responses.
 
 use holdover::fault::{Fault, PlannedFault, Trigger};
 use holdover::plan::Plan;
@@ -19,14 +19,14 @@ use rmcp::service::RequestContext;
 use rmcp::{RoleServer, ServerHandler};
 use serde::Serialize;
 
-/// A call has come to the tool, with this request id.
+/// The tool received a call.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 struct Called {
     request_id: String,
     envelope: Result<Envelope, String>,
 }
 
-/// How the call has ended for who made it.
+/// A call's outcome, as seen by the client.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 enum Ended {
     Answered,
@@ -34,7 +34,7 @@ enum Ended {
     Unknown,
 }
 
-/// Has one tool, which says that it was called.
+/// A server with one tool, which emits `Called` and requires an envelope.
 struct Adapter;
 
 impl ServerHandler for Adapter {
@@ -66,8 +66,8 @@ fn envelope() -> Envelope {
     }
 }
 
-/// An agent calls the tool behind a gateway, three times on one connection; the answer to the first call may be lost on
-/// its way to the gateway.
+/// Calls the tool three times on one connection through a gateway. If `is_lost`, the first response
+/// is lost before it reaches the gateway.
 fn calls(habits: Habits, is_lost: bool) -> (Vec<Called>, Vec<Ended>) {
     let system = AnySystem::from(holdover::system("calls", move |world| {
         world.host("adapter", || server::on_streams(80, || Adapter));
@@ -101,14 +101,14 @@ fn calls(habits: Habits, is_lost: bool) -> (Vec<Called>, Vec<Ended>) {
 }
 
 #[test]
-fn the_envelope_gets_through_and_the_request_id_does_not_tell_operations_apart() {
+fn the_gateway_forwards_the_envelope() {
     let (called, ended) = calls(Habits::default(), false);
     assert_eq!(ended, [Ended::Answered; 3]);
     assert!(called.iter().all(|called| called.envelope == Ok(envelope())), "{called:?}");
 }
 
 #[test]
-fn without_its_envelope_a_call_is_refused_and_told_what_it_lacks() {
+fn a_call_without_an_envelope_is_refused_naming_the_missing_key() {
     let (called, ended) = calls(Habits { carries_envelope: false, resends_max: 0 }, false);
     assert_eq!(ended, [Ended::Refused; 3]);
     let lacks = "`_meta` lacks `dev.holdover/operation_id`: expected a non-empty string";
@@ -116,16 +116,15 @@ fn without_its_envelope_a_call_is_refused_and_told_what_it_lacks() {
 }
 
 #[test]
-fn an_answer_that_is_lost_behind_the_gateway_is_an_unknown_outcome_in_front_of_it() {
+fn a_lost_upstream_response_is_an_unknown_outcome() {
     let (called, ended) = calls(Habits::default(), true);
     assert_eq!(called.len(), 3);
     assert_eq!(ended, [Ended::Unknown, Ended::Answered, Ended::Answered]);
 }
 
-/// The new connection counts its requests from the start again: two calls with one id are two attempts here, and later
-/// there are two operations with one id.
+/// Request ids restart on the new connection, so the resent call has the same id as the original.
 #[test]
-fn a_gateway_that_resends_calls_the_tool_twice_and_nobody_in_front_of_it_knows() {
+fn a_resend_duplicates_the_call_invisibly_to_the_client() {
     let (called, ended) = calls(Habits { resends_max: 1, ..Habits::default() }, true);
     assert_eq!(ended, [Ended::Answered; 3]);
     assert_eq!(called.len(), 4);

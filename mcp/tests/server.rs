@@ -1,4 +1,4 @@
-//! A server on a plain stream, when its client goes away.
+//! A server's handling of a client that disconnects from a plain stream.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ enum Said {
     Cancelled,
 }
 
-/// Has a tool that takes until nobody waits for it any more.
+/// A server with one tool, which waits until the call is cancelled.
 struct Patient;
 
 impl ServerHandler for Patient {
@@ -42,9 +42,9 @@ impl ServerHandler for Patient {
     }
 }
 
-/// Whoever crashes can cancel nothing: the end of the stream has to be enough.
+/// A crashed client cannot send a cancellation, so the end of the stream must suffice.
 #[test]
-fn the_end_of_a_stream_cancels_what_was_asked_for_on_it() {
+fn closing_a_stream_cancels_its_pending_calls() {
     let system = holdover::system("patient", |world| {
         world.host("server", || server::on_streams(80, || Patient));
         world.client("client", || async {
@@ -52,7 +52,7 @@ fn the_end_of_a_stream_cancels_what_was_asked_for_on_it() {
             let (mut from_server, to_server) = tokio::io::duplex(4096);
             tokio::spawn(async move {
                 let mut stream = stream;
-                // The connection ends without a word when this does.
+                // When this task ends, the connection closes without a cancellation.
                 let copied = tokio::io::copy_bidirectional(&mut stream, &mut from_server);
                 let _ = holdover::time::timeout(Duration::from_millis(20), copied).await;
                 emit(Said::Left);

@@ -1,4 +1,4 @@
-//! Servers of which nobody knows anything but that they speak MCP.
+//! Black-box trials of MCP servers.
 
 use std::sync::Arc;
 

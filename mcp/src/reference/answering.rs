@@ -27,7 +27,7 @@ pub struct EnvelopeArrived {
     pub envelope: Option<Envelope>,
 }
 
-/// A request that has no answer yet.
+/// A request that awaits its response.
 struct Waiting {
     from: Actor,
     question: Message,

@@ -18,7 +18,7 @@ use crate::client;
 /// The connection timeout.
 const DIAL_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// Opens a connection, and takes the questions for it until it is over.
+/// Opens a connection, and returns a sender of requests that works until the connection closes.
 pub(super) fn open(
     address: (&str, u16),
     me: &Actor,

@@ -7,7 +7,7 @@ use super::address::{GATEWAY, PORT, SERVERS, port_at_gateway};
 use crate::gateway::{Gateway, Habits};
 use crate::server;
 
-/// Adds the host.
+/// Adds the gateway host to the world.
 pub(super) fn install(world: &mut World, habits: Habits) {
     world.host_with(GATEWAY, HostOptions { plain_timers: false }, move || async move {
         // Workers get the envelope from the ledger, so only the hop to the destination can drop it.

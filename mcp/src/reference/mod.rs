@@ -51,7 +51,7 @@ impl Mcp {
         Self { gateway: Some(gateway) }
     }
 
-    /// Where a client finds a server.
+    /// The address at which clients reach `server`.
     fn address(self, server: &str) -> (&str, u16) {
         if self.gateway.is_some() { (GATEWAY, port_at_gateway(server)) } else { (server, PORT) }
     }

@@ -23,35 +23,35 @@ use crate::receipt;
 /// The argument that names the caller, since there is no authentication.
 const FROM: &str = "from";
 
-/// The tools, by the kind of message, and as their messages are called in data.
+/// Each tool's name, with the name of its `Message` variant.
 const TOOLS: [(&str, &str); 4] =
     [("perform", "Perform"), ("read", "Read"), ("apply", "Apply"), ("reconcile", "Reconcile")];
 
 /// The fields of a result other than the receipt.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Said {
-    /// An operation has failed, and a person has to decide about another.
+    /// Set if the operation failed. If true, a person must approve a new one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     is_blocked: Option<bool>,
-    /// Why a mutation was refused.
+    /// The reason for rejecting a mutation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     reason: Option<Rejection>,
-    /// The latest try that is closed.
+    /// The latest attempt that reconciliation has closed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     closed: Option<AttemptId>,
-    /// The state of a resource.
+    /// The resource's version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     version: Option<ResourceVersion>,
-    /// What was written to it last.
+    /// The resource's current value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     value: Option<PayloadHash>,
 }
 
-/// The call that asks a question.
+/// Encodes a request as a tool call.
 pub(super) fn ask(me: &Actor, question: &Message) -> CallToolRequestParams {
     let data = serde_json::to_value(question).expect("messages are plain data");
     let Value::Object(data) = data else { unreachable!("a message has fields") };
-    let (_, arguments) = data.into_iter().next().expect("a message is of one kind");
+    let (_, arguments) = data.into_iter().next().expect("a message has one variant tag");
     let Value::Object(mut arguments) = arguments else { unreachable!("a message has fields") };
     arguments.insert(FROM.into(), json!(me));
     arguments.remove("envelope");
@@ -85,18 +85,18 @@ fn baggage(meta: &MetaObject) -> String {
     ours.map(|(name, value)| format!("{name}={}", text(value))).collect::<Vec<_>>().join(",")
 }
 
-/// The envelope from the context of a trace.
+/// Decodes the envelope from trace baggage.
 fn from_baggage(baggage: &str) -> Result<Envelope, EnvelopeError> {
     let entries = baggage.split(',').filter_map(|entry| entry.split_once('='));
     let entry = |(name, value): (&str, &str)| (format!("{PREFIX}{name}"), value.into());
     Envelope::read(&MetaObject(entries.map(entry).collect()))
 }
 
-/// What a call asks, and who asks it.
+/// A decoded tool call.
 pub(super) struct Asked {
     pub(super) from: Actor,
     pub(super) question: Message,
-    /// Whether the envelope of a mutation has arrived, and not only its trace.
+    /// Whether the envelope arrived in its own `_meta` keys rather than only as baggage.
     pub(super) has_envelope: bool,
 }
 
@@ -132,7 +132,7 @@ pub(super) fn asked(request: CallToolRequestParams, meta: &MetaObject) -> Result
     Ok(Asked { from, question, has_envelope })
 }
 
-/// Whether a message answers a question.
+/// Whether `answer` is the response to `question`.
 pub(super) fn answers(question: &Message, answer: &Message) -> bool {
     match (question, answer) {
         (Message::Perform { intent, .. }, Message::Answered { intent_hash, .. }) => {
@@ -155,7 +155,7 @@ pub(super) fn answers(question: &Message, answer: &Message) -> bool {
     }
 }
 
-/// What a tool answers.
+/// Encodes a response as a tool result.
 pub(super) fn say(answer: &Message) -> CallToolResult {
     let nothing = Said::default();
     let (said, receipt) = match answer {
@@ -175,7 +175,7 @@ pub(super) fn say(answer: &Message) -> CallToolResult {
         _ => unreachable!("`answers` has found it to be one"),
     };
     let has_failed = said.is_blocked.is_some() || said.reason.is_some();
-    let mut content = serde_json::to_value(said).expect("it is plain data");
+    let mut content = serde_json::to_value(said).expect("the fields are plain data");
     if let Some(receipt) = receipt {
         content[receipt::KEY] = receipt::write(receipt);
     }
@@ -184,7 +184,7 @@ pub(super) fn say(answer: &Message) -> CallToolResult {
     } else {
         CallToolResult::structured(content)
     };
-    // The same once more as a text is for people and older clients.
+    // Drop the text copy of the structured content, which only people and older clients need.
     answer.content.clear();
     answer
 }

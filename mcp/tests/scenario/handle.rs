@@ -1,4 +1,4 @@
-//! What a server gives out so that a client can come back for the rest: a task, a place in a session.
+//! Handles with which a client fetches a result later: tasks and resumable sessions.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -34,12 +34,12 @@ use super::{
     tell_receipt, told,
 };
 
-/// Pays in a task, and gives out its handle.
+/// A server that runs each payment as a task and returns the task's handle.
 #[derive(Clone)]
 struct Office {
     identity: Identity,
     tasks: TaskManager,
-    /// The task of each payment that is known.
+    /// Tasks by operation id.
     known: Arc<Mutex<BTreeMap<String, CreateTaskResult>>>,
 }
 
@@ -117,7 +117,7 @@ async fn wait_for(client: &Client, task: &str) {
 }
 
 #[test]
-fn a_task_whose_handle_is_lost_goes_on_and_is_only_found_again_by_its_operation() {
+fn a_lost_task_handle_is_recovered_only_by_operation_id() {
     let lost = || {
         let trigger = Trigger::Event { kind: "asked".into(), nth: 1, host: None };
         let fault = Fault::LoseResponse { from: "anna".into(), to: "office".into() };
@@ -129,7 +129,7 @@ fn a_task_whose_handle_is_lost_goes_on_and_is_only_found_again_by_its_operation(
     assert!(found.contains(&Told::Receipt { order: "shoes".into(), says: "shoes".into() }));
 }
 
-/// Sessions and their events, kept where no crash of a server reaches them.
+/// A store of sessions and events that survives server crashes.
 #[derive(Default)]
 struct Store {
     sessions: Mutex<BTreeMap<String, SessionState>>,
@@ -153,7 +153,7 @@ impl SessionStore for Store {
     }
 }
 
-/// An answer is written down, and not yet sent.
+/// The point at which a response is stored but not yet sent.
 const STORED: &str = "answer-stored";
 
 #[async_trait::async_trait]
@@ -175,7 +175,7 @@ impl EventStore for Store {
         if let Some(ServerJsonRpcMessage::Response(answer)) = message.as_deref()
             && serde_json::to_string(&answer.result).is_ok_and(|text| text.contains("paid"))
         {
-            // The client has heard by now that there will be an answer, and where.
+            // Give the client time to receive an event id from which it can resume.
             sleep(Duration::from_millis(50)).await;
             holdover::point(STORED).await;
         }
@@ -192,7 +192,7 @@ impl EventStore for Store {
     }
 }
 
-/// A till with sessions, which a restart ends unless they are stored.
+/// A payment server whose sessions survive a restart only if `is_stored`.
 fn resumed(is_stored: bool) -> Closure {
     holdover::system("resumed", move |world| {
         let store = Arc::new(Store::default());
@@ -217,10 +217,10 @@ fn resumed(is_stored: bool) -> Closure {
 }
 
 #[test]
-fn a_session_that_is_resumed_after_a_restart_has_the_answer_and_asks_nobody_again() {
+fn a_resumed_session_replays_the_response_without_a_second_call() {
     let restart = |trigger| {
         let crash = Fault::Crash { host: "till".into(), restart_after_us: 100_000 };
-        // A machine that has gone says nothing. That the connection is broken, somebody has to say.
+        // A crashed host sends no reset, so the plan injects one.
         let reset = Fault::Reset { a: "anna".into(), b: "till".into() };
         let later = Trigger::At { at_us: 1_000_000 };
         [PlannedFault { trigger, fault: crash }, PlannedFault { trigger: later, fault: reset }]

@@ -1,4 +1,4 @@
-//! A request id is no identity: not of what is asked for again, and not among several clients.
+//! A request id cannot identify an operation: it changes on retry and collides between clients.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -17,7 +17,7 @@ use super::{
     Identity, Till, Told, connect, emitted, pay, pay_within, payments, requests, told, when_paid,
 };
 
-/// Anna pays one order, and asks until she has an answer.
+/// One client that pays for one order, retrying until it gets a response.
 fn one_order(identity: Identity) -> Closure {
     holdover::system("order", move |world| {
         world.host("till", move || {
@@ -35,7 +35,7 @@ fn one_order(identity: Identity) -> Closure {
 }
 
 #[test]
-fn what_is_asked_again_after_a_lost_answer_has_a_new_request_id_and_is_paid_twice_by_it() {
+fn a_retry_defeats_deduplication_by_request_id() {
     let lost = || when_paid(Fault::LoseResponse { from: "anna".into(), to: "till".into() });
     let by_request = told(one_order(Identity::Request), lost());
     let [first, second] = requests(&by_request)[..] else { panic!("{by_request:?}") };
@@ -46,7 +46,7 @@ fn what_is_asked_again_after_a_lost_answer_has_a_new_request_id_and_is_paid_twic
     assert_eq!((requests(&by_operation).len(), payments(&by_operation)), (2, 1));
 }
 
-/// Two clients, each with a connection of its own, and one order each.
+/// Two clients, each with its own connection and order.
 fn two_orders(identity: Identity) -> Closure {
     holdover::system("orders", move |world| {
         world.host("till", move || {
@@ -63,7 +63,7 @@ fn two_orders(identity: Identity) -> Closure {
 }
 
 #[test]
-fn two_clients_have_the_same_request_ids_and_one_gets_the_receipt_of_the_other() {
+fn colliding_request_ids_return_another_clients_receipt() {
     let wrong = |told: &[Told]| {
         let is_wrong =
             |told: &&Told| matches!(told, Told::Receipt { order, says } if order != says);
@@ -77,8 +77,7 @@ fn two_clients_have_the_same_request_ids_and_one_gets_the_receipt_of_the_other()
     assert_eq!((payments(&by_operation), wrong(&by_operation)), (2, 0));
 }
 
-/// Two tills behind a balancer, which turns to the second when the first breaks off. The sessions of the first are
-/// unknown to the second.
+/// Two servers with separate sessions, behind a balancer that fails over to the second.
 fn balanced(sends_again: bool) -> Closure {
     holdover::system("balanced", move |world| {
         for name in ["till-1", "till-2"] {
@@ -105,7 +104,7 @@ async fn balance() {
     }
 }
 
-/// Carries one connection. If a till breaks off, the other one has its turn, beginning with what has no answer.
+/// Proxies one connection. If the server disconnects, resends the unanswered bytes to the second.
 async fn carry(mut client: TcpStream, is_second: Arc<AtomicBool>) {
     let mut unanswered = Vec::new();
     loop {
@@ -140,8 +139,8 @@ async fn carry(mut client: TcpStream, is_second: Arc<AtomicBool>) {
 }
 
 #[test]
-fn a_client_that_sends_again_by_itself_pays_twice_for_one_call() {
-    // Wherever the first till breaks off: each of its packets is the last in one run.
+fn automatic_session_renewal_pays_twice_for_one_call() {
+    // Lose the response at each of the first server's packets, one per run.
     let most = |sends_again| {
         let paid = (1..=12).map(|nth| {
             let (from, to) = ("till-1".to_owned(), "balancer".to_owned());

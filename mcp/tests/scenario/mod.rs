@@ -1,4 +1,4 @@
-//! What can become of a call between a client and its effect, each once, through the SDK as it is.
+//! One scenario for each way in which a call can fail, using the unmodified SDK.
 
 mod handle;
 mod identity;
@@ -33,41 +33,41 @@ use rmcp::{ErrorData, RoleClient, RoleServer, ServerHandler};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
-/// What is told in these runs.
+/// The events of these scenarios.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 enum Told {
-    /// A server is asked to pay an order, by a request with this id.
+    /// A server received a payment request with this id.
     Asked { order: String, request: String },
-    /// It is told that nobody waits for the answer any more.
+    /// A server observed the call's cancellation.
     Cancelled { order: String },
-    /// The money is gone.
+    /// The payment took effect.
     Paid { order: String },
-    /// A client that wanted this order to be paid is told that this one is.
+    /// A client that paid for `order` received a receipt for the order `says`.
     Receipt { order: String, says: String },
-    /// It does not know whether it is.
+    /// A client does not know the payment's outcome.
     Unknown { order: String },
 }
 
-/// All that is told in a run in which this goes wrong, and nothing else.
+/// The [`Told`] events of a run with only these faults.
 fn told(system: Closure, wrong: impl IntoIterator<Item = PlannedFault>) -> Vec<Told> {
     emitted(system, wrong)
 }
 
-/// The same of events of any type.
+/// The events of type `E` in a run with only these faults.
 pub(crate) fn emitted<E: Clone + 'static>(
     system: Closure,
     wrong: impl IntoIterator<Item = PlannedFault>,
 ) -> Vec<E> {
     let system = AnySystem::from(system);
     let faults = wrong.into_iter().collect();
-    // Later than anything here takes.
+    // Later than the end of any of these workloads.
     let plan = Plan { faults, heal_at_us: 60_000_000, ..quiet(system.simplest()) };
     let run = run(&system, &plan).expect("the plan names its hosts");
     assert_eq!(run.finding, None);
     run.records.iter().filter_map(|record| record.event.get().cloned()).collect()
 }
 
-/// As soon as money is gone for the first time.
+/// Injects `fault` at the first payment.
 fn when_paid(fault: Fault) -> [PlannedFault; 1] {
     [PlannedFault { trigger: Trigger::Event { kind: "paid".into(), nth: 1, host: None }, fault }]
 }
@@ -76,7 +76,7 @@ fn payments(told: &[Told]) -> usize {
     told.iter().filter(|told| matches!(told, Told::Paid { .. })).count()
 }
 
-/// The ids of the requests, in their order.
+/// The ids of the requests, in order of arrival.
 fn requests(told: &[Told]) -> Vec<&str> {
     let asked = told.iter().filter_map(|told| match told {
         Told::Asked { request, .. } => Some(request.as_str()),
@@ -85,14 +85,14 @@ fn requests(told: &[Told]) -> Vec<&str> {
     asked.collect()
 }
 
-/// What a server takes for the identity of a payment.
+/// The key by which a server deduplicates payments.
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Identity {
     Request,
     Operation,
 }
 
-/// Pays each order once, if it knows which it is.
+/// A server that pays once per deduplication key.
 #[derive(Clone)]
 struct Till {
     identity: Identity,
@@ -132,12 +132,12 @@ impl ServerHandler for Till {
 
 fn order_of(request: &CallToolRequestParams) -> String {
     let order = request.arguments.as_ref().and_then(|arguments| arguments["order"].as_str());
-    order.expect("a call says which order").to_owned()
+    order.expect("the call names an order").to_owned()
 }
 
 type Client = RunningService<RoleClient, ClientConfig>;
 
-/// A client for a server that keeps no sessions, as since the version of 2026-07-28.
+/// Connects with protocol version 2026-07-28, which has no sessions.
 async fn connect(uri: &str) -> Client {
     let lifecycle =
         ClientLifecycleMode::Discover { preferred_versions: vec![ProtocolVersion::V_2026_07_28] };
@@ -150,7 +150,7 @@ async fn connect(uri: &str) -> Client {
     }
 }
 
-/// A client on a stream, as over standard input and output.
+/// Connects over a byte stream, with the framing of the stdio transport.
 async fn connect_stream(server: &str, config: ClientConfig) -> Client {
     loop {
         if let Ok(stream) = TcpStream::connect((server, 80)).await
@@ -162,7 +162,7 @@ async fn connect_stream(server: &str, config: ClientConfig) -> Client {
     }
 }
 
-/// The request to pay an order, with its identity.
+/// A payment request whose operation id is the order.
 fn payment(order: &str, attempt: u32) -> CallToolRequestParams {
     let arguments = Map::from_iter([("order".to_owned(), Value::from(order))]);
     let envelope = Envelope {
@@ -178,7 +178,7 @@ fn payment(order: &str, attempt: u32) -> CallToolRequestParams {
     request
 }
 
-/// Makes one attempt, and tells what comes of it. An answer that is no receipt yet is given back.
+/// Makes one attempt, and emits the receipt or the unknown outcome. A task emits neither.
 async fn pay(client: &Client, order: &str, attempt: u32) -> Result<CallToolResponse, AttemptError> {
     let answer = client::attempt(client, payment(order, attempt)).await;
     match &answer {
@@ -189,7 +189,7 @@ async fn pay(client: &Client, order: &str, attempt: u32) -> Result<CallToolRespo
     answer
 }
 
-/// Asks once, and waits no longer than this.
+/// Makes one attempt with a timeout.
 async fn pay_within(client: &Client, order: &str, patience: Duration) {
     if timeout(patience, pay(client, order, 1)).await.is_err() {
         emit(Told::Unknown { order: order.into() });
@@ -198,5 +198,8 @@ async fn pay_within(client: &Client, order: &str, patience: Duration) {
 
 fn tell_receipt(order: &str, result: &CallToolResult) {
     let says = result.structured_content.as_ref().and_then(|content| content["paid"].as_str());
-    emit(Told::Receipt { order: order.into(), says: says.expect("it is a receipt").into() });
+    emit(Told::Receipt {
+        order: order.into(),
+        says: says.expect("the result is a receipt").into(),
+    });
 }

@@ -1,4 +1,4 @@
-//! A call that takes its time: it can be given up, but what it has begun goes on; and others go on beside it.
+//! Slow calls: cancellation does not stop their effects, and they do not block other requests.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::{Told, connect, connect_stream, emitted, order_of, pay_within, payment, told};
 
-/// Has orders paid by a bank, which takes a while.
+/// A server that forwards payments to a slow bank.
 struct Cashier;
 
 impl ServerHandler for Cashier {
@@ -60,7 +60,7 @@ async fn bank() {
     }
 }
 
-/// Anna gives up after 100 ms.
+/// A client that cancels its call after 100 ms.
 fn given_up(on_stream: bool) -> Closure {
     holdover::system("given-up", move |world| {
         world.host("bank", bank);
@@ -84,7 +84,7 @@ fn given_up(on_stream: bool) -> Closure {
 }
 
 #[test]
-fn a_call_that_is_cancelled_in_time_is_paid_all_the_same() {
+fn a_cancelled_call_still_takes_effect() {
     let order = || "shoes".to_owned();
     let goes = [
         Told::Unknown { order: order() },
@@ -95,7 +95,7 @@ fn a_call_that_is_cancelled_in_time_is_paid_all_the_same() {
     assert_eq!(told(given_up(false), None), goes, "by the end of the response");
 }
 
-/// Works for two seconds, and says each 300 ms that it still does, if it is asked to.
+/// A tool that takes 2.1 seconds, and reports progress every 300 ms if the order is `told`.
 struct Slow;
 
 impl ServerHandler for Slow {
@@ -109,7 +109,7 @@ impl ServerHandler for Slow {
         context: RequestContext<RoleServer>,
     ) -> Result<CallToolResponse, ErrorData> {
         let order = order_of(&request);
-        let token = context.meta.get_progress_token().expect("the SDK sends one along");
+        let token = context.meta.get_progress_token().expect("the SDK sends a progress token");
         for step in 1..8_u8 {
             sleep(Duration::from_millis(300)).await;
             if order == "told" {
@@ -121,7 +121,7 @@ impl ServerHandler for Slow {
     }
 }
 
-/// What becomes of a slow call, and how long it took to answer a ping beside it.
+/// The outcome of a slow call, and the latency of a concurrent ping.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 struct Waited {
     is_answered: bool,
@@ -146,7 +146,7 @@ async fn wait_for(order: &str) {
 }
 
 #[test]
-fn a_slow_call_is_waited_for_as_long_as_it_tells_of_its_progress() {
+fn progress_notifications_extend_the_timeout() {
     let waited = |order: &'static str| {
         let system = holdover::system("slow", move |world| {
             world.host("server", || server::on_streams(80, || Slow));
