@@ -3,6 +3,7 @@
 mod acceptance;
 mod agents;
 mod baseline;
+mod compose;
 mod env_file;
 mod error;
 mod event_rule;
@@ -31,6 +32,7 @@ use holdover::world::{Sight, SightKind};
 use holdover_cli::{Problem, Verdict, note};
 
 use baseline::Baseline;
+pub(crate) use compose::from_compose;
 pub(crate) use secrets::conceal;
 use system::ProgramSystem;
 

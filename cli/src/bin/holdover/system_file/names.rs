@@ -9,10 +9,10 @@ use super::error::Invalid;
 use super::schema::{Host, SystemFile};
 
 /// Each host is a set of real processes, in every parallel run.
-const HOSTS_MAX: usize = 64;
+pub(super) const HOSTS_MAX: usize = 64;
 
 /// Leaves room for a replica's number in a DNS label.
-const NAME_BYTES_MAX: usize = 60;
+pub(super) const NAME_BYTES_MAX: usize = 60;
 
 /// Every name that a file may refer to.
 #[derive(Default)]
@@ -166,7 +166,7 @@ impl HostNames {
 }
 
 /// Resolvers would take a name that ends with a number for an address.
-fn is_domain(name: &str) -> bool {
+pub(super) fn is_domain(name: &str) -> bool {
     let is_label = |label: &str| {
         (1..64).contains(&label.len())
             && label.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_'))

@@ -9,7 +9,7 @@ use super::error::Invalid;
 use super::schema::Host;
 
 /// Directories that the simulated disk does not hold. `/var/run` and `/var/lock` are links into one.
-const VOLATILE: [&str; 6] = ["/dev", "/proc", "/run", "/sys", "/var/lock", "/var/run"];
+pub(super) const VOLATILE: [&str; 6] = ["/dev", "/proc", "/run", "/sys", "/var/lock", "/var/run"];
 
 /// `directory` is that of the system file.
 pub(super) fn apply(

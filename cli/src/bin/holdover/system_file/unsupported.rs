@@ -1,6 +1,6 @@
 //! System files on platforms that cannot run programs as hosts.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use holdover::system::AnySystem;
 use holdover_cli::{Problem, Verdict};
@@ -8,6 +8,15 @@ use holdover_cli::{Problem, Verdict};
 const UNSUPPORTED: &str = "system files and `holdover mcp` need x86-64 Linux with glibc";
 
 pub(crate) fn json_schema() -> Result<String, Problem> {
+    Err(UNSUPPORTED.into())
+}
+
+pub(crate) fn from_compose(
+    _: &[PathBuf],
+    _: &[String],
+    _: &Path,
+    _: &str,
+) -> Result<(String, String), Problem> {
     Err(UNSUPPORTED.into())
 }
 

@@ -1,0 +1,130 @@
+//! Writes the tables and comments of the system file.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use holdover::events::text::shell_word;
+use toml::Value;
+
+use super::environment::References;
+use super::keys::Omission;
+use super::location::relative;
+use super::service::Service;
+use super::topology::Place;
+
+#[derive(Default)]
+pub(super) struct Output(pub(super) String);
+
+impl Output {
+    pub(super) fn line(&mut self, text: &str) {
+        self.0.extend([text, "\n"]);
+    }
+
+    pub(super) fn comment(&mut self, text: &str) {
+        self.line(&format!("# {}", one_line(text)));
+    }
+
+    pub(super) fn set(&mut self, key: &str, value: Option<impl Into<Value>>) {
+        if let Some(value) = value {
+            self.line(&format!("{key} = {}", value.into()));
+        }
+    }
+
+    fn list(&mut self, key: &str, items: impl IntoIterator<Item: Into<String>>) {
+        let items: Vec<String> = items.into_iter().map(Into::into).collect();
+        self.set(key, Some(items).filter(|items| !items.is_empty()));
+    }
+
+    fn table(&mut self, header: &str, entries: impl Iterator<Item = (String, String)>) {
+        let table: toml::Table = entries.map(|(key, value)| (key, value.into())).collect();
+        if !table.is_empty() {
+            self.line(&format!("[{header}]\n{}", table.to_string().trim_end()));
+        }
+    }
+
+    pub(super) fn omissions(&mut self, omissions: &[Omission]) {
+        let mut by_reason = BTreeMap::<_, Vec<_>>::new();
+        for Omission { key, reason } in omissions {
+            by_reason.entry(reason).or_default().push(key.as_str());
+        }
+        for (reason, keys) in by_reason {
+            self.comment(&format!("Not carried over: {} ({reason})", keys.join(", ")));
+        }
+    }
+
+    /// `compose` is the command for this project, and `directory` that of the system file.
+    pub(super) fn host(
+        &mut self,
+        service: &Service,
+        place: &Place,
+        references: References,
+        (compose, directory): (&str, &Path),
+    ) {
+        let header =
+            format!("{}.{}", if place.is_client { "clients" } else { "hosts" }, place.host);
+        self.line(&format!("\n[{header}]"));
+        if place.host != service.name {
+            self.comment(&format!("The service `{}`.", service.name));
+        }
+        self.omissions(&service.omissions);
+        if service.is_built {
+            self.comment(&format!(
+                "Build the image with: {compose} build {}",
+                shell_word(&service.name)
+            ));
+        }
+        self.set("image", Some(&*service.image));
+        self.set("entrypoint", service.entrypoint.clone());
+        self.set("command", service.command.clone());
+        self.set("user", service.user.clone());
+        self.set("cwd", service.cwd.clone());
+        self.set("replicas", u32::try_from(service.replicas).ok().filter(|count| *count > 1));
+        self.list("aliases", &place.aliases);
+        self.list("after", &place.after);
+        self.set("ready.command", service.health_check.clone());
+        if let (None, Some(port)) = (&service.health_check, service.port) {
+            self.comment(&format!("ready.port = {port}    # makes `after` wait for the port"));
+        }
+        self.set(
+            "restart",
+            Some(service.restart).filter(|policy| !place.is_client || *policy != "never"),
+        );
+        if place.is_client
+            && !place.after.is_empty()
+            && service.restart == "never"
+            && service.replicas == 1
+        {
+            self.comment("prepare = true    # runs it once without faults, and caches its effect");
+        }
+        self.set("stop-signal", service.stop_signal.clone());
+        self.set("stop-grace", service.stop_grace.clone());
+        let mounts =
+            service.mounts.iter().map(|mount| (mount.target.to_string_lossy(), &mount.source));
+        self.list(
+            "volumes",
+            mounts.clone().filter_map(|(target, source)| source.is_none().then_some(target)),
+        );
+        self.set("env-file", references.env_file.map(|path| relative(&path, directory)));
+        self.list("secrets", references.secrets);
+        self.set("expand", references.expand.then_some(true));
+        self.table(&format!("{header}.env"), references.env.into_iter());
+        let mounts = mounts.filter_map(|(target, source)| {
+            Some((target.into(), relative(source.as_ref()?, directory)))
+        });
+        self.table(&format!("{header}.mounts"), mounts);
+    }
+
+    pub(super) fn workload(&mut self, client: &str, places: &[Place]) {
+        let after: Vec<_> = places.iter().map(|place| place.host.as_str()).collect();
+        let text = include_str!("workload.toml").replace("$CLIENT", client);
+        self.0.extend(["\n", &text.replace("$AFTER", &Value::from(after).to_string())]);
+    }
+}
+
+/// Escapes the characters that would end a comment or control a terminal.
+pub(super) fn one_line(text: &str) -> String {
+    let escape = |letter: char| {
+        if letter.is_control() { letter.escape_default().to_string() } else { letter.into() }
+    };
+    text.chars().map(escape).collect()
+}
