@@ -211,13 +211,24 @@ services:
 
     // The host runs on the machine's files, so that the test needs no image.
     let text = text.replace("image = \"api\"\n", "").replace("# [clients", "[clients");
-    let text = text.replace(r#"# command = ["python3", "client.py"]"#, "command = ['sleep', '1']");
+    let text = text.replace(
+        r#"# command = ["python3", "client.py"]"#,
+        "command = ['sh', '-c', 'sleep 1; echo event=done']",
+    );
     fs::write(folder.path().join("holdover.toml"), text.replace("# after =", "after =")).unwrap();
     let exports = [("X", "x"), ("Y_2", "y"), ("Z", "z"), ("API_TOKEN", "t"), ("TWO_KEY", "2")];
     assert_has(
         &run(folder.path(), "run holdover.toml", &exports),
         "x x t postgres://me:y@db:5432/${literal} another value hidden_1 2 two words z",
     );
+}
+
+#[test]
+fn a_secret_that_compose_would_split_is_listed() {
+    let folder = project(&[("compose.yaml", "services: {a: {image: a, command: serve $FLAGS}}")]);
+    let report = run(folder.path(), "init --from .", &[("FLAGS", "-v --password=hidden")]);
+    assert_has(&report, "command of a: a secret stays one word");
+    assert!(!system(folder.path()).0.contains("hidden"));
 }
 
 #[test]

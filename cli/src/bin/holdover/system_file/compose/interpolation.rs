@@ -11,7 +11,7 @@ const PLACEHOLDER: char = '\0';
 const DEPTH_MAX: usize = 32;
 
 /// Bounds the work on variables, `include` and `extends`, each of which can multiply text.
-const WORK_BYTES_MAX: usize = 64 << 20;
+const WORK_BYTES_MAX: usize = 16 << 20;
 
 /// A value from outside the Compose files.
 #[derive(Clone, PartialEq)]

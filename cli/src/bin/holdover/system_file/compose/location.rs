@@ -30,8 +30,9 @@ impl Base<'_> {
         path
     }
 
-    pub(super) fn resolve(&self, value: Option<&mut Value>) {
-        if let Some(Value::String(text)) = value {
+    /// Makes the path under `key` absolute.
+    pub(super) fn resolve(&self, table: &mut Value, key: &str) {
+        if let Some(Value::String(text)) = table.get_mut(key) {
             *text = self.path(text).to_string_lossy().into();
         }
     }

@@ -37,7 +37,7 @@ pub(super) fn service(base: &Base<'_>, service: &mut Table) -> Result<(), String
 
 fn env_file(base: &Base<'_>, file: Value) -> Value {
     let mut file = if file.is_string() { json!({ "path": file }) } else { file };
-    base.resolve(file.get_mut("path"));
+    base.resolve(&mut file, "path");
     file
 }
 
@@ -54,19 +54,19 @@ fn entry(base: &Base<'_>, key: &str, item: Value) -> Result<(String, Value), &'s
         }
         ("networks", Value::String(name)) => return Ok((name, Value::Null)),
         ("depends_on" | "networks", _) => return Err("a name"),
-        ("volumes", Value::String(text)) => volume(&base.interpolator.reveal(&text))?,
-        (_, Value::String(name)) => Table::from_iter([("source".into(), name.into())]),
-        (_, Value::Object(table)) => table,
+        ("volumes", Value::String(text)) => volume(&base.interpolator.reveal(&text))?.into(),
+        (_, Value::String(name)) => json!({ "source": name }),
+        (_, table @ Value::Object(_)) => table,
         _ => return Err("text or a mapping"),
     };
-    if mount.get("type").is_some_and(|kind| kind == "bind") {
-        base.resolve(mount.get_mut("source"));
+    if mount["type"] == "bind" {
+        base.resolve(&mut mount, "source");
     }
-    let target = mount.remove("target");
+    let target = mount.as_object_mut().and_then(|table| table.remove("target"));
     let target = target.as_ref().or(mount.get("source").filter(|_| key != "volumes"));
     let target = target.and_then(Value::as_str).ok_or("a `source` and a `target`")?;
     let directory = Path::new(if key == "secrets" { "/run/secrets" } else { "/" });
-    Ok((Base { directory, ..*base }.path(target).to_string_lossy().into(), mount.into()))
+    Ok((Base { directory, ..*base }.path(target).to_string_lossy().into(), mount))
 }
 
 pub(super) fn one_or_many(value: Value) -> Vec<Value> {

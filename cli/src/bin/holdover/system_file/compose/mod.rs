@@ -171,7 +171,9 @@ impl System {
             "Converted from {}. Fill in the client and the rule at the end.",
             self.label
         ));
-        remarks.iter().for_each(|remark| file.comment(remark));
+        for remark in &remarks {
+            file.comment(remark);
+        }
         file.omissions(&self.omissions);
         file.set("name", Some(&*self.name));
         file.comment(
@@ -214,7 +216,7 @@ impl System {
                 owners.entry((key, reason)).or_default().push(service.name.as_str());
             }
         }
-        let mut lines = vec![format!("read {}", self.label)];
+        let mut lines = vec![format!("from {}", self.label)];
         if !owners.is_empty() || !self.omissions.is_empty() {
             lines.push("not carried over:".into());
         }

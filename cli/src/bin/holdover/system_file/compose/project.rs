@@ -151,7 +151,7 @@ impl Loader<'_> {
                             long_syntax::service(&base, service)
                                 .map_err(|error| format!("services.{name}.{error}"))?;
                         }
-                        _ => base.resolve(entry.get_mut("file")),
+                        _ => base.resolve(entry, "file"),
                     }
                 }
             }

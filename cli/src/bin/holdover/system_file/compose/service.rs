@@ -93,8 +93,9 @@ impl Service {
         service.environment = Environment::of(&mut keys, context.scope, interpolator, omissions)?;
         service.mounts =
             storage::convert(&mut keys, (context.files, is_built), interpolator, omissions)?;
-        service.entrypoint = service.words(&mut keys, "entrypoint")?;
-        service.command = service.words(&mut keys, "command")?.filter(|words| !words.is_empty());
+        service.entrypoint = service.words(&mut keys, "entrypoint", interpolator)?;
+        service.command =
+            service.words(&mut keys, "command", interpolator)?.filter(|words| !words.is_empty());
         if service.command.as_ref().is_some_and(|words| words[0].is_empty()) {
             return Err(keys.expected("command", "a first word that is not empty"));
         }
@@ -111,7 +112,12 @@ impl Service {
         self.omissions.push(Omission { key: key.into(), reason: reason.into() });
     }
 
-    fn words(&mut self, keys: &mut Keys, key: &str) -> Result<Option<Vec<String>>, String> {
+    fn words(
+        &mut self,
+        keys: &mut Keys,
+        key: &str,
+        interpolator: &Interpolator,
+    ) -> Result<Option<Vec<String>>, String> {
         match keys.take(key) {
             Value::Null => Ok(None),
             Value::String(text) => {
@@ -121,6 +127,13 @@ impl Service {
                     self.omit(
                         key,
                         "Compose ignores everything from the first shell operator; use `sh -c`",
+                    );
+                }
+                let revealed = words.iter().map(|word| interpolator.reveal(word)).collect();
+                if words::split(&interpolator.reveal(&text)) != Some((revealed, is_cut)) {
+                    self.omit(
+                        key,
+                        "a secret stays one word, but Compose would split or unquote it",
                     );
                 }
                 Ok(Some(words))
@@ -145,7 +158,7 @@ impl Service {
             }
             None => {}
             Some(("CMD", words @ [first, ..])) if !first.is_empty() => {
-                self.health_check = Some(words.into())
+                self.health_check = Some(words.into());
             }
             Some(("CMD-SHELL", words @ [_, ..])) => {
                 self.health_check = Some([&["/bin/sh".into(), "-c".into()], words].concat());

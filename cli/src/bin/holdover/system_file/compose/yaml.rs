@@ -11,10 +11,13 @@ pub(super) type Table = serde_json::Map<String, Value>;
 /// `!reset` and `!override` add a key with this prefix, which deletes the key of earlier files.
 const DELETE: char = '\0';
 
+/// Counted after aliases are expanded.
+const NODES_MAX: usize = 100_000;
+
 /// Returns each document. The parser limits the nesting and the expansion of aliases.
 pub(super) fn parse(text: &str) -> Result<Vec<Value>, String> {
     let options = serde_saphyr::options! {
-        budget: serde_saphyr::budget! { enforce_alias_anchor_ratio: false },
+        budget: serde_saphyr::budget! { max_nodes: NODES_MAX, enforce_alias_anchor_ratio: false },
         // Scalars are read as in Compose's parser.
         strict_booleans: true,
         legacy_octal_numbers: true,
@@ -91,6 +94,14 @@ impl<'de> Visitor<'de> for NodeVisitor {
     }
 
     fn visit_u64<E>(self, value: u64) -> Result<Value, E> {
+        Ok(value.to_string().into())
+    }
+
+    fn visit_i128<E>(self, value: i128) -> Result<Value, E> {
+        Ok(value.to_string().into())
+    }
+
+    fn visit_u128<E>(self, value: u128) -> Result<Value, E> {
         Ok(value.to_string().into())
     }
 
