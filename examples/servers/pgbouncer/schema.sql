@@ -1,0 +1,1 @@
+CREATE TABLE items (id int PRIMARY KEY, value text NOT NULL);
