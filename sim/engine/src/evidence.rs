@@ -35,10 +35,7 @@ use transfer::{Encoded, Transferred};
 
 /// An event of the built-in schema or of a user-defined type.
 #[derive(Clone)]
-#[expect(
-    clippy::large_enum_variant,
-    reason = "nearly all events of a system are of one of the two"
-)]
+#[expect(clippy::large_enum_variant, reason = "a system mostly emits only one of the variants")]
 pub enum Evidence {
     /// A built-in event.
     Known(Event),
@@ -119,7 +116,7 @@ impl Evidence {
         if let Some(known) = slot.downcast_mut::<Option<Event>>().and_then(Option::take) {
             return Self::Known(known);
         }
-        let event = event.expect("only an event of the vocabulary is taken out");
+        let event = event.expect("only a built-in event is taken");
         let kind = EventName(kind_of(&event, std::any::type_name::<E>()).into());
         Self::Own(OwnEvent { kind, event: Arc::new(event) })
     }
@@ -147,8 +144,8 @@ impl Evidence {
     ///
     /// # Panics
     ///
-    /// Panics if an isolated host emitted an `E` that is not [registered](crate::world::World::event)
-    /// or does not survive serialization.
+    /// Panics if an isolated host emitted an `E` that is not
+    /// [registered](crate::world::World::event) or does not survive serialization.
     pub fn get<E: 'static>(&self) -> Option<&E> {
         let event: &dyn Any = match self {
             Self::Known(event) => event,
@@ -192,12 +189,14 @@ impl Evidence {
     /// Appends the event's digest input to `buffer`.
     pub(crate) fn write(&self, buffer: Vec<u8>) -> Vec<u8> {
         match self {
-            Self::Known(event) => postcard::to_extend(event, buffer)
-                .expect("an event is plain data, which postcard can write"),
+            Self::Known(event) => {
+                postcard::to_extend(event, buffer).expect("built-in events serialize")
+            }
             Self::Own(OwnEvent { kind, event }) => {
                 let mut buffer = buffer;
                 buffer.extend_from_slice(kind.as_str().as_bytes());
-                // What has no length of its own, such as a flattened field, is taken as it is shown.
+                // postcard cannot encode data of unknown length, such as a flattened field. Use the
+                // `Debug` text then.
                 let bytes = postcard::to_stdvec(event.as_data())
                     .unwrap_or_else(|_| format!("{event:?}").into_bytes());
                 buffer.extend((bytes.len() as u64).to_le_bytes());
@@ -364,7 +363,7 @@ impl fmt::Debug for EventName {
 /// The first word of the event's `Debug` output, or else its type name, in kebab case.
 fn kind_of(event: &dyn fmt::Debug, type_name: &str) -> String {
     let mut first = FirstWord(String::new());
-    // It ends with an error as soon as the word does.
+    // The writer fails at the end of the word, which stops the formatting early.
     let _ = write!(first, "{event:?}");
     let FirstWord(word) = first;
     if word.starts_with(char::is_alphabetic) {
@@ -412,7 +411,7 @@ mod tests {
     }
 
     #[test]
-    fn an_event_is_called_what_its_type_or_variant_is() {
+    fn an_event_is_named_after_its_type_or_variant() {
         let kind = |evidence: Evidence| evidence.kind().as_str().to_owned();
         assert_eq!(kind(Evidence::new(Payment::Accepted { cents: 1 })), "accepted");
         assert_eq!(kind(Evidence::new(Payment::CardDeclined)), "card-declined");
@@ -427,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn events_are_equal_and_digested_alike_if_they_say_the_same() {
+    fn equal_events_have_equal_digest_input() {
         let of = |cents| Evidence::new(Payment::Accepted { cents });
         assert_eq!(of(1), of(1));
         assert_ne!(of(1), of(2));

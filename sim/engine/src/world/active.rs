@@ -5,7 +5,82 @@ use std::time::Duration;
 
 use crate::fault::Fault;
 
-/// A fault that is on.
+/// The injected faults that have not ended. The network keeps those that wait for a packet.
+#[derive(Default)]
+pub(super) struct Faults {
+    pub(super) active: Vec<Active>,
+    /// The time of the latest heal.
+    pub(super) healed_ns: Option<u64>,
+    /// The latest retry that an exponential backoff may make after a fault that has ended.
+    pub(super) retried_by_ns: u64,
+    next_id: u64,
+    stalls: Vec<ArmedStall>,
+    messages: Vec<MessageFault>,
+}
+
+impl Faults {
+    /// The id that the next active fault will get.
+    pub(super) fn next_id(&self) -> u64 {
+        self.next_id
+    }
+
+    /// Registers an active fault without scheduling its end, and returns its id.
+    pub(super) fn activate(
+        &mut self,
+        fault: Fault,
+        state: State,
+        cause: Cause,
+        now_ns: u64,
+    ) -> u64 {
+        let id = self.next_id;
+        self.next_id += 1;
+        self.active.push(Active { id, fault, state, cause, since_ns: now_ns });
+        id
+    }
+
+    /// Removes a fault, if it is still active.
+    pub(super) fn deactivate(&mut self, id: u64, now_ns: u64) -> Option<Active> {
+        let active = self.active.remove(self.active.iter().position(|active| active.id == id)?);
+        let retry_ns = now_ns.saturating_add(now_ns - active.since_ns);
+        self.retried_by_ns = self.retried_by_ns.max(retry_ns);
+        Some(active)
+    }
+
+    pub(super) fn arm_stall(&mut self, host: usize, point: &str, fault: Fault) {
+        self.stalls.push(ArmedStall { host, point: point.into(), fault });
+    }
+
+    pub(super) fn take_stall(&mut self, host: usize, point: &str) -> Option<Fault> {
+        let index = self.stalls.iter().position(|stall| stall.host == host && stall.point == point);
+        Some(self.stalls.remove(index?).fault)
+    }
+
+    pub(super) fn arm_message(&mut self, fault: MessageFault) {
+        self.messages.push(fault);
+    }
+
+    /// Counts a message against the first matching fault, and returns how to deliver it.
+    pub(super) fn take_delivery(&mut self, is_match: impl Fn(&MessageFault) -> bool) -> Delivery {
+        let Some(index) = self.messages.iter().position(is_match) else { return Delivery::Once };
+        let fault = &mut self.messages[index];
+        fault.left -= 1;
+        if fault.left == 0 { self.messages.remove(index).delivery } else { fault.delivery }
+    }
+
+    /// Whether no fault is active or armed.
+    pub(super) fn is_empty(&self) -> bool {
+        self.active.is_empty() && self.stalls.is_empty() && self.messages.is_empty()
+    }
+
+    /// Cancels the armed faults, as part of a heal.
+    pub(super) fn disarm(&mut self, now_ns: u64) {
+        self.healed_ns = Some(now_ns);
+        self.stalls.clear();
+        self.messages.clear();
+    }
+}
+
+/// A fault that is in effect.
 pub(super) struct Active {
     pub(super) id: u64,
     pub(super) fault: Fault,
@@ -14,40 +89,32 @@ pub(super) struct Active {
     pub(super) since_ns: u64,
 }
 
-/// Why a fault is on.
+/// The origin of a fault.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cause {
-    /// It is the one with this index in the plan.
+    /// The planned fault with this index.
     Plan(usize),
-    /// Code on this host struck by hand.
+    /// Code on this host injected it manually.
     Host(usize),
-    /// It follows from another, or from what a process does itself.
+    /// It results from another fault or from a process's own action.
     Other,
 }
 
-/// What is special about a fault that is on.
+/// State specific to the kind of an active fault.
 pub(super) enum State {
-    /// Nothing.
+    /// The fault needs no state.
     Plain,
-    /// It stops a task, which is woken so at the end.
-    Stalls { host: usize, task: Option<Waker> },
-    /// It is between two crashes of a loop.
-    Rests,
+    /// A stall, with the waker of the task that it blocks.
+    Stall { host: usize, task: Option<Waker> },
+    /// A crash loop whose host is up between two crashes.
+    BetweenCrashes,
 }
 
-/// Faults that have struck and wait for what they can take hold of. (Those that wait for a
-/// packet are kept by the network.)
-#[derive(Default)]
-pub(super) struct Waiting {
-    pub(super) stalls: Vec<WaitingStall>,
-    pub(super) messages: Vec<MessageFault>,
-}
-
-/// A stall that waits for a task to come by.
-pub(super) struct WaitingStall {
-    pub(super) host: usize,
-    pub(super) point: String,
-    pub(super) fault: Fault,
+/// A stall that waits for a task to reach its failpoint.
+struct ArmedStall {
+    host: usize,
+    point: String,
+    fault: Fault,
 }
 
 /// A fault that waits for messages of its kind.
@@ -55,12 +122,12 @@ pub(super) struct MessageFault {
     pub(super) from: usize,
     pub(super) to: usize,
     pub(super) kind: String,
-    /// How many of them it strikes.
+    /// The number of messages still to be affected.
     pub(super) left: u32,
     pub(super) delivery: Delivery,
 }
 
-/// How the sender must deliver a [message](crate::message).
+/// The way in which the sender must deliver a [message](crate::message).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 #[must_use = "the sender must act on the delivery"]
 pub enum Delivery {

@@ -1,48 +1,47 @@
-//! What a run may use up, and who is to blame when it has.
+//! The step and memory limits of a run, and the host to report when one is exceeded.
 
 use std::mem::size_of;
 
 use super::WorldConfig;
-use super::engine::{Core, Happening};
+use super::engine::{Core, ScheduledEvent};
 use super::record::Record;
 use crate::kernel::packet::Packet;
 
-/// The memory is counted once in so many steps.
+/// The interval between memory measurements.
 const STEPS_BETWEEN_COUNTS: u64 = 1 << 12;
 
-/// A budget that is used up, and the host that used up most of it.
+/// An exceeded limit, and the host that consumed the largest share.
 pub(super) enum Exceeded {
     Steps { host: usize },
     Memory { host: usize },
 }
 
 impl Core {
-    /// Whether the run may go on.
+    /// Returns the exceeded limit, if any.
     pub(super) fn check_budgets(&mut self, config: &WorldConfig) -> Option<Exceeded> {
-        if self.steps < self.memory_counted_at.min(config.steps_max) {
+        if self.scheduler.steps < self.scheduler.memory_counted_at.min(config.steps_max) {
             return None;
         }
-        self.count(config)
+        self.measure(config)
     }
 
     #[cold]
-    fn count(&mut self, config: &WorldConfig) -> Option<Exceeded> {
-        if self.steps >= config.steps_max {
-            let host = greatest(self.hosts.iter().map(|host| host.effort.polls));
+    fn measure(&mut self, config: &WorldConfig) -> Option<Exceeded> {
+        if self.scheduler.steps >= config.steps_max {
+            let host = largest_share(self.hosts.iter().map(|host| host.poll_counts.polls));
             return Some(Exceeded::Steps { host });
         }
-        self.memory_counted_at = self.steps + STEPS_BETWEEN_COUNTS;
+        self.scheduler.memory_counted_at = self.scheduler.steps + STEPS_BETWEEN_COUNTS;
         let memory = self.memory();
-        let is_too_much = memory.iter().sum::<u64>() > config.memory_max_bytes;
-        is_too_much.then(|| Exceeded::Memory { host: greatest(memory.into_iter()) })
+        let is_exceeded = memory.iter().sum::<u64>() > config.memory_max_bytes;
+        is_exceeded.then(|| Exceeded::Memory { host: largest_share(memory.into_iter()) })
     }
 
-    /// How many bytes the world keeps because of each host: its events, and the packets that
-    /// it has sent and that have not arrived.
+    /// The bytes that the world retains for each host: its events, and its undelivered packets.
     fn memory(&self) -> Vec<u64> {
         let mut memory: Vec<_> = self.hosts.iter().map(|host| host.record_bytes).collect();
-        for what in self.queue.iter() {
-            if let Happening::Arrival { from, packet, .. } = what {
+        for event in self.queue.iter() {
+            if let ScheduledEvent::Arrival { from, packet, .. } = event {
                 memory[*from] += packet_bytes(packet);
             }
         }
@@ -60,7 +59,7 @@ impl Core {
     }
 }
 
-/// How many bytes a record takes, if its event takes so many when it is written down.
+/// The size of a record whose event serializes to `written` bytes.
 pub(super) fn record_bytes(written: usize) -> u64 {
     (size_of::<Record>() + written) as u64
 }
@@ -69,8 +68,8 @@ fn packet_bytes(packet: &Packet) -> u64 {
     (size_of::<Packet>() + packet.data().len()) as u64
 }
 
-/// The first of the hosts with the greatest share.
-fn greatest(shares: impl Iterator<Item = u64>) -> usize {
+/// The index of the first host with the largest share.
+fn largest_share(shares: impl Iterator<Item = u64>) -> usize {
     let shares = shares.enumerate();
     shares.max_by_key(|(host, share)| (*share, usize::MAX - host)).map_or(0, |(host, _)| host)
 }

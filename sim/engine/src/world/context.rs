@@ -1,8 +1,8 @@
-//! Which host of which world the running code belongs to.
+//! The thread-local world and host of the running code.
 //!
-//! A thread runs one host at a time. For that time, and for that time only, a thread-local
-//! names it; so code under test needs no handle to reach its clock, its points and its
-//! evidence, and worlds on other threads stay apart.
+//! A thread runs one host at a time, and a thread-local identifies it for that time only. Code
+//! under test therefore needs no handle to reach its clock, failpoints and events, and worlds on
+//! different threads are independent.
 
 use std::cell::{Cell, RefCell};
 use std::panic::PanicHookInfo;
@@ -13,27 +13,28 @@ use std::time::Duration;
 
 use tracing::dispatcher::{self, DefaultGuard, Dispatch};
 
-use super::deferred::{Later, Panic};
+use super::deferred::{Deferred, Panic};
 pub(crate) use super::engine::Core;
 use super::own_panic;
+use super::seat::Place;
 
 /// A world, and one of its hosts.
 type Current = Option<(Rc<RefCell<Core>>, usize)>;
 
 thread_local! {
     /// Keeps the world's subscriber installed on a host's extra thread.
-    static LISTENS: RefCell<Option<DefaultGuard>> = const { RefCell::new(None) };
+    static SUBSCRIBER_GUARD: RefCell<Option<DefaultGuard>> = const { RefCell::new(None) };
     static CURRENT: RefCell<Current> = const { RefCell::new(None) };
-    /// Whether there is one. It can be asked at any time, also by who is just allocating memory.
+    /// Whether `CURRENT` is set. Safe to read at any time, even from within the allocator.
     static IS_ON_HOST: Cell<bool> = const { Cell::new(false) };
-    /// What its monotonic clock shows, once somebody has asked: a runtime does so all the time, and while a host
-    /// has its turn no time passes, unless it sleeps.
-    static SHOWN: Cell<Option<Duration>> = const { Cell::new(None) };
+    /// The cached reading of the host's monotonic clock. A runtime reads it constantly, and it
+    /// changes during a turn only if the host sleeps.
+    static CACHED_UPTIME: Cell<Option<Duration>> = const { Cell::new(None) };
     /// Whether a world on this thread has started and not been dropped yet.
-    static WORLD_LIVES: Cell<bool> = const { Cell::new(false) };
-    /// What the world still has to see to.
-    static LATER: RefCell<Vec<Later>> = const { RefCell::new(Vec::new()) };
-    /// The first panic inside a host since somebody asked.
+    static HAS_WORLD: Cell<bool> = const { Cell::new(false) };
+    /// Wake-ups that the world has yet to apply.
+    static DEFERRED: RefCell<Vec<Deferred>> = const { RefCell::new(Vec::new()) };
+    /// The first panic inside a host since the last [`take_panic`].
     static PANIC: RefCell<Option<Panic>> = const { RefCell::new(None) };
 }
 
@@ -49,36 +50,37 @@ pub(crate) fn with_current<R>(f: impl FnOnce(&mut Core, usize) -> R) -> Option<R
     })
 }
 
-/// The same for questions that can come at any time: `None` also where the world itself is at work.
-pub(super) fn if_free<R>(f: impl FnOnce(&mut Core, usize) -> R) -> Option<R> {
+/// Like [`with_current`], but safe to call at any time. Also returns `None` while the engine itself
+/// is running.
+pub(super) fn try_with_current<R>(f: impl FnOnce(&mut Core, usize) -> R) -> Option<R> {
     if !IS_ON_HOST.get() {
         return None;
     }
-    let ask = |current: &RefCell<Current>| {
+    let call = |current: &RefCell<Current>| {
         let current = current.try_borrow().ok()?;
         let (core, host) = current.as_ref()?;
         let mut core = core.try_borrow_mut().ok()?;
         Some(f(&mut core, *host))
     };
-    CURRENT.try_with(ask).ok().flatten()
+    CURRENT.try_with(call).ok().flatten()
 }
 
-/// What the monotonic clock of the current host shows; `clock` looks at it.
-pub(super) fn shown(clock: impl FnOnce(&mut Core, usize) -> Duration) -> Option<Duration> {
+/// Returns the current host's monotonic time, and calls `clock` only if it is not cached.
+pub(super) fn cached_uptime(clock: impl FnOnce(&mut Core, usize) -> Duration) -> Option<Duration> {
     if !IS_ON_HOST.get() {
         return None;
     }
-    if let Some(shown) = SHOWN.get() {
-        return Some(shown);
+    if let Some(uptime) = CACHED_UPTIME.get() {
+        return Some(uptime);
     }
-    let shown = if_free(clock)?;
-    SHOWN.set(Some(shown));
-    Some(shown)
+    let uptime = try_with_current(clock)?;
+    CACHED_UPTIME.set(Some(uptime));
+    Some(uptime)
 }
 
-/// The current host has slept.
-pub(super) fn time_has_passed() {
-    SHOWN.set(None);
+/// Invalidates the cached time after the current host has slept.
+pub(super) fn invalidate_cached_uptime() {
+    CACHED_UPTIME.set(None);
 }
 
 /// Whether the calling code runs on a simulated host.
@@ -86,18 +88,18 @@ pub(crate) fn is_simulated() -> bool {
     CURRENT.try_with(|current| current.borrow().is_some()).unwrap_or(false)
 }
 
-/// Whether the world of the calling code is answering a question.
-fn is_at_work() -> bool {
+/// Whether the engine is handling a call from the current host.
+fn is_in_engine() -> bool {
     CURRENT.with_borrow(|current| {
         current.as_ref().is_some_and(|(core, _)| core.try_borrow_mut().is_err())
     })
 }
 
-/// Does something that is not the doing of the calling host: whatever it asks for, the machine answers, and no turn is
-/// given away meanwhile.
+/// Runs `f` outside the current host: its system calls reach the real machine, and the thread keeps
+/// its turn.
 pub(super) fn aside<R>(f: impl FnOnce() -> R) -> R {
-    struct Back(Current, bool);
-    impl Drop for Back {
+    struct Restore(Current, bool);
+    impl Drop for Restore {
         fn drop(&mut self) {
             if self.0.is_some() {
                 set_current(self.0.take());
@@ -106,8 +108,8 @@ pub(super) fn aside<R>(f: impl FnOnce() -> R) -> R {
         }
     }
     let current = |current: &RefCell<Current>| current.try_borrow_mut().ok()?.take();
-    let back = Back(CURRENT.try_with(current).ok().flatten(), IS_ON_HOST.get());
-    if back.0.is_some() {
+    let restore = Restore(CURRENT.try_with(current).ok().flatten(), IS_ON_HOST.get());
+    if restore.0.is_some() {
         IS_ON_HOST.set(false);
     }
     f()
@@ -133,92 +135,77 @@ pub fn on_host_flag() -> *const bool {
     IS_ON_HOST.with(Cell::as_ptr)
 }
 
-/// Has the world see to something as soon as it can, if there is one on this thread.
-pub(super) fn later(what: Later) {
-    if IS_ON_HOST.get() || WORLD_LIVES.get() {
-        // Where it fails the thread is about to end, and has nobody to wake any more.
-        let _ = LATER.try_with(|later| later.borrow_mut().push(what));
+/// Queues a wake-up for the world on this thread, if there is one.
+pub(super) fn defer(wake_up: Deferred) {
+    if IS_ON_HOST.get() || HAS_WORLD.get() {
+        // This fails only while the thread exits, when there is nothing left to wake.
+        let _ = DEFERRED.try_with(|deferred| deferred.borrow_mut().push(wake_up));
     }
 }
 
-/// Whether there is something to see to.
-pub(super) fn has_later() -> bool {
-    LATER.with_borrow(|later| !later.is_empty())
+pub(super) fn has_deferred() -> bool {
+    DEFERRED.with_borrow(|deferred| !deferred.is_empty())
 }
 
-/// What there is to see to.
-pub(super) fn take_later() -> Vec<Later> {
-    LATER.take()
+pub(super) fn take_deferred() -> Vec<Deferred> {
+    DEFERRED.take()
 }
 
 /// Makes a host the current one until the guard is dropped.
-pub(super) fn enter(core: &Rc<RefCell<Core>>, host: usize) -> Entered {
+pub(super) fn enter(core: &Rc<RefCell<Core>>, host: usize) -> HostGuard {
     set_current(Some((Rc::clone(core), host)));
-    Entered
+    HostGuard
 }
 
 fn set_current(current: Current) {
     IS_ON_HOST.set(current.is_some());
-    SHOWN.set(None);
+    CACHED_UPTIME.set(None);
     CURRENT.set(current);
 }
 
-/// Where code runs: in which world, and on which host. It goes with the turn from one thread of the host to
-/// another.
-pub struct Place(Rc<RefCell<Core>>, usize);
+/// Returns the calling code's world and host, unless the engine itself is running.
+pub(super) fn current() -> Current {
+    if !IS_ON_HOST.get() {
+        return None;
+    }
+    let current = |current: &RefCell<Current>| {
+        current.try_borrow().ok()?.clone().filter(|(core, _)| core.try_borrow_mut().is_ok())
+    };
+    CURRENT.try_with(current).ok().flatten()
+}
 
 impl Place {
-    pub(super) fn new(core: &Rc<RefCell<Core>>, host: usize) -> Self {
-        Self(Rc::clone(core), host)
-    }
-
-    /// Where the calling code runs, if it does on a host.
-    pub(super) fn current() -> Option<Self> {
-        if !IS_ON_HOST.get() {
-            return None;
-        }
-        let current = |current: &RefCell<Current>| {
-            let current = current.try_borrow().ok()?;
-            let (core, host) = current.as_ref()?;
-            core.try_borrow_mut().ok()?;
-            Some(Self::new(core, *host))
-        };
-        CURRENT.try_with(current).ok().flatten()
-    }
-
-    pub(super) fn parts(&self) -> (&Rc<RefCell<Core>>, usize) {
-        (&self.0, self.1)
-    }
-
-    /// The calling thread is there from now on.
+    /// Makes this the calling thread's current host.
     pub fn enter(self) {
-        listen_on_thread(self.0.borrow().listener.as_ref());
-        set_current(Some((self.0, self.1)));
+        let core: Rc<RefCell<Core>> = self.core.downcast().expect("a place holds a core");
+        listen_on_thread(core.borrow().thread_reports.listener.as_ref());
+        set_current(Some((core, self.host)));
     }
 
-    /// The calling thread is nowhere any more.
+    /// Detaches the calling thread from its host.
     pub fn leave() {
         Self::report();
         set_current(None);
     }
 
-    /// Has the world know of what has happened on the calling thread, which is not its own.
+    /// Passes the calling thread's panic and deferred wake-ups to the world, which runs on another
+    /// thread.
     pub fn report() {
-        let (panic, later) = (take_panic(), take_later());
+        let (panic, deferred) = (take_panic(), take_deferred());
         with_current(|core, _| {
-            core.panic = core.panic.take().or(panic);
-            core.later.extend(later);
+            core.thread_reports.panic = core.thread_reports.panic.take().or(panic);
+            core.thread_reports.deferred.extend(deferred);
         });
     }
 }
 
-/// See [`enter`].
-pub(super) struct Entered;
+/// The guard returned by [`enter`].
+pub(super) struct HostGuard;
 
-impl Drop for Entered {
+impl Drop for HostGuard {
     fn drop(&mut self) {
         set_current(None);
-        // Not one of a task, which would have been caught: nobody else will say it.
+        // tokio catches the panics of tasks. Any other panic would go unreported.
         if std::thread::panicking()
             && let Some(panic) = take_panic()
         {
@@ -227,13 +214,13 @@ impl Drop for Entered {
     }
 }
 
-/// The right to be the world of this thread.
-pub(super) struct Lives;
+/// A world's exclusive claim on the current thread.
+pub(super) struct ThreadClaim;
 
-impl Lives {
+impl ThreadClaim {
     pub(super) fn claim() -> Self {
         assert!(
-            !WORLD_LIVES.replace(true),
+            !HAS_WORLD.replace(true),
             "another holdover world has started on this thread and still exists: \
              drop it first, or run each world on a thread of its own",
         );
@@ -241,19 +228,18 @@ impl Lives {
     }
 }
 
-impl Drop for Lives {
+impl Drop for ThreadClaim {
     fn drop(&mut self) {
-        take_later();
-        WORLD_LIVES.set(false);
+        take_deferred();
+        HAS_WORLD.set(false);
     }
 }
 
-/// Takes note of panics inside hosts.
+/// Installs the hook that records panics inside hosts.
 ///
-/// A panic in a spawned task ends up in a `JoinHandle` that nobody may be waiting for, and
-/// what would be seen of it is a system that hangs. Tokio's stable interface reports it
-/// nowhere else, hence the process-wide hook. It leaves every panic outside of hosts to the
-/// hook that was there before.
+/// A spawned task's panic is stored in a `JoinHandle` that may never be awaited, so the system
+/// would merely appear to hang. Stable tokio reports it nowhere else, hence the process-wide hook.
+/// Panics outside hosts go to the previous hook.
 pub(super) fn watch_panics() {
     static INSTALLED: Once = Once::new();
     INSTALLED.call_once(|| {
@@ -264,11 +250,11 @@ pub(super) fn watch_panics() {
             if !is_simulated() {
                 return previous(info);
             }
-            let is_of_world = is_at_work();
-            if is_of_world && own_panic::is_in_kernel(info) {
+            let is_in_engine = is_in_engine();
+            if is_in_engine && own_panic::is_in_kernel(info) {
                 message = own_panic::explain(&message);
             }
-            let panic = Panic { message, is_of_world };
+            let panic = Panic { message, is_in_engine };
             PANIC.with_borrow_mut(|first| _ = first.get_or_insert(panic));
         }));
     });
@@ -276,7 +262,7 @@ pub(super) fn watch_panics() {
 
 pub(super) fn describe_panic(info: &PanicHookInfo<'_>) -> String {
     let message = own_panic::message(info.payload());
-    // Tokio's own words, and they do not say what to do here.
+    // tokio's messages do not explain the fix in a simulation.
     let hint = if message.contains("IO is disabled") {
         "; this is a real socket: add `.isolated()` to the system, use holdover::net, or add \
          `use holdover_unchanged as _;`"
@@ -295,11 +281,11 @@ pub(super) fn take_panic() -> Option<Panic> {
     PANIC.take()
 }
 
-/// Has the world hear what the calling thread of a host logs, until that ends.
+/// Installs the world's subscriber on the calling thread until the thread exits.
 fn listen_on_thread(listener: Option<&Dispatch>) {
-    LISTENS.with_borrow_mut(|listens| {
-        if listens.is_none() {
-            *listens = listener.map(dispatcher::set_default);
+    SUBSCRIBER_GUARD.with_borrow_mut(|guard| {
+        if guard.is_none() {
+            *guard = listener.map(dispatcher::set_default);
         }
     });
 }

@@ -19,7 +19,7 @@ pub const SYNC: &str = "sync";
 /// # let mut world = World::new(Seed(1), WorldConfig::default());
 /// # use holdover::{fault::{Fault, PlannedFault, Trigger}, fs};
 /// world.host("bell", || async {
-///     emit(fs::exists("/rung")); // Whether it remembers.
+///     emit(fs::exists("/rung")); // Whether the file has survived.
 ///     fs::write("/rung", "once").unwrap();
 ///     fs::sync_dir("/").unwrap();
 ///     fs::write("/rung", "twice").unwrap();
@@ -34,14 +34,15 @@ pub const SYNC: &str = "sync";
 pub const WRITE: &str = "write";
 
 /// A host's disk.
+#[derive(Default)]
 pub(super) struct Disk {
     pub(super) files: Files,
     filesystem: Filesystem,
     /// Whether the host is an external process, whose supervisor mirrors its files here.
     pub(super) is_external: bool,
-    /// The files that were there from the start.
-    delivered: Vec<(String, Vec<u8>)>,
-    /// How many faults make writes and syncs fail.
+    /// The files of the initial image.
+    image: Vec<(String, Vec<u8>)>,
+    /// The number of faults that fail writes and syncs.
     failing: u32,
     /// The number of faults that make syncs drop dirty pages.
     failing_syncs: u32,
@@ -53,21 +54,21 @@ pub(super) struct Disk {
     latency_ns: u64,
     /// The latency that the calling thread has yet to wait for.
     pub(super) delay_ns: u64,
-    /// By how much the faults that are on slow each call down ...
+    /// The delay that the active `Slow` faults add to each call.
     slowed_ns: u64,
-    /// ... and until when the calls so far block the process.
+    /// The time until which earlier slow calls block the process.
     blocks_until_ns: u64,
-    /// How many faults have filled it up, and how much room they left.
+    /// The number of faults that limit the free space to `free_bytes`.
     fills: u32,
     free_bytes: u64,
-    /// The last write, as long as it is not synced.
+    /// The last write, until it is synced.
     last_write: Option<Write>,
     /// The files when the process died, until it is dropped. Its current poll and its destructors
     /// still run, and must have no effect.
     at_death: Option<Snapshot>,
-    /// What the last failure of the power leaves, until the process is gone.
+    /// A power loss that is applied once the process has been dropped.
     loss: Option<Loss>,
-    /// When backups are taken; `None` if nobody will want any.
+    /// `None` unless the plan restores this disk.
     backups: Option<Backups>,
     restores: u32,
 }
@@ -79,23 +80,23 @@ struct Write {
 }
 
 struct Loss {
-    /// What is left of a write that was under way.
+    /// The surviving prefix of a write that was in progress.
     torn: Option<(Inode, u64, Vec<u8>)>,
     survivors: Survivors,
-    left: Left,
+    after_crash: AfterCrash,
 }
 
-/// What is on the disk after a crash.
-enum Left {
-    /// What was synced.
+/// The contents of the disk after a crash.
+enum AfterCrash {
+    /// The synced state.
     Synced,
-    /// What was synced before this time: the disk is replaced by a backup.
+    /// A backup: the state that was synced before this time.
     Backup { before_ns: u64 },
-    /// What was there from the start: there is no backup that is old enough.
-    Nothing,
+    /// The initial image, because no backup is old enough.
+    Image,
 }
 
-/// There is one from when somebody first wanted any, and one at each multiple of `every_ns` after that.
+/// The backup schedule: one at `since_ns`, and one at each later multiple of `every_ns`.
 struct Backups {
     since_ns: u64,
     every_ns: u64,
@@ -103,50 +104,30 @@ struct Backups {
 
 impl Disk {
     pub(super) fn new() -> Self {
-        let mut disk = Self {
-            files: Files::new(),
-            filesystem: Filesystem::default(),
-            is_external: false,
-            delivered: Vec::new(),
-            failing: 0,
-            failing_syncs: 0,
-            failing_metadata: 0,
-            full_metadata: 0,
-            latency_ns: 0,
-            delay_ns: 0,
-            slowed_ns: 0,
-            blocks_until_ns: 0,
-            fills: 0,
-            free_bytes: 0,
-            last_write: None,
-            at_death: None,
-            loss: None,
-            backups: None,
-            restores: 0,
-        };
-        disk.furnish(0);
+        let mut disk = Self::default();
+        disk.write_image(0);
         disk
     }
 
-    /// Puts a file on the disk that is durable and has been there before the host was first switched on.
-    pub(super) fn deliver(&mut self, path: &str, content: Vec<u8>) {
+    /// Adds a durable file to the initial image.
+    pub(super) fn add_to_image(&mut self, path: &str, content: Vec<u8>) {
         // A manual crash may precede the first boot.
-        self.is_cut_off(0);
+        self.apply_losses(0);
         self.files.metadata_fault = None;
         self.files.put(path.as_bytes(), &content, 0);
-        self.delivered.push((path.into(), content));
+        self.image.push((path.into(), content));
     }
 
-    /// Puts on the disk what is there from the start.
-    fn furnish(&mut self, now_ns: u64) {
+    /// Writes the initial image.
+    fn write_image(&mut self, now_ns: u64) {
         self.files.metadata_fault = None;
-        self.files.put_folder(b"/tmp", 0o1777, now_ns);
-        for (path, content) in &self.delivered {
+        self.files.put_directory(b"/tmp", 0o1777, now_ns);
+        for (path, content) in &self.image {
             self.files.put(path.as_bytes(), content, now_ns);
         }
     }
 
-    /// Can be restored from backups that are taken now, and from now on whenever so much time has passed.
+    /// Starts taking backups, now and then every `every_ns`.
     pub(super) fn back_up(&mut self, now_ns: u64, every_ns: u64) {
         if self.backups.is_none() {
             self.backups = Some(Backups { since_ns: now_ns, every_ns });
@@ -167,12 +148,16 @@ impl Disk {
     /// Loses all changes that the filesystem may lose, except for a prefix of the last write.
     pub(super) fn lose_power(&mut self, kept_bytes: u64) {
         let torn = self.last_write.take().and_then(|write| self.tear(&write, kept_bytes));
-        self.loss.get_or_insert(Loss { torn, survivors: Survivors::Nothing, left: Left::Synced });
+        self.loss.get_or_insert(Loss {
+            torn,
+            survivors: Survivors::Nothing,
+            after_crash: AfterCrash::Synced,
+        });
         self.process_killed();
     }
 
     fn lose_power_keeping(&mut self, survivors: Survivors) {
-        self.loss.get_or_insert(Loss { torn: None, survivors, left: Left::Synced });
+        self.loss.get_or_insert(Loss { torn: None, survivors, after_crash: AfterCrash::Synced });
         self.lose_power(0);
     }
 
@@ -198,28 +183,28 @@ impl Disk {
         Some((inode, offset, bytes))
     }
 
-    /// Everything is replaced by the newest backup that was taken by then.
+    /// Replaces the disk with the newest backup taken by `taken_by_ns`.
     fn restore(&mut self, taken_by_ns: Option<u64>) {
         self.lose_power(0);
         self.restores += 1;
-        let left = match (&self.backups, taken_by_ns) {
+        let after_crash = match (&self.backups, taken_by_ns) {
             (Some(Backups { since_ns, every_ns }), Some(by_ns)) if by_ns >= *since_ns => {
-                Left::Backup { before_ns: (by_ns / every_ns * every_ns).max(*since_ns) }
+                AfterCrash::Backup { before_ns: (by_ns / every_ns * every_ns).max(*since_ns) }
             }
-            _ => Left::Nothing,
+            _ => AfterCrash::Image,
         };
         if let Some(loss) = &mut self.loss {
-            loss.left = left;
+            loss.after_crash = after_crash;
         }
     }
 
     /// Applies a kill or a power loss, once the dead process has been dropped.
-    pub(super) fn is_cut_off(&mut self, now_ns: u64) {
+    pub(super) fn apply_losses(&mut self, now_ns: u64) {
         self.files.world_ns = now_ns;
         if let Some(snapshot) = self.at_death.take() {
             self.files.roll_back(snapshot);
         }
-        let Some(Loss { torn, survivors, left }) = self.loss.take() else { return };
+        let Some(Loss { torn, survivors, after_crash }) = self.loss.take() else { return };
         self.files.lose_power(self.filesystem, survivors, now_ns);
         if let Some((inode, offset, bytes)) = torn
             && self.files.has(inode)
@@ -227,19 +212,19 @@ impl Disk {
         {
             self.files.sync(inode, now_ns);
         }
-        match left {
-            Left::Synced => {}
-            Left::Backup { before_ns } => self.files.go_back(before_ns, now_ns),
-            Left::Nothing => {
+        match after_crash {
+            AfterCrash::Synced => {}
+            AfterCrash::Backup { before_ns } => self.files.restore_backup(before_ns, now_ns),
+            AfterCrash::Image => {
                 self.files.wipe(now_ns);
-                self.furnish(now_ns);
+                self.write_image(now_ns);
             }
         }
     }
 
-    /// How much of a write gets through, of which so much lies beyond the end of the file.
+    /// Returns how many of `length` bytes can be written, if `growth` of them extend the file.
     fn admit(&mut self, length: usize, growth: u64) -> io::Result<usize> {
-        self.is_writable()?;
+        self.check_writable()?;
         if self.fills == 0 || growth == 0 {
             return Ok(length);
         }
@@ -255,7 +240,8 @@ impl Disk {
     fn metadata_fault(&self) -> Option<MetadataFault> {
         if self.at_death.is_some() {
             None
-        // A supervisor asks one question for truncations, which `failing` prevents, and removals.
+        // A supervisor makes the same query for truncations, which `failing` prevents, and
+        // removals.
         } else if self.failing_metadata > 0 || self.is_external && self.failing > 0 {
             Some(MetadataFault::Io)
         } else {
@@ -263,7 +249,7 @@ impl Disk {
         }
     }
 
-    fn is_writable(&self) -> io::Result<()> {
+    fn check_writable(&self) -> io::Result<()> {
         if self.failing > 0 { Err(error(EIO)) } else { Ok(()) }
     }
 }

@@ -1,5 +1,5 @@
-//! Events of the vocabulary as `tracing` has them: under one target, the event's name as the message, and the fields of
-//! its [flat form](holdover_events::event::line).
+//! Built-in events in `tracing` form: one target, the event's name as the message, and the fields
+//! of its [flat form](holdover_events::event::line).
 
 use std::borrow::Cow;
 use std::fmt;
@@ -11,15 +11,15 @@ use tracing::{Level, Metadata, Value};
 
 use crate::evidence::{Evidence, Unsaid};
 
-/// The target under which code says what has happened.
+/// The target of logged events.
 pub(super) const TARGET: &str = "holdover";
 
-/// Whether it is [`log`] that says so, of what is evidence already.
-pub(super) fn is_emitted(place: &Metadata<'_>) -> bool {
-    place.module_path() == Some(module_path!())
+/// Whether the call site is [`log`], whose events are already recorded.
+pub(super) fn is_emitted(metadata: &Metadata<'_>) -> bool {
+    metadata.module_path() == Some(module_path!())
 }
 
-/// Logs an event as code would that knows nothing of this crate.
+/// Logs an event as code without a dependency on this crate would.
 pub(super) fn log(event: &event::Event) {
     if !tracing::enabled!(target: TARGET, Level::INFO) {
         return;
@@ -50,11 +50,12 @@ fn value<'a>(fields: &'a Fields<'_>, name: &str) -> Option<&'a dyn Value> {
     })
 }
 
-/// Reads an event that code has logged, and what it does not say.
+/// Parses a logged event, and returns it with the fields that it omits.
 ///
 /// # Errors
 ///
-/// When it is none, in words: which event, which field, and where in the code.
+/// Fails for a malformed event, with a message that names the event, the field and the source
+/// location.
 pub(super) fn read(logged: &tracing::Event<'_>) -> Result<(Evidence, Option<Unsaid>), String> {
     let mut visitor = Visitor::default();
     logged.record(&mut visitor);
@@ -62,10 +63,10 @@ pub(super) fn read(logged: &tracing::Event<'_>) -> Result<(Evidence, Option<Unsa
     if let Some(name) = message.filter(|_| fields.get(line::Field::Event).is_none()) {
         fields.set(line::Field::Event, name);
     }
-    let place = logged.metadata();
-    let source = match (place.file(), place.line()) {
+    let metadata = logged.metadata();
+    let source = match (metadata.file(), metadata.line()) {
         (Some(file), Some(line)) => format!("{file}:{line}"),
-        _ => place.module_path().unwrap_or("an unknown place").to_owned(),
+        _ => metadata.module_path().unwrap_or("an unknown place").to_owned(),
     };
     match fields.read() {
         Ok(line::Read { event, lacks }) => {
@@ -125,7 +126,7 @@ mod tests {
 
     use super::*;
 
-    /// What was logged, and the fields that it could have had.
+    /// A logged event, and the field names of its call site.
     type Read = (Evidence, Vec<&'static str>);
 
     #[derive(Clone, Default)]
@@ -152,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_emitted_outside_of_a_simulation_can_be_read_from_a_log() {
+    fn an_event_emitted_outside_a_simulation_is_logged() {
         let holder = holdover_events::lease::Holder {
             worker: "B".into(),
             epoch: holdover_events::lease::Epoch(42),
@@ -162,7 +163,8 @@ mod tests {
         with_default(reader.clone(), || crate::emit(event.clone()));
         let (read, mut fields) = reader.0.lock().unwrap().remove(0);
         assert_eq!(read, Evidence::Known(event));
-        // Every field of an event has its place; those before it are of the line.
+        // The call site declares every event field. The excluded names describe the log line
+        // itself.
         let is_of_event = |name: &&&str| {
             !["holdover", "event", "host", "number", "order", "at_ns", "source"].contains(*name)
         };

@@ -1,43 +1,42 @@
-//! What will happen and when, in one total order.
+//! The event queue.
 //!
-//! Two things at the same instant happen in the order in which they were scheduled: that
-//! sequence number is what makes the order total, and with it every run repeatable. Only what
-//! somebody does by hand, who has let the instant pass, comes [last](Last).
+//! Events at the same instant are ordered by a sequence number, which makes the order total and
+//! every run repeatable. Manual faults come [last](Last), because the test injects them after the
+//! instant has passed.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-/// A queue of happenings, ordered by time, then by when they were scheduled.
+/// A queue ordered by time, then by insertion.
 #[derive(Debug)]
 pub(super) struct Queue<T> {
-    /// The earliest first.
     heap: BinaryHeap<Reverse<Entry>>,
-    /// What happens, each at its place. What is ordered is moved again and again, and this can be large.
-    things: Vec<Option<T>>,
-    /// Places without a thing.
+    /// The events. They can be large, so the heap moves only their indices.
+    slots: Vec<Option<T>>,
+    /// The indices of vacant slots.
     free: Vec<usize>,
     next_sequence: u64,
 }
 
-/// When something happens, and at which place it is. No two have the same sequence number.
+/// An event's time, unique sequence number and slot.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct Entry {
     at_ns: u64,
     sequence: u64,
-    place: usize,
+    slot: usize,
 }
 
-/// What happens when all else of its instant has: first what ends, then what begins.
+/// The order of events that follow all others at their instant: fault ends, then fault starts.
 #[derive(Clone, Copy)]
 pub(super) enum Last {
     Ends = 1,
     Begins = 2,
 }
 
-/// Sequence numbers from here on are of what happens last.
+/// The first sequence number of such events.
 const LAST: u64 = 1 << 62;
 
-/// All that happens before the hosts are run again.
+/// A group of events that are all handled before the hosts run again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Batch {
     pub(super) at_ns: u64,
@@ -46,67 +45,67 @@ pub(super) struct Batch {
 
 impl<T> Queue<T> {
     pub(super) fn new() -> Self {
-        Self { heap: BinaryHeap::new(), things: Vec::new(), free: Vec::new(), next_sequence: 0 }
+        Self { heap: BinaryHeap::new(), slots: Vec::new(), free: Vec::new(), next_sequence: 0 }
     }
 
-    pub(super) fn push(&mut self, at_ns: u64, what: T) {
-        self.push_from(0, at_ns, what);
+    pub(super) fn push(&mut self, at_ns: u64, event: T) {
+        self.push_from(0, at_ns, event);
     }
 
-    /// The same for what comes last at its instant.
-    pub(super) fn push_last(&mut self, at_ns: u64, last: Last, what: T) {
-        self.push_from(last as u64 * LAST, at_ns, what);
+    /// Like [`push`](Self::push), but after all ordinary events of the instant.
+    pub(super) fn push_last(&mut self, at_ns: u64, last: Last, event: T) {
+        self.push_from(last as u64 * LAST, at_ns, event);
     }
 
-    fn push_from(&mut self, first_sequence: u64, at_ns: u64, what: T) {
+    fn push_from(&mut self, first_sequence: u64, at_ns: u64, event: T) {
         let sequence = first_sequence + self.next_sequence;
         self.next_sequence += 1;
-        let place = self.free.pop().unwrap_or_else(|| {
-            self.things.push(None);
-            self.things.len() - 1
+        let slot = self.free.pop().unwrap_or_else(|| {
+            self.slots.push(None);
+            self.slots.len() - 1
         });
-        self.things[place] = Some(what);
-        self.heap.push(Reverse(Entry { at_ns, sequence, place }));
+        self.slots[slot] = Some(event);
+        self.heap.push(Reverse(Entry { at_ns, sequence, slot }));
     }
 
-    /// What happens next.
+    /// The next batch.
     pub(super) fn next(&self) -> Option<Batch> {
         let Reverse(Entry { at_ns, sequence, .. }) = *self.heap.peek()?;
         Some(Batch { at_ns, is_last: sequence >= LAST })
     }
 
-    /// Everything that is to happen, in no order.
+    /// All scheduled events, in no particular order.
     pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
-        self.things.iter().flatten()
+        self.slots.iter().flatten()
     }
 
-    /// Takes the next thing of this batch.
+    /// Takes the next event of `batch`.
     pub(super) fn pop(&mut self, batch: Batch) -> Option<T> {
         if self.next() != Some(batch) {
             return None;
         }
         let Reverse(entry) = self.heap.pop()?;
-        self.take_at(entry.place)
+        self.take_at(entry.slot)
     }
 
-    fn take_at(&mut self, place: usize) -> Option<T> {
-        self.free.push(place);
-        self.things[place].take()
+    fn take_at(&mut self, slot: usize) -> Option<T> {
+        self.free.push(slot);
+        self.slots[slot].take()
     }
 
-    /// Takes out all that is to happen and that `is_it` is true of, in order, with when it was to be.
-    pub(super) fn take(&mut self, is_it: impl Fn(&T) -> bool) -> Vec<(u64, T)> {
-        if !self.iter().any(&is_it) {
+    /// Removes the matching events, and returns them in order with their times.
+    pub(super) fn take(&mut self, is_match: impl Fn(&T) -> bool) -> Vec<(u64, T)> {
+        if !self.iter().any(&is_match) {
             return Vec::new();
         }
         let entries = std::mem::take(&mut self.heap).into_sorted_vec();
         let (taken, others): (Vec<_>, Vec<_>) = entries
             .into_iter()
-            .partition(|Reverse(entry)| self.things[entry.place].as_ref().is_some_and(&is_it));
+            .partition(|Reverse(entry)| self.slots[entry.slot].as_ref().is_some_and(&is_match));
         self.heap = others.into();
-        // The last is the first in what was sorted.
+        // The sorted entries are latest first.
         let taken = taken.into_iter().rev();
-        taken.filter_map(|Reverse(entry)| Some((entry.at_ns, self.take_at(entry.place)?))).collect()
+        taken.filter_map(|Reverse(entry)| Some((entry.at_ns, self.take_at(entry.slot)?))).collect()
     }
 }
 
@@ -130,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_taken_out_comes_in_order_and_the_rest_stays() {
+    fn take_returns_matches_in_order_and_keeps_the_rest() {
         let mut queue = Queue::new();
         for (at_ns, number) in [(5, 4), (1, 1), (3, 2), (3, 3), (9, 6), (7, 5)] {
             queue.push(at_ns, number);

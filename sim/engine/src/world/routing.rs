@@ -4,7 +4,7 @@ mod retransmission;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use super::engine::{Core, Happening};
+use super::engine::{Core, ScheduledEvent};
 use super::network::{Fate, NO_ANSWER_NS, NO_ROUTE_NS};
 use super::sight::{SightKind, Watches, see};
 use super::tap::{SentPacket, Tapped};
@@ -15,20 +15,20 @@ use crate::kernel::socket::Sockets;
 impl Core {
     pub(super) fn arrive(&mut self, from: usize, to: usize, packet: Packet) {
         // Until the first fault, all data is acknowledged.
-        if !self.fired.is_empty() || !self.hosts[to].has_power() {
+        if !self.history.fired.is_empty() || !self.hosts[to].has_power() {
             self.acknowledge((from, to), &packet);
         }
         let host = &mut self.hosts[to];
         if !host.has_power() {
-            let given_up = packet.given_up();
+            let connect_timeout = packet.connect_timeout();
             if !packet.can_be_lost() {
                 host.inbox.push_back((from, packet));
             }
-            return self.gives_up(from, given_up);
+            return self.schedule_connect_timeout(from, connect_timeout);
         }
-        if !self.taps.arrivals.is_empty() && from != to {
+        if !self.observers.taps.arrivals.is_empty() && from != to {
             let names = [&self.hosts[from].name, &self.hosts[to].name];
-            self.taps.report_arrival(self.now_ns, names, &packet);
+            self.observers.taps.report_arrival(self.now_ns, names, &packet);
         }
         self.sockets(to).deliver(packet);
         self.wake_for_sockets(to);
@@ -37,38 +37,38 @@ impl Core {
     /// Runs the host if a packet or a timer has unblocked it.
     fn wake_for_sockets(&mut self, host: usize) {
         self.note_sockets(host);
-        if self.can_go_on(host) {
+        if self.is_runnable(host) {
             self.mark_ready(host);
         }
     }
 
-    /// The sockets of a host may have something to send.
-    pub(super) fn has_unsent(&mut self, host: usize) {
+    /// Queues a host for the next flush.
+    pub(super) fn mark_unsent(&mut self, host: usize) {
         if !std::mem::replace(&mut self.hosts[host].is_unsent, true) {
-            self.unsent.push_back(host);
+            self.egress.unsent.push_back(host);
         }
     }
 
     pub(crate) fn sockets(&mut self, host: usize) -> &mut Sockets {
         let state = &mut self.hosts[host];
-        let has_short_writes = self.active.iter().any(
+        let has_short_writes = self.faults.active.iter().any(
             |active| matches!(&active.fault, Fault::ShortWrites { host, .. } if **host == *state.name));
         state.sockets.set_conditions(self.now_ns, has_short_writes);
         &mut state.sockets
     }
 
-    /// The sockets of a host may have changed.
+    /// Schedules the packets, timers and wake-ups that result from a change to a host's sockets.
     pub(crate) fn note_sockets(&mut self, host: usize) {
         if self.hosts[host].sockets.has_outgoing() {
-            self.has_unsent(host);
+            self.mark_unsent(host);
         }
         self.schedule_socket_timers(host);
-        while let Some(place) = self.hosts[host].sockets.next_changed() {
-            self.happened(host, place);
+        while let Some(index) = self.hosts[host].sockets.next_changed() {
+            self.readiness_changed(host, index);
         }
     }
 
-    /// The addresses that a name stands for, the best first; none if it stands for nobody.
+    /// The addresses of a host name, the preferred one first. Empty if the name is unknown.
     pub(crate) fn lookup(&self, name: &str) -> &[IpAddr] {
         const LOCALHOST: &[IpAddr] =
             &[IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V6(Ipv6Addr::LOCALHOST)];
@@ -79,72 +79,76 @@ impl Core {
         host.map_or(&[], |host| host.sockets.addresses())
     }
 
-    /// Sends what the sockets of all hosts have to send.
+    /// Sends the pending packets of all hosts.
     pub(super) fn flush(&mut self) {
-        if let Some(host) = self.running {
-            self.has_unsent(host);
+        if let Some(host) = self.scheduler.running() {
+            self.mark_unsent(host);
         }
-        let mut egress = std::mem::take(&mut self.egress);
-        while let Some(from) = self.unsent.pop_front() {
+        let mut packets = std::mem::take(&mut self.egress.buffer);
+        while let Some(from) = self.egress.unsent.pop_front() {
             self.hosts[from].is_unsent = false;
-            self.sockets(from).take_outgoing(&mut egress);
-            for packet in egress.drain(..) {
-                self.leave(from, packet);
+            self.sockets(from).take_outgoing(&mut packets);
+            for packet in packets.drain(..) {
+                self.route(from, packet);
             }
         }
-        self.egress = egress;
-        if self.running.is_none() {
-            for host in self.cut_off.drain(..) {
+        self.egress.buffer = packets;
+        if self.scheduler.running().is_none() {
+            for host in self.egress.cut_off.drain(..) {
                 self.hosts[host].cut_off = false;
             }
         }
     }
 
-    /// A packet leaves its host.
-    fn leave(&mut self, from: usize, packet: Packet) {
-        if self.is_for_name_server(from, &packet) {
+    /// Routes a packet from its host.
+    fn route(&mut self, from: usize, packet: Packet) {
+        if self.serve_dns_query(from, &packet) {
             return;
         }
         let mut targets = self.network.targets(from, &packet);
         let Some(last) = targets.next_back() else {
-            // Nobody answers, until the machine itself gives up.
+            // No host has this address, so the sender's kernel gives up after a timeout.
             if !self.hosts[from].is_down()
-                && let Some(answer) = packet.refusal(Signal::NoRoute)
+                && let Some(refusal) = packet.refusal(Signal::NoRoute)
             {
-                self.arrives(self.now_ns.saturating_add(NO_ROUTE_NS), (from, from), answer);
+                self.schedule_arrival(
+                    self.now_ns.saturating_add(NO_ROUTE_NS),
+                    (from, from),
+                    refusal,
+                );
             }
             return;
         };
         for to in targets {
-            self.leave_for((from, to), packet.clone());
+            self.route_to((from, to), packet.clone());
         }
-        self.leave_for((from, last), packet);
+        self.route_to((from, last), packet);
     }
 
-    fn leave_for(&mut self, (from, to): (usize, usize), packet: Packet) {
+    fn route_to(&mut self, (from, to): (usize, usize), packet: Packet) {
         if from != to && packet.has_data() && !self.hosts[from].is_down() {
             let names = [&self.hosts[from].name, &self.hosts[to].name];
             let sent = || SentPacket::new(self.now_ns, names, &packet);
-            self.taps.report(|| Tapped::Packet(sent()));
+            self.observers.taps.report(|| Tapped::Packet(sent()));
             let due = self.plans.at_packet((from, to), sent);
-            if self.watched.overlaps(Watches::only(SightKind::Leaves)) {
+            if self.observers.wants(Watches::only(SightKind::Leaves)) {
                 let to = self.hosts[to].name.clone();
                 let (is_datagram, data) = (packet.can_be_lost(), packet.data());
                 see!(self, from, Leaves, to: &to, is_datagram: is_datagram, data: data);
             }
             self.locate_packet((from, to), &packet);
             for plan_index in due {
-                self.strike_now(plan_index);
+                self.inject_unflushed(plan_index);
             }
         }
         self.dispatch((from, to), packet);
     }
 
-    /// Decides about a packet that is about to leave its host.
+    /// Sends, holds or drops a packet, depending on the state of its sender.
     pub(super) fn dispatch(&mut self, ends: (usize, usize), packet: Packet) {
         let Some(packet) = self.screen(ends, packet) else { return };
         let host = &mut self.hosts[ends.0];
-        // A frozen process sends nothing, but its kernel answers what arrives.
+        // A frozen process sends nothing, but its kernel still responds.
         if host.frozen > 0 && (host.cut_off || packet.is_from_process()) {
             host.outbox.push_back((ends.1, packet));
         } else {
@@ -161,24 +165,24 @@ impl Core {
     }
 
     pub(super) fn transmit(&mut self, ends: (usize, usize), packet: Packet) {
-        self.packets += 1;
+        self.history.packets += 1;
         match self.network.transmit(self.now_ns, ends, &packet) {
             Fate::Arrives { at_ns, again_at_ns } => {
                 if let Some(again_at_ns) = again_at_ns {
-                    self.arrives(again_at_ns, ends, packet.clone());
+                    self.schedule_arrival(again_at_ns, ends, packet.clone());
                 }
                 let Some(extra_ns) = self.split_over_ns(ends, &packet) else {
-                    return self.arrives(at_ns, ends, packet);
+                    return self.schedule_arrival(at_ns, ends, packet);
                 };
                 for (at_ns, piece) in self.network.split(ends, packet, at_ns, extra_ns) {
-                    self.arrives(at_ns, ends, piece);
+                    self.schedule_arrival(at_ns, ends, piece);
                 }
             }
             Fate::Stopped => {
                 self.acknowledge(ends, &packet);
-                let given_up = packet.given_up();
+                let connect_timeout = packet.connect_timeout();
                 self.network.link(ends.0, ends.1).stop(packet);
-                self.gives_up(ends.0, given_up);
+                self.schedule_connect_timeout(ends.0, connect_timeout);
             }
             Fate::Lost => {}
         }
@@ -186,7 +190,7 @@ impl Core {
 
     /// The time over which the pieces of a packet arrive, if a fault splits it.
     fn split_over_ns(&self, ends: (usize, usize), packet: &Packet) -> Option<u64> {
-        let spreads_ns = self.active.iter().filter_map(|active| match &active.fault {
+        let spreads_ns = self.faults.active.iter().filter_map(|active| match &active.fault {
             Fault::ShortReads { from, to, extra_us, .. }
                 if from != to && (self.host_of(from), self.host_of(to)) == ends =>
             {
@@ -197,19 +201,28 @@ impl Core {
         spreads_ns.max().filter(|_| packet.is_stream_data())
     }
 
-    /// What a host has sent does not arrive for now. If that lasts, this ends its wait.
-    pub(super) fn gives_up(&mut self, host: usize, given_up: Option<Packet>) {
-        if let Some(packet) = given_up {
+    /// Schedules the timeout of a connection request that is blocked.
+    pub(super) fn schedule_connect_timeout(
+        &mut self,
+        host: usize,
+        connect_timeout: Option<Packet>,
+    ) {
+        if let Some(packet) = connect_timeout {
             let at_ns = self.now_ns.saturating_add(NO_ANSWER_NS);
-            self.queue.push(at_ns, Happening::Arrival { from: host, to: host, packet });
+            self.queue.push(at_ns, ScheduledEvent::Arrival { from: host, to: host, packet });
         }
     }
 
-    pub(super) fn arrives(&mut self, at_ns: u64, (from, to): (usize, usize), packet: Packet) {
+    pub(super) fn schedule_arrival(
+        &mut self,
+        at_ns: u64,
+        (from, to): (usize, usize),
+        packet: Packet,
+    ) {
         if !self.admits((from, to), &packet) {
             return;
         }
-        self.digest.packet(at_ns, from, to, &packet);
-        self.queue.push(at_ns, Happening::Arrival { from, to, packet });
+        self.history.digest.packet(at_ns, from, to, &packet);
+        self.queue.push(at_ns, ScheduledEvent::Arrival { from, to, packet });
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use rand_core::Rng as _;
 
 use super::budget::Exceeded;
-use super::context::{self, Lives};
+use super::context::{self, ThreadClaim};
 use super::engine::Core;
 use super::process::Process;
 use super::{RunEnd, World, listener, machine, nanoseconds, threads};
@@ -24,8 +24,11 @@ impl World {
     #[doc(hidden)]
     pub fn wait_for(&mut self, duration: Duration) -> RunEnd {
         let until_ns = self.core.borrow().now_ns.saturating_add(nanoseconds(duration));
-        // A look at a host's timers has no effect unless one is due.
-        self.core.borrow_mut().queue.push(until_ns, super::engine::Happening::Timers { host: 0 });
+        // A timer check has no effect unless a timer is due.
+        self.core
+            .borrow_mut()
+            .queue
+            .push(until_ns, super::engine::ScheduledEvent::Timers { host: 0 });
         self.run_until_ns(until_ns)
     }
 
@@ -40,15 +43,15 @@ impl World {
     }
 
     pub(super) fn run_until_ns(&mut self, deadline_ns: u64) -> RunEnd {
-        if self.lives.is_none() {
-            self.lives = Some(Lives::claim());
+        if self.thread_claim.is_none() {
+            self.thread_claim = Some(ThreadClaim::claim());
             machine::prepare_thread(Some(self.core.borrow().seed));
         }
         let core = Rc::clone(&self.core);
-        let (listener, _listens) = listener::listen();
-        core.borrow_mut().listener = Some(listener);
+        let (listener, _guard) = listener::listen();
+        core.borrow_mut().thread_reports.listener = Some(listener);
         core.borrow_mut().start();
-        core.borrow_mut().stopped = false;
+        core.borrow_mut().ending.stopped = false;
         loop {
             if let Some(end) = self.settle() {
                 return end;
@@ -69,27 +72,27 @@ impl World {
                 core.now_ns = batch.at_ns;
                 batch
             };
-            while core.borrow_mut().happen(batch) {
-                // Before anything else happens, such as a restart at the same instant.
-                self.bury_crashed();
+            while core.borrow_mut().handle_next_event(batch) {
+                // Before the next event, which may be a restart at the same instant.
+                self.drop_crashed();
             }
         }
     }
 
-    /// Lets everything happen that can happen without time passing.
+    /// Runs hosts until all are idle at this instant.
     fn settle(&mut self) -> Option<RunEnd> {
         loop {
-            self.bury_crashed();
+            self.drop_crashed();
             let mut core = self.core.borrow_mut();
-            core.see_to_threads();
-            if core.broken.is_some() {
-                return core.broken.take();
+            core.apply_deferred();
+            if core.ending.broken.is_some() {
+                return core.ending.broken.take();
             }
-            if core.stopped {
+            if core.ending.stopped {
                 return Some(RunEnd::Stopped);
             }
-            if core.ready.is_empty() {
-                if !std::mem::take(&mut core.has_run) && core.unsent.is_empty() {
+            if core.scheduler.is_empty() {
+                if !core.scheduler.take_has_run() && core.egress.unsent.is_empty() {
                     return None;
                 }
                 core.flush();
@@ -99,7 +102,8 @@ impl World {
             if let Some(exceeded) = core.check_budgets(&self.config) {
                 return Some(end_of(&core, &exceeded));
             }
-            let next = core.next_ready();
+            let Core { scheduler, hosts, .. } = &mut *core;
+            let next = scheduler.pop(hosts);
             drop(core);
             if let Some(end) = next.and_then(|host| self.run_host(host)) {
                 return Some(end);
@@ -107,7 +111,7 @@ impl World {
         }
     }
 
-    /// Runs a host until it is idle at this instant; gives an end if that is one of the run.
+    /// Runs a host until it is idle at this instant. Returns `Some` if that ends the run.
     fn run_host(&mut self, host: usize) -> Option<RunEnd> {
         self.pulse.enter(host);
         let machine = &mut self.machines[host];
@@ -129,29 +133,30 @@ impl World {
             let (seed, monotonic_ns) = {
                 let mut core = self.core.borrow_mut();
                 let now_ns = core.now_ns;
-                core.hosts[host].boots(now_ns);
+                core.hosts[host].record_boot(now_ns);
                 core.set_ready(host);
                 (core.stream_of(host, "select").next_u64(), core.monotonic_ns(host))
             };
             let view = {
-                // Its runtime asks the host what time it is, as the code on it will.
+                // The runtime reads the host's clock when it is created.
                 let _host = context::enter(&self.core, host);
                 let process = Process::start(Arc::clone(&self.pulse), seed.to_le_bytes());
                 machine.process.insert(process).view(monotonic_ns)
             };
             let core = &mut *self.core.borrow_mut();
             core.hosts[host].process = Some(view);
-            core.runtimes[host] = machine.process.as_ref().map(Process::metrics);
+            core.scheduler.set_runtime(host, machine.process.as_ref().map(Process::metrics));
         }
         let (polls_max, advance, plain_timers);
         let process = {
             let mut core = self.core.borrow_mut();
-            core.steps += 1;
+            core.scheduler.enter(host);
             let now_ns = core.now_ns;
-            let process = machine.process.as_ref().expect("it was started, if not just now");
-            polls_max =
-                self.config.polls_at_instant_max.saturating_sub(core.hosts[host].effort.at(now_ns));
-            core.running = Some(host);
+            let process = machine.process.as_ref().expect("the process has been started");
+            polls_max = self
+                .config
+                .polls_at_instant_max
+                .saturating_sub(core.hosts[host].poll_counts.at(now_ns));
             advance = (!is_main_frozen).then(|| core.enter_runtime(host));
             plain_timers = core.hosts[host].plain_timers;
             process
@@ -165,22 +170,20 @@ impl World {
             polls + threads::take_turns(&self.core, host, left, &self.pulse)
         };
         let mut core = self.core.borrow_mut();
-        core.running = None;
-        // A host that was run for its timers only, and had none, has done nothing that concerns others.
-        core.has_run |= polls > 0;
+        core.scheduler.leave(polls > 0);
         core.note_sockets(host);
-        if core.stopped || polls >= polls_max {
-            // It was interrupted and has more to do if the run goes on.
-            core.let_run(host);
+        if core.ending.stopped || polls >= polls_max {
+            // It was interrupted, and must continue if the run resumes.
+            core.mark_ready_unthrottled(host);
         }
         let now_ns = core.now_ns;
         let state = &mut core.hosts[host];
-        state.effort.add(now_ns, polls);
-        let panic = context::take_panic().or(core.panic.take());
+        state.poll_counts.add(now_ns, polls);
+        let panic = context::take_panic().or(core.thread_reports.panic.take());
         let state = &mut core.hosts[host];
         let name = || state.name.to_string();
-        // What a task does after its host has crashed did not happen.
-        if let Some(panic) = panic.filter(|panic| panic.is_of_world || !state.is_down()) {
+        // A task's panic after its host has crashed does not count.
+        if let Some(panic) = panic.filter(|panic| panic.is_in_engine || !state.is_down()) {
             return Some(RunEnd::Panicked { host: name(), message: panic.message });
         }
         (polls >= polls_max && !state.is_down()).then(|| RunEnd::Stuck { host: name() })

@@ -111,12 +111,12 @@ pub enum Sight<'a> {
         host: &'a str,
         /// The receiver.
         to: &'a str,
-        /// Whether it is a datagram, and not part of a connection.
+        /// Whether it is a datagram rather than part of a connection.
         is_datagram: bool,
         /// Its data.
         data: &'a Bytes,
     },
-    /// A host is about to sync what it has written.
+    /// A host is about to sync.
     Syncs {
         /// The time.
         at_ns: u64,
@@ -234,7 +234,7 @@ impl Watches {
     pub const fn only(kind: SightKind) -> Self {
         // The kinds of events come after all others.
         const OTHERS: u32 = 14;
-        let place = match kind {
+        let bit = match kind {
             SightKind::Struck => 0,
             SightKind::Ended => 1,
             SightKind::Frozen => 2,
@@ -252,7 +252,7 @@ impl Watches {
             SightKind::Event(kind) => OTHERS + kind as u32,
         };
         const { assert!(EventKind::ALL.len() + OTHERS as usize <= 64) };
-        Self(1 << place)
+        Self(1 << bit)
     }
 
     pub fn overlaps(self, other: Self) -> bool {
@@ -260,17 +260,14 @@ impl Watches {
     }
 }
 
-/// Looks at every sight.
-pub(super) type Watcher = Box<dyn FnMut(&Sight<'_>)>;
-
 /// Reports an observation about a host. Costs nothing without watchers.
 macro_rules! see {
-    ($core:expr, $host:expr, $kind:ident $(, $field:ident: $value:expr)*) => {
-        if $core.watched.overlaps(const { $crate::world::Watches::only($crate::world::SightKind::$kind) }) {
+    ($core:expr, $host:expr, $kind:ident $(, $field:ident: $value:expr)*) => {{
+        use $crate::world::sight::{Sight, SightKind, Watches};
+        if $core.observers.wants(const { Watches::only(SightKind::$kind) }) {
             let host: &str = &$core.hosts[$host].name.clone();
-            let at_ns = $core.now_ns;
-            $core.see(&$crate::world::sight::Sight::$kind { at_ns, host $(, $field: $value)* });
+            $core.observers.see(&Sight::$kind { at_ns: $core.now_ns, host $(, $field: $value)* });
         }
-    };
+    }};
 }
 pub(super) use see;

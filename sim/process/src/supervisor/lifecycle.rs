@@ -11,6 +11,7 @@ use crate::machine::stand_in::StandIns;
 use crate::machine::task::{FutexKey, Serial, State, Thread};
 use crate::machine::timer::Timers;
 use crate::machine::{Machine, clock};
+use crate::rdrand;
 use crate::sandbox::Sandbox;
 use crate::syscall::interface;
 use crate::tracee::{self, Stop, uninterrupted};
@@ -48,7 +49,11 @@ impl Supervisor {
     }
 
     fn spawn_main(&mut self, is_upgraded: bool) -> nix::Result<()> {
-        self.main = self.machine.tasks.add(self.sandbox.start(is_upgraded)?, None, 0)?;
+        let tracee = self.sandbox.start(is_upgraded)?;
+        if self.is_closure {
+            rdrand::patch_process(&self.machine.disk.view, &tracee)?;
+        }
+        self.main = self.machine.tasks.add(tracee, None, 0)?;
         (self.last, self.exit) = ((self.main, self.main), None);
         self.record_start(self.main);
         Ok(())
@@ -134,7 +139,10 @@ impl Supervisor {
         let child = self.machine.tasks.add(parent.tracee.take_child()?, process, clear_on_exit)?;
         let tasks = &mut self.machine.tasks;
         let is_command = tasks.is_command(parent.process);
-        tasks.processes.entry(child).and_modify(|process| process.is_command = is_command);
+        let credentials = tasks.processes[&parent.process].credentials.clone();
+        if let Some(process) = tasks.processes.get_mut(&child) {
+            (process.is_command, process.credentials) = (is_command, credentials);
+        }
         self.record_start(child);
         if is_vfork {
             parent.state = State::Lending(child);
@@ -143,12 +151,16 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Takes over the clock and the random bytes that the kernel passes to a new program.
+    /// Takes over the clock of a new program, and its random bytes from the kernel and the processor.
     pub(super) fn prepare_program(&mut self, thread: &mut Thread) -> nix::Result<()> {
         let machine = &mut self.machine;
         machine.tasks.threads.retain(|_, other| other.process != thread.process);
         machine.tasks.release_lender(thread.process);
         machine.timers.forget(thread.process, true);
+        let process = machine.tasks.processes.get_mut(&thread.process);
+        if let Some(credentials) = process.and_then(|process| process.credentials.as_mut()) {
+            credentials.execute();
+        }
         (thread.serial, thread.visible_id) =
             (thread.process, machine.tasks.processes[&thread.process].visible_id);
         thread.tracee.advance_to_boundary()?;
@@ -163,6 +175,7 @@ impl Supervisor {
                 _ => {}
             }
         }
+        rdrand::patch_process(&machine.disk.view, &thread.tracee)?;
         thread.tracee.finish(Ok(0))
     }
 

@@ -1,12 +1,12 @@
-//! The sockets of a machine: TCP, UDP, and those of Unix.
+//! A machine's TCP, UDP and Unix sockets.
 //!
-//! Calls never wait. What would have to wait fails with `EAGAIN`, and whoever is interested is told when it is
-//! worth another try: by a [`Waker`], or through the [descriptor](super::descriptor) that stands for the
-//! socket. What is to be sent is [taken](Sockets::take_outgoing) by whoever runs the network.
+//! Calls never block; they fail with `EAGAIN` instead. A waiter is notified when it should retry,
+//! through a [`Waker`] or the socket's [descriptor](super::descriptor). The world
+//! [collects](Sockets::take_outgoing) the outgoing packets.
 //!
-//! Made for this world, where connections keep their order and lose nothing. So there is no retransmission,
-//! no congestion, no `TIME_WAIT`. What remains is what applications see of a connection: the handshake, both
-//! ends of both directions, resets, and a writer that is held back by a reader.
+//! The simulated network delivers each connection in order and without loss, so there is no
+//! retransmission, congestion control or `TIME_WAIT`. The behaviour that applications can see
+//! remains: the handshake, half-closes, resets and flow control.
 //!
 //! * [`timeout`]: giving up on a silent peer.
 //! * [`stream`]: connections. [`datagram`]: messages. [`binding`]: addresses and ports.
@@ -48,27 +48,27 @@ use super::error;
 use super::packet::{Packet, Payload};
 
 new_key_type! {
-    /// Which socket, on its machine. No two have had the same.
+    /// Identifies a socket on its machine. Ids are never reused.
     pub(crate) struct SocketId;
 }
 
-/// What a socket carries.
+/// The type of a socket.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Kind {
-    /// Bytes over a connection: TCP.
+    /// A byte stream, such as TCP.
     Stream,
-    /// Messages, each on its own: UDP.
+    /// Separate messages, such as UDP.
     Datagram,
 }
 
-/// The addresses that a socket can have.
+/// An address family.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Family {
     /// IPv4.
     V4,
-    /// IPv6, and IPv4 as well, unless told otherwise.
+    /// IPv6, which includes IPv4 unless `IPV6_V6ONLY` is set.
     V6,
-    /// Paths, within a machine.
+    /// Unix sockets.
     Unix,
 }
 
@@ -76,37 +76,37 @@ pub enum Family {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Capacity {
-    /// How many bytes can be written to a connection that its other end has not read. The last segment may
-    /// go beyond that.
+    /// The number of bytes that a connection accepts before the peer reads them. The last segment
+    /// may exceed this.
     pub stream_bytes: usize,
-    /// How many datagrams wait for their reader; the next ones are lost.
+    /// The length of a socket's datagram queue. Further datagrams are dropped.
     pub datagrams: usize,
 }
 
 impl Default for Capacity {
-    /// About what Linux has without being told anything.
+    /// Roughly the defaults of Linux.
     fn default() -> Self {
         Self { stream_bytes: 2 << 20, datagrams: 256 }
     }
 }
 
 /// All sockets of a machine.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Sockets {
     capacity: Capacity,
     addresses: Vec<IpAddr>,
     all: SlotMap<SocketId, Socket>,
-    /// Those that have a port for themselves.
+    /// The sockets that are bound to each port.
     bound: BTreeMap<(Kind, u16), SmallVec<[SocketId; 1]>>,
     connections: BTreeMap<Ends, SocketId>,
     /// The names of Unix sockets.
     names: BTreeMap<local::Name, SocketId>,
     next_port: u16,
     next_connection: u32,
-    /// Connections with data, or an end, that have not left.
+    /// The connections with data or a `FIN` to send.
     unsent: Vec<SocketId>,
     outgoing: Vec<Packet>,
-    /// Which descriptors stand for sockets that something has happened to.
+    /// The description indices of sockets whose readiness has changed.
     changed: VecDeque<usize>,
     /// Deadlines that the world has yet to schedule.
     requested_timers: Vec<(u64, SocketId)>,
@@ -114,7 +114,7 @@ pub(crate) struct Sockets {
     has_short_writes: bool,
 }
 
-/// The two ends of a connection. The ports come first: they seldom leave anything to compare.
+/// The two ends of a connection. The ports come first, because they usually decide a comparison.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct Ends {
     own_port: u16,
@@ -132,27 +132,27 @@ impl Ends {
 #[derive(Debug)]
 struct Socket {
     family: Family,
-    /// Its own address, once it has one.
+    /// The local address, once it is bound.
     local: Option<SocketAddr>,
     /// The address that it was bound to explicitly, which outlasts a failed `connect`.
     bound_as: Option<SocketAddr>,
-    /// To whom it is connected.
+    /// The address to which it is connected.
     peer: Option<SocketAddr>,
     options: Options,
-    what: What,
-    /// Why the next call fails.
+    state: State,
+    /// The pending error, which the next call returns.
     error: Option<i32>,
-    /// The place of the descriptor through which somebody waits for it.
+    /// The index of its description, if it has a descriptor.
     watched_as: Option<usize>,
     readers: Waiting,
     writers: Waiting,
 }
 
-/// Who waits for a socket: hardly ever more than one.
+/// The tasks that wait for a socket. There is rarely more than one.
 type Waiting = SmallVec<[Waker; 1]>;
 
 #[derive(Debug)]
-enum What {
+enum State {
     /// Neither connected nor listening.
     Unconnected,
     Listener(Listener),
@@ -177,8 +177,8 @@ impl Shutdown {
     /// The readiness of a writable socket in this state.
     fn ready(self, has_input: bool) -> Ready {
         Ready {
-            to_read: has_input || self.reads,
-            to_write: true,
+            is_readable: has_input || self.reads,
+            is_writable: true,
             peer_has_ended: self.reads,
             is_over: self.reads && self.writes,
             has_failed: false,
@@ -186,21 +186,21 @@ impl Shutdown {
     }
 }
 
-/// What somebody waits for.
+/// The kind of readiness that a task waits for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Direction {
     Read,
     Write,
 }
 
-/// What can be done with a socket without waiting.
+/// The readiness of a socket.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of `poll`")]
 pub(crate) struct Ready {
-    /// A read gives data or an end; or a connection can be accepted.
-    pub(crate) to_read: bool,
-    /// A write takes data, or gives an error; or a connection is there that was asked for.
-    pub(crate) to_write: bool,
+    /// A read would return data or end of file, or a connection can be accepted.
+    pub(crate) is_readable: bool,
+    /// A write would accept data or fail, or a pending connection has been established.
+    pub(crate) is_writable: bool,
     /// The peer, or a `shutdown`, has ended the incoming direction.
     pub(crate) peer_has_ended: bool,
     /// Both directions have ended.
@@ -209,27 +209,11 @@ pub(crate) struct Ready {
 }
 
 impl Sockets {
-    /// The first port of those that are given to who does not ask for one.
+    /// The start of the ephemeral port range.
     const FIRST_EPHEMERAL: u16 = 49_152;
 
-    /// Those of a machine with these addresses.
     pub(crate) fn new(addresses: Vec<IpAddr>, capacity: Capacity) -> Self {
-        Self {
-            capacity,
-            addresses,
-            all: SlotMap::default(),
-            bound: BTreeMap::new(),
-            connections: BTreeMap::new(),
-            names: BTreeMap::new(),
-            next_port: Self::FIRST_EPHEMERAL,
-            next_connection: 0,
-            unsent: Vec::new(),
-            outgoing: Vec::new(),
-            changed: VecDeque::new(),
-            requested_timers: Vec::new(),
-            now_ns: 0,
-            has_short_writes: false,
-        }
+        Self { capacity, addresses, next_port: Self::FIRST_EPHEMERAL, ..Self::default() }
     }
 
     /// Sets the time and the fault that apply to the following calls.
@@ -237,11 +221,12 @@ impl Sockets {
         (self.now_ns, self.has_short_writes) = (now_ns, has_short_writes);
     }
 
-    /// All sockets are gone, and nobody is told: the power is off.
+    /// Drops all sockets without notifying their peers.
     pub(crate) fn lose_power(&mut self) {
         let Self { next_port, next_connection, .. } = *self;
         let addresses = std::mem::take(&mut self.addresses);
-        // Nobody mistakes what comes later for what was before.
+        // Keep the counters and slot versions, so that later ports, connections and ids differ from
+        // earlier ones.
         let mut all = std::mem::take(&mut self.all);
         all.clear();
         *self = Self { all, next_port, next_connection, ..Self::new(addresses, self.capacity) };
@@ -249,31 +234,31 @@ impl Sockets {
 
     /// `socket`.
     pub(crate) fn open(&mut self, kind: Kind, family: Family) -> SocketId {
-        let what = match kind {
-            _ if family == Family::Unix => What::Local(Local::new(kind)),
-            Kind::Stream => What::Unconnected,
-            Kind::Datagram => What::Datagrams(Datagrams::default()),
+        let state = match kind {
+            _ if family == Family::Unix => State::Local(Local::new(kind)),
+            Kind::Stream => State::Unconnected,
+            Kind::Datagram => State::Datagrams(Datagrams::default()),
         };
-        self.all.insert(Socket::new(family, what))
+        self.all.insert(Socket::new(family, state))
     }
 
     fn get(&mut self, id: SocketId) -> io::Result<&mut Socket> {
         self.all.get_mut(id).ok_or_else(|| error(EBADF))
     }
 
-    /// `close`: the process wants nothing more of it. A connection lives on until its other end knows that.
+    /// `close`. A connection lingers until its peer has closed too.
     pub(crate) fn close(&mut self, id: SocketId) {
         let Some(socket) = self.all.get_mut(id) else { return };
         socket.watched_as = None;
         (socket.readers, socket.writers) = Default::default();
-        match &socket.what {
-            What::Stream(_) => self.close_stream(id),
-            What::Listener(_) => {
+        match &socket.state {
+            State::Stream(_) => self.close_stream(id),
+            State::Listener(_) => {
                 self.stop_listening(id);
                 self.remove(id);
             }
-            What::Local(_) => self.close_local(id, true),
-            What::Unconnected | What::Datagrams(_) => self.remove(id),
+            State::Local(_) => self.close_local(id, true),
+            State::Unconnected | State::Datagrams(_) => self.remove(id),
         }
     }
 
@@ -288,8 +273,8 @@ impl Sockets {
         // Listeners go first, because they reset the connections that were never accepted.
         // The ids themselves depend on the order in which an earlier process was dropped.
         ids.sort_by_key(|id| {
-            self.all.get(*id).map(|Socket { what, local, peer, .. }| {
-                (!matches!(what, What::Listener(_)), *local, *peer)
+            self.all.get(*id).map(|Socket { state, local, peer, .. }| {
+                (!matches!(state, State::Listener(_)), *local, *peer)
             })
         });
         for id in ids {
@@ -297,7 +282,7 @@ impl Sockets {
         }
     }
 
-    /// Nothing is left of it.
+    /// Removes a socket, and frees its port and addresses.
     fn remove(&mut self, id: SocketId) {
         self.forget_ends(id);
         self.release_port(id);
@@ -314,7 +299,7 @@ impl Sockets {
         }
     }
 
-    /// The addresses by which others know this machine, the first before all others.
+    /// The machine's addresses, the primary one first.
     pub(crate) fn addresses(&self) -> &[IpAddr] {
         &self.addresses
     }
@@ -331,41 +316,40 @@ impl Sockets {
         Ok(self.get(id)?.is_listening())
     }
 
-    /// `getsockname`: what is not bound has the address of nobody.
+    /// `getsockname`. An unbound socket has the wildcard address.
     pub(crate) fn local_address(&mut self, id: SocketId) -> io::Result<SocketAddr> {
         let socket = self.get(id)?;
-        let local = socket.local.unwrap_or_else(|| SocketAddr::new(socket.family.nobody(), 0));
-        Ok(socket.shown(local))
+        let local = socket.local.unwrap_or_else(|| SocketAddr::new(socket.family.wildcard(), 0));
+        Ok(socket.to_user_address(local))
     }
 
     /// `getpeername`.
     pub(crate) fn peer_address(&mut self, id: SocketId) -> io::Result<SocketAddr> {
         let socket = self.get(id)?;
-        let is_open = match &socket.what {
-            What::Stream(stream) => stream.has_peer(),
-            What::Datagrams(_) => true,
-            What::Unconnected | What::Listener(_) | What::Local(_) => false,
+        let is_open = match &socket.state {
+            State::Stream(stream) => stream.has_peer(),
+            State::Datagrams(_) => true,
+            State::Unconnected | State::Listener(_) | State::Local(_) => false,
         };
         let peer = socket.peer.filter(|_| is_open).ok_or_else(|| error(ENOTCONN))?;
-        Ok(socket.shown(peer))
+        Ok(socket.to_user_address(peer))
     }
 
-    /// What can be done without waiting.
     pub(crate) fn ready(&self, id: SocketId) -> Ready {
         let Some(socket) = self.all.get(id) else { return Ready::default() };
-        let ready = match &socket.what {
-            What::Unconnected => Ready { to_write: true, is_over: true, ..Ready::default() },
-            What::Listener(listener) => {
-                Ready { to_read: listener.has_connections(), ..Ready::default() }
+        let ready = match &socket.state {
+            State::Unconnected => Ready { is_writable: true, is_over: true, ..Ready::default() },
+            State::Listener(listener) => {
+                Ready { is_readable: listener.has_connections(), ..Ready::default() }
             }
-            What::Stream(stream) => stream.ready(&self.capacity),
-            What::Datagrams(datagrams) => datagrams.ready(),
-            What::Local(local) => self.local_ready(local),
+            State::Stream(stream) => stream.ready(&self.capacity),
+            State::Datagrams(datagrams) => datagrams.ready(),
+            State::Local(local) => self.local_ready(local),
         };
         Ready { has_failed: socket.error.is_some(), ..ready }
     }
 
-    /// Wakes somebody when it is worth another try.
+    /// Registers a waker for the socket's next change in `direction`.
     pub(crate) fn wait(&mut self, id: SocketId, direction: Direction, waker: &Waker) {
         let Some(socket) = self.all.get_mut(id) else { return waker.wake_by_ref() };
         let waiting = match direction {
@@ -377,20 +361,20 @@ impl Sockets {
         }
     }
 
-    /// From now on the descriptor at this place is named when something happens to the socket.
-    pub(crate) fn watch(&mut self, id: SocketId, place: usize) {
+    /// Reports the socket's changes under the description index `index`.
+    pub(crate) fn watch(&mut self, id: SocketId, index: usize) {
         if let Some(socket) = self.all.get_mut(id) {
-            socket.watched_as = Some(place);
+            socket.watched_as = Some(index);
         }
     }
 
-    /// The next descriptor of a socket that something has happened to.
+    /// Takes the description index of the next socket that has changed.
     pub(crate) fn next_changed(&mut self) -> Option<usize> {
         self.changed.pop_front()
     }
 
-    /// Something has happened that somebody may be waiting for.
-    fn tell(&mut self, id: SocketId, directions: &[Direction]) {
+    /// Notifies the tasks and the descriptor that wait for a socket.
+    fn notify(&mut self, id: SocketId, directions: &[Direction]) {
         let Some(socket) = self.all.get_mut(id) else { return };
         self.changed.extend(socket.watched_as);
         for direction in directions {
@@ -404,7 +388,7 @@ impl Sockets {
         }
     }
 
-    /// A packet arrives that is for this machine.
+    /// Handles an incoming packet.
     pub(crate) fn deliver(&mut self, packet: Packet) {
         match packet.payload {
             Payload::Segment(_) => self.deliver_segment(packet),
@@ -413,31 +397,31 @@ impl Sockets {
         }
     }
 
-    /// Whether there is something to send.
+    /// Whether any packet may be waiting to leave.
     pub(crate) fn has_outgoing(&self) -> bool {
         !(self.outgoing.is_empty() && self.unsent.is_empty())
     }
 
-    /// Takes all that is to be sent, in the order in which it leaves.
+    /// Moves all outgoing packets to `packets`, in order.
     pub(crate) fn take_outgoing(&mut self, packets: &mut Vec<Packet>) {
         let mut unsent = std::mem::take(&mut self.unsent);
         for id in unsent.drain(..) {
             self.send_written(id);
         }
-        self.unsent = unsent; // Nobody writes meanwhile, and it keeps its allocation.
+        self.unsent = unsent; // Still empty, so reuse the allocation.
         packets.append(&mut self.outgoing);
     }
 }
 
 impl Socket {
-    fn new(family: Family, what: What) -> Self {
+    fn new(family: Family, state: State) -> Self {
         Self {
             family,
             local: None,
             bound_as: None,
             peer: None,
             options: Options::default(),
-            what,
+            state,
             error: None,
             watched_as: None,
             readers: Waiting::new(),
@@ -446,14 +430,15 @@ impl Socket {
     }
 
     fn is_listening(&self) -> bool {
-        match &self.what {
-            What::Local(local) => local.is_listening(),
-            what => matches!(what, What::Listener(_)),
+        match &self.state {
+            State::Local(local) => local.is_listening(),
+            state => matches!(state, State::Listener(_)),
         }
     }
 
-    /// An address as it is shown to who has this socket: one of IPv6 knows IPv4 by mapped addresses.
-    fn shown(&self, address: SocketAddr) -> SocketAddr {
+    /// Converts an internal address to the socket's family. An IPv6 socket sees IPv4 addresses as
+    /// mapped ones.
+    fn to_user_address(&self, address: SocketAddr) -> SocketAddr {
         match (self.family, address) {
             (Family::V6, SocketAddr::V4(v4)) => {
                 SocketAddr::new(v4.ip().to_ipv6_mapped().into(), v4.port())
@@ -463,7 +448,7 @@ impl Socket {
     }
 }
 
-/// The same address, always in the same form.
+/// Converts an IPv4-mapped address to IPv4.
 fn canonical(address: SocketAddr) -> SocketAddr {
     SocketAddr::new(address.ip().to_canonical(), address.port())
 }

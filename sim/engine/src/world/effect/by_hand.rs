@@ -1,56 +1,56 @@
-//! Faults that somebody strikes and ends by hand.
+//! Injecting and ending manual faults.
 //!
-//! What lasts until somebody ends it is planned to last for ever. How long it did is written into the plan
-//! at its end, so that the same happens again where nobody lends a hand.
+//! An open-ended fault is planned to last forever. When it is ended, its actual duration is written
+//! to the plan, so that a replay needs no manual step.
 
-use super::{Cause, Core, Happening, Last};
+use super::{Cause, Core, Last, ScheduledEvent};
 use crate::fault::{DiskFault, Fault, PlannedFault, Trigger};
 
 impl Core {
-    /// A test strikes that stands beside the world.
-    pub(in crate::world) fn strike_beside(&mut self, trigger: Trigger, fault: Fault) {
-        let plan_index = self.keep(PlannedFault { trigger, fault });
-        self.strike(plan_index);
+    /// Injects a fault from the test, and adds it to the plan.
+    pub(in crate::world) fn inject_from_test(&mut self, trigger: Trigger, fault: Fault) {
+        let plan_index = self.add_to_plan(PlannedFault { trigger, fault });
+        self.inject(plan_index);
     }
 
-    /// Code on a host strikes. It will do so again whenever it is run, so that is none of the plan's.
-    pub(in crate::world) fn strike_from(&mut self, host: usize, fault: Fault) {
+    /// Injects a fault from host code. A replay runs that code again, so the plan omits the fault.
+    pub(in crate::world) fn inject_from_host(&mut self, host: usize, fault: Fault) {
         if !self.hosts[host].is_down() {
             self.back_up_for(&fault);
             self.flush();
-            self.befall(fault, Cause::Host(host));
+            self.apply_fault(fault, Cause::Host(host));
         }
     }
 
-    /// Ends what was planned or struck by hand and is on, where it is meant; tells whether there was any.
-    pub(in crate::world) fn end_by_hand(&mut self, is_meant: &dyn Fn(&Fault) -> bool) -> bool {
+    /// Ends the matching planned or manual faults. Returns whether there were any.
+    pub(in crate::world) fn end_by_hand(&mut self, is_selected: &dyn Fn(&Fault) -> bool) -> bool {
         self.flush();
-        let can_end = self.active.iter().filter(|active| active.cause != Cause::Other);
-        let meant = can_end.filter(|active| is_meant(&active.fault));
-        let meant: Vec<_> =
-            meant.map(|active| (active.id, active.cause, active.since_ns)).collect();
-        for &(id, cause, since_ns) in &meant {
+        let can_end = self.faults.active.iter().filter(|active| active.cause != Cause::Other);
+        let selected = can_end.filter(|active| is_selected(&active.fault));
+        let selected: Vec<_> =
+            selected.map(|active| (active.id, active.cause, active.since_ns)).collect();
+        for &(id, cause, since_ns) in &selected {
             if let Cause::Plan(plan_index) = cause {
                 let lasted_us = (self.now_ns - since_ns).div_ceil(1_000);
                 self.plans.planned[plan_index].fault.set_length(lasted_us);
             }
-            // Its process has to be gone before a machine boots again.
+            // The old process must be dropped before the machine reboots.
             if self.is_crash(id) {
-                self.queue.push_last(self.now_ns, Last::Ends, Happening::FaultEnds { id });
+                self.queue.push_last(self.now_ns, Last::Ends, ScheduledEvent::FaultEnds { id });
             } else {
-                self.fault_ends(id);
+                self.end_fault(id);
             }
         }
-        !meant.is_empty()
+        !selected.is_empty()
     }
 
     fn is_crash(&self, id: u64) -> bool {
-        self.active.iter().any(|active| active.id == id && active.fault.crashes().is_some())
+        self.faults.active.iter().any(|active| active.id == id && active.fault.crashes().is_some())
     }
 }
 
 impl Fault {
-    /// Which host is down until it ends, if it is a crash of whatever kind.
+    /// The host that is down for the fault's duration, if this is any kind of crash.
     pub(in crate::world) fn crashes(&self) -> Option<&str> {
         match self {
             Self::Crash { host, .. }
@@ -64,7 +64,7 @@ impl Fault {
         }
     }
 
-    /// Has it last so long, if it is of those that can be ended by hand.
+    /// Sets the duration, if this kind of fault can be ended manually.
     fn set_length(&mut self, lasts_us: u64) {
         if let Self::Freeze { for_us, .. }
         | Self::Crash { restart_after_us: for_us, .. }

@@ -1,6 +1,6 @@
-//! Partitions into many parts, and connections that are reset.
+//! Partitions, connection resets, and the end of link delays.
 
-use super::{Core, Happening};
+use super::{Core, ScheduledEvent};
 use crate::fault::Cut;
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 use crate::world::link::Link;
@@ -16,12 +16,12 @@ impl Core {
         let link = self.network.link(from, to);
         link.cuts += 1;
         link.holds += u32::from(cut == Cut::Held);
-        // Nothing comes between a host and itself.
+        // Loopback traffic cannot be cut.
         if cut == Cut::Ahead || from == to {
             return;
         }
-        for (_, packet) in self.take_under_way(from, to) {
-            self.gives_up(from, packet.given_up());
+        for (_, packet) in self.take_in_flight(from, to) {
+            self.schedule_connect_timeout(from, packet.connect_timeout());
             self.acknowledge((from, to), &packet);
             self.network.link(from, to).stop(packet);
         }
@@ -30,48 +30,47 @@ impl Core {
         }
     }
 
-    /// Takes what is under way from one host to another off the network, in order, with when it would have arrived.
-    fn take_under_way(&mut self, from: usize, to: usize) -> Vec<(u64, Packet)> {
-        let is_under_way = |what: &Happening| {
-            matches!(what, Happening::Arrival { from: sender, to: receiver, .. }
+    /// Removes the in-flight packets of a link, and returns them in order with their arrival times.
+    fn take_in_flight(&mut self, from: usize, to: usize) -> Vec<(u64, Packet)> {
+        let is_in_flight = |event: &ScheduledEvent| {
+            matches!(event, ScheduledEvent::Arrival { from: sender, to: receiver, .. }
                 if (*sender, *receiver) == (from, to))
         };
-        let taken = self.queue.take(is_under_way).into_iter();
+        let taken = self.queue.take(is_in_flight).into_iter();
         taken
-            .filter_map(|(at_ns, what)| match what {
-                Happening::Arrival { packet, .. } => Some((at_ns, packet)),
+            .filter_map(|(at_ns, event)| match event {
+                ScheduledEvent::Arrival { packet, .. } => Some((at_ns, packet)),
                 _ => None,
             })
             .collect()
     }
 
-    /// What was slow on a link has ended: what that has delayed travels on as fast as the link is now.
-    pub(super) fn hurry(&mut self, from: usize, to: usize) {
-        if !self.network.link(from, to).begin_to_hurry(self.now_ns) {
+    /// Reschedules the delayed packets of a link at its current speed, after a delay has ended.
+    pub(super) fn reschedule_delayed(&mut self, from: usize, to: usize) {
+        if !self.network.link(from, to).reset_delayed_arrivals(self.now_ns) {
             return;
         }
-        for (late_ns, packet) in self.take_under_way(from, to) {
-            let at_ns = self.network.sooner_ns(self.now_ns, (from, to), &packet, late_ns);
-            self.queue.push(at_ns, Happening::Arrival { from, to, packet });
+        for (late_ns, packet) in self.take_in_flight(from, to) {
+            let at_ns = self.network.rescheduled_ns(self.now_ns, (from, to), &packet, late_ns);
+            self.queue.push(at_ns, ScheduledEvent::Arrival { from, to, packet });
         }
     }
 
     /// Cuts every link between hosts of different groups.
-    pub(super) fn part(&mut self, groups: &[Vec<String>]) {
-        for (from, to) in self.across(groups) {
+    pub(super) fn partition_groups(&mut self, groups: &[Vec<String>]) {
+        for (from, to) in self.pairs_across(groups) {
             self.network.link(from, to).cuts += 1;
         }
     }
 
-    /// The end of [`part`](Self::part).
-    pub(super) fn join(&mut self, groups: &[Vec<String>]) {
-        for (from, to) in self.across(groups) {
+    pub(super) fn rejoin_groups(&mut self, groups: &[Vec<String>]) {
+        for (from, to) in self.pairs_across(groups) {
             self.rejoin(from, to);
         }
     }
 
     /// Every ordered pair of hosts of different groups.
-    fn across(&self, groups: &[Vec<String>]) -> Vec<(usize, usize)> {
+    fn pairs_across(&self, groups: &[Vec<String>]) -> Vec<(usize, usize)> {
         let mut pairs = Vec::new();
         for (index, group) in groups.iter().enumerate() {
             for other in &groups[index + 1..] {
@@ -83,11 +82,11 @@ impl Core {
         pairs
     }
 
-    /// Resets every established connection between two hosts, as a middlebox does that has
-    /// forgotten them.
+    /// Resets every established connection between two hosts, as a middlebox does that has lost its
+    /// state.
     pub(super) fn reset_connections(&mut self, a: usize, b: usize) {
         let mut connections: Vec<_> = self.hosts[a].sockets.open_connections().collect();
-        connections.sort_unstable(); // By address, as they always were: saved plans count on it.
+        connections.sort_unstable(); // Saved plans depend on the order by address.
         for (source, target, connection, is_from_opener) in connections {
             let signal = Signal::Reset;
             let segment = Segment { connection, is_from_opener, signal };
@@ -98,14 +97,13 @@ impl Core {
         }
     }
 
-    /// Both ends of the connection that a packet belongs to are told that there is none.
+    /// Sends a reset to both ends of a packet's connection.
     pub(in crate::world) fn reset_connection(
         &mut self,
         (from, to): (usize, usize),
         packet: &Packet,
     ) {
-        let (to_receiver, to_sender) =
-            packet.resets().expect("only what belongs to a connection is lost so");
+        let (to_receiver, to_sender) = packet.resets().expect("the packet is a TCP segment");
         self.transmit((from, to), to_receiver);
         self.transmit((to, from), to_sender);
     }

@@ -1,4 +1,4 @@
-//! Priorities that hold for a whole run, and a few moments at which one falls.
+//! Link priorities that last for a whole run, except for a few demotions.
 //!
 //! Burckhardt, Kothari, Musuvathi and Nagarakatte, *A Randomized Scheduler with Probabilistic
 //! Guarantees of Finding Bugs* (ASPLOS 2010): give every thread a random priority, always run
@@ -7,9 +7,9 @@
 //! Testing of Distributed Systems with Probabilistic Guarantees* (OOPSLA 2018), do this with
 //! chains of messages.
 //!
-//! Here the chains are links. A simulated network cannot hold a message back for as long as there
-//! are others, so a priority is a latency: the lower, the longer. The bound of the papers
-//! does not carry over to that; what does is that one run has few, consistent orders.
+//! Here the chains are links. A simulated network cannot hold a message for as long as others
+//! exist, so a lower priority means a longer latency. The papers' bound does not carry over, but
+//! each run still has few, consistent orders.
 
 use rand_chacha::ChaCha8Rng;
 
@@ -17,30 +17,30 @@ use super::{LinkProfile, Sent, Strategy};
 use crate::random::{Seed, between};
 use crate::world::link::Link;
 
-/// Over how many packets the moments are spread at which a link falls behind: about as many as
-/// the reference system sends in a run until its tasks are done.
+/// The number of packets over which demotions are spread. The reference system sends about this
+/// many to finish its tasks.
 const PACKETS: u64 = 400;
 
-/// What has fallen behind takes longer than the slowest link by one in so many parts for each
-/// that fell before it. Much more would be another fault: waiting times are made for a profile.
-const BEHIND: u64 = 8;
+/// Each demotion adds the maximum latency divided by this. A much longer delay would be a fault in
+/// itself, because timeouts are chosen for the latency profile.
+const DEMOTION_DIVISOR: u64 = 8;
 
 pub(super) struct Priority {
     random: ChaCha8Rng,
     seed: Seed,
     sent: u64,
-    /// Before which packets the link that sends them falls behind, the last one first.
-    falls: Vec<u64>,
-    /// Links that have fallen behind all that have not, and each other.
-    behind: Vec<(usize, usize)>,
+    /// The packet numbers at which the sending link is demoted, latest first.
+    demotions: Vec<u64>,
+    /// The demoted links, slowest last.
+    demoted: Vec<(usize, usize)>,
 }
 
 impl Priority {
     pub(super) fn new(seed: Seed, depth: u32) -> Self {
         let mut random = seed.stream("order: priority");
-        let mut falls: Vec<_> = (1..depth).map(|_| between(&mut random, 1, PACKETS)).collect();
-        falls.sort_unstable_by(|a, b| b.cmp(a));
-        Self { random, seed, sent: 0, falls, behind: Vec::new() }
+        let mut demotions: Vec<_> = (1..depth).map(|_| between(&mut random, 1, PACKETS)).collect();
+        demotions.sort_unstable_by(|a, b| b.cmp(a));
+        Self { random, seed, sent: 0, demotions, demoted: Vec::new() }
     }
 }
 
@@ -48,19 +48,19 @@ impl Strategy for Priority {
     fn latency_ns(&mut self, sent: Sent, link: &mut Link, profile: LinkProfile) -> u64 {
         let ends = (sent.from, sent.to);
         self.sent += 1;
-        while self.falls.last().is_some_and(|fall| *fall <= self.sent) {
-            self.falls.pop();
-            self.behind.retain(|behind| *behind != ends);
-            self.behind.push(ends);
+        while self.demotions.last().is_some_and(|demotion| *demotion <= self.sent) {
+            self.demotions.pop();
+            self.demoted.retain(|demoted| *demoted != ends);
+            self.demoted.push(ends);
         }
         let slowest_ns = profile.latency_us_max.saturating_mul(1_000);
-        if let Some(place) = self.behind.iter().position(|behind| *behind == ends) {
-            return slowest_ns.saturating_add(slowest_ns / BEHIND * (1 + place as u64));
+        if let Some(rank) = self.demoted.iter().position(|demoted| *demoted == ends) {
+            return slowest_ns.saturating_add(slowest_ns / DEMOTION_DIVISOR * (1 + rank as u64));
         }
-        // A link's own stream, whose first draw is its priority for the whole run.
+        // The first value of the link's own stream is its priority for the whole run.
         let stream = || self.seed.stream(&format!("order: priority {ends:?}"));
         let mut of_link = link.latencies.get_or_insert_with(stream).clone();
-        // Not quite constant: two packets of one instant must not arrive at one instant.
+        // Jitter, so that packets sent at one instant do not arrive at one instant.
         profile.draw_ns(&mut of_link).saturating_add(between(&mut self.random, 0, 999))
     }
 }
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn with_depth_one_every_link_keeps_its_place() {
+    fn depth_one_keeps_every_links_priority() {
         for seed in 0..50 {
             let latencies = latencies_us(seed, 1, &[(0, 1), (1, 0), (2, 0)]);
             let first = latencies[..3].to_vec();
@@ -95,11 +95,11 @@ mod tests {
     }
 
     #[test]
-    fn at_each_further_depth_a_link_falls_behind_all_others() {
+    fn each_further_depth_demotes_a_link() {
         for seed in 0..50 {
             let latencies = latencies_us(seed, 3, &[(0, 1), (1, 0), (2, 0)]);
-            let behind = latencies.iter().filter(|us| **us > 9_000).count();
-            assert!(behind > 0, "seed {seed}");
+            let demoted = latencies.iter().filter(|us| **us > 9_000).count();
+            assert!(demoted > 0, "seed {seed}");
             let slowest = latencies.iter().max().unwrap();
             assert!([10_125, 11_250].contains(slowest), "seed {seed}: {slowest}");
         }
