@@ -15,7 +15,6 @@ const DIFFERENCES: &[(&str, &str, &str)] = &[
     ("interfaces", "False", "the host's address is an alias of the loopback interface"),
     ("sendfile_whole", "262144", "a short transfer, which callers must expect"),
     ("directory_link_count", "1", "subdirectories are not counted, as on Btrfs"),
-    ("root_and_proc_are_mounts", "(False, False)", "all files are on one device"),
     ("sparse_file", "('ok', 2048)", "files are never sparse"),
     ("file_size_limit", "9000", "the limit is not enforced"),
     ("free_space_shrinks", "False", "free space is constant"),

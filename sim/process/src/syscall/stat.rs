@@ -1,4 +1,4 @@
-//! File status, without the real times, inode numbers, owners and free space.
+//! File status, without the real times, device and inode numbers, owners and free space.
 
 use std::path::{Path, PathBuf};
 
@@ -11,6 +11,11 @@ use super::user::{UNCHANGED, credentials};
 use crate::machine::Machine;
 use crate::machine::clock::SCRATCH;
 use crate::sandbox::Owners;
+
+const DISK_DEVICE: u64 = 1;
+const PROCFS_DEVICE: u64 = 2;
+/// `InnoDB` does not sync a log that is on the same device as `/dev/shm`.
+const SHARED_MEMORY_DEVICE: u64 = 3;
 
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
     let [first, second, third, fourth, fifth, _] = call.arguments;
@@ -120,7 +125,18 @@ fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Re
         });
         (status.st_uid, status.st_gid) = known.unwrap_or(own.effective());
     }
+    let stamps = &call.machine.disk.stamps;
+    let device = if stamps.is_in_procfs(&status) {
+        PROCFS_DEVICE
+    } else if stamps.is_in_root_tmpfs(&status)
+        && locate(call, directory, path, flags)?.is_some_and(|path| path.starts_with("/dev/shm"))
+    {
+        SHARED_MEMORY_DEVICE
+    } else {
+        DISK_DEVICE
+    };
     call.machine.disk.stamps.normalize(&mut status, call.kernel.start_unix_ns());
+    status.st_dev = device;
     Ok(status)
 }
 

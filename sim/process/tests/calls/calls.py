@@ -561,6 +561,13 @@ def root_and_proc_are_mounts():
 
 
 @case
+def shared_memory_has_its_own_device():
+    with tempfile.TemporaryFile(dir="/dev/shm") as file:
+        device = os.stat("/dev/shm").st_dev
+        return os.fstat(file.fileno()).st_dev == device, os.stat("/usr").st_dev == device
+
+
+@case
 def sparse_file():
     f = os.open("f", os.O_CREAT | os.O_RDWR)
     return verdict(os.ftruncate, f, 1 << 20), os.fstat(f).st_blocks

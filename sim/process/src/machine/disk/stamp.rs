@@ -81,6 +81,11 @@ impl Stamps {
         Ok(Self { generated: [device("/")?, device("/proc")?], ..Self::default() })
     }
 
+    /// Whether a file is on the tmpfs that has `/dev/shm`, `/run` and new top-level directories.
+    pub(crate) fn is_in_root_tmpfs(&self, real: &FileStat) -> bool {
+        real.st_dev == self.generated[0]
+    }
+
     pub(crate) fn is_in_procfs(&self, real: &FileStat) -> bool {
         real.st_dev == self.generated[1]
     }
@@ -130,7 +135,7 @@ impl Stamps {
         })
     }
 
-    /// Replaces everything that differs between runs. Directories date from the start of the run.
+    /// Replaces the times, sizes and inode number that differ between runs. Directories date from the start of the run.
     pub(crate) fn normalize(&mut self, status: &mut FileStat, start_unix_ns: u64) {
         let kind = status.st_mode & libc::S_IFMT;
         let time = if is_set(status) {
@@ -157,7 +162,6 @@ impl Stamps {
             (status.st_size, status.st_nlink) = (4096, status.st_nlink.min(1));
         }
         status.st_ino = self.number(status);
-        (status.st_dev, status.st_blksize, status.st_blocks) =
-            (1, 4096, (status.st_size + 4095) / 4096 * 8);
+        (status.st_blksize, status.st_blocks) = (4096, (status.st_size + 4095) / 4096 * 8);
     }
 }
