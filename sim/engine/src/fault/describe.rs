@@ -175,4 +175,10 @@ mod tests {
         assert_eq!(fault.to_string(), "lose a response server -> client");
         assert!(fault.past().starts_with("the response from server to client was lost"));
     }
+
+    #[test]
+    fn a_termination_names_no_signal_because_hosts_choose_their_own() {
+        let fault = Fault::Terminate { host: "db".into(), grace_us: 1, restart_after_us: 1 };
+        assert_eq!(fault.past(), "db was sent its stop signal");
+    }
 }

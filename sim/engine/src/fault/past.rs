@@ -101,7 +101,7 @@ impl Fault {
             Self::Kill { host, restart_after_us } => {
                 format!("{host} was killed and restarted after {}", Us(*restart_after_us))
             }
-            Self::Terminate { host, .. } => format!("{host} was sent SIGTERM"),
+            Self::Terminate { host, .. } => format!("{host} was sent its stop signal"),
             Self::Upgrade { host, .. } => format!("{host} was upgraded"),
             Self::Rollback { host, .. } => format!("{host} was rolled back"),
             Self::Suspend { host, for_us } => format!(
