@@ -44,7 +44,7 @@ impl Content {
         if offset == self.bytes.len() {
             self.bytes.extend_from_slice(bytes);
         } else {
-            self.bytes.resize(self.bytes.len().max(end), 0);
+            self.resize(self.bytes.len().max(end));
             self.bytes[offset..end].copy_from_slice(bytes);
         }
     }
@@ -52,7 +52,18 @@ impl Content {
     /// Cuts off the end, or adds zeros.
     pub(super) fn set_length(&mut self, length: usize) {
         self.keep(length..self.bytes.len());
-        self.bytes.resize(length, 0);
+        self.resize(length);
+    }
+
+    /// Databases preallocate large logs. A zeroed allocation leaves their unused pages untouched.
+    fn resize(&mut self, length: usize) {
+        if length > 2 * self.bytes.capacity() {
+            let mut grown = vec![0; length];
+            grown[..self.bytes.len()].copy_from_slice(&self.bytes);
+            self.bytes = grown;
+        } else {
+            self.bytes.resize(length, 0);
+        }
     }
 
     /// Keeps what was synced of these bytes, which are about to change. A page that is not kept is still
