@@ -11,7 +11,7 @@ from urllib.request import urlopen
 
 import psycopg2
 
-URL = "postgres://postgres@db/postgres?connect_timeout=3&keepalives_idle=5&keepalives_interval=2"
+URL = "postgres://postgres@db/postgres?connect_timeout=2&keepalives_idle=5&keepalives_interval=2"
 LOCK = base64.b64encode(b"counter-lock").decode()
 if "--fenced" in sys.argv:
     # The read raises the fence, so an earlier holder cannot write between it and our write.
@@ -25,7 +25,7 @@ else:
 
 def etcd(method: str, **body: object) -> Any:
     url = f"http://etcd:2379/v3/{method}"
-    with urlopen(url, json.dumps(body).encode(), timeout=3) as response:
+    with urlopen(url, json.dumps(body).encode(), timeout=2) as response:
         return json.load(response)
 
 
@@ -54,7 +54,7 @@ def issue(revision: int) -> bool:
 is_issued = False
 while not is_issued:
     try:
-        lease = etcd("lease/grant", TTL=5)["ID"]
+        lease = etcd("lease/grant", TTL=2)["ID"]
         if revision := lock(lease):
             is_issued = issue(revision)
         etcd("kv/lease/revoke", ID=lease)

@@ -1,2 +1,2 @@
--- The id makes a worker's retries harmless. Only the lock keeps a second worker out.
-CREATE TABLE charges (id uuid PRIMARY KEY, order_id integer NOT NULL);
+-- The key makes a worker's retries harmless. Only the lock keeps a second worker out.
+CREATE TABLE charges (worker text, order_id integer, PRIMARY KEY (worker, order_id));

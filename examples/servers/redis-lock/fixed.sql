@@ -1,2 +1,2 @@
--- The table refuses a second charge, whichever worker believes that it holds the lock.
-CREATE TABLE charges (id uuid PRIMARY KEY, order_id integer NOT NULL UNIQUE);
+-- The key refuses a second charge, whichever worker believes that it holds the lock.
+CREATE TABLE charges (worker text, order_id integer, PRIMARY KEY (order_id));
