@@ -7,6 +7,7 @@ mod ablation;
 mod acceptance;
 mod audits;
 mod cases;
+mod container_images;
 mod conversations;
 mod core_faults;
 mod designs;

@@ -5,6 +5,7 @@ use std::panic::RefUnwindSafe;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use crate::container::OwnerTable;
 use crate::fingerprint::Hash;
 
 pub(crate) trait DataSource: Debug + Send + Sync + RefUnwindSafe {
@@ -28,5 +29,6 @@ pub(crate) trait VolumeSource: Debug + Send + Sync + RefUnwindSafe {
 pub(crate) struct PreparedVolumes {
     /// As in a program.
     pub(crate) volumes: Vec<(Option<PathBuf>, PathBuf)>,
+    pub(crate) owners: OwnerTable,
     pub(crate) contents: Hash,
 }

@@ -306,7 +306,7 @@ impl ProgramHost {
                 || kernel.is_client() && supervisor.exit.is_some_and(|status| status.success());
             if let Some(export) = &self.program.export
                 && (has_succeeded() || self.was_told_to_stop && supervisor.exit.is_some())
-                && let Err(failure) = export.save(&machine.disk.view)
+                && let Err(failure) = export.save(&machine.disk.view, &|path| machine.owner(path))
             {
                 machine.failure = Some(failure);
             }

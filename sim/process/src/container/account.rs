@@ -3,8 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-/// A user id and a group id.
-pub(crate) type Owner = (u32, u32);
+use super::ownership::Owner;
 
 /// The simulated ids of a process. Each array has the real, effective and saved id.
 #[derive(Clone, Debug)]

@@ -2,7 +2,7 @@
 //!
 //! Every path is resolved within that directory first, so no link can lead a write out of it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::fs::{self, File, Permissions};
 use std::io::{self, BufRead as _, BufReader, Read};
@@ -17,9 +17,9 @@ use ruzstd::decoding::{FrameDecoder, StreamingDecoder};
 use sha2::{Digest as _, Sha256};
 use tar::EntryType;
 
-use super::account::Owner;
 use super::bundle::normalize;
 use super::manifest::verify;
+use super::ownership::OwnerTable;
 use super::tree::resolve;
 
 pub(super) const LIMIT_VARIABLE: &str = "HOLDOVER_IMAGE_MB";
@@ -34,7 +34,7 @@ const ENTRY_BYTES: u64 = 4096;
 pub(super) struct Unpacker<'a> {
     root: &'a Path,
     /// The files that do not belong to root, by their relative paths.
-    pub(super) owners: BTreeMap<PathBuf, Owner>,
+    pub(super) owners: OwnerTable,
     /// The entries of the current layer and their ancestors, which its whiteouts spare.
     added: BTreeSet<PathBuf>,
     used_bytes: u64,
@@ -83,7 +83,13 @@ impl<R: io::BufRead> Read for ZstdFrames<R> {
 
 impl<'a> Unpacker<'a> {
     pub(super) fn new(root: &'a Path, limit_bytes: u64) -> Self {
-        Self { root, owners: BTreeMap::new(), added: BTreeSet::new(), used_bytes: 0, limit_bytes }
+        Self {
+            root,
+            owners: OwnerTable::default(),
+            added: BTreeSet::new(),
+            used_bytes: 0,
+            limit_bytes,
+        }
     }
 
     /// Applies the layer in the file `name`. `digest` is that of its uncompressed contents.
@@ -158,7 +164,7 @@ impl<'a> Unpacker<'a> {
             None => {}
         }
         let (real, header) = (self.root.join(&path), entry.header().clone());
-        fs::create_dir_all(self.root.join(parent))?;
+        self.create_parents(parent)?;
         if !(kind.is_dir() && is_directory(&real)) {
             self.remove(&path)?;
         }
@@ -196,8 +202,19 @@ impl<'a> Unpacker<'a> {
         }
         match (header.uid().unwrap_or(0) as u32, header.gid().unwrap_or(0) as u32) {
             (0, 0) => self.owners.remove(&path),
-            owner => self.owners.insert(path, owner),
-        };
+            owner => self.owners.set(path, owner),
+        }
+        Ok(())
+    }
+
+    /// A layer need not list its directories. Their mode must not depend on the umask.
+    fn create_parents(&self, directory: &Path) -> io::Result<()> {
+        let real = self.root.join(directory);
+        if !is_directory(&real) {
+            directory.parent().map(|parent| self.create_parents(parent)).transpose()?;
+            fs::create_dir(&real)?;
+            fs::set_permissions(real, Permissions::from_mode(0o755))?;
+        }
         Ok(())
     }
 
@@ -218,9 +235,7 @@ impl<'a> Unpacker<'a> {
     fn remove(&mut self, path: &Path) -> io::Result<()> {
         let real = self.root.join(path);
         let Ok(status) = fs::symlink_metadata(&real) else { return Ok(()) };
-        let below = self.owners.range(path.to_owned()..).map(|(owned, _)| owned);
-        for owned in below.take_while(|owned| owned.starts_with(path)).cloned().collect::<Vec<_>>()
-        {
+        for (owned, _) in self.owners.below(path) {
             self.owners.remove(&owned);
         }
         if status.is_dir() { fs::remove_dir_all(real) } else { fs::remove_file(real) }

@@ -1,8 +1,6 @@
 //! Finds an image by its name, and unpacks it into the cache unless it is there.
 
 use std::collections::BTreeMap;
-use std::ffi::OsStr;
-use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,12 +9,12 @@ use std::{fs, io};
 use holdover_engine::world::Pulse;
 use sha2::{Digest as _, Sha256};
 
-use super::account::Owner;
 use super::bundle::Bundle;
 use super::config::Config;
 use super::layer::{LIMIT_MB, LIMIT_VARIABLE, Unpacker};
 use super::local::LocalImage;
-use super::manifest::Manifest;
+use super::manifest::{Manifest, check_digest};
+use super::ownership::OwnerTable;
 use super::tree::Image;
 use crate::fingerprint::{self, Hash};
 use crate::store;
@@ -24,7 +22,6 @@ use crate::store;
 /// The contents of a cache entry.
 const ROOT: &str = "root";
 const CONFIG: &str = "config.json";
-const OWNERS: &str = "owners";
 
 /// A relative path starts at `directory`. Every run of a sweep asks, so the result is remembered.
 pub(super) fn load(name: &str, directory: &Path) -> Result<Arc<Image>, String> {
@@ -96,18 +93,11 @@ fn unpack(bundle: &Bundle, manifest: &Manifest, output: &Path) -> io::Result<Res
         Ok(owners) => owners,
         Err(reason) => return Ok(Err(reason)),
     };
-    let record = |(path, (user, group)): (&PathBuf, &Owner)| {
-        [format!("{user} {group} ").as_bytes(), path.as_os_str().as_bytes(), &[0]].concat()
-    };
-    fs::write(output.join(OWNERS), owners.iter().flat_map(record).collect::<Vec<_>>())?;
+    fs::write(output.join(OwnerTable::FILE), owners.encode())?;
     fs::write(output.join(CONFIG), &manifest.config).map(Ok)
 }
 
-fn apply_layers(
-    bundle: &Bundle,
-    manifest: &Manifest,
-    root: &Path,
-) -> Result<BTreeMap<PathBuf, Owner>, String> {
+fn apply_layers(bundle: &Bundle, manifest: &Manifest, root: &Path) -> Result<OwnerTable, String> {
     let digests = Config::parse(&manifest.config)?.rootfs.diff_ids.unwrap_or_default();
     let count = manifest.layers.len();
     if digests.len() != count {
@@ -118,6 +108,7 @@ fn apply_layers(
     }
     let mut unpacker = Unpacker::new(root, store::limit_bytes(LIMIT_VARIABLE, LIMIT_MB)?);
     for (number, (name, digest)) in (1..).zip(manifest.layers.iter().zip(&digests)) {
+        check_digest(digest)?;
         let result = bundle.read(name).and_then(|file| unpacker.apply(name, file, digest));
         result.map_err(|reason| format!("layer {number} of {count}: {reason}"))?;
     }
@@ -129,17 +120,11 @@ fn open(entry: &Path) -> Result<Image, String> {
         fs::read(entry.join(name))
             .map_err(|error| format!("cannot read `{}`: {error}; delete it", entry.display()))
     };
-    let parse = |record: &[u8]| {
-        let mut fields = record.splitn(3, |byte| *byte == b' ');
-        let mut id = || str::from_utf8(fields.next()?).ok()?.parse().ok();
-        let owner = (id()?, id()?);
-        Some((PathBuf::from(OsStr::from_bytes(fields.next()?)), owner))
-    };
     let config = read(CONFIG)?;
     Ok(Image {
         root: entry.join(ROOT),
         digest: Sha256::digest(&config).into(),
-        owners: read(OWNERS)?.split(|byte| *byte == 0).filter_map(parse).collect(),
+        owners: OwnerTable::decode(&read(OwnerTable::FILE)?),
         process: Config::parse(&config)?.process.unwrap_or_default(),
     })
 }

@@ -54,9 +54,7 @@ struct Platform {
 
 impl Descriptor {
     fn file(&self) -> Result<String, String> {
-        let hex = self.digest.strip_prefix("sha256:").filter(|hex| is_digest(hex));
-        hex.map(|hex| format!("blobs/sha256/{hex}"))
-            .ok_or_else(|| format!("the digest {:?} is not a SHA-256", self.digest))
+        check_digest(&self.digest).map(|hex| format!("blobs/sha256/{hex}"))
     }
 
     fn tags(&self) -> Vec<String> {
@@ -66,6 +64,12 @@ impl Descriptor {
 
 fn is_digest(text: &str) -> bool {
     text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+/// Returns the digits of `sha256:DIGITS`.
+pub(super) fn check_digest(digest: &str) -> Result<&str, String> {
+    let hex = digest.strip_prefix("sha256:").filter(|hex| is_digest(hex));
+    hex.ok_or_else(|| format!("the digest {digest:?} is not a SHA-256"))
 }
 
 /// Compares a hash with the digest in a file's name, if that has one.

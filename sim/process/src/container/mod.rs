@@ -10,8 +10,10 @@ mod layer;
 mod load;
 mod local;
 mod manifest;
+mod ownership;
 mod settings;
 mod tree;
 
-pub(crate) use account::{Credentials, Owner};
+pub(crate) use account::Credentials;
+pub(crate) use ownership::{Owner, OwnerTable};
 pub(crate) use tree::{Container, Image, Overrides};

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::account;
 use super::load::load;
+use super::ownership::OwnerTable;
 use super::tree::{Container, Image, Overrides};
 use crate::machine::disk::is_durable;
 use crate::program::{DEFAULTS, Program};
@@ -112,7 +113,12 @@ impl Program {
         self.environment.extend(given);
         self.data_hashes.push(("image", image.digest));
         let health_check = process.health_check().map(|check| words(&Some(check)));
-        self.container = Some(Container { image: Arc::clone(&image), user, health_check });
+        self.container = Some(Container {
+            image: Arc::clone(&image),
+            user,
+            health_check,
+            volume_owners: OwnerTable::default(),
+        });
         Ok(!entrypoint.is_empty())
     }
 

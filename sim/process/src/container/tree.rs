@@ -1,13 +1,13 @@
 //! An unpacked image, and paths within it.
 
-use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use std::{fmt, fs, io};
 
-use super::account::{Credentials, Owner};
+use super::account::Credentials;
 use super::config::Process;
+use super::ownership::{Owner, OwnerTable};
 use crate::fingerprint::Hash;
 
 /// Linux follows no more links in one path.
@@ -19,7 +19,7 @@ pub(crate) struct Image {
     /// The digest of its configuration, which Docker shows as the image's id.
     pub(super) digest: Hash,
     /// The files that do not belong to root.
-    pub(super) owners: BTreeMap<PathBuf, Owner>,
+    pub(super) owners: OwnerTable,
     pub(super) process: Process,
 }
 
@@ -46,6 +46,18 @@ pub(crate) struct Container {
     /// The ids with which each start begins.
     pub(crate) user: Credentials,
     pub(crate) health_check: Option<Vec<OsString>>,
+    /// The owners in prepared volumes. A file without an entry has the owner of its directory.
+    pub(crate) volume_owners: OwnerTable,
+}
+
+impl Container {
+    /// The owner of a path without links, unless it is in a mount or a virtual file system.
+    ///
+    /// `changed` has the files that the host has created or given away.
+    pub(crate) fn owner(&self, changed: &OwnerTable, path: &Path) -> Option<Owner> {
+        let prepared = || self.volume_owners.inherited(path);
+        changed.get(path).or_else(prepared).or_else(|| self.image.owner(path))
+    }
 }
 
 impl Image {
@@ -60,10 +72,10 @@ impl Image {
     }
 
     /// The owner of a path without links, if the image has such a file.
-    pub(crate) fn owner(&self, path: &Path) -> Option<Owner> {
+    fn owner(&self, path: &Path) -> Option<Owner> {
         let relative = path.strip_prefix("/").ok()?;
         let exists = || fs::symlink_metadata(self.root.join(relative)).is_ok();
-        self.owners.get(relative).copied().or_else(|| exists().then_some((0, 0)))
+        self.owners.get(relative).or_else(|| exists().then_some((0, 0)))
     }
 
     pub(crate) fn variable(&self, name: &str) -> Option<&str> {

@@ -14,11 +14,12 @@ pub(crate) mod timer;
 
 use std::net::IpAddr;
 use std::os::fd::OwnedFd;
+use std::path::Path;
 
 use holdover_engine::world::guest::Kernel;
 use rand_chacha::ChaCha8Rng;
 
-use crate::container::Container;
+use crate::container::{Container, Owner};
 use crate::failure::Failure;
 use crate::program::Limits;
 use crate::sandbox::{Owners, Reads};
@@ -73,6 +74,11 @@ pub(crate) struct StartupLog {
 }
 
 impl Machine {
+    /// The simulated owner of a path without links, if it has one.
+    pub(crate) fn owner(&self, path: &Path) -> Option<Owner> {
+        self.container.as_ref()?.owner(&self.disk.ledger.owners, path)
+    }
+
     /// Applies closed descriptors to the simulation, and simulated readiness to the program.
     pub(crate) fn synchronize(&mut self, kernel: &Kernel) {
         for stand_in in self.stand_ins.collect_closed(kernel) {

@@ -8,6 +8,7 @@ use holdover_engine::fault::{Fault, PlannedFault, Trigger};
 use holdover_engine::random::Seed;
 use holdover_engine::world::{RunEnd, World, WorldConfig};
 
+use crate::container::OwnerTable;
 use crate::export::Export;
 use crate::fingerprint::{self, Hash};
 use crate::inputs::Inputs;
@@ -112,6 +113,10 @@ pub(super) fn exporting(
 pub(super) fn import(program: &mut Program, directory: &Path) {
     for (index, (source, _)) in program.volumes.iter_mut().enumerate() {
         *source = Some(Export::volume_in(directory, index));
+    }
+    if let Some(container) = &mut program.container {
+        let table = fs::read(directory.join(OwnerTable::FILE)).unwrap_or_default();
+        container.volume_owners = OwnerTable::decode(&table);
     }
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use holdover_engine::fault::{FOR_EVER_US, Fault, PlannedFault, Trigger};
-use holdover_engine::world::{RunEnd, World, nanoseconds};
+use holdover_engine::world::{RestartPolicy, RunEnd, World, nanoseconds};
 
 use super::job;
 use crate::export::Export;
@@ -86,7 +86,11 @@ impl Preparation {
         for (name, hosts) in &self.aliases {
             world.alias(name, hosts);
         }
-        if let [Member { name, is_client: false, .. }] = &self.members[..] {
+        if let [Member { name, is_client: false, program }] = &self.members[..]
+            && program.container.is_some()
+        {
+            // After a failed init script, a restart would succeed with half of the data.
+            world.restart_policy(name, RestartPolicy::never());
             let waiter = format!("{name}-waiter");
             world.client(&waiter, || async {});
             world.start_after(&waiter, name);

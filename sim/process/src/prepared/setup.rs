@@ -29,10 +29,7 @@ pub(crate) fn fill_volumes(
     let mut program = loaded.expanded(host).map_err(|error| error.message)?;
     let has_entrypoint = program.apply_image()?;
     if let Some(preparation) = program.preparation.take() {
-        let PreparedVolumes { volumes, contents } = preparation.prepare(host, start_unix_ns)?;
-        program.volumes.retain(|(_, own)| volumes.iter().all(|(_, target)| target != own));
-        program.volumes.extend(volumes);
-        program.data_hashes.push(("prepared data", contents));
+        adopt(&mut program, preparation.prepare(host, start_unix_ns)?, "prepared data");
         // The preparation has started from their result.
         return Ok(Program { data: None, setup: None, ..program });
     }
@@ -61,12 +58,22 @@ pub(crate) fn fill_volumes(
     } else if has_entrypoint && !program.volumes.is_empty() && program.after.is_empty() {
         // A program that cannot run alone initialises itself in each run, where any error is reported.
         let first_boot = Preparation::new().host(host, program.clone());
-        if let Ok(PreparedVolumes { volumes, contents }) = first_boot.prepare(host, start_unix_ns) {
-            program.volumes = volumes;
-            program.data_hashes.push(("initial data", contents));
+        if let Ok(prepared) = first_boot.prepare(host, start_unix_ns) {
+            adopt(&mut program, prepared, "initial data");
         }
     }
     Ok(program)
+}
+
+/// A saved plan calls the volumes' contents `name`.
+fn adopt(program: &mut Program, prepared: PreparedVolumes, name: &'static str) {
+    let PreparedVolumes { volumes, owners, contents } = prepared;
+    program.volumes.retain(|(_, own)| volumes.iter().all(|(_, target)| target != own));
+    program.volumes.extend(volumes);
+    program.data_hashes.push((name, contents));
+    if let Some(container) = &mut program.container {
+        container.volume_owners = owners;
+    }
 }
 
 impl VolumeSource for Preparation {
@@ -100,6 +107,7 @@ impl VolumeSource for Preparation {
         });
         let entry = entry.map_err(|reason| format!("the preparation failed: {reason}"))?;
         job::import(&mut program, &entry.directory.join(own.to_string()));
-        Ok(PreparedVolumes { volumes: program.volumes, contents: entry.contents })
+        let owners = program.container.map(|own| own.volume_owners).unwrap_or_default();
+        Ok(PreparedVolumes { volumes: program.volumes, owners, contents: entry.contents })
     }
 }

@@ -10,6 +10,7 @@ use std::io;
 use std::os::unix::ffi::OsStringExt as _;
 use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
 
 use nix::NixPath as _;
 use nix::errno::Errno;
@@ -99,7 +100,9 @@ pub(super) fn enter(layout: &Layout) -> io::Result<()> {
     for (path, content) in &layout.files {
         let path = staged(path);
         path.parent().map(fs::create_dir_all).transpose()?;
-        fs::write(path, content)?;
+        fs::write(&path, content)?;
+        // An overlay would show the real time.
+        fs::File::open(path)?.set_modified(UNIX_EPOCH)?;
     }
     // From here on the new root has links into the real one, so mount targets come first.
     let empty = Path::new(STAGE).join("empty");

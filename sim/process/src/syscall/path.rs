@@ -13,6 +13,7 @@ use nix::errno::Errno;
 
 use super::call::{Call, Outcome, SUCCESS, Step, Unit, has};
 use super::file::out_of_space;
+use super::user::{copy_owners, record_creator};
 use crate::machine::clock;
 use crate::machine::disk::{bytes, is_durable, stamp, with_file};
 use crate::machine::engine::{ask, errno};
@@ -170,6 +171,7 @@ pub(super) fn create(call: &mut Call<'_>, directory: u64, path: &Path) -> Outcom
     let step =
         change(call, &[&path], true, |call| call.machine.disk.record_creation(call.kernel, &path))?;
     touch(call, path.ancestors().take(2));
+    record_creator(call, &path);
     if let Some(real) = metadata(call, &path).filter(fs::Metadata::is_file) {
         call.machine.disk.stamps.reuse_number((real.dev(), real.ino()));
     }
@@ -238,6 +240,7 @@ fn rename(call: &mut Call<'_>, old: Name, new: Name) -> Outcome {
         call.machine.disk.stamps.release(inode);
     }
     record_change(call, &new);
+    copy_owners(call, &old, &new);
     for name in call.machine.disk.links.values_mut().filter(|name| **name == old) {
         name.clone_from(&new);
     }
@@ -248,13 +251,21 @@ fn rename(call: &mut Call<'_>, old: Name, new: Name) -> Outcome {
 fn link(call: &mut Call<'_>, old: Name, new: Name, follows: bool) -> Outcome {
     let Some(new) = locate(call, new, false)? else { return Ok(Step::Pass) };
     match locate(call, old, follows)?.filter(|old| metadata(call, old).is_some()) {
-        Some(old) => change(call, &[&old, &new], true, |call| {
-            ask(call.kernel, || simulated::link((HERE, bytes(&old)), (HERE, bytes(&new)), false))
-        })?,
-        None => change(call, &[&new], true, |call| {
-            call.machine.disk.record_creation(call.kernel, &new)
-        })?,
-    };
+        Some(old) => {
+            change(call, &[&old, &new], true, |call| {
+                ask(call.kernel, || {
+                    simulated::link((HERE, bytes(&old)), (HERE, bytes(&new)), false)
+                })
+            })?;
+            copy_owners(call, &old, &new);
+        }
+        None => {
+            change(call, &[&new], true, |call| {
+                call.machine.disk.record_creation(call.kernel, &new)
+            })?;
+            record_creator(call, &new);
+        }
+    }
     record_change(call, &new);
     touch(call, new.parent());
     if let Some(real) = metadata(call, &new) {

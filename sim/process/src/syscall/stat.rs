@@ -73,7 +73,7 @@ fn change_owner(call: &mut Call<'_>) -> Outcome {
         return Err(Errno::EPERM);
     }
     if let Some(path) = locate(call, directory, path, flags)? {
-        call.machine.disk.ledger.owners.insert(path, owner);
+        call.machine.disk.ledger.owners.set(path, owner);
     }
     call.machine.disk.is_changed = true;
     SUCCESS
@@ -112,12 +112,10 @@ fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Re
             log.inodes.add(&disk.view, &status, path);
         }
     }
-    if let Some((own, container)) = credentials(call).zip(call.machine.container.as_ref()) {
-        // Any other file appears to belong to the caller, which has usually created it.
-        let known = locate(call, directory, path, flags)?.and_then(|path| {
-            let changed = call.machine.disk.ledger.owners.get(&path).copied();
-            changed.or_else(|| container.image.owner(&path))
-        });
+    if let Some(own) = credentials(call) {
+        // Mounted files, pipes and sockets appear to belong to the caller.
+        let path = locate(call, directory, path, flags)?;
+        let known = path.and_then(|path| call.machine.owner(&path));
         (status.st_uid, status.st_gid) = known.unwrap_or(own.effective());
     }
     call.machine.disk.stamps.normalize(&mut status, call.kernel.start_unix_ns());

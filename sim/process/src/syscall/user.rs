@@ -3,6 +3,8 @@
 //! An unprivileged namespace has only one real user. So each process has simulated ids, while the real
 //! kernel lets it use every file.
 
+use std::path::Path;
+
 use nix::errno::Errno;
 
 use super::call::{Call, Kind, Outcome, SUCCESS, Step};
@@ -18,6 +20,24 @@ pub(super) fn credentials<'a>(call: &'a Call<'_>) -> Option<&'a Credentials> {
     let initial = &call.machine.container.as_ref()?.user;
     let process = &call.machine.tasks.processes[&call.thread.process];
     Some(process.credentials.as_ref().unwrap_or(initial))
+}
+
+/// Gives a new file in an image the caller as its owner.
+pub(super) fn record_creator(call: &mut Call<'_>, path: &Path) {
+    if let Some(owner) = credentials(call).map(Credentials::effective) {
+        call.machine.disk.ledger.owners.set(path.into(), owner);
+    }
+}
+
+/// Makes owners follow a rename or a link. The old entries stay, because a power loss can undo a rename.
+pub(super) fn copy_owners(call: &mut Call<'_>, old: &Path, new: &Path) {
+    let Some(own) = credentials(call) else { return };
+    let top = call.machine.owner(old).unwrap_or(own.effective());
+    let owners = &mut call.machine.disk.ledger.owners;
+    for (path, owner) in owners.below(old) {
+        owners.set(new.iter().chain(path.iter().skip(old.iter().count())).collect(), owner);
+    }
+    owners.set(new.into(), top);
 }
 
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
@@ -50,6 +70,13 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
         libc::SYS_prctl if first as i32 == libc::PR_SET_KEEPCAPS => {
             let keeps_privileges = second != 0 && (own.users[1] == 0 || own.keeps_privileges);
             store(call, Credentials { keeps_privileges, ..own.clone() })
+        }
+        // Entrypoints change their user with `chroot --userspec=USER /`.
+        libc::SYS_chroot
+            if own.users[1] == 0
+                && memory.read_path(first).is_ok_and(|path| path == Path::new("/")) =>
+        {
+            SUCCESS
         }
         // The real capabilities must outlast a change of user.
         libc::SYS_capset => SUCCESS,
@@ -94,7 +121,16 @@ fn change(call: &mut Call<'_>, mut own: Credentials) -> Outcome {
             }
             _ => [first, second, third],
         };
-        if !is_privileged && wanted.iter().any(|id| *id != UNCHANGED && !ids.contains(id)) {
+        let is_allowed = match call.number {
+            libc::SYS_setuid | libc::SYS_setgid => [ids[0], ids[2]].contains(&first),
+            libc::SYS_setreuid | libc::SYS_setregid
+                if first != UNCHANGED && !ids[..2].contains(&first) =>
+            {
+                false
+            }
+            _ => wanted.iter().all(|id| *id == UNCHANGED || ids.contains(id)),
+        };
+        if !is_privileged && !is_allowed {
             return Err(Errno::EPERM);
         }
         for (id, wanted) in ids.iter_mut().zip(wanted).filter(|(_, wanted)| *wanted != UNCHANGED) {

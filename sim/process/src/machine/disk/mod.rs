@@ -22,7 +22,7 @@ use holdover_engine::world::syscall::{self, Answer};
 use nix::sys::stat::{FileStat, fstat};
 
 use super::engine::{ask, errno};
-use crate::container::Owner;
+use crate::container::OwnerTable;
 use crate::sandbox::{VOLATILE, View, path_of};
 
 /// The knowledge that outlives a power loss.
@@ -33,8 +33,8 @@ pub(crate) struct Ledger {
     special: BTreeMap<u64, u32>,
     /// The key of the hash that orders directories, once it has been needed.
     pub(crate) order: Option<u64>,
-    /// The owners that `chown` has set in an image.
-    pub(crate) owners: BTreeMap<PathBuf, Owner>,
+    /// The owners of the files that an image's programs have created, renamed or given away.
+    pub(crate) owners: OwnerTable,
 }
 
 pub(crate) struct Disk {
