@@ -9,7 +9,9 @@ from urllib.request import Request, urlopen
 def request(method: str, body: bytes | None = None) -> str:
     while True:
         try:
-            with urlopen(Request("http://api:8000/home", body, method=method), timeout=5) as answer:
+            with urlopen(
+                Request("http://api:8000/home", body, method=method), timeout=5
+            ) as answer:
                 return str(answer.read().decode())
         except (OSError, HTTPException):
             time.sleep(1)

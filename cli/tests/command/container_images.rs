@@ -33,16 +33,12 @@ fn serving(script: &str, tools: &[&str], mut process: Value) -> Image {
     Image::new(&process, [Layer::with_tools(&[&["sh", "sleep"], tools].concat())])
 }
 
-/// Writes `plan.toml`, with faults at times in milliseconds.
-fn write_plan(project: &Project, faults: &[(u64, &str)]) {
-    let faults = faults
-        .iter()
-        .map(|(at_ms, fault)| format!("{{ trigger.at.at_us = {}, fault.{fault} }}", at_ms * 1000));
+/// Writes `plan.toml`, with a fault after half a second.
+fn write_plan(project: &Project, fault: &str) {
     let plan = format!(
-        "format = 2\nsystem = 'shop'\n[plan]\nseed = 1\nheal_at_us = 8000000\nfaults = [{}]\n\
+        "format = 2\nsystem = 'shop'\n[plan]\nseed = 1\nheal_at_us = 8000000\nfaults = [{{ trigger.at.at_us = 500000, fault.{fault} }}]\n\
          link = {{ latency_us_min = 100, latency_us_max = 600 }}\nwork.system_file = 'holdover.toml'\n\
          [expected]\nfinding = 'none'\nexplanation = ''\nversion = '0'\ndigest = '{}'\n",
-        faults.collect::<Vec<_>>().join(", "),
         "0".repeat(64),
     );
     project.write("plan.toml", &plan);
@@ -181,20 +177,35 @@ fn a_health_check_delays_dependents() {
     assert_eq!(project.printed(), ["client", "up"]);
 }
 
+/// The output of a command on the host `db`, after a run with one fault.
+#[track_caller]
+fn visit_after(project: &Project, fault: &str, command: &str) -> String {
+    write_plan(project, fault);
+    let output =
+        project.command(&format!("replay plan.toml --exec db -- {command}")).output().unwrap();
+    assert!(output.status.success(), "{}", text(&output.stderr));
+    text(&output.stdout)
+}
+
 #[test]
-fn the_stop_signal_and_owners_apply_under_faults() {
-    let script = "trap 'echo USR1 >>/log; exit' USR1; trap 'echo INT >>/log; exit' INT
-        [ -e /log ] || { : >/log; chown app /log; }; while sleep 0.1; do :; done";
-    let image = serving(script, &["cat", "chown", "stat"], json!({ "StopSignal": "SIGUSR1" }));
+fn a_termination_sends_the_stop_signal() {
+    let script = "trap 'echo USR1 >/log; exit' USR1; trap 'echo INT >/log; exit' INT
+        while sleep 0.1; do :; done";
+    let image = serving(script, &["cat"], json!({ "StopSignal": "SIGUSR1" }));
     let project = Project::with_image(&image, SERVER);
     let terminate = "terminate = { host = 'db', grace_us = 500000, restart_after_us = 1000 }";
-    write_plan(&project, &[(500, terminate)]);
-    let visit =
-        |command: &str| project.output(&format!("replay -q plan.toml --exec db -- {command}"));
-    assert_eq!(visit("cat /log"), (0, "USR1".into()));
-    assert_eq!(visit("stat -c %U /log"), (0, "app".into()));
+    assert_eq!(visit_after(&project, terminate, "cat /log"), "USR1\n");
     project.set_system(&format!("{SERVER}stop-signal = 'SIGINT'"));
-    assert_eq!(visit("cat /log"), (0, "INT".into()));
+    assert_eq!(visit_after(&project, terminate, "cat /log"), "INT\n");
+}
+
+#[test]
+fn an_owner_outlasts_a_power_loss() {
+    let script = "if [ -e /own ]; then : >/again; else : >/own; chown app /own; sync; fi; exec sleep infinity";
+    let project =
+        Project::with_image(&serving(script, &["chown", "stat", "sync"], json!({})), SERVER);
+    let crash = "crash = { host = 'db', restart_after_us = 1000 }";
+    assert_eq!(visit_after(&project, crash, "stat -c %U /own /again"), "app\nroot\n");
 }
 
 /// Like a database, it initialises its volume with a mounted script.
@@ -234,12 +245,15 @@ fn a_failing_first_boot_is_shown_in_the_run() {
 fn a_saved_plan_reports_another_image() {
     let project = Project::with_image(&running("exit 1", &[], []), CLIENT);
     assert_eq!(project.output("run holdover.toml --save seeds").0, 1);
-    let same = project.output("replay --all").1;
+    let same = project.output("replay seeds/shop-client-succeeds-0.toml").1;
     assert!(same.contains("same digest") && !same.contains("differ"), "{same}");
     fs::remove_dir_all(project.path("image")).unwrap();
     running("exit 1", &[], [Layer::default().file("new", "")])
         .write_layout(&project.path("image"), "latest");
-    assert_has(&project.output("replay --all").1, "programs differ from the saved plan: image");
+    assert_has(
+        &project.output("replay seeds/shop-client-succeeds-0.toml").1,
+        "programs differ from the saved plan: image",
+    );
 }
 
 /// Installs a `docker` that has the image `shop:1`, and runs `save` to export it.

@@ -20,6 +20,7 @@ while True:
     for name, source, version, epoch in db.fetchall():
         page = f"<p>{html.escape(source)}</p>"
         db.execute(
-            PUBLISH + FENCE, {"html": page, "name": name, "version": version, "epoch": epoch}
+            PUBLISH + FENCE,
+            {"html": page, "name": name, "version": version, "epoch": epoch},
         )
     time.sleep(2)
