@@ -12,7 +12,7 @@ jobs:
       fail-fast: false
       matrix:
         # ci.yml runs `release` and `slurm` for every change.
-        suite: [wheel, field, long, user, edits, sweeps]
+        suite: [wheel, field, long, user, edits, sweeps, images]
     container:
       image: rust:1.95-bookworm
       options: --privileged
