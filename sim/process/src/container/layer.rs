@@ -60,7 +60,7 @@ impl<R: io::BufRead> Read for ZstdFrames<R> {
             if let Some(frame) = &mut self.0 {
                 match frame.read(buffer)? {
                     0 if !buffer.is_empty() => {
-                        self.1 = self.0.take().map(StreamingDecoder::into_inner)
+                        self.1 = self.0.take().map(StreamingDecoder::into_inner);
                     }
                     length => return Ok(length),
                 }

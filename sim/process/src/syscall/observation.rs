@@ -7,7 +7,8 @@ use super::socket::is_stream;
 use crate::launcher::{self, SystemCall};
 
 pub(super) fn show(call: &Call<'_>) {
-    if !launcher::is_watched() {
+    // An image's entrypoint changes owners and users, so it cannot be skipped.
+    if !launcher::is_watched() || call.machine.container.is_some() {
         return;
     }
     let opens_stream = matches!(call.number, libc::SYS_listen | libc::SYS_connect)
