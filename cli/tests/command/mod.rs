@@ -7,6 +7,7 @@ mod acceptance;
 mod audits;
 mod cases;
 mod compose;
+mod container_images;
 mod conversations;
 mod core_faults;
 mod designs;
