@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::RangeInclusive;
 
+use serde::{Serialize, Serializer};
 use serde_json::Value;
 
 use crate::pattern;
@@ -18,7 +19,7 @@ const UUID_PREFIX: &str = "00000000-0000-4000-8";
 pub(crate) const CALL: &str = "{call}";
 
 /// A call's position in the workload, counting from 1.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct CallId {
     pub(crate) agent: usize,
     pub(crate) number: usize,
@@ -27,6 +28,18 @@ pub(crate) struct CallId {
 impl fmt::Display for CallId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "agent-{}-{}", self.agent, self.number)
+    }
+}
+
+impl Serialize for CallId {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl fmt::Debug for CallId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
     }
 }
 
@@ -55,6 +68,11 @@ impl CallId {
         value
     }
 
+    /// Whether any call's unique string occurs in `text`.
+    pub(crate) fn is_any_in(text: &str) -> bool {
+        !Self::mentioned_in(text).is_empty()
+    }
+
     /// Finds the calls whose unique strings or UUIDs occur in `text`.
     pub(crate) fn mentioned_in(text: &str) -> BTreeSet<Self> {
         let text = text.to_ascii_lowercase();
@@ -80,6 +98,10 @@ fn parse_matching(text: &str) -> Option<(&str, RangeInclusive<usize>)> {
     let (lengths, regex) = text.strip_prefix("{match ")?.strip_suffix('}')?.split_once(' ')?;
     let (min, max) = lengths.split_once('-')?;
     Some((regex, min.parse().ok()?..=max.parse().ok()?))
+}
+
+pub(crate) fn is_placeholder(text: &str) -> bool {
+    text.is_empty() || text.contains(CALL) || text == NIL_UUID || parse_matching(text).is_some()
 }
 
 fn each_string(value: &mut Value, change: &mut dyn FnMut(&mut String)) {

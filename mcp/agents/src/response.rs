@@ -3,6 +3,23 @@
 use serde_json::{Deserializer, Map, Value};
 
 use crate::call::Fields;
+use crate::words;
+
+/// Many servers report an error in a successful result. One of these is then near its start.
+const FAILURE_PHRASES: [&str; 11] = [
+    "error",
+    "failed",
+    "exception",
+    "invalid",
+    "denied",
+    "cannot",
+    "could not",
+    "unable to",
+    "not found",
+    "no such",
+    "does not exist",
+];
+const FAILURE_WORDS_MAX: usize = 16;
 
 pub(crate) struct Response {
     pub(crate) structured: Value,
@@ -30,6 +47,24 @@ impl Response {
         }
     }
 
+    /// The content as JSON if it is that, and otherwise as a string.
+    pub(crate) fn content(&self) -> Value {
+        let is_structured = self.structured.as_object().is_some_and(|fields| !fields.is_empty());
+        unwrapped(if is_structured || self.text.is_empty() && !self.structured.is_null() {
+            self.structured.clone()
+        } else {
+            self.text.clone().into()
+        })
+    }
+
+    /// Narrows the content to the part at a path such as `graph.entities`.
+    pub(crate) fn select(self, path: &str) -> Self {
+        match at_path(&self.content(), path) {
+            Some(part) => Self { text: part.to_string(), structured: part.clone() },
+            None => Self { structured: Value::Null, text: format!("no `{path}` in {}", self.text) },
+        }
+    }
+
     /// Reads a list: an array, an object with one array, or one JSON text block per item.
     pub(crate) fn list(&self) -> Option<Vec<Fields>> {
         let items = only_array(&self.structured).cloned().or_else(|| {
@@ -47,6 +82,50 @@ impl Response {
         };
         Some(items.into_iter().map(fields).collect())
     }
+}
+
+/// Removes the wrappers that the SDKs put around lists and text, and parses JSON in text.
+fn unwrapped(value: Value) -> Value {
+    match value {
+        Value::Object(fields)
+            if fields.len() == 1
+                && fields.keys().all(|name| words::is_among(name, "result content text")) =>
+        {
+            fields.into_values().next().map_or(Value::Null, unwrapped)
+        }
+        Value::String(text) => {
+            let blocks: Result<Vec<Value>, _> = Deserializer::from_str(&text).into_iter().collect();
+            let is_collection = |block: &Value| block.is_object() || block.is_array();
+            match blocks.ok().filter(|all| !all.is_empty() && all.iter().all(is_collection)) {
+                Some(mut blocks) if blocks.len() == 1 => unwrapped(blocks.remove(0)),
+                Some(blocks) => blocks.into(),
+                None => text.into(),
+            }
+        }
+        other => other,
+    }
+}
+
+/// The part of a value at a path such as `entities.0.name`.
+pub(crate) fn at_path<'a>(value: &'a Value, path: &str) -> Option<&'a Value> {
+    value.pointer(&format!("/{}", path.replace('.', "/")))
+}
+
+/// Whether the content of a successful result describes a failure.
+pub(crate) fn describes_failure(content: &Value) -> bool {
+    if let Value::String(text) = content {
+        let line = text.lines().next().unwrap_or_default().to_lowercase();
+        let start: Vec<_> = words::tokens(&line).take(FAILURE_WORDS_MAX).collect();
+        let start = format!(" {} ", start.join(" "));
+        return FAILURE_PHRASES.iter().any(|phrase| start.contains(&format!(" {phrase} ")));
+    }
+    let error = &content["error"];
+    error.is_object()
+        || *error == true
+        || error.as_str().is_some_and(|message| !message.is_empty())
+        || content["success"] == false
+        || content["ok"] == false
+        || content["status"] == "error"
 }
 
 fn only_array(value: &Value) -> Option<&Vec<Value>> {

@@ -2,6 +2,27 @@
 
 use serde_json::Value;
 
+use crate::words::{self, is_among};
+
+const READ_VERBS: &str = "get list read search find show describe query fetch lookup view count \
+    retrieve return browse inspect check status diff log history exist scan";
+const CREATE_VERBS: &str = "create add new insert write set put save store push append register \
+    open make post record remember upsert init";
+const UPDATE_VERBS: &str = "update edit modify change patch replace increment decrement assign mark \
+    complete close approve pay send transfer commit toggle run execute start stop publish";
+const DELETE_VERBS: &str =
+    "delete remove drop clear purge reset pop move rename cancel archive forget expire flush";
+
+/// The likely effect of a tool. Tools are tried in this order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Role {
+    Creator,
+    Unknown,
+    Updater,
+    Deleter,
+    Reader,
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Tool(pub(crate) Value);
 
@@ -20,6 +41,44 @@ impl Tool {
 
     pub(crate) fn is_idempotent(&self) -> bool {
         self.0["annotations"]["idempotentHint"].as_bool() == Some(true)
+    }
+
+    /// Guesses from the annotations, then the name, then the first word of the description.
+    pub(crate) fn role(&self) -> Role {
+        let verbs = [
+            (READ_VERBS, Role::Reader),
+            (CREATE_VERBS, Role::Creator),
+            (UPDATE_VERBS, Role::Updater),
+            (DELETE_VERBS, Role::Deleter),
+        ];
+        let hint = self.read_only_hint();
+        if hint == Some(true) {
+            return Role::Reader;
+        }
+        let description = words::of_name(self.0["description"].as_str().unwrap_or_default());
+        let name = words::of_name(self.name());
+        let mut roles = name.iter().chain(description.first()).filter_map(|word| {
+            verbs.iter().find(|(list, _)| is_among(word, list)).map(|(_, role)| *role)
+        });
+        match roles.next() {
+            // For example, `get_or_create_user`.
+            Some(Role::Reader) if name.iter().any(|word| is_among(word, "or and")) => Role::Updater,
+            Some(Role::Reader) | None if hint == Some(false) => Role::Updater,
+            role => role.unwrap_or(Role::Unknown),
+        }
+    }
+
+    /// The argument that identifies a call across its retries.
+    pub(crate) fn idempotency_key(&self) -> Option<&str> {
+        let is_key = |(name, schema): &(&String, &Value)| {
+            let description = schema["description"].as_str().unwrap_or_default();
+            let text = format!("{} {description}", words::of_name(name).join(" ")).to_lowercase();
+            schema["type"] != "boolean"
+                && ["idempoten", "dedup", "client token", "client request"]
+                    .iter()
+                    .any(|sign| text.contains(sign))
+        };
+        self.schema()["properties"].as_object()?.iter().find(is_key).map(|(name, _)| name.as_str())
     }
 
     /// In MCP 2025-11-25, the client has to ask for a task.

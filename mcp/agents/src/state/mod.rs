@@ -1,0 +1,268 @@
+//! The state check: the final state must be one that the same calls produce without faults.
+
+mod history;
+pub(crate) mod reference;
+mod search;
+pub(crate) mod snapshot;
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::sync::Arc;
+
+use holdover::fault::FaultKind;
+use holdover::rule::{Absence, Broken, Demand, Judge};
+use holdover::world::{Record, World};
+use serde_json::Value;
+
+use crate::agent::Agent;
+use crate::call::Call;
+use crate::discovery::Listing;
+use crate::effects::DONE_ONCE;
+use crate::link::{self, Exchanges, Link};
+use crate::options::Options;
+use crate::placeholder::CallId;
+use crate::session::LocalFuture;
+use crate::survey::Survey;
+use crate::tool::Tool;
+use history::{Entry, History};
+use reference::{References, Step};
+use search::{Difference, Explanation, Search};
+use snapshot::Snapshot;
+
+/// The id of the rule that a retry does not repeat the effect of a tool that promises no idempotency.
+pub const SAFE_TO_RETRY: &str = "safe-to-retry";
+
+/// A read as the reference runs make it, and as this run did.
+struct Read {
+    step: Step,
+    sent: Call,
+    /// Whether it shows a file that a call named by its path.
+    shows_file: bool,
+}
+
+pub(crate) struct StateCheck {
+    options: Arc<Options>,
+    listing: Listing,
+    survey: Arc<Survey>,
+    references: Arc<References>,
+    planned: Vec<Vec<Call>>,
+    history: History,
+    reads: Vec<Read>,
+    observed: Rc<RefCell<Vec<Snapshot>>>,
+    /// The tools whose effects were compared.
+    compared: BTreeSet<String>,
+    /// The reason why this run's state could not be judged.
+    obstacle: Option<&'static str>,
+}
+
+impl StateCheck {
+    pub(crate) fn new(
+        options: Arc<Options>,
+        listing: Listing,
+        survey: Arc<Survey>,
+        references: Arc<References>,
+        planned: &[Vec<Call>],
+    ) -> Self {
+        Self {
+            options,
+            listing,
+            survey,
+            references,
+            planned: planned.into(),
+            history: History::default(),
+            reads: Vec::new(),
+            observed: Rc::default(),
+            compared: BTreeSet::new(),
+            obstacle: None,
+        }
+    }
+
+    fn tool_of(&self, entry: &Entry) -> Option<&Tool> {
+        self.listing.tool(&entry.exchange.call.tool)
+    }
+
+    /// The reads of the whole state, and those of each record that a call has named.
+    fn plan_reads(&self, agent: &Agent) -> Vec<Read> {
+        let read = |id, call: &Call, sent, sources, shows_file| Read {
+            step: Step { id, call: call.clone(), sources },
+            sent,
+            shows_file,
+        };
+        let mut reads: Vec<_> = (self.survey.global_reads.iter())
+            .map(|call| {
+                let shows_file = self.options.names_file(call);
+                read(CallId::FIRST, call, call.clone(), Vec::new(), shows_file)
+            })
+            .collect();
+        for Entry { exchange, is_acknowledged, .. } in &self.history.entries {
+            let source = Exchanges(vec![exchange.clone()]);
+            for call in self.survey.reads_after(&exchange.call.tool) {
+                let sent = source.resolve_from(&[exchange.id], call, agent.schema_of(&call.tool));
+                let Some(sent) = sent.filter(|sent| reads.iter().all(|read| read.sent != *sent))
+                else {
+                    continue;
+                };
+                // A call's unique string is the same in every run, and a generated id is not.
+                let is_constant = Link::all_in(call).iter().all(|one| {
+                    exchange.value_at(&one.path).is_some_and(|value| {
+                        let text = link::plain(&value);
+                        CallId::is_any_in(&text) && exchange.call.to_string().contains(&text)
+                    })
+                });
+                let shows_file = self.options.names_file(&exchange.call);
+                if is_constant {
+                    reads.push(read(exchange.id, &sent.clone(), sent, Vec::new(), shows_file));
+                } else if *is_acknowledged {
+                    reads.push(read(exchange.id, call, sent, vec![exchange.id], shows_file));
+                }
+            }
+        }
+        reads
+    }
+
+    fn step_of(&self, entry: &Entry) -> Option<Step> {
+        let (id, tool) = (entry.exchange.id, &entry.exchange.call.tool);
+        let is_source = self.history.entries.iter().any(|other| other.sources.contains(&id));
+        let call = self.planned.get(id.agent - 1)?.get(id.number - 1)?;
+        (is_source || !self.survey.only_reads(tool))
+            .then(|| Step { id, call: call.clone(), sources: entry.sources.clone() })
+    }
+
+    fn repeated(&self, entry: &Entry, evidence: &str) -> (&'static str, String) {
+        let (id, call) = (entry.exchange.id, &entry.exchange.call);
+        let repeat = format!("{id} requested {call}, which took effect more than once");
+        match self.tool_of(entry).and_then(Tool::retry_promise) {
+            Some(promise) => (DONE_ONCE, format!("{repeat}, although the tool {promise}. {evidence}")),
+            None => (SAFE_TO_RETRY, format!("{repeat}: {}. {evidence}", Tool::unsafe_to_retry(&call.tool))),
+        }
+    }
+
+    /// Names an acknowledged call whose unique string is missing, if there is one.
+    fn unexplained(&self, difference: &Difference, observed: &str, evidence: &str) -> String {
+        let missing = &CallId::mentioned_in(&difference.expected) - &CallId::mentioned_in(observed);
+        let is_lost = |entry: &&Entry| entry.is_acknowledged && missing.contains(&entry.exchange.id);
+        match self.history.entries.iter().find(is_lost) {
+            Some(Entry { exchange, .. }) => format!(
+                "{} received a success response for {}, but the write was lost. {evidence}",
+                exchange.id, exchange.call
+            ),
+            None => format!(
+                "no order of the calls produces this state, so a write was lost, repeated or applied in part. {evidence}"
+            ),
+        }
+    }
+}
+
+impl Judge for StateCheck {
+    fn sees(&mut self, record: &Record) -> Result<(), Broken> {
+        self.history.add(record);
+        Ok(())
+    }
+
+    fn wants_inspection(&self) -> bool {
+        true
+    }
+
+    fn inspection(&mut self) -> Option<(String, LocalFuture<'static, Result<(), String>>)> {
+        let mut agent = self.listing.agent(&self.options, 0);
+        self.reads = self.plan_reads(&agent);
+        let reads: Vec<_> = self.reads.iter().map(|read| read.sent.clone()).collect();
+        let observed = Rc::clone(&self.observed);
+        let inspection = async move {
+            observed.replace(Snapshot::read_after_faults(&mut agent, &reads).await);
+            Ok(())
+        };
+        Some((DONE_ONCE.into(), Box::pin(inspection)))
+    }
+
+    fn review(&mut self, world: &World) -> Result<(), Broken> {
+        let has_restarted = (world.host_statuses().iter())
+            .any(|host| host.starts > 1 && self.options.servers.contains(&host.name));
+        let has_lost_power = world.faults_fired().iter().any(|fired| {
+            matches!(fired.fault.kind(), FaultKind::Crash | FaultKind::CrashLoop)
+        });
+        let is_kept = |(read, _): &(&Read, Snapshot)| {
+            !(has_restarted && self.survey.lost_on_restart.contains(&read.sent.tool)
+                || has_lost_power && read.shows_file)
+        };
+        let (reads, observed): (Vec<_>, Vec<_>) =
+            self.reads.iter().zip(self.observed.take()).filter(is_kept).unzip();
+        if reads.is_empty() {
+            return Ok(());
+        }
+        let entries = &self.history.entries;
+        let changes_state = |entry: &Entry| self.survey.changes_state(&entry.exchange.call.tool);
+        let has_key = |entry| self.tool_of(entry).and_then(Tool::idempotency_key).is_some();
+        let mut search = Search {
+            references: &self.references,
+            pulse: world.pulse(),
+            history: &self.history,
+            steps: entries.iter().map(|entry| self.step_of(entry)).collect(),
+            changes_state: entries.iter().map(changes_state).collect(),
+            has_key: entries.iter().map(has_key).collect(),
+            reads: &reads.iter().map(|read| read.step.clone()).collect::<Vec<_>>(),
+            observed: &observed,
+            varies: BTreeMap::new(),
+        };
+        let explanation = search.explain();
+        let evidence = |Difference { read, diff, .. }: &Difference| {
+            let Call { tool, arguments } = &reads[*read].sent;
+            let arguments = Some(Value::from(arguments.0.clone())).filter(|_| !arguments.0.is_empty());
+            let arguments = arguments.map(|arguments| format!(" {arguments}")).unwrap_or_default();
+            format!("The result of {tool}{arguments} {diff}")
+        };
+        let (result, is_compared) = match explanation {
+            Explanation::Permitted(is_compared) => (Ok(()), is_compared),
+            Explanation::Unknown(obstacle) => {
+                self.obstacle = Some(obstacle);
+                return Ok(());
+            }
+            Explanation::Repeated(calls, difference) => {
+                let evidence = evidence(&difference);
+                let all = calls.iter().map(|call| self.repeated(&entries[*call], &evidence));
+                (all.min_by_key(|(rule, _)| *rule == DONE_ONCE).map_or(Ok(()), Err), true)
+            }
+            Explanation::None(difference) => {
+                let (observed, evidence) = (&observed[difference.read].text, evidence(&difference));
+                (Err((DONE_ONCE, self.unexplained(&difference, observed, &evidence))), true)
+            }
+        };
+        let checked = entries.iter().filter(|one| is_compared && one.is_acknowledged && changes_state(one));
+        self.compared = checked.map(|entry| entry.exchange.call.tool.clone()).collect();
+        result.map_err(|(rule, explanation)| Broken {
+            rule: rule.into(),
+            host: None,
+            explanation,
+            subject: Box::default(),
+        })
+    }
+
+    fn heard(&self) -> Vec<(String, bool)> {
+        let tools = self.survey.writers();
+        let effects =
+            tools.map(|tool| (format!("{DONE_ONCE}: effect of {tool}"), self.compared.contains(tool)));
+        let obstacle = self.obstacle.map(|why| (format!("{DONE_ONCE}: state of a run if {why}"), false));
+        let retries = (format!("{SAFE_TO_RETRY}: state to compare"), !self.compared.is_empty());
+        effects.chain(obstacle).chain([retries]).collect()
+    }
+
+    fn absence(&self) -> Absence {
+        Absence::FailsIfTotal
+    }
+
+    fn demands(&self) -> Vec<Demand> {
+        let demand = |name: &str, meaning: &str| Demand { name: name.into(), meaning: meaning.into() };
+        vec![
+            demand(
+                DONE_ONCE,
+                "The final state is one that the same calls produce without faults, each successful one once.",
+            ),
+            demand(SAFE_TO_RETRY, "A retry does not repeat the effect of a tool that promises no idempotency."),
+        ]
+    }
+
+    fn can_break(&mut self, rule: &str) -> bool {
+        [DONE_ONCE, SAFE_TO_RETRY].contains(&rule)
+    }
+}

@@ -1,0 +1,152 @@
+//! Reference runs, which make a sequence of calls without faults and then read the state.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use holdover::fault::{Fault, PlannedFault, Trigger};
+use holdover::random::Seed;
+use holdover::time::sleep;
+use holdover::world::{Pulse, World};
+
+use super::snapshot::{SETTLE, Snapshot};
+use crate::agent::Agent;
+use crate::call::Call;
+use crate::discovery::{Install, Listing, run_client};
+use crate::link::{Exchange, Exchanges};
+use crate::options::Options;
+use crate::placeholder::CallId;
+
+/// The number of different runs of one sequence. They show which values vary without faults.
+pub(super) const SAMPLES: usize = 3;
+
+/// Each later sample sets the clocks further by this much, so that every part of a timestamp varies.
+const CLOCK_STEP_US: i64 = 90_061_300_000;
+
+/// The last sample waits for longer than most faults last, so that expiring state varies too.
+const SLOW_PAUSE: Duration = Duration::from_secs(7);
+const SLOW_SETTLE: Duration = Duration::from_secs(130);
+
+/// Random workloads rarely repeat, so later runs are not kept beyond this number.
+const CACHED_MAX: usize = 4096;
+
+/// A planned call or read, with the calls that its links refer to.
+#[derive(Clone, Debug)]
+pub(super) struct Step {
+    pub(super) id: CallId,
+    pub(super) call: Call,
+    pub(super) sources: Vec<CallId>,
+}
+
+type Sample = Option<Arc<[Snapshot]>>;
+
+pub(crate) struct References {
+    options: Arc<Options>,
+    listing: Listing,
+    install: Install,
+    /// Tools without a visible effect that may configure the connection.
+    session_tools: Arc<BTreeSet<String>>,
+    samples: Mutex<BTreeMap<String, Sample>>,
+}
+
+impl References {
+    pub(crate) fn new(
+        options: Arc<Options>,
+        listing: Listing,
+        install: Install,
+        session_tools: BTreeSet<String>,
+    ) -> Self {
+        let session_tools = Arc::new(session_tools);
+        Self { options, listing, install, session_tools, samples: Mutex::default() }
+    }
+
+    /// The results of `reads` after `steps`, unless the run fails. The caller's `pulse` follows the run.
+    pub(super) fn sample(
+        &self,
+        steps: &[Step],
+        reads: &[Step],
+        index: usize,
+        pulse: &Arc<Pulse>,
+    ) -> Sample {
+        let key = format!("{index} {steps:?} {reads:?}");
+        let cache = || self.samples.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(known) = cache().get(&key) {
+            return known.clone();
+        }
+        let (options, listing) = (Arc::clone(&self.options), self.listing.clone());
+        let script = Arc::new(Script {
+            steps: steps.into(),
+            reads: reads.into(),
+            is_slow: index == SAMPLES - 1,
+            session_tools: Arc::clone(&self.session_tools),
+        });
+        let client = move || Arc::clone(&script).run(listing.agent(&options, 0));
+        let (install, follower) = (Arc::clone(&self.install), Arc::clone(pulse));
+        let seed = Seed(index as u64);
+        let install = move |world: &mut World| {
+            install(world);
+            follower.follow(Some(world.pulse()));
+            vary(world, seed);
+        };
+        let sample = run_client(&self.options, seed, install, client).and_then(|result| result).ok();
+        pulse.follow(None);
+        let mut cache = cache();
+        if cache.len() < CACHED_MAX {
+            cache.insert(key, sample.clone());
+        }
+        sample
+    }
+}
+
+fn vary(world: &mut World, seed: Seed) {
+    if seed == Seed(0) {
+        return;
+    }
+    // Programs seed their generators while they start.
+    world.set_boot_seed(seed);
+    for host in world.hosts().into_iter().filter(|host| !host.is_client) {
+        let fault = Fault::ClockStep { host: host.name, by_us: CLOCK_STEP_US * seed.0.cast_signed() };
+        let planned = PlannedFault { trigger: Trigger::After { at_us: None }, fault };
+        world.plan(planned).expect("the host exists");
+    }
+}
+
+struct Script {
+    steps: Vec<Step>,
+    reads: Vec<Step>,
+    is_slow: bool,
+    session_tools: Arc<BTreeSet<String>>,
+}
+
+impl Script {
+    /// Uses one connection, because each further one may start a process.
+    async fn run(self: Arc<Self>, mut agent: Agent) -> Result<Arc<[Snapshot]>, String> {
+        let mut earlier = Exchanges::default();
+        for Step { id, call, sources } in &self.steps {
+            let call = agent.prepare(*id, call.clone());
+            let Some(call) = earlier.resolve_from(sources, &call, agent.schema_of(&call.tool)) else {
+                continue;
+            };
+            let response = agent.call_once(&call).await;
+            if self.is_slow {
+                // A retry would lose a setting of the connection, such as the current project.
+                if self.session_tools.contains(&call.tool) {
+                    agent.disconnect().await;
+                }
+                sleep(SLOW_PAUSE).await;
+            }
+            if let Ok(response) = response {
+                earlier.0.push(Exchange { id: *id, call, content: response.content() });
+            }
+        }
+        sleep(if self.is_slow { SLOW_SETTLE } else { SETTLE }).await;
+        let mut snapshots = Vec::new();
+        for Step { call, sources, .. } in &self.reads {
+            snapshots.push(match earlier.resolve_from(sources, call, agent.schema_of(&call.tool)) {
+                Some(read) => Snapshot::read(&mut agent, &read).await,
+                None => Snapshot::failed("the record was not created"),
+            });
+        }
+        Ok(snapshots.into())
+    }
+}

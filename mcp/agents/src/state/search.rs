@@ -1,0 +1,238 @@
+//! The search for a fault-free sequence of calls that explains an observed state.
+//!
+//! Each sequence costs a reference run, so the likely ones come first. Most runs need only one.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use holdover::rule::Reference;
+use holdover::world::Pulse;
+
+use super::history::History;
+use super::reference::{References, SAMPLES, Step};
+use super::snapshot::Snapshot;
+use crate::words;
+
+/// The number of permitted sequences, and of those with a repeated call, that one search tries.
+const SEQUENCES_MAX: usize = 32;
+const REPEATS_MAX: usize = 12;
+
+/// A call is repeated at most this often in a sequence.
+const COPIES_MAX: usize = 4;
+
+/// The subsets of more calls than this are not enumerated.
+const OPTIONAL_MAX: usize = 8;
+
+/// A sequence of indices into the history.
+type Sequence = Vec<usize>;
+
+/// A read whose result differs from that of the likeliest sequence.
+#[derive(PartialEq)]
+pub(super) struct Difference {
+    pub(super) read: usize,
+    pub(super) expected: String,
+    pub(super) diff: String,
+}
+
+pub(super) enum Explanation {
+    /// A permitted sequence produces the state. The flag says whether any value was compared.
+    Permitted(bool),
+    /// The state needs a further copy of each of these calls.
+    Repeated(Vec<usize>, Difference),
+    /// No sequence produces the state.
+    None(Difference),
+    /// The search could not be completed, for this reason.
+    Unknown(&'static str),
+}
+
+pub(super) struct Search<'a> {
+    pub(super) references: &'a References,
+    pub(super) pulse: Arc<Pulse>,
+    pub(super) history: &'a History,
+    /// The step of each entry in the history, unless it cannot change the state.
+    pub(super) steps: Vec<Option<Step>>,
+    /// Whether each entry's tool was seen to change the state.
+    pub(super) changes_state: Vec<bool>,
+    /// Whether each entry has an idempotency key.
+    pub(super) has_key: Vec<bool>,
+    pub(super) reads: &'a [Step],
+    pub(super) observed: &'a [Snapshot],
+    /// By set of calls, whether the samples of its first sequence differ.
+    pub(super) varies: BTreeMap<Sequence, bool>,
+}
+
+const FAILED_REFERENCE: &str = "a fault-free run of the same calls fails";
+
+impl Search<'_> {
+    pub(super) fn explain(&mut self) -> Explanation {
+        self.search().unwrap_or(Explanation::Unknown(FAILED_REFERENCE))
+    }
+
+    fn search(&mut self) -> Option<Explanation> {
+        let (permitted, is_complete) = self.permitted();
+        let Some((_, likeliest)) = permitted.first() else {
+            return Some(Explanation::Unknown("it has too many calls"));
+        };
+        let difference = match self.compare(likeliest, self.observed)? {
+            Ok(is_compared) => return Some(Explanation::Permitted(is_compared)),
+            Err(difference) => difference,
+        };
+        let (firsts, others) = permitted.split_at(permitted.partition_point(|(rank, _)| *rank == 0));
+        let mut repeats_left = REPEATS_MAX;
+        for sequences in [firsts, others] {
+            for (_, sequence) in sequences {
+                if let Ok(is_compared) = self.compare(sequence, self.observed)? {
+                    return Some(Explanation::Permitted(is_compared));
+                }
+            }
+            // If an immediate repeat produces the state and the single call does not, the tool is
+            // not idempotent, whatever another order would produce.
+            for (_, sequence) in sequences {
+                for (calls, repeated) in self.repeats(sequence).into_iter().take(repeats_left) {
+                    repeats_left -= 1;
+                    if self.compare(&repeated, self.observed)? == Ok(true) {
+                        return Some(Explanation::Repeated(calls, difference));
+                    }
+                }
+            }
+        }
+        let late = permitted.iter().flat_map(|(_, sequence)| {
+            self.late_repeats(sequence).into_iter().map(move |(call, late)| (sequence, call, late))
+        });
+        let late: Vec<_> = late.collect();
+        for (sequence, call, repeated) in late.iter().take(REPEATS_MAX) {
+            if self.compare(repeated, self.observed)? == Ok(true) {
+                // Without a key, a server cannot tell a late attempt from a new call.
+                let twice = self.sample(&with_copies(sequence, &[*call], 2), 0)?;
+                return Some(if !self.has_key[*call] && self.compare(sequence, &twice)?.is_ok() {
+                    Explanation::Permitted(true)
+                } else {
+                    Explanation::Repeated(vec![*call], difference)
+                });
+            }
+        }
+        Some(if is_complete && late.len() <= REPEATS_MAX {
+            Explanation::None(difference)
+        } else {
+            Explanation::Unknown("its calls have too many possible orders")
+        })
+    }
+
+    /// The sequences with each acknowledged call once and any other at most once, each with its rank
+    /// among the orders of the same calls, and whether those are all.
+    fn permitted(&self) -> (Vec<(usize, Sequence)>, bool) {
+        let entries = &self.history.entries;
+        let calls = || (0..entries.len()).filter(|call| self.steps[*call].is_some());
+        let mut optional: Vec<_> = calls().filter(|call| !entries[*call].is_acknowledged).collect();
+        optional.sort_by_key(|call| (!entries[*call].has_open_attempt, !self.changes_state[*call]));
+        let mut is_complete = optional.len() <= OPTIONAL_MAX;
+        optional.truncate(OPTIONAL_MAX);
+        let mut subsets: Vec<_> = (0..1_usize << optional.len()).collect();
+        subsets.sort_by_key(|subset| subset.count_ones());
+        let mut all = Vec::new();
+        for subset in subsets {
+            let is_chosen = |call: &usize| {
+                let position = optional.iter().position(|other| other == call);
+                entries[*call].is_acknowledged || position.is_some_and(|bit| subset >> bit & 1 == 1)
+            };
+            let chosen: Vec<_> = calls().filter(is_chosen).collect();
+            let (orders, are_all) =
+                self.history.orders(&chosen, &|call| self.changes_state[call], SEQUENCES_MAX);
+            is_complete &= are_all;
+            all.extend(orders.into_iter().enumerate());
+        }
+        all.sort_by_key(|(rank, _)| *rank);
+        is_complete &= all.len() <= SEQUENCES_MAX;
+        all.truncate(SEQUENCES_MAX);
+        (all, is_complete)
+    }
+
+    /// The sequences in which retried calls take effect again at once: each alone, then all together.
+    fn repeats(&self, sequence: &[usize]) -> Vec<(Vec<usize>, Sequence)> {
+        let attempts = |call: usize| self.history.entries[call].attempts;
+        let mut all = Vec::new();
+        for copies in 2..=COPIES_MAX {
+            let is_retried = |call: &usize| self.changes_state[*call] && attempts(*call) >= copies;
+            let retried: Vec<_> = sequence.iter().copied().filter(is_retried).collect();
+            let together = (retried.len() > 1).then(|| retried.clone());
+            for calls in retried.iter().map(|call| vec![*call]).chain(together) {
+                all.push((calls.clone(), with_copies(sequence, &calls, copies)));
+            }
+        }
+        all
+    }
+
+    /// The sequences in which a retried call takes effect again after a call that may have undone it.
+    fn late_repeats(&self, sequence: &[usize]) -> Vec<(usize, Sequence)> {
+        let (entries, mut all) = (&self.history.entries, Vec::new());
+        let records = |call: usize| [&entries[call].sources[..], &[entries[call].exchange.id]].concat();
+        let changes = || sequence.iter().copied().enumerate().filter(|(_, call)| self.changes_state[*call]);
+        for (position, call) in changes().filter(|(_, call)| entries[*call].attempts > 1) {
+            let own = records(call);
+            let later: Vec<_> = changes().filter(|(later, _)| *later > position).collect();
+            for (index, (after, other)) in later.iter().enumerate() {
+                let is_related = records(*other).iter().any(|record| own.contains(record));
+                if is_related || index < 2 || index + 1 == later.len() {
+                    all.push((call, [&sequence[..=*after], &[call], &sequence[after + 1..]].concat()));
+                }
+            }
+        }
+        all
+    }
+
+    fn sample(&self, sequence: &[usize], index: usize) -> Option<Arc<[Snapshot]>> {
+        let steps: Vec<_> = sequence.iter().filter_map(|call| self.steps[*call].clone()).collect();
+        self.references.sample(&steps, self.reads, index, &self.pulse)
+    }
+
+    /// Compares a state with that of a sequence, and takes further samples only while it differs.
+    fn compare(&mut self, sequence: &[usize], state: &[Snapshot]) -> Option<Result<bool, Difference>> {
+        let mut calls = sequence.to_vec();
+        calls.sort_unstable();
+        calls.dedup();
+        let mut samples = Vec::new();
+        loop {
+            samples.push(self.sample(sequence, samples.len())?);
+            let result = compare_reads(&samples, state);
+            if samples.len() == SAMPLES {
+                let varies = samples.iter().any(|sample| !texts(sample).eq(texts(&samples[0])));
+                self.varies.entry(calls.clone()).or_insert(varies);
+            }
+            if result.is_ok() || samples.len() == SAMPLES || self.varies.get(&calls) == Some(&false) {
+                return Some(result);
+            }
+        }
+    }
+}
+
+fn texts(state: &[Snapshot]) -> impl Iterator<Item = &str> {
+    state.iter().map(|snapshot| snapshot.text.as_str())
+}
+
+fn with_copies(sequence: &[usize], calls: &[usize], copies: usize) -> Sequence {
+    let copied = |call: &usize| vec![*call; if calls.contains(call) { copies } else { 1 }];
+    sequence.iter().flat_map(copied).collect()
+}
+
+/// Returns whether anything was compared. A read whose rows vary among the samples is left out.
+fn compare_reads(samples: &[Arc<[Snapshot]>], state: &[Snapshot]) -> Result<bool, Difference> {
+    let mut is_compared = false;
+    for (read, observed) in state.iter().enumerate() {
+        let expected: Vec<_> = samples.iter().map(|sample| sample[read].text.as_str()).collect();
+        // Prose may list a set on one line, in any order.
+        let is_equal = |text: &&str| {
+            *text == observed.text
+                || observed.content.is_string()
+                    && !text.contains('\n')
+                    && words::are_permuted(text, &observed.text)
+        };
+        if expected.iter().any(is_equal) {
+            is_compared = true;
+        } else if let Ok(reference) = Reference::learn(&expected, &[], &[]) {
+            let difference = |diff| Difference { read, expected: expected[0].into(), diff };
+            reference.compare_in_any_order(&observed.text).map_err(difference)?;
+            is_compared |= reference.is_empty() || reference.has_stable_value();
+        }
+    }
+    Ok(is_compared)
+}

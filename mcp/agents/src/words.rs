@@ -1,0 +1,58 @@
+//! The words in names and in prose.
+
+/// Splits a name such as `entityNames` or `add_credit` into lower-case words in the singular.
+pub(crate) fn of_name(name: &str) -> Vec<String> {
+    let (mut spaced, mut follows_lower) = (String::new(), false);
+    for letter in name.chars() {
+        if follows_lower && letter.is_uppercase() {
+            spaced.push(' ');
+        }
+        follows_lower = letter.is_lowercase();
+        spaced.extend(letter.to_lowercase());
+    }
+    let words = spaced.split(|letter: char| !letter.is_alphanumeric());
+    words.filter(|word| !word.is_empty()).map(singular).collect()
+}
+
+fn singular(word: &str) -> String {
+    match (word.strip_suffix("ies"), word.strip_suffix('s')) {
+        (Some(stem), _) => format!("{stem}y"),
+        (_, Some(stem)) if stem.len() > 1 && !stem.ends_with(['s', 'u']) => stem.into(),
+        _ => word.into(),
+    }
+}
+
+/// Whether `word` is in a list that is separated by spaces.
+pub(crate) fn is_among(word: &str, list: &str) -> bool {
+    list.split_whitespace().any(|known| known == word)
+}
+
+/// Whether a field holds a generated id, as `id` and `accountId` do.
+pub(crate) fn is_id(name: &str) -> bool {
+    of_name(name).last().is_some_and(|word| is_among(word, "id uuid uid guid rowid pk"))
+}
+
+/// The words, numbers and ids in a text.
+pub(crate) fn tokens(text: &str) -> impl Iterator<Item = &str> {
+    let parts = text.split(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter));
+    parts.filter(|part| part.contains(char::is_alphanumeric))
+}
+
+/// Whether two texts have the same tokens, in any order.
+pub(crate) fn are_permuted(one: &str, other: &str) -> bool {
+    let [mut one, mut other] = [one, other].map(|text| tokens(text).collect::<Vec<_>>());
+    one.sort_unstable();
+    other.sort_unstable();
+    one == other
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn names_are_split_in_any_convention() {
+        for name in ["entityIds", "entity_id", "entities.ID", "Entity-id"] {
+            assert_eq!(super::of_name(name), ["entity", "id"], "{name}");
+        }
+        assert!(!super::is_id("paid"));
+    }
+}
