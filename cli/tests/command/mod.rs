@@ -18,6 +18,8 @@ mod host_keys;
 mod interrupts;
 mod launchers;
 mod mcp;
+mod mcp_launch;
+mod mcp_protocol;
 mod pictures;
 mod prepared_data;
 mod proxy_faults;

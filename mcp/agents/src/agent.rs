@@ -7,11 +7,12 @@ use std::time::Duration;
 
 use holdover::emit;
 use holdover::time::{sleep, timeout};
-use holdover::world::masked;
+use holdover::world::{masked, set_status};
 use serde_json::{Value, json};
 
 use crate::call::{Attempt, Call, Fields, ResponseText};
 use crate::input;
+use crate::lifecycle::Lifecycle;
 use crate::options::{EffectSource, Options};
 use crate::placeholder::CallId;
 use crate::response::Response;
@@ -41,6 +42,7 @@ pub(crate) struct Agent {
     server: usize,
     session: Option<Box<dyn Session>>,
     pause: Duration,
+    pub(crate) lifecycle: Option<Lifecycle>,
 }
 
 impl Agent {
@@ -57,6 +59,7 @@ impl Agent {
             handshake,
             session: None,
             pause: PAUSE,
+            lifecycle: Some(Lifecycle::default()),
         }
     }
 
@@ -76,11 +79,13 @@ impl Agent {
                     }
                     emit(Attempt::Done { call: id.to_string(), answer });
                     self.pause = PAUSE;
+                    set_status(None);
                     return Ok(());
                 }
                 Err(RequestError::Refused(code, why)) => {
                     emit(Attempt::Refused { call: id.to_string(), why: why.clone() });
                     refusals += 1;
+                    set_status(None);
                     // rmcp has no error code for a result that needs the newer protocol.
                     if self.handshake == Handshake::Initialize
                         && why.contains(&format!("protocol version {STATELESS_VERSION}"))
@@ -91,8 +96,9 @@ impl Agent {
                     }
                     sleep(PAUSE).await;
                 }
-                Err(RequestError::Unanswered(_)) => {
+                Err(RequestError::Unanswered(why)) => {
                     emit(Attempt::Unanswered { call: id.to_string() });
+                    set_status(Some(format!("keeps retrying {}: {why}", call.tool)));
                     self.fail_over().await;
                 }
             }
@@ -186,9 +192,7 @@ impl Agent {
         params: Value,
     ) -> Result<Value, RequestError> {
         let session = self.session.as_mut().expect("the agent has connected");
-        timeout(self.options.timeout, session.request(method, params))
-            .await
-            .map_err(|_| RequestError::unanswered("the request timed out"))?
+        session.request_within(method, params, self.options.timeout).await
     }
 
     async fn connect(&mut self) -> Result<(), RequestError> {
@@ -197,7 +201,16 @@ impl Agent {
         let session = timeout(self.options.timeout, connecting).await;
         self.session =
             Some(session.map_err(|_| RequestError::unanswered("the handshake timed out"))??);
+        if let (Some(session), Some(lifecycle)) = (&mut self.session, &self.lifecycle) {
+            session.set_lifecycle(lifecycle.clone());
+        }
         Ok(())
+    }
+
+    pub(crate) async fn disconnect(&mut self) {
+        if let Some(mut session) = self.session.take() {
+            session.close().await;
+        }
     }
 
     pub(crate) async fn reconnect(&mut self) {
@@ -207,7 +220,7 @@ impl Agent {
     }
 
     async fn fail_over(&mut self) {
-        self.session = None;
+        self.disconnect().await;
         self.server = (self.server + 1) % self.options.servers.len();
         sleep(self.pause).await;
         if self.options.backs_off {

@@ -2,8 +2,11 @@
 
 use std::fmt;
 use std::pin::Pin;
+use std::time::Duration;
 
 use serde_json::Value;
+
+use crate::lifecycle::Lifecycle;
 
 /// A future that stays on its host's thread.
 pub type LocalFuture<'a, T> = Pin<Box<dyn Future<Output = T> + 'a>>;
@@ -35,6 +38,10 @@ impl RequestError {
         Self::Unanswered(reason.to_string())
     }
 
+    pub(crate) fn timed_out(timeout: Duration) -> Self {
+        Self::Unanswered(format!("no response within the timeout of {} s", timeout.as_secs_f64()))
+    }
+
     pub(crate) fn refused(error: &Value) -> Self {
         let message = error["message"].as_str().map_or_else(|| error.to_string(), str::to_owned);
         Self::Refused(error["code"].as_i64().unwrap_or(0), message)
@@ -56,6 +63,28 @@ pub trait Session {
         method: &'static str,
         params: Value,
     ) -> LocalFuture<'_, Result<Value, RequestError>>;
+
+    /// Sends one request, and gives up after `timeout` without a sign of life.
+    fn request_within(
+        &mut self,
+        method: &'static str,
+        params: Value,
+        timeout: Duration,
+    ) -> LocalFuture<'_, Result<Value, RequestError>> {
+        let response = self.request(method, params);
+        Box::pin(async move {
+            let response = holdover::time::timeout(timeout, response).await;
+            response.map_err(|_| RequestError::timed_out(timeout))?
+        })
+    }
+
+    /// Enables progress, cancellation and the end of the session, if the client supports them.
+    fn set_lifecycle(&mut self, _lifecycle: Lifecycle) {}
+
+    /// Tells the server that the session has ended, if the transport has a message for that.
+    fn close(&mut self) -> LocalFuture<'_, ()> {
+        Box::pin(async {})
+    }
 
     /// Provides the schema of the next call, which may require arguments to be copied to headers.
     fn set_input_schema(&mut self, _schema: &Value) {}

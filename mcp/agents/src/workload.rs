@@ -13,6 +13,7 @@ use crate::answers::{OWN_ANSWER, OwnAnswer};
 use crate::call::{Attempt, Call};
 use crate::discovery::{Listing, Probe};
 use crate::effects::{DONE_ONCE, DoneOnce, Expected};
+use crate::lifecycle::{Lifecycle, OnTimeout};
 use crate::options::{EffectSource, Options};
 use crate::placeholder::CallId;
 use crate::schema::{self, Schema};
@@ -158,17 +159,26 @@ impl Workload {
         })
     }
 
-    /// Adds the agent with this index as a client.
-    pub fn add_agent(&self, world: &mut World, host: &str, index: usize, calls: &[Call]) {
+    /// Adds the agent with this index as a client. Without `on_timeout`, it has no [`Lifecycle`].
+    pub fn add_agent(
+        &self,
+        world: &mut World,
+        host: &str,
+        index: usize,
+        calls: &[Call],
+        on_timeout: Option<OnTimeout>,
+    ) {
         let (options, listing, calls) =
             (Arc::clone(&self.options), self.listing.clone(), calls.to_vec());
         world.client(host, move || {
             let (mut agent, calls) = (listing.agent(&options, index), calls.clone());
+            agent.lifecycle = on_timeout.map(Lifecycle::new);
             async move {
                 for (call, number) in calls.into_iter().zip(1..) {
                     // A refusal is an event, not a failure of the run.
                     let _ = agent.call(CallId { agent: index + 1, number }, call).await;
                 }
+                agent.disconnect().await;
             }
         });
         world.mark_built_in(host);

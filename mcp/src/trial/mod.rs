@@ -357,7 +357,7 @@ impl System for Trial {
     fn build(&self, world: &mut World, work: &Self::Work) {
         self.install(world);
         for (index, calls) in work.iter().enumerate() {
-            self.workload().add_agent(world, &format!("agent-{}", index + 1), index, calls);
+            self.workload().add_agent(world, &format!("agent-{}", index + 1), index, calls, None);
         }
     }
 

@@ -55,6 +55,7 @@ pub(crate) fn plan(
         reads: program.inputs.as_ref().map(|inputs| Reads::new(inputs, &layout)),
         layout,
         stdio_port,
+        forwards: program.forwards.clone(),
         payload,
         arguments,
         next_version,

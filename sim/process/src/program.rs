@@ -58,6 +58,8 @@ pub struct Program {
     pub(crate) export: Option<Export>,
     pub(crate) readiness: Readiness,
     pub(crate) stdio_port: Option<u16>,
+    /// The host that stands in for each port of `localhost`.
+    pub(crate) forwards: BTreeMap<u16, String>,
     pub(crate) after: Vec<String>,
     pub(crate) stop_signal: i32,
     pub(crate) limits: Limits,
@@ -139,6 +141,7 @@ impl Program {
             export: None,
             readiness: Readiness::Started,
             stdio_port: None,
+            forwards: BTreeMap::new(),
             after: Vec::new(),
             stop_signal: libc::SIGTERM,
             limits: Limits::default(),
@@ -248,6 +251,13 @@ impl Program {
     /// input the program gets `SIGTERM`, and after two more `SIGKILL`.
     pub fn serve_stdio(self, port: u16) -> Self {
         Self { stdio_port: Some(port), ..self.ready_on_port(port) }
+    }
+
+    /// Makes connections to a port of `localhost` go to the same port of `host`, for a program that
+    /// expects its database on its own machine. They cross the network, and its faults apply.
+    pub fn forward(mut self, port: u16, host: &str) -> Self {
+        self.forwards.insert(port, host.into());
+        self
     }
 
     /// Delays the first start until `host` is ready. Restarts do not wait.

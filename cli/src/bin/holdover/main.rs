@@ -11,6 +11,8 @@ mod given;
 mod graph;
 mod init;
 mod mcp;
+mod mcp_config;
+mod mcp_launch;
 mod repair;
 mod rollout;
 mod search;

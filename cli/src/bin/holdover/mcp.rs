@@ -8,7 +8,7 @@ use holdover::evidence::Secrets;
 use holdover_cli::{Problem, Verdict, duration, note, say, sweep};
 use serde_json::{Map, Value, json};
 
-use crate::system_file;
+use crate::{mcp_launch, system_file};
 
 /// Test an MCP server in any language under injected faults.
 ///
@@ -20,12 +20,16 @@ use crate::system_file;
 Examples:
   holdover mcp --effects list_payments -- python3 server.py  test a stdio server
   holdover mcp --port 8000 -- node server.js                 test a streamable HTTP server
-  holdover mcp --print-system -- node server.js              start a system file, to add a database")]
+  holdover mcp --config .mcp.json --server notes             test a server of your MCP client
+  holdover mcp --with postgres -- node server.js             add a database
+  holdover mcp --print-system -- node server.js              start a system file")]
 #[group(skip)]
 pub(crate) struct Arguments {
     /// The server's executable and its arguments.
-    #[arg(last = true, required = true, value_name = "COMMAND")]
+    #[arg(last = true, required_unless_present = "config", value_name = "COMMAND")]
     command: Vec<String>,
+    #[command(flatten)]
+    launch: mcp_launch::Arguments,
     /// Use streamable HTTP on this port instead of stdio. The server must listen on 0.0.0.0.
     #[arg(long)]
     port: Option<NonZeroU16>,
@@ -73,14 +77,19 @@ pub(crate) fn assignment(text: &str) -> Result<(String, String), &'static str> {
         .ok_or("expected NAME=VALUE")
 }
 
-pub(crate) fn run(arguments: Arguments) -> Result<Verdict, Problem> {
-    let (system, given) = (arguments.system(), arguments.values());
+pub(crate) fn run(mut arguments: Arguments) -> Result<Verdict, Problem> {
+    let launch = arguments.launch.resolve(&arguments.command, &arguments.env)?;
+    (arguments.command, arguments.env) = (launch.command.clone(), launch.env.clone());
+    arguments.name = arguments.name.or(launch.name.clone());
+    let (mut system, given) = (arguments.system(), arguments.values());
+    launch.complete(&mut system);
     let text = toml::to_string(&system).map_err(|error| {
         format!("--argument: the value has no TOML form, such as null: {error}")
     })?;
     if arguments.print_system {
         say(text.trim_end());
-        if system["hosts"]["server"].get("secrets").is_some() {
+        let server = &system["hosts"]["server"];
+        if server.get("secrets").is_some() && server.get("secrets-from").is_none() {
             note("note: export each variable in `secrets` before a sweep, or move it to `env`");
         }
         return Ok(Verdict::Holds);

@@ -13,7 +13,7 @@ use serde_json::Value;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 
-use super::message::{self, MESSAGE_BYTES_MAX};
+use super::message::{self, MESSAGE_BYTES_MAX, METHOD_NOT_FOUND};
 use crate::session::{RequestError, STATELESS_VERSION};
 
 const SESSION_ID: &str = "mcp-session-id";
@@ -77,9 +77,11 @@ impl Channel {
                 _ => Ok(()),
             };
         };
-        let inbox = self.inbox.0.clone();
+        let (inbox, has_session) = (self.inbox.0.clone(), self.session.is_some());
         self.exchanges.spawn(async move {
-            if let Err(error) = async { forward(exchange.await?, Some(&id), &inbox).await }.await {
+            if let Err(error) =
+                async { forward(exchange.await?, Some(&id), has_session, &inbox).await }.await
+            {
                 let _ = inbox.send(Err(error));
             }
         });
@@ -97,10 +99,22 @@ impl Channel {
         self.exchanges.spawn(async move {
             if let Ok(response) = exchange.await {
                 drop(opening);
-                let _ = forward(response, None, &inbox).await;
+                let _ = forward(response, None, true, &inbox).await;
             }
         });
         let _ = holdover::time::timeout(LISTEN_TIMEOUT, opened).await;
+    }
+
+    /// Ends the session, if there is one. A server may refuse that.
+    pub(super) async fn end_session(&mut self) {
+        if self.session.is_some() {
+            let _ = exchange(self.address.clone(), self.head("DELETE"), String::new()).await;
+        }
+    }
+
+    /// Closes the stream of each unanswered request.
+    pub(super) fn close_streams(&mut self) {
+        self.exchanges.abort_all();
     }
 
     pub(super) async fn receive(&mut self) -> Result<Value, RequestError> {
@@ -152,6 +166,7 @@ async fn exchange(
 async fn forward(
     response: Response<Incoming>,
     id: Option<&Value>,
+    has_session: bool,
     inbox: &UnboundedSender<Received>,
 ) -> Result<(), RequestError> {
     let header = |name: &str| Some(response.headers().get(name)?.to_str().ok()?.to_owned());
@@ -176,8 +191,11 @@ async fn forward(
             }
         }
     }
-    // 404 means that the session has ended, whatever the body says.
-    if status != 404 && deliver(&unread) {
+    // In a session, 404 means that it has ended, whatever the body says. MCP 2026-07-28 has no
+    // sessions, and uses this status for an unknown method.
+    let is_unknown_method =
+        || message::parse(&unread).is_some_and(|body| body["error"]["code"] == METHOD_NOT_FOUND);
+    if (status != 404 || !has_session && is_unknown_method()) && deliver(&unread) {
         return Ok(());
     }
     Err(RequestError::Unanswered(format!(

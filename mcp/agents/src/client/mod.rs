@@ -4,11 +4,24 @@ mod http;
 mod message;
 mod stdio;
 
+use std::time::Duration;
+
+use holdover::time;
 use serde_json::{Value, json};
 
 use crate::input;
+use crate::lifecycle::{Lifecycle, OnTimeout};
 use crate::session::{Connector, Handshake, LocalFuture, RequestError, STATELESS_VERSION, Session};
+use message::METHOD_NOT_FOUND;
 pub use message::PROTOCOL_OUTPUT;
+
+/// After its first progress notification, a request may last this many timeouts.
+const PROGRESS_TIMEOUTS_MAX: u32 = 10;
+
+/// The time for which an agent tries to deliver a cancellation, or the end of its session.
+const NOTICE_TIMEOUT: Duration = Duration::from_millis(500);
+
+const RELATED_TASK: &str = "io.modelcontextprotocol/related-task";
 
 /// The way to reach a server on its host.
 #[derive(Clone, Debug)]
@@ -53,7 +66,14 @@ impl Connector for Transport {
                 ),
                 Self::Http { port, path } => Channel::Http(http::Channel::new(host, *port, path)),
             };
-            let mut client = Client { channel, handshake, next_id: 0 };
+            let mut client = Client {
+                channel,
+                handshake,
+                next_id: 0,
+                lifecycle: None,
+                progress_token: None,
+                unanswered: None,
+            };
             match handshake {
                 Handshake::Initialize => client.initialize().await?,
                 Handshake::Discover => client.discover().await?,
@@ -93,8 +113,13 @@ enum Channel {
 struct Client {
     channel: Channel,
     handshake: Handshake,
-    /// Restarts on each connection, as in the SDKs.
+    /// Restarts in each session, as in the SDKs.
     next_id: u64,
+    lifecycle: Option<Lifecycle>,
+    /// The token of the last tool call, which also applies to its task.
+    progress_token: Option<u64>,
+    /// The id of the request that has been sent completely and has no response yet.
+    unanswered: Option<u64>,
 }
 
 fn client_info() -> Value {
@@ -138,27 +163,137 @@ impl Client {
         }
     }
 
-    /// Waits for the response to a request, and answers the server's requests meanwhile.
-    async fn response(&mut self, id: u64) -> Result<Value, RequestError> {
+    fn take_id(&mut self) -> u64 {
+        let stateless = self.lifecycle.as_ref().filter(|_| self.handshake == Handshake::Discover);
+        let shared = stateless.map(|lifecycle| &lifecycle.next_stateless_id);
+        let id = shared.map_or(self.next_id, |next| next.get().max(self.next_id));
+        self.next_id = id + 1;
+        shared.inspect(|next| next.set(id + 1));
+        id
+    }
+
+    /// Sends a request, and returns its id.
+    async fn start(&mut self, method: &str, mut params: Value) -> Result<u64, RequestError> {
+        if self.handshake == Handshake::Discover {
+            params["_meta"] = json!({
+                "io.modelcontextprotocol/protocolVersion": STATELESS_VERSION,
+                "io.modelcontextprotocol/clientInfo": client_info(),
+                "io.modelcontextprotocol/clientCapabilities": input::capabilities(),
+            });
+        }
+        let id = self.take_id();
+        if self.lifecycle.is_some() && method == "tools/call" {
+            params["_meta"]["progressToken"] = id.into();
+            self.progress_token = Some(id);
+        }
+        self.unanswered = None;
+        self.send(json!({ "id": id, "method": method, "params": params })).await?;
+        self.unanswered = Some(id);
+        Ok(id)
+    }
+
+    /// Waits for the result of a request, or returns `None` if the server reports progress first.
+    /// Answers the server's requests meanwhile.
+    async fn next_update(&mut self, id: u64) -> Result<Option<Value>, RequestError> {
         loop {
             let message = match &mut self.channel {
                 Channel::Stdio(stdio) => stdio.receive().await?,
                 Channel::Http(http) => http.receive().await?,
             };
-            if message.get("method").is_some() {
-                let Some(id) = message.get("id") else { continue };
-                self.send(match input::respond(&message) {
-                    Some(result) => json!({ "id": id, "result": result }),
-                    None => json!({ "id": id, "error": { "code": -32601, "message": "Method not found" } }),
-                })
-                .await?;
-            } else if message["id"] == id {
-                return match &message["error"] {
-                    Value::Null => Ok(message["result"].clone()),
-                    error => Err(RequestError::refused(error)),
-                };
+            match (message.get("method"), message.get("id")) {
+                (Some(_), Some(_)) => self.answer(&message).await?,
+                (Some(method), None)
+                    if method == "notifications/progress"
+                        && self
+                            .progress_token
+                            .is_some_and(|token| message["params"]["progressToken"] == token) =>
+                {
+                    return Ok(None);
+                }
+                (None, Some(answered)) if *answered == id => {
+                    self.unanswered = None;
+                    return match &message["error"] {
+                        Value::Null => Ok(Some(message["result"].clone())),
+                        error => Err(RequestError::refused(error)),
+                    };
+                }
+                _ => {}
             }
         }
+    }
+
+    async fn answer(&mut self, request: &Value) -> Result<(), RequestError> {
+        let id = &request["id"];
+        let Some(mut result) = input::respond(request) else {
+            let error = json!({ "code": METHOD_NOT_FOUND, "message": "Method not found" });
+            return self.send(json!({ "id": id, "error": error })).await;
+        };
+        if let Some(task) = request["params"]["_meta"].get(RELATED_TASK)
+            && self.lifecycle.is_some()
+        {
+            result["_meta"][RELATED_TASK] = task.clone();
+        }
+        self.send(json!({ "id": id, "result": result })).await
+    }
+
+    /// Returns the outcome, or else the error that describes the timeout.
+    async fn outcome_within(
+        &mut self,
+        method: &str,
+        params: Value,
+        timeout: Duration,
+    ) -> Result<Result<Value, RequestError>, RequestError> {
+        let first = time::timeout(timeout, async {
+            let id = self.start(method, params).await?;
+            Ok((id, self.next_update(id).await?))
+        });
+        let id = match first.await.map_err(|_| RequestError::timed_out(timeout))? {
+            Ok((id, None)) => id,
+            Ok((_, Some(result))) => return Ok(Ok(result)),
+            Err(error) => return Ok(Err(error)),
+        };
+        // A sweep fits its faults to the timers that it sees, so this one starts only when needed.
+        let limit = timeout.saturating_mul(PROGRESS_TIMEOUTS_MAX);
+        let rest = time::timeout(limit, async {
+            loop {
+                let update = time::timeout(timeout, self.next_update(id)).await;
+                let update = update.map_err(|_| RequestError::timed_out(timeout))?;
+                if let Some(outcome) = update.transpose() {
+                    return Ok(outcome);
+                }
+            }
+        });
+        rest.await.map_err(|_| {
+            RequestError::Unanswered(format!(
+                "progress but no response for {PROGRESS_TIMEOUTS_MAX} times the timeout of {} s",
+                timeout.as_secs_f64()
+            ))
+        })?
+    }
+
+    /// Cancels the unanswered request. `task` is the task that the request asks about, and
+    /// `creates_task` says whether it asks for a new one.
+    async fn cancel(&mut self, task: Option<Value>, creates_task: bool) {
+        let Some(id) = self.unanswered else { return };
+        match (task, &mut self.channel) {
+            (Some(task), _) => drop(self.request("tasks/cancel", json!({ "taskId": task })).await),
+            // Only `tasks/cancel` may cancel a task, and its id has not arrived.
+            (None, _) if creates_task => {}
+            (None, Channel::Http(http)) if self.handshake == Handshake::Discover => {
+                http.close_streams()
+            }
+            (None, _) => {
+                let params = json!({ "requestId": id, "reason": "The request timed out." });
+                drop(
+                    self.send(json!({ "method": "notifications/cancelled", "params": params }))
+                        .await,
+                );
+            }
+        }
+    }
+
+    fn on_timeout(&self) -> Option<OnTimeout> {
+        self.lifecycle.as_ref().map(|lifecycle| lifecycle.on_timeout)
     }
 }
 
@@ -166,20 +301,47 @@ impl Session for Client {
     fn request(
         &mut self,
         method: &'static str,
-        mut params: Value,
+        params: Value,
     ) -> LocalFuture<'_, Result<Value, RequestError>> {
         Box::pin(async move {
-            if self.handshake == Handshake::Discover {
-                params["_meta"] = json!({
-                    "io.modelcontextprotocol/protocolVersion": STATELESS_VERSION,
-                    "io.modelcontextprotocol/clientInfo": client_info(),
-                    "io.modelcontextprotocol/clientCapabilities": input::capabilities(),
-                });
+            let id = self.start(method, params).await?;
+            loop {
+                if let Some(result) = self.next_update(id).await? {
+                    return Ok(result);
+                }
             }
-            let id = self.next_id;
-            self.next_id += 1;
-            self.send(json!({ "id": id, "method": method, "params": params })).await?;
-            self.response(id).await
+        })
+    }
+
+    fn request_within(
+        &mut self,
+        method: &'static str,
+        params: Value,
+        timeout: Duration,
+    ) -> LocalFuture<'_, Result<Value, RequestError>> {
+        Box::pin(async move {
+            let (task, creates_task) =
+                (params.get("taskId").cloned(), params.get("task").is_some());
+            let outcome = self.outcome_within(method, params, timeout).await;
+            if outcome.is_err() && self.on_timeout() == Some(OnTimeout::Cancel) {
+                let _ = time::timeout(NOTICE_TIMEOUT, self.cancel(task, creates_task)).await;
+            }
+            outcome?
+        })
+    }
+
+    fn set_lifecycle(&mut self, lifecycle: Lifecycle) {
+        self.lifecycle = Some(lifecycle);
+    }
+
+    fn close(&mut self) -> LocalFuture<'_, ()> {
+        Box::pin(async move {
+            let ends_session = self.on_timeout().is_some_and(|on_timeout| {
+                on_timeout == OnTimeout::Cancel || self.unanswered.is_none()
+            });
+            if let (true, Channel::Http(http)) = (ends_session, &mut self.channel) {
+                let _ = time::timeout(NOTICE_TIMEOUT, http.end_session()).await;
+            }
         })
     }
 

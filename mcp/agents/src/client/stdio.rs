@@ -10,6 +10,8 @@ use crate::session::RequestError;
 pub(super) struct Channel {
     host: String,
     stream: BufReader<TcpStream>,
+    /// The start of a line, which outlives a `receive` that timed out.
+    line: Vec<u8>,
     allows_stray_output: bool,
 }
 
@@ -20,7 +22,12 @@ impl Channel {
         allows_stray_output: bool,
     ) -> Result<Self, RequestError> {
         let stream = TcpStream::connect((host, port)).await.map_err(RequestError::unanswered)?;
-        Ok(Self { host: host.into(), stream: BufReader::new(stream), allows_stray_output })
+        Ok(Self {
+            host: host.into(),
+            stream: BufReader::new(stream),
+            line: Vec::new(),
+            allows_stray_output,
+        })
     }
 
     pub(super) async fn send(&mut self, message: &Value) -> Result<(), RequestError> {
@@ -32,9 +39,9 @@ impl Channel {
 
     pub(super) async fn receive(&mut self) -> Result<Value, RequestError> {
         loop {
-            let (mut line, mut limited) =
-                (Vec::new(), (&mut self.stream).take(MESSAGE_BYTES_MAX as u64));
-            limited.read_until(b'\n', &mut line).await.map_err(RequestError::unanswered)?;
+            let mut limited = (&mut self.stream).take(MESSAGE_BYTES_MAX as u64);
+            limited.read_until(b'\n', &mut self.line).await.map_err(RequestError::unanswered)?;
+            let mut line = std::mem::take(&mut self.line);
             // A crash can cut a valid message short.
             if line.pop() != Some(b'\n') {
                 return Err(RequestError::unanswered("the server's output ended"));

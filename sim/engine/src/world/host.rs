@@ -198,6 +198,8 @@ pub(super) struct Lifecycle {
     pub(super) is_program: bool,
     /// The host runs only holdover's own code.
     pub(super) is_built_in: bool,
+    /// The reason that such a host gives for not having finished.
+    pub(super) status: Option<String>,
     /// Whether a start runs the program's next version.
     pub(super) is_upgraded: bool,
     /// `None` if the user has set none. The process then outlives its main task.

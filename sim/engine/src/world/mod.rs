@@ -173,7 +173,7 @@ pub use inside::{
     broken, emit, emit_together, fail_stop, host_name, random, restores, show, since_start,
 };
 #[doc(hidden)]
-pub use inside::{note_assertion, witness};
+pub use inside::{note_assertion, set_status, witness};
 pub use link::LinkProfile;
 pub use listener::heard_by;
 #[doc(hidden)]

@@ -493,11 +493,15 @@ impl Course {
 
     /// Checks that every client has finished.
     fn has_ended(&self, within: Duration) -> Result<(), Finding> {
-        let output = match &self.world.busy_clients()[..] {
+        let busy = self.world.busy_clients();
+        let mut output = match &busy[..] {
             [] => return Ok(()),
             [only] => self.world.last_output(only),
             _ => String::new(),
         };
+        output.extend(
+            busy.iter().filter_map(|host| Some(format!("; {host} {}", self.world.status(host)?))),
+        );
         Err(Finding::Broken(Broken {
             rule: EVERYTHING_SETTLES.into(),
             host: None,

@@ -12,6 +12,7 @@ pub(crate) mod stand_in;
 pub(crate) mod task;
 pub(crate) mod timer;
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::os::fd::OwnedFd;
 
@@ -32,6 +33,8 @@ pub(crate) struct Machine {
     pub(crate) procfs: procfs::Procfs,
     pub(crate) random: ChaCha8Rng,
     pub(crate) address: IpAddr,
+    /// The host that stands in for each port of `localhost`.
+    pub(crate) forwards: BTreeMap<u16, String>,
     /// A real socket in the sandbox, once the program has asked about network interfaces.
     pub(crate) interfaces: Option<OwnedFd>,
     /// Ports that the program has opened since the host last looked.

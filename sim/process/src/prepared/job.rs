@@ -78,7 +78,9 @@ pub(super) fn describe(program: &Program) -> Result<String, String> {
         .map_err(|reason| format!("cannot start `{}`: {reason}", arguments[0].display()))?;
     let paths = (executable, program.resolve_directory()?, mounts, volumes);
     let order = (readiness, after, program.stop_signal);
-    Ok(format!("{:?}", (arguments, environment, paths, limits, order)))
+    let forwards = program.forwards.iter().map(|forward| format!("{forward:?}"));
+    Ok(format!("{:?}", (arguments, environment, paths, limits, order))
+        + &forwards.collect::<String>())
 }
 
 /// Servers such as `MariaDB` list their temporary directory, and the machine's changes all the time.

@@ -3,6 +3,7 @@
 //! Both are forks of a process with many threads. glibc keeps `malloc` usable there, but any other
 //! lock may be held forever, so this code does not print or read the environment.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::ffi::{CString, c_char};
 use std::fs::{self, File};
@@ -41,12 +42,14 @@ pub(crate) const SYS_START_FAILED: i64 = 0x48_0002;
 
 /// Everything that a sandbox needs to boot.
 pub(crate) struct Boot {
-    /// A hash of the other fields, apart from `command` and `reads`. Equal executables can share a sandbox.
+    /// A hash of the other fields, apart from `command`, `forwards` and `reads`. Equal executables can
+    /// share a sandbox.
     pub(crate) identity: Hash,
     pub(crate) host: String,
     pub(crate) layout: Layout,
     /// The port whose connections each start the program.
     pub(crate) stdio_port: Option<u16>,
+    pub(crate) forwards: BTreeMap<u16, String>,
     pub(crate) payload: Payload,
     pub(crate) arguments: Vec<CString>,
     /// The executable and arguments after an upgrade.

@@ -102,6 +102,7 @@ impl Supervisor {
             disk: Disk::recover(kernel, view, ledger)?,
             random,
             address: kernel.address(),
+            forwards: boot.forwards.clone(),
             interfaces: None,
             opened_ports: Vec::new(),
             timeouts_ns: Vec::new(),

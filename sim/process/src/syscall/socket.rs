@@ -1,6 +1,7 @@
 //! Creating and connecting sockets. TCP and UDP are simulated; Unix sockets are real, within the sandbox.
 
 use std::ffi::OsStr;
+use std::net::{IpAddr, SocketAddr};
 use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
@@ -150,6 +151,7 @@ fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {
         }
         libc::SYS_connect => {
             let peer = address::read(memory, second, third)?;
+            let peer = forwarded(call, &peer).unwrap_or(peer);
             ask(kernel, || simulated::connect(socket, &peer))?;
         }
         libc::SYS_accept | libc::SYS_accept4 => {
@@ -181,6 +183,23 @@ fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {
         )?,
     }
     SUCCESS
+}
+
+/// The address that replaces a forwarded port of `localhost`, in the same family.
+fn forwarded(call: &Call<'_>, peer: &Address) -> Option<Address> {
+    let Address::Network(peer) = peer else { return None };
+    let ip = peer.ip().to_canonical();
+    let host = call
+        .machine
+        .forwards
+        .get(&peer.port())
+        .filter(|_| ip.is_loopback() || ip.is_unspecified())?;
+    let targets = call.kernel.call(|| simulated::lookup(host))?;
+    let target = match targets.into_iter().find(|target| target.is_ipv4() == ip.is_ipv4())? {
+        IpAddr::V4(target) if peer.is_ipv6() => target.to_ipv6_mapped().into(),
+        target => target,
+    };
+    Some(Address::Network(SocketAddr::new(target, peer.port())))
 }
 
 pub(super) fn is_stream(call: &Call<'_>, socket: i32) -> bool {

@@ -8,7 +8,7 @@ use holdover::proptest::strategy::{BoxedStrategy, Strategy as _};
 use holdover::situation::Situation;
 use holdover::system::Boots;
 use holdover::world::World;
-use holdover_mcp_agents::{Call, EffectSource, Listing, Options, Transport, Workload};
+use holdover_mcp_agents::{Call, EffectSource, Listing, OnTimeout, Options, Transport, Workload};
 
 use super::error::Invalid;
 use super::hosts::Group;
@@ -115,7 +115,12 @@ impl Agents {
     }
 
     /// Adds idle agents too, because other hosts may wait for them.
-    pub(super) fn add_to(&self, world: &mut World, calls: &[Vec<Call>]) {
+    pub(super) fn add_to(
+        &self,
+        world: &mut World,
+        calls: &[Vec<Call>],
+        on_timeout: Option<OnTimeout>,
+    ) {
         let calls = self.revealed(calls);
         for (index, host) in self.hosts.iter().enumerate() {
             self.workload.add_agent(
@@ -123,6 +128,7 @@ impl Agents {
                 host,
                 index,
                 calls.get(index).map_or(&[], Vec::as_slice),
+                on_timeout,
             );
         }
     }
@@ -164,6 +170,8 @@ fn reject_program_keys(host: &Host) -> Result<(), Invalid> {
         ("settings", !host.settings.is_empty()),
         ("env", !host.env.is_empty()),
         ("secrets", !host.secrets.is_empty()),
+        ("secrets-from", host.secrets_from.is_some()),
+        ("forward", !host.forward.is_empty()),
         ("env-file", host.env_file.is_some()),
         ("expand", host.expand),
         ("cwd", host.cwd.is_some()),

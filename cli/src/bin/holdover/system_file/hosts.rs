@@ -1,5 +1,6 @@
 //! The programs that `[hosts]` and `[clients]` describe.
 
+use std::num::NonZeroU16;
 use std::path::Path;
 
 use holdover::process::{Limits, Mapping, Postgres, Program, Redis};
@@ -190,6 +191,17 @@ impl Context<'_> {
         }
         if let Some(signal) = host.stop_signal {
             program = program.stop_signal(signal_number(signal));
+        }
+        for (port, target) in &host.forward {
+            let number: NonZeroU16 = port.parse().map_err(|_| {
+                Invalid::at(
+                    port,
+                    format!("`forward`: expected a port from 1 to 65535, found `{port}`"),
+                )
+                .within("forward")
+            })?;
+            self.names.expand("forward", std::slice::from_ref(target))?;
+            program = program.forward(number.get(), target);
         }
         program = self.names.awaited(&host.after)?.into_iter().fold(program, Program::after);
         if host.limits != schema::Limits::default() {

@@ -96,6 +96,11 @@ pub(super) struct Host {
     /// Variables whose values come from holdover's environment and are masked in reports.
     #[serde(default)]
     pub(super) secrets: Names,
+    /// A server in an MCP client's configuration, whose `env` has values for `secrets`.
+    pub(super) secrets_from: Option<ConfiguredServer>,
+    /// Ports of localhost, each with the host whose same port receives the connections.
+    #[serde(default)]
+    pub(super) forward: BTreeMap<String, String>,
     /// Hosts that must be ready, and clients that must have finished, before the first start.
     #[serde(default)]
     pub(super) after: Names,
@@ -131,6 +136,15 @@ pub(super) struct Mcp {
     pub(super) timeout: Option<Time>,
     /// Skip lines on standard output that are not MCP messages, instead of failing.
     pub(super) allow_stray_output: bool,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table with `config` and `server`")]
+pub(super) struct ConfiguredServer {
+    /// The configuration file, such as ".mcp.json".
+    pub(super) config: PathBuf,
+    /// The server's name, if the file has several.
+    pub(super) server: Option<String>,
 }
 
 #[derive(Clone, Copy, Deserialize, JsonSchema)]

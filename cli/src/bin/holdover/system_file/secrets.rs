@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::env_file;
 use super::error::Invalid;
 use super::schema::{Host, SystemFile};
+use crate::mcp_config::Server;
 
 /// A shorter value in a file's `env` is more likely a name than a credential.
 const FILE_CHARS_MIN: usize = 8;
@@ -52,7 +53,8 @@ impl Variables {
                 if let Some(value) = in_file.map(|(_, value)| value.clone()) {
                     resolved.credentials.push((name.clone(), value));
                 } else {
-                    resolved.secrets.insert(name.clone(), self.value(name).map_err(locate)?);
+                    let value = self.secret(name, host, directory).map_err(locate)?;
+                    resolved.secrets.insert(name.clone(), value);
                 }
             }
         }
@@ -67,6 +69,22 @@ impl Variables {
             resolved.credentials.extend(credential.map(|text| (name.clone(), text.into())));
         }
         Ok(resolved)
+    }
+
+    /// Returns a secret from the command line, the host's `secrets-from` or the environment.
+    fn secret(&self, name: &str, host: &Host, directory: &Path) -> Result<String, String> {
+        let source = host.secrets_from.as_ref().filter(|_| !self.secrets.contains_key(name));
+        let Some(source) = source else { return self.value(name) };
+        // A plan also replays on a machine without the file, if the variables are exported.
+        let server = match Server::read(&directory.join(&source.config), source.server.as_deref()) {
+            Ok(server) => server,
+            Err(problem) => return self.value(name).map_err(|unset| format!("{problem}; {unset}")),
+        };
+        let lookup = |name: &str| {
+            host.env.get(name).map(ToString::to_string).or_else(|| self.value(name).ok())
+        };
+        let configured = server.variables(|key| key == name, &lookup)?.remove(name);
+        configured.map_or_else(|| self.value(name), Ok)
     }
 
     /// The variables in a host's env-file, if it has one.

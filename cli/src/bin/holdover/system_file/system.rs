@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover::events::design::guarantee::Guarantee;
+use holdover::proptest::sample::select;
 use holdover::proptest::strategy::{Just, Strategy};
 use holdover::rule::{Rule, Rules};
 use holdover::situation::Situation;
 use holdover::system::{Boots, Environment, System};
 use holdover::world::World;
-use holdover_mcp_agents::Call;
+use holdover_mcp_agents::{Call, OnTimeout};
 use serde::{Deserialize, Serialize};
 
 use super::agents::Agents;
@@ -69,6 +70,9 @@ pub(super) struct Work {
     /// The tool calls of each MCP agent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     calls: Vec<Vec<Call>>,
+    /// The way in which the agents give up. Without it, they behave as in the first release.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    on_timeout: Option<OnTimeout>,
 }
 
 impl ProgramSystem {
@@ -152,6 +156,7 @@ impl ProgramSystem {
                 // The search replaces it in random and mutated plans.
                 boot_seed: Some(0),
                 start_time: file.start_time.0.first().copied(),
+                on_timeout: agents.as_ref().map(|_| OnTimeout::Cancel),
                 ..Work::default()
             },
             start_times: file.start_time.0.clone(),
@@ -180,7 +185,12 @@ impl System for ProgramSystem {
         let calls = self.agents.as_ref().map_or_else(|| Just(Vec::new()).boxed(), Agents::calls);
         let times = self.start_times.clone();
         let time = (0..times.len().max(1)).prop_map(move |index| times.get(index).copied());
-        (calls, time).prop_map(move |(calls, start_time)| Work {
+        let on_timeout = match self.agents {
+            Some(_) => select(&[Some(OnTimeout::Cancel), Some(OnTimeout::Disconnect)][..]).boxed(),
+            None => Just(None).boxed(),
+        };
+        (calls, time, on_timeout).prop_map(move |(calls, start_time, on_timeout)| Work {
+            on_timeout,
             start_time,
             calls,
             ..work.clone()
@@ -212,7 +222,7 @@ impl System for ProgramSystem {
         self.variables.add_to(world);
         self.groups.iter().for_each(|group| group.add_to(world));
         if let Some(agents) = &self.agents {
-            agents.add_to(world, &work.calls);
+            agents.add_to(world, &work.calls, work.on_timeout);
         }
     }
 
@@ -255,6 +265,6 @@ impl System for ProgramSystem {
     }
 
     fn fixed(&self) -> &[&str] {
-        &["system_file", "system", "boot_seed", "quiet_us", "start_time"]
+        &["system_file", "system", "boot_seed", "quiet_us", "start_time", "on_timeout"]
     }
 }

@@ -176,6 +176,13 @@ impl World {
         guest.as_ref().map(|guest| guest.last_output()).unwrap_or_default()
     }
 
+    /// The reason that a built-in client gives for not having finished.
+    #[doc(hidden)]
+    pub fn status(&self, name: &str) -> Option<String> {
+        let core = self.core.borrow();
+        core.hosts[core.host_of(name)].lifecycle.status.clone()
+    }
+
     /// The programs that may print events, and whether each has printed a line.
     #[doc(hidden)]
     pub fn printing_hosts(&self) -> Vec<(String, bool)> {

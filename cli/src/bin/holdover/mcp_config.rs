@@ -1,0 +1,206 @@
+//! The configuration files of MCP clients, such as `.mcp.json`.
+//!
+//! Errors never quote a value, because these files often hold credentials.
+
+use std::collections::BTreeMap;
+use std::env;
+use std::path::{Path, PathBuf};
+
+use holdover_cli::near;
+use jsonc_parser::ParseOptions;
+use serde_json::{Map, Value};
+
+/// The locations of the table of servers: most clients, and two forms of VS Code.
+const TABLES: [&str; 3] = ["/mcpServers", "/servers", "/mcp/servers"];
+
+/// The directories in which editors keep the configuration of the project around them.
+const EDITOR_DIRECTORIES: [&str; 5] = [".claude", ".cursor", ".gemini", ".roo", ".vscode"];
+
+/// Returns the value of a variable that a file refers to.
+pub(crate) type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
+
+/// One stdio server of a file. References to variables are expanded on request, so that a value
+/// that the command line replaces may refer to an unset variable.
+pub(crate) struct Server {
+    pub(crate) name: String,
+    file: PathBuf,
+    /// The absolute directory against which the client resolves relative paths.
+    project: PathBuf,
+    keys: Map<String, Value>,
+}
+
+impl Server {
+    /// Reads the server with this name, or else the only one.
+    pub(crate) fn read(file: &Path, name: Option<&str>) -> Result<Self, String> {
+        let locate = |problem: String| format!("{}: {problem}", file.display());
+        let text = crate::text_file::read(file)?;
+        let options = ParseOptions { allow_missing_commas: false, ..ParseOptions::default() };
+        let root: Value =
+            jsonc_parser::parse_to_serde_value(text.trim_start_matches('\u{feff}'), &options)
+                .map_err(|error| locate(format!("invalid JSON: {error}")))?;
+        let (name, keys) = select(&root, name).map_err(locate)?;
+        let absolute = std::path::absolute(file).map_err(|error| locate(error.to_string()))?;
+        let is_editors = |path: &Path| EDITOR_DIRECTORIES.iter().any(|name| path.ends_with(name));
+        let project = absolute.ancestors().skip(1).find(|path| !is_editors(path));
+        let project = project.and_then(|path| path.canonicalize().ok()).unwrap_or_default();
+        let server = Self { name, file: file.into(), project, keys };
+        server.check_transport()?;
+        Ok(server)
+    }
+
+    fn invalid(&self, problem: &str) -> String {
+        format!("{}: server `{}`: {problem}", self.file.display(), self.name.escape_debug())
+    }
+
+    fn get(&self, key: &str) -> Option<&Value> {
+        self.keys.get(key).filter(|value| !value.is_null())
+    }
+
+    fn check_transport(&self) -> Result<(), String> {
+        let has_url = ["url", "serverUrl", "httpUrl"].iter().any(|key| self.get(key).is_some());
+        let is_stdio = match self.get("type") {
+            Some(kind) => kind.as_str().is_some_and(|kind| kind.eq_ignore_ascii_case("stdio")),
+            None => self.get("command").is_some() || !has_url,
+        };
+        match (is_stdio, has_url) {
+            (true, _) => Ok(()),
+            (false, true) => Err(self.invalid(
+                "it has a URL, but holdover must start a server itself to inject faults; run `holdover mcp --port PORT -- COMMAND` with the command that starts it",
+            )),
+            (false, false) => Err(self.invalid("expected \"stdio\" for `type`")),
+        }
+    }
+
+    /// The executable and its arguments.
+    pub(crate) fn command(&self, lookup: Lookup<'_>) -> Result<Vec<String>, String> {
+        let executable = self
+            .get("command")
+            .filter(|word| word.as_str().is_some_and(|word| !word.trim().is_empty()));
+        let executable = executable
+            .ok_or_else(|| self.invalid("expected `command`, a string with the executable"))?;
+        let arguments = match self.get("args") {
+            None => &[][..],
+            Some(Value::Array(arguments)) => arguments,
+            Some(_) => return Err(self.invalid("expected an array of strings for `args`")),
+        };
+        let arguments = arguments.iter().map(|word| self.text("args", word, lookup));
+        std::iter::once(self.text("command", executable, lookup)).chain(arguments).collect()
+    }
+
+    /// The absolute directory in which the server starts.
+    pub(crate) fn directory(&self, lookup: Lookup<'_>) -> Result<PathBuf, String> {
+        let Some(directory) = self.path("cwd", lookup)? else { return Ok(self.project.clone()) };
+        let directory = directory.canonicalize().ok().filter(|directory| directory.is_dir());
+        directory.ok_or_else(|| self.invalid("`cwd` is not a directory"))
+    }
+
+    /// The absolute path under a key, if the key is present.
+    pub(crate) fn path(&self, key: &str, lookup: Lookup<'_>) -> Result<Option<PathBuf>, String> {
+        self.get(key).map(|path| Ok(self.project.join(self.text(key, path, lookup)?))).transpose()
+    }
+
+    /// The variables in `env` whose names are wanted.
+    pub(crate) fn variables(
+        &self,
+        is_wanted: impl Fn(&str) -> bool,
+        lookup: Lookup<'_>,
+    ) -> Result<BTreeMap<String, String>, String> {
+        let Some(variables) = self.get("env") else { return Ok(BTreeMap::new()) };
+        let variables =
+            variables.as_object().ok_or_else(|| self.invalid("expected an object for `env`"))?;
+        let wanted = variables.iter().filter(|(name, value)| !value.is_null() && is_wanted(name));
+        wanted
+            .map(|(name, value)| {
+                if name.is_empty() || name.contains(['=', '\0']) {
+                    return Err(self.invalid("a variable in `env` needs a name without `=`"));
+                }
+                Ok((name.clone(), self.text(&format!("env.{name}"), value, lookup)?))
+            })
+            .collect()
+    }
+
+    fn text(&self, key: &str, value: &Value, lookup: Lookup<'_>) -> Result<String, String> {
+        let text = match value {
+            Value::String(text) => self.expand(text, lookup),
+            Value::Bool(_) | Value::Number(_) => Ok(value.to_string()),
+            _ => Err("expected a string".into()),
+        };
+        text.map_err(|problem| self.invalid(&format!("`{}`: {problem}", key.escape_debug())))
+    }
+
+    /// Replaces `${NAME}`, `${NAME:-default}` and the references of VS Code.
+    fn expand(&self, mut text: &str, lookup: Lookup<'_>) -> Result<String, String> {
+        let mut expanded = String::new();
+        while let Some((before, rest)) = text.split_once("${")
+            && let Some(end) = closing_brace(rest)
+        {
+            let (name, default) = match rest[..end].split_once(":-") {
+                Some((name, default)) => (name, Some(default)),
+                None => (&rest[..end], None),
+            };
+            let name = name.strip_prefix("env:").or(name.strip_prefix("input:")).unwrap_or(name);
+            let value = match name {
+                "workspaceFolder" | "workspaceRoot" | "CLAUDE_PROJECT_DIR" => {
+                    Some(self.project.to_string_lossy().into_owned())
+                }
+                "userHome" => env::var("HOME").ok(),
+                "pathSeparator" | "/" => Some("/".into()),
+                _ => lookup(name),
+            };
+            expanded += before;
+            expanded += &match (value, default) {
+                (Some(value), _) if !value.is_empty() || default.is_none() => value,
+                (_, Some(default)) => self.expand(default, lookup)?,
+                (_, None) => {
+                    let name = name.escape_debug();
+                    return Err(format!(
+                        "{name} is not set; export it, or pass --env {name}=VALUE"
+                    ));
+                }
+            };
+            text = &rest[end + 1..];
+        }
+        Ok(expanded + text)
+    }
+}
+
+/// The offset of the brace that ends a reference. Deeper nesting than this is left as text.
+fn closing_brace(text: &str) -> Option<usize> {
+    const DEPTH_MAX: usize = 16;
+    let mut depth = 0;
+    for (offset, byte) in text.bytes().enumerate() {
+        match byte {
+            b'{' if depth == DEPTH_MAX => return None,
+            b'{' => depth += 1,
+            b'}' if depth == 0 => return Some(offset),
+            b'}' => depth -= 1,
+            _ => {}
+        }
+    }
+    None
+}
+
+fn select(root: &Value, name: Option<&str>) -> Result<(String, Map<String, Value>), String> {
+    let tables = TABLES.iter().filter_map(|pointer| root.pointer(pointer)?.as_object());
+    let servers: BTreeMap<_, _> =
+        tables.rev().flatten().map(|(name, keys)| (&**name, keys)).collect();
+    let names = || {
+        servers.keys().map(|name| name.escape_debug().to_string()).collect::<Vec<_>>().join(", ")
+    };
+    let (name, keys) = match (name, servers.first_key_value()) {
+        (_, None) => return Err("expected a server in the object `mcpServers` or `servers`".into()),
+        (None, Some(only)) if servers.len() == 1 => only,
+        (None, _) => {
+            return Err(format!("choose a server with --server; the file has {}", names()));
+        }
+        (Some(name), _) => servers.get_key_value(name).ok_or_else(|| {
+            let near = near::word(name, servers.keys().copied());
+            format!("unknown server `{name}`{near}; the file has {}", names())
+        })?,
+    };
+    let keys = keys.as_object().cloned();
+    Ok((
+        (*name).into(),
+        keys.ok_or_else(|| format!("expected an object for server `{}`", name.escape_debug()))?,
+    ))
+}
