@@ -97,6 +97,9 @@ pub struct Arguments {
     reports: Reports,
     #[arg(skip)]
     source: String,
+    /// Limits a sweep that has neither `--seeds` nor `--duration`.
+    #[arg(skip)]
+    default_limit: Option<Duration>,
 }
 
 /// The number of runs of a sweep that only `--duration` limits.
@@ -158,6 +161,21 @@ impl Arguments {
     #[must_use]
     pub fn for_source(self, source: &str) -> Self {
         Self { source: source.into(), ..self }
+    }
+
+    /// Ends a sweep of the default length early if it takes longer than `limit`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_default_limit(self, limit: Duration) -> Self {
+        Self { default_limit: Some(limit), ..self }
+    }
+
+    /// Sets the number of runs, unless the user has chosen a length.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_default_runs(self, runs: u64) -> Self {
+        let default = self.duration.is_none().then(|| runs.to_string());
+        Self { seeds: self.seeds.or(default), ..self }
     }
 
     /// Begins the work that precedes [`run`]. Drop the result before that call.
@@ -383,7 +401,7 @@ fn run_with_progress(
     record(&execution.status(), false);
     let is_out_of_time = execution.run(&mut |status| {
         record(status, false);
-        match arguments.duration {
+        match arguments.duration.or(arguments.default_limit.filter(|_| ends_early)) {
             Some(budget) if status.elapsed >= budget => ControlFlow::Break(()),
             _ => ControlFlow::Continue(()),
         }
@@ -392,9 +410,14 @@ fn run_with_progress(
     watch.finish();
     let (outcome, results) = execution.finish(is_out_of_time);
     if ends_early && is_out_of_time && outcome.runs < total {
-        crate::note(
-            "ending early to report the failures; use --seeds or --duration for a longer sweep",
-        );
+        let reason = if outcome.failures.is_empty() {
+            "at the default time limit"
+        } else {
+            "to report the failures"
+        };
+        crate::note(&format!(
+            "ending early {reason}; use --seeds or --duration for a longer sweep"
+        ));
     }
     draft.update(|draft| draft.results = regressions.add_to(results));
     outcome

@@ -2,7 +2,7 @@
 //!
 //! After a timeout, it repeats the same call on a new connection to another server.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use holdover::emit;
@@ -13,14 +13,18 @@ use serde_json::{Value, json};
 use crate::call::{Attempt, Call, Fields, ResponseText};
 use crate::input;
 use crate::lifecycle::Lifecycle;
+use crate::link::{Exchange, Exchanges, Linked};
 use crate::options::{EffectSource, Options};
 use crate::placeholder::CallId;
-use crate::response::Response;
+use crate::response::{Response, describes_failure};
 use crate::session::{Handshake, RequestError, STATELESS_VERSION, Session};
 use crate::tool::Tool;
 
 /// The delay before a retry.
 pub(crate) const PAUSE: Duration = Duration::from_millis(100);
+
+/// The first wait for the call that a link refers to.
+const LINK_PAUSE: Duration = Duration::from_millis(1);
 
 /// The number of refusals after which a call is abandoned.
 const REFUSALS_MAX: usize = 10;
@@ -63,16 +67,57 @@ impl Agent {
         }
     }
 
-    /// Retries a call until it succeeds or has been refused too often.
-    pub(crate) async fn call(&mut self, id: CallId, planned: Call) -> Result<(), String> {
-        let (call, mut refusals) = (self.with_fixed_arguments(planned).filled(id), 0);
+    pub(crate) fn options(&self) -> &Options {
+        &self.options
+    }
+
+    /// Applies the fixed arguments and fills the placeholders, apart from links.
+    pub(crate) fn prepare(&self, id: CallId, planned: Call) -> Call {
+        self.with_fixed_arguments(planned).filled(id)
+    }
+
+    /// Makes a call with values from the calls of all agents. It waits for a value that is still
+    /// missing, and skips the call if none arrives.
+    pub(crate) async fn call_linked(
+        &mut self,
+        id: CallId,
+        planned: Call,
+        earlier: &Mutex<Exchanges>,
+    ) {
+        let earlier = || earlier.lock().unwrap_or_else(PoisonError::into_inner);
+        let (call, mut pause) = (self.prepare(id, planned), LINK_PAUSE);
+        let (call, sources) = loop {
+            let resolved = earlier().resolve_for(id.agent, &call, self.schema_of(&call.tool));
+            match resolved {
+                Some(resolved) => break resolved,
+                None if pause > 2 * self.options.timeout => return,
+                // Connecting first lets the agents' calls to one record overlap.
+                None => self.reconnect().await,
+            }
+            sleep(pause).await;
+            pause *= 2;
+        };
+        if !sources.is_empty() {
+            emit(Linked { call: id, to: sources });
+        }
+        if let Ok(content) = self.call(id, &call).await
+            && !describes_failure(&content)
+        {
+            earlier().0.push(Exchange { id, call, content });
+        }
+    }
+
+    /// Retries a prepared call until it succeeds or has been refused too often, and returns the content.
+    pub(crate) async fn call(&mut self, id: CallId, call: &Call) -> Result<Value, String> {
+        let mut refusals = 0;
         loop {
             self.reconnect().await;
             let (tool, arguments) = (call.tool.clone(), call.arguments.clone());
             let to = self.options.servers[self.server].clone();
             emit(Attempt::Sent { call: id.to_string(), tool, arguments, to });
-            match self.attempt(&call).await {
+            match self.attempt(call).await {
                 Ok(response) => {
+                    let content = response.content();
                     let (answer, text) = response.into_parts();
                     if let Some(text) = text {
                         emit(ResponseText { call: id.to_string(), text });
@@ -80,7 +125,7 @@ impl Agent {
                     emit(Attempt::Done { call: id.to_string(), answer });
                     self.pause = PAUSE;
                     set_status(None);
-                    return Ok(());
+                    return Ok(content);
                 }
                 Err(RequestError::Refused(code, why)) => {
                     emit(Attempt::Refused { call: id.to_string(), why: why.clone() });
@@ -105,14 +150,44 @@ impl Agent {
         }
     }
 
+    /// Makes one attempt, without events.
+    pub(crate) async fn call_once(&mut self, call: &Call) -> Result<Response, RequestError> {
+        self.reconnect().await;
+        let result = self.attempt(call).await;
+        self.leave_if_unanswered(result).await
+    }
+
+    pub(crate) async fn request_once(
+        &mut self,
+        method: &'static str,
+        params: Value,
+    ) -> Result<Value, RequestError> {
+        self.reconnect().await;
+        let result = self.request(method, params).await;
+        self.leave_if_unanswered(result).await
+    }
+
+    async fn leave_if_unanswered<T>(
+        &mut self,
+        result: Result<T, RequestError>,
+    ) -> Result<T, RequestError> {
+        if matches!(result, Err(RequestError::Unanswered(_))) {
+            self.disconnect().await;
+        }
+        result
+    }
+
+    pub(crate) fn schema_of(&self, tool: &str) -> &Value {
+        self.tool(tool).map_or(&Value::Null, Tool::schema)
+    }
+
     fn tool(&self, name: &str) -> Option<&Tool> {
         self.tools.iter().find(|tool| tool.name() == name)
     }
 
     /// Shrinking and mutation may have changed them in the plan.
-    fn with_fixed_arguments(&self, mut call: Call) -> Call {
-        let schema = self.tool(&call.tool).map_or(&Value::Null, Tool::schema);
-        call.arguments.0.extend(self.options.arguments_of(&call.tool, schema));
+    pub(crate) fn with_fixed_arguments(&self, mut call: Call) -> Call {
+        call.arguments.0.extend(self.options.arguments_of(&call.tool, self.schema_of(&call.tool)));
         call
     }
 
@@ -150,8 +225,12 @@ impl Agent {
                 })?;
             }
             let response = Response::new(&result);
-            return match result["isError"].as_bool() {
-                Some(true) => Err(RequestError::Refused(0, response.text)),
+            let lists_effects = self.options.effects_tool() == Some(&call.tool);
+            return match (result["isError"].as_bool(), &self.options.effects_path) {
+                (Some(true), _) => Err(RequestError::Refused(0, response.text)),
+                (_, Some(path)) if lists_effects => {
+                    response.select(path).map_err(|why| RequestError::Refused(0, why))
+                }
                 _ => Ok(response),
             };
         }

@@ -5,6 +5,8 @@ use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::time::Duration;
 
 use holdover::events::text::one_line;
+use holdover::plan::Plan;
+use holdover::random::Seed;
 use holdover::run::watchdog;
 use holdover::search::quiet;
 use holdover::system::AnySystem;
@@ -25,6 +27,9 @@ const ATTEMPTS: usize = 3;
 
 /// Enough to call a hundred tools.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(250);
+
+/// Adds the servers to a world.
+pub(crate) type Install = Arc<dyn Fn(&mut World) + Send + Sync>;
 
 /// How much of the servers' output an error quotes.
 const TAIL_LINES: usize = 12;
@@ -56,7 +61,7 @@ impl Listing {
         install: impl Fn(&mut World) + Send + Sync + 'static,
     ) -> Result<Self, String> {
         let shared = Arc::new(options.clone());
-        run_client(options, install, move || Self::request(Arc::clone(&shared)))?
+        Solo::new(options, Arc::new(install)).run(move || Self::request(Arc::clone(&shared)))?
     }
 
     async fn request(options: Arc<Options>) -> Result<Self, String> {
@@ -83,6 +88,10 @@ impl Listing {
         self.tools.iter().map(|tool| &tool.0)
     }
 
+    pub(crate) fn tool(&self, name: &str) -> Option<&Tool> {
+        self.tools.iter().find(|tool| tool.name() == name)
+    }
+
     pub(crate) fn agent(&self, options: &Arc<Options>, index: usize) -> Agent {
         Agent::new(Arc::clone(options), Arc::clone(&self.tools), self.handshake, index)
     }
@@ -101,12 +110,12 @@ impl Probe {
         options: &Arc<Options>,
         listing: &Listing,
         calls: Vec<Call>,
-        install: impl Fn(&mut World) + Send + Sync + 'static,
+        install: Install,
     ) -> Result<Self, String> {
         let (shared, listing) = (Arc::clone(options), listing.clone());
         let client = move || Self::call_each(listing.agent(&shared, 0), calls.clone());
         // If the run itself fails, the sweep reports that with a timeline.
-        run_client(options, install, client).unwrap_or_else(|_| Ok(Self::default()))
+        Solo::new(options, install).run(client).unwrap_or_else(|_| Ok(Self::default()))
     }
 
     async fn call_each(mut agent: Agent, calls: Vec<Call>) -> Result<Self, String> {
@@ -115,58 +124,80 @@ impl Probe {
         let mut probe = Self { initial_effects: before.clone(), ..Self::default() };
         for (call, number) in calls.into_iter().zip(1..) {
             let tool = call.tool.clone();
-            let result = agent.call(CallId { agent: 1, number }, call).await;
+            let id = CallId { agent: 1, number };
+            let result = agent.call(id, &agent.prepare(id, call)).await;
             // An effect may follow the response.
             sleep(15 * PAUSE).await;
             let after = agent.list_effects().await?;
             let has_effect =
                 after.len() > before.len() || after.iter().any(|effect| !before.contains(effect));
-            probe.results.insert(tool, result.map(|()| has_effect));
+            probe.results.insert(tool, result.map(|_| has_effect));
             before = after;
         }
         Ok(probe)
     }
 }
 
-/// Returns the client's result, or the finding that ended the run before it.
-fn run_client<T: Send + 'static, F: Future<Output = Result<T, String>> + 'static>(
-    options: &Options,
-    install: impl Fn(&mut World) + Send + Sync + 'static,
-    client: impl Fn() -> F + Clone + Send + Sync + 'static,
-) -> Result<Result<T, String>, String> {
-    let ((sender, results), after) = (mpsc::channel(), options.after.clone());
-    let system = holdover::system("discovery", move |world| {
-        install(world);
-        let (client, sender) = (client.clone(), sender.clone());
-        world.client(Listing::CLIENT, move || {
-            let (running, sender) = (client(), sender.clone());
-            async move { drop(sender.send(running.await)) }
-        });
-        for host in &after {
-            world.start_after(Listing::CLIENT, host);
-        }
-    });
-    let system = AnySystem::from(system.settles_within(SETTLE_TIMEOUT + 10 * options.timeout));
-    let tail = Arc::new(Mutex::new(VecDeque::new()));
-    let (lines, servers) = (Arc::clone(&tail), options.servers.clone());
-    let run = watchdog::run(&system, &quiet(system.simplest()), watchdog::HANG_AFTER, |world| {
-        world.watch(move |sight| {
-            if let Sight::Shown { host, what, .. } = *sight
-                && host == servers[0]
-                && let Some(line) = what.downcast_ref::<OutputLine>()
-            {
-                let mut lines = lines.lock().unwrap_or_else(PoisonError::into_inner);
-                lines.truncate(TAIL_LINES - 1);
-                lines.push_front(format!("\n  {host}: {:.300}", one_line(&line.text)));
+/// A fault-free run with one client.
+pub(crate) struct Solo<'a> {
+    options: &'a Options,
+    install: Install,
+    pub(crate) seed: Seed,
+    /// The time that the client has, apart from a few timeouts.
+    pub(crate) within: Duration,
+    /// Changes the world once it has all hosts.
+    pub(crate) prepare: Box<dyn FnOnce(&mut World) + Send>,
+}
+
+impl<'a> Solo<'a> {
+    pub(crate) fn new(options: &'a Options, install: Install) -> Self {
+        Self { options, install, seed: Seed(0), within: SETTLE_TIMEOUT, prepare: Box::new(|_| ()) }
+    }
+
+    /// Returns the client's result, or the finding that ended the run before it.
+    pub(crate) fn run<T: Send + 'static, F: Future<Output = Result<T, String>> + 'static>(
+        self,
+        client: impl Fn() -> F + Clone + Send + Sync + 'static,
+    ) -> Result<Result<T, String>, String> {
+        let Self { options, install, seed, within, prepare } = self;
+        let ((sender, results), after) = (mpsc::channel(), options.after.clone());
+        let system = holdover::system("discovery", move |world| {
+            install(world);
+            let (client, sender) = (client.clone(), sender.clone());
+            world.client(Listing::CLIENT, move || {
+                let (running, sender) = (client(), sender.clone());
+                async move { drop(sender.send(running.await)) }
+            });
+            for host in &after {
+                world.start_after(Listing::CLIENT, host);
             }
         });
-    });
-    let finding = run.map_err(|error| error.to_string())?.finding;
-    let output: String =
-        tail.lock().unwrap_or_else(PoisonError::into_inner).drain(..).rev().collect();
-    match results.try_recv() {
-        Ok(result) => Ok(result.map_err(|problem| one_line(&problem) + &output)),
-        Err(_) => Err(finding
-            .map_or_else(|| "the server did not respond".into(), |finding| finding.explanation())),
+        let system = AnySystem::from(system.settles_within(within + 10 * options.timeout));
+        let tail = Arc::new(Mutex::new(VecDeque::new()));
+        let (lines, servers) = (Arc::clone(&tail), options.servers.clone());
+        let plan = Plan { seed, ..quiet(system.simplest()) };
+        let run = watchdog::run(&system, &plan, watchdog::HANG_AFTER, |world| {
+            prepare(world);
+            world.watch(move |sight| {
+                if let Sight::Shown { host, what, .. } = *sight
+                    && host == servers[0]
+                    && let Some(line) = what.downcast_ref::<OutputLine>()
+                {
+                    let mut lines = lines.lock().unwrap_or_else(PoisonError::into_inner);
+                    lines.truncate(TAIL_LINES - 1);
+                    lines.push_front(format!("\n  {host}: {:.300}", one_line(&line.text)));
+                }
+            });
+        });
+        let finding = run.map_err(|error| error.to_string())?.finding;
+        let output: String =
+            tail.lock().unwrap_or_else(PoisonError::into_inner).drain(..).rev().collect();
+        match results.try_recv() {
+            Ok(result) => Ok(result.map_err(|problem| one_line(&problem) + &output)),
+            Err(_) => Err(finding.map_or_else(
+                || "the server did not respond".into(),
+                |finding| finding.explanation(),
+            )),
+        }
     }
 }

@@ -37,6 +37,8 @@ pub(crate) struct DoneOnce {
     expected: BTreeMap<String, Option<Expected>>,
     /// The effects that exist before any call.
     initial: Vec<Fields>,
+    /// By tool, the words that follow the report of a repeated effect.
+    pub(crate) remarks: BTreeMap<String, String>,
     reading: Option<Reading>,
     calls: Vec<Sent>,
     /// Whether each tool's effects were compared.
@@ -51,7 +53,7 @@ impl DoneOnce {
     ) -> Self {
         let writers = expected.iter().filter(|(_, expected)| expected.is_some());
         let checked = writers.map(|(tool, _)| (tool.clone(), false)).collect();
-        Self { expected, initial, reading, calls: Vec::new(), checked }
+        Self { expected, initial, remarks: BTreeMap::new(), reading, calls: Vec::new(), checked }
     }
 }
 
@@ -86,9 +88,10 @@ impl Judge for DoneOnce {
     fn inspection(&mut self) -> Option<(String, LocalFuture<'static, Result<(), String>>)> {
         let reading = self.reading.take()?;
         let (calls, initial) = (std::mem::take(&mut self.calls), std::mem::take(&mut self.initial));
+        let remarks = std::mem::take(&mut self.remarks);
         Some((
             DONE_ONCE.into(),
-            Box::pin(async move { compare(&calls, &reading.await?, &initial) }),
+            Box::pin(async move { compare(&calls, &reading.await?, &initial, &remarks) }),
         ))
     }
 
@@ -131,7 +134,12 @@ fn causes(effect: &Fields, calls: &[Sent]) -> Vec<usize> {
 }
 
 /// Checks that each effect belongs to a distinct call, and that each successful call has an effect.
-fn compare(calls: &[Sent], effects: &[Fields], initial: &[Fields]) -> Result<(), String> {
+fn compare(
+    calls: &[Sent],
+    effects: &[Fields],
+    initial: &[Fields],
+    remarks: &BTreeMap<String, String>,
+) -> Result<(), String> {
     let mut effects: Vec<_> =
         effects.iter().map(|effect| (effect, causes(effect, calls))).collect();
     for old in initial {
@@ -152,8 +160,9 @@ fn compare(calls: &[Sent], effects: &[Fields], initial: &[Fields]) -> Result<(),
         let all: Vec<_> = all.map(|(effect, _)| format!("{effect:?}")).collect();
         let Sent { name, call, .. } = &calls[cause];
         return Err(format!(
-            "{name} requested {call}, which took effect more than once: {}",
-            all.join(" ")
+            "{name} requested {call}, which took effect more than once: {}{}",
+            all.join(" "),
+            remarks.get(&call.tool).map_or("", String::as_str)
         ));
     }
     let mut shared = BTreeSet::new();
@@ -218,7 +227,12 @@ mod tests {
             }
         });
         let fields = |effect: &Value| Fields(effect.as_object().unwrap().clone());
-        compare(&made.collect::<Vec<_>>(), &effects.iter().map(fields).collect::<Vec<_>>(), &[])
+        compare(
+            &made.collect::<Vec<_>>(),
+            &effects.iter().map(fields).collect::<Vec<_>>(),
+            &[],
+            &BTreeMap::new(),
+        )
     }
 
     #[test]

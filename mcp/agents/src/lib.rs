@@ -3,6 +3,7 @@
 //! This crate is shared by `holdover-mcp` and the `holdover` command, and has no stable API. It
 //! works on JSON values, so that the command does not have to compile an MCP SDK.
 
+mod advice;
 mod agent;
 mod answers;
 mod call;
@@ -12,13 +13,17 @@ mod effects;
 mod equality;
 pub mod input;
 mod lifecycle;
+mod link;
 mod options;
 mod pattern;
 mod placeholder;
 mod response;
 mod schema;
 pub mod session;
+mod state;
+mod survey;
 mod tool;
+mod words;
 mod workload;
 
 pub use answers::OWN_ANSWER;
@@ -27,5 +32,6 @@ pub use client::{PROTOCOL_OUTPUT, Transport};
 pub use discovery::Listing;
 pub use effects::DONE_ONCE;
 pub use lifecycle::{Lifecycle, OnTimeout};
-pub use options::{EffectSource, Options};
+pub use options::{EffectSource, Options, Script};
+pub use state::SAFE_TO_RETRY;
 pub use workload::Workload;

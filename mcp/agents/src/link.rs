@@ -174,7 +174,9 @@ impl Exchanges {
         schema: &Value,
     ) -> Option<Call> {
         let mut rest = sources.iter();
-        resolve(call, schema, |link| self.get(*rest.next().or(sources.last())?)?.value_at(&link.path))
+        resolve(call, schema, |link| {
+            self.get(*rest.next().or(sources.last())?)?.value_at(&link.path)
+        })
     }
 }
 

@@ -19,8 +19,27 @@ pub enum EffectSource {
     Tool(String),
 }
 
+/// Calls that the user has written.
+#[derive(Clone, Default)]
+pub struct Script {
+    /// The calls with which each agent starts.
+    pub setup: Vec<Call>,
+    /// Replaces the generated calls.
+    pub calls: Vec<Call>,
+    /// Replaces the discovered reads of the state.
+    pub reads: Vec<Call>,
+}
+
+impl Script {
+    /// All calls and reads.
+    pub fn all_mut(&mut self) -> impl Iterator<Item = &mut Call> {
+        self.setup.iter_mut().chain(&mut self.calls).chain(&mut self.reads)
+    }
+}
+
 /// The servers to call, the calls to make and the evidence to check.
 #[derive(Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Options {
     /// The MCP client.
     pub connector: Arc<dyn Connector>,
@@ -32,14 +51,28 @@ pub struct Options {
     pub timeout: Duration,
     /// Whether the pause between failed connections grows. Each one may start a process.
     pub backs_off: bool,
-    /// Without a source, `done-once` is not checked.
+    /// Whether each connection has a server process of its own.
+    pub starts_per_connection: bool,
+    /// Whether a fault-free survey of the tools guides the workloads and calibrates the rules.
+    pub surveys: bool,
+    /// Whether surveyed workloads compare the final state with that of fault-free runs.
+    pub checks_state: bool,
+    /// Without a source, only the state check finds repeated effects.
     pub effects: Option<EffectSource>,
+    /// The part of the effects tool's response that has the list.
+    pub effects_path: Option<String>,
     /// The fields that `own-answer` ignores.
     pub exempt_fields: BTreeSet<String>,
     /// Replaces the calls that are generated from the schemas.
     pub calls: Option<Arc<dyn Fn() -> BoxedStrategy<Call> + Send + Sync>>,
     /// The tools to call; all of them if empty.
     pub tools: Vec<String>,
+    /// The tools not to call.
+    pub excluded_tools: Vec<String>,
+    /// Given calls, which need a survey.
+    pub script: Script,
+    /// A directory in which the server may create files.
+    pub directory: Option<String>,
     /// Fixed argument values, by `NAME` or `TOOL.NAME`.
     pub arguments: Map<String, Value>,
 }
@@ -57,12 +90,23 @@ impl Options {
             after: Vec::new(),
             timeout,
             backs_off: false,
+            starts_per_connection: false,
+            surveys: false,
+            checks_state: false,
             effects: None,
+            effects_path: None,
+            excluded_tools: Vec::new(),
+            script: Script::default(),
+            directory: None,
             exempt_fields: BTreeSet::new(),
             calls: None,
             tools: Vec::new(),
             arguments: Map::new(),
         }
+    }
+
+    pub(crate) fn effects_tool(&self) -> Option<&str> {
+        if let Some(EffectSource::Tool(tool)) = &self.effects { Some(tool) } else { None }
     }
 
     /// The fixed arguments that apply to a tool with this schema.

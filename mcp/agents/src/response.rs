@@ -58,11 +58,11 @@ impl Response {
     }
 
     /// Narrows the content to the part at a path such as `graph.entities`.
-    pub(crate) fn select(self, path: &str) -> Self {
-        match at_path(&self.content(), path) {
-            Some(part) => Self { text: part.to_string(), structured: part.clone() },
-            None => Self { structured: Value::Null, text: format!("no `{path}` in {}", self.text) },
-        }
+    pub(crate) fn select(&self, path: &str) -> Result<Self, String> {
+        let content = self.content();
+        let part = at_path(&content, path)
+            .ok_or_else(|| format!("the response has no `{path}`: {content}"))?;
+        Ok(Self { text: part.to_string(), structured: part.clone() })
     }
 
     /// Reads a list: an array, an object with one array, or one JSON text block per item.

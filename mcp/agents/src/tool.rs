@@ -81,6 +81,20 @@ impl Tool {
         self.schema()["properties"].as_object()?.iter().find(is_key).map(|(name, _)| name.as_str())
     }
 
+    /// The way in which the tool promises that a retry has no further effect, if it does.
+    pub(crate) fn retry_promise(&self) -> Option<String> {
+        let key = self.idempotency_key().map(|key| format!("takes the idempotency key `{key}`"));
+        key.or_else(|| self.is_idempotent().then(|| "declares `idempotentHint`".into()))
+    }
+
+    /// The verdict on a tool that repeats its effect and makes no such promise.
+    pub(crate) fn unsafe_to_retry(name: &str) -> String {
+        format!(
+            "{name} is unsafe to retry. Let it take an idempotency key, and store the key in the same \
+             transaction as the effect"
+        )
+    }
+
     /// In MCP 2025-11-25, the client has to ask for a task.
     pub(crate) fn requires_task(&self) -> bool {
         self.0["execution"]["taskSupport"] == "required"

@@ -1,26 +1,37 @@
 //! The calls, rules and coverage goals for one server.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex};
 
 use holdover::proptest::collection::vec;
-use holdover::proptest::strategy::{BoxedStrategy, Strategy, Union};
+use holdover::proptest::strategy::{BoxedStrategy, Just, Strategy, Union};
 use holdover::rule::{Judge, Rules};
 use holdover::situation::Situation;
 use holdover::world::{Sight, World};
 
+use crate::advice;
 use crate::answers::{OWN_ANSWER, OwnAnswer};
 use crate::call::{Attempt, Call};
-use crate::discovery::{Listing, Probe};
+use crate::discovery::{Install, Listing, Probe};
 use crate::effects::{DONE_ONCE, DoneOnce, Expected};
 use crate::lifecycle::{Lifecycle, OnTimeout};
+use crate::link::{self, Link};
 use crate::options::{EffectSource, Options};
 use crate::placeholder::CallId;
 use crate::schema::{self, Schema};
 use crate::session::LocalFuture;
-use crate::tool::Tool;
+use crate::state::StateCheck;
+use crate::state::reference::References;
+use crate::survey::{self, Survey};
+use crate::tool::{Role, Tool};
+
+/// The number of random calls with which the survey tries each tool.
+const VARIATIONS: usize = 2;
 
 /// Everything that a sweep needs to test one server.
+///
+/// A plan says whether its calls are *surveyed*. If not, it has no links and no state check, as in
+/// the first release.
 pub struct Workload {
     options: Arc<Options>,
     listing: Listing,
@@ -29,45 +40,120 @@ pub struct Workload {
     /// A simple call to each tool that the agents use.
     examples: Vec<Call>,
     probe: Probe,
+    survey: Arc<Survey>,
+    /// Present if the state is checked.
+    references: Option<Arc<References>>,
+    /// The reason why the survey did not end, if so.
+    survey_failure: Option<String>,
 }
 
 impl Workload {
-    /// Tries each tool once, in a world to which `install` adds the servers.
+    /// Tries the tools in a world to which `install` adds the servers.
     ///
     /// # Errors
     ///
     /// Fails if the options do not fit the tools, or valid arguments cannot be generated.
     pub fn new(
-        options: Options,
+        mut options: Options,
         listing: Listing,
         install: impl Fn(&mut World) + Send + Sync + 'static,
     ) -> Result<Arc<Self>, String> {
-        let options = Arc::new(options);
+        if let Some(EffectSource::Tool(name)) = &mut options.effects
+            && listing.tool(name).is_none()
+            && let Some((tool, path)) = name.clone().split_once(':')
+        {
+            (*name, options.effects_path) = (tool.into(), Some(path.into()));
+        }
         let mut workload = Self {
-            options,
+            options: Arc::new(options),
             listing,
             schemas: BTreeMap::new(),
             examples: Vec::new(),
             probe: Probe::default(),
+            survey: Arc::default(),
+            references: None,
+            survey_failure: None,
         };
         workload.check_names()?;
-        workload.choose_tools()?;
-        workload.probe =
-            Probe::run(&workload.options, &workload.listing, workload.examples.clone(), install)?;
+        let ungenerated = workload.choose_tools()?;
+        let install: Install = Arc::new(install);
+        if workload.options.surveys {
+            workload.make_survey(ungenerated, &install)?;
+        }
+        if !workload.options.surveys || workload.options.effects.is_some() {
+            let calls = workload.examples.clone();
+            match Probe::run(&workload.options, &workload.listing, calls, install) {
+                Ok(probe) => workload.probe = probe,
+                Err(_) if workload.references.is_some() => {}
+                Err(problem) => return Err(problem),
+            }
+        }
         Ok(Arc::new(workload))
     }
 
-    fn tool(&self, name: &str) -> Option<&Tool> {
-        self.listing.tools.iter().find(|tool| tool.name() == name)
+    fn make_survey(
+        &mut self,
+        ungenerated: Vec<(String, String)>,
+        install: &Install,
+    ) -> Result<(), String> {
+        let samples = self.listing.tools.iter().filter_map(|tool| {
+            let calls = self.calls_to(tool, &Schema::new(tool.schema()).ok()?).ok()?;
+            let all = schema::simplest(&calls)
+                .into_iter()
+                .chain(schema::samples(&calls).take(VARIATIONS));
+            Some((tool.name().to_owned(), all.collect()))
+        });
+        let (options, listing) = (&self.options, &self.listing);
+        let result = survey::explore(
+            options,
+            listing,
+            samples.collect(),
+            self.examples.clone(),
+            Arc::clone(install),
+        );
+        // If the run itself fails, the sweep reports that with a timeline.
+        let mut survey = result.unwrap_or_else(|failure| {
+            self.survey_failure = Some(failure);
+            Ok(Survey::default())
+        })?;
+        for (tool, problem) in ungenerated {
+            let role = self.tool(&tool).map_or(Role::Unknown, Tool::role);
+            survey.refusals.insert(tool, (role, format!("cannot generate arguments: {problem}")));
+        }
+        let is_listed = options.effects.is_some() && !survey.has_irregular_effects;
+        if options.checks_state && survey.shows_state() && !is_listed {
+            let invisible = survey.writers().filter(|tool| !survey.changes_state(tool));
+            self.references = Some(Arc::new(References::new(
+                Arc::clone(options),
+                listing.clone(),
+                Arc::clone(install),
+                invisible.cloned().collect(),
+            )));
+        }
+        self.survey = Arc::new(survey);
+        Ok(())
     }
 
-    fn effects_tool(&self) -> Option<&str> {
-        if let Some(EffectSource::Tool(tool)) = &self.options.effects { Some(tool) } else { None }
+    /// Whether new workloads are surveyed. That needs a tool that has succeeded.
+    pub fn is_surveyed(&self) -> bool {
+        !self.survey.usages.is_empty()
+    }
+
+    fn tool(&self, name: &str) -> Option<&Tool> {
+        self.listing.tool(name)
     }
 
     fn check_names(&self) -> Result<(), String> {
         let tools = &self.listing.tools;
-        let mut named = self.options.tools.iter().map(String::as_str).chain(self.effects_tool());
+        let Options { tools: chosen, excluded_tools, script, .. } = &*self.options;
+        let given = || script.setup.iter().chain(&script.calls).chain(&script.reads);
+        let sources: Vec<_> = given().flat_map(Link::all_in).map(|link| link.tool).collect();
+        let named = chosen
+            .iter()
+            .chain(excluded_tools)
+            .chain(given().map(|call| &call.tool))
+            .chain(&sources);
+        let mut named = named.map(String::as_str).chain(self.options.effects_tool());
         if let Some(unknown) = named.find(|name| self.tool(name).is_none()) {
             let known: Vec<_> = tools.iter().map(Tool::name).collect();
             return Err(format!("unknown tool `{unknown}`; the server has {}", known.join(", ")));
@@ -87,60 +173,98 @@ impl Workload {
         }
     }
 
-    fn choose_tools(&mut self) -> Result<(), String> {
-        if let Some(calls) = self.options.calls.as_ref().map(|calls| calls()) {
+    /// Returns each tool that a survey leaves out because it has no valid arguments, with the reason.
+    fn choose_tools(&mut self) -> Result<Vec<(String, String)>, String> {
+        let (options, mut ungenerated) = (Arc::clone(&self.options), Vec::new());
+        if let Some(calls) = options.calls.as_ref().map(|calls| calls()) {
             for call in schema::simplest(&calls).into_iter().chain(schema::samples(&calls)) {
                 if self.examples.iter().all(|known| known.tool != call.tool) {
                     self.examples.push(call);
                 }
             }
-            return Ok(());
+            return Ok(ungenerated);
         }
-        for tool in &*self.listing.tools {
-            let (name, chosen) = (tool.name(), &self.options.tools);
-            if chosen.iter().any(|one| one == name)
-                || chosen.is_empty() && self.effects_tool() != Some(name)
+        let is_chosen = |name: &str| {
+            let has = |names: &[String]| names.iter().any(|one| one == name);
+            !has(&options.excluded_tools)
+                && (has(&options.tools)
+                    || options.tools.is_empty() && options.effects_tool() != Some(name))
+        };
+        self.examples
+            .extend(options.script.calls.iter().filter(|call| is_chosen(&call.tool)).cloned());
+        let explain = |name: &str, problem: &str| {
+            format!(
+                "cannot generate arguments for tool {name}: {problem}; fix their values or leave the tool out"
+            )
+        };
+        for tool in self
+            .listing
+            .tools
+            .iter()
+            .filter(|tool| is_chosen(tool.name()) && options.script.calls.is_empty())
+        {
+            let name = tool.name().to_owned();
+            match Schema::new(tool.schema())
+                .and_then(|schema| Ok((self.calls_to(tool, &schema)?, schema)))
             {
-                let explain = |problem| {
-                    format!(
-                        "cannot generate arguments for tool {name}: {problem}; fix their values or leave the tool out"
-                    )
-                };
-                self.schemas.insert(name.into(), Schema::new(tool.schema()).map_err(explain)?);
-                let calls = self.calls_to(tool).map_err(explain)?;
-                self.examples.extend(schema::simplest(&calls));
+                Ok((calls, schema)) => {
+                    self.schemas.insert(name, schema);
+                    self.examples.extend(schema::simplest(&calls));
+                }
+                Err(problem) if options.surveys && options.tools.is_empty() => {
+                    ungenerated.push((name, problem))
+                }
+                Err(problem) => return Err(explain(&name, &problem)),
             }
         }
-        if self.examples.is_empty() {
-            Err("the server has no other tool to call".into())
-        } else {
-            Ok(())
+        match (self.examples.is_empty(), ungenerated.first()) {
+            (true, Some((name, problem))) => Err(explain(name, problem)),
+            (true, None) => Err("the server has no other tool to call".into()),
+            (false, _) => Ok(ungenerated),
         }
     }
 
-    fn calls_to(&self, tool: &Tool) -> Result<BoxedStrategy<Call>, String> {
+    fn calls_to(&self, tool: &Tool, schema: &Schema) -> Result<BoxedStrategy<Call>, String> {
         let name = tool.name().to_owned();
-        let values =
-            self.schemas[&name].values(&self.options.arguments_of(&name, tool.schema()))?;
+        let values = schema.values(&self.options.arguments_of(&name, tool.schema()))?;
         Ok(values.prop_map(move |arguments| Call::new(&name, arguments)).boxed())
+    }
+
+    fn generated(&self, tool: &str) -> Option<BoxedStrategy<Call>> {
+        self.calls_to(self.tool(tool)?, self.schemas.get(tool)?).ok()
     }
 
     /// Generates the calls of up to `agents` agents.
     pub fn calls(&self, agents: usize) -> BoxedStrategy<Vec<Vec<Call>>> {
-        let generated = || {
-            let tools = self.examples.iter().filter_map(|call| self.tool(&call.tool));
-            Union::new(tools.flat_map(|tool| self.calls_to(tool))).boxed()
+        let calls = match &self.options.calls {
+            Some(calls) => calls(),
+            None if self.is_surveyed() => {
+                return survey::sequences::random(&self.survey, agents, &|tool| {
+                    self.generated(tool)
+                });
+            }
+            None => {
+                let calls = |call: &Call| {
+                    self.generated(&call.tool).unwrap_or_else(|| Just(call.clone()).boxed())
+                };
+                Union::new(self.examples.iter().map(calls)).boxed()
+            }
         };
-        vec(
-            vec(self.options.calls.as_ref().map_or_else(generated, |calls| calls()), 1..4),
-            1..=agents,
-        )
-        .boxed()
+        vec(vec(calls, 1..4), 1..=agents).boxed()
     }
 
     /// One agent that calls each tool once, so that the fault matrix covers them all.
     pub fn simplest(&self) -> Vec<Vec<Call>> {
-        vec![self.examples.clone()]
+        vec![if self.is_surveyed() {
+            survey::sequences::tour(&self.survey)
+        } else {
+            self.examples.clone()
+        }]
+    }
+
+    /// Two agents that change the state at the same time, if it is checked.
+    pub fn concurrent(&self) -> Option<Vec<Vec<Call>>> {
+        self.references.as_ref().map(|_| survey::sequences::race(&self.survey))
     }
 
     /// Validates calls that were shrunk, mutated or edited.
@@ -150,39 +274,72 @@ impl Workload {
     /// Fails if a tool is unknown or its schema rejects the arguments.
     pub fn admit(&self, calls: &[Vec<Call>]) -> Result<(), String> {
         calls.iter().flatten().filter(|_| self.options.calls.is_none()).try_for_each(|call| {
-            self.tool(&call.tool).ok_or_else(|| format!("unknown tool `{}`", call.tool))?;
-            let checked = self
-                .schemas
-                .get(&call.tool)
-                .map_or(Ok(()), |schema| schema.check(&call.arguments.0.clone().into()));
+            let tool =
+                self.tool(&call.tool).ok_or_else(|| format!("unknown tool `{}`", call.tool))?;
+            let Some(schema) = self.schemas.get(&call.tool) else { return Ok(()) };
+            let examples = &self.survey.exchanges.0;
+            let example = link::resolve(call, tool.schema(), |link| {
+                examples
+                    .iter()
+                    .filter(|one| one.call.tool == link.tool)
+                    .find_map(|one| one.value_at(&link.path))
+            });
+            let example =
+                example.ok_or_else(|| format!("{call} refers to a value that no call has"))?;
+            let checked = schema.check(&example.arguments.0.into());
             checked.map_err(|problem| format!("{call} does not match the tool's schema: {problem}"))
         })
     }
 
-    /// Adds the agent with this index as a client. Without `on_timeout`, it has no [`Lifecycle`].
-    pub fn add_agent(
+    /// Adds an agent as a client on each host. Without `on_timeout`, agents have no [`Lifecycle`].
+    pub fn add_agents(
         &self,
         world: &mut World,
-        host: &str,
-        index: usize,
-        calls: &[Call],
+        hosts: &[String],
+        calls: &[Vec<Call>],
         on_timeout: Option<OnTimeout>,
+        is_surveyed: bool,
     ) {
-        let (options, listing, calls) =
-            (Arc::clone(&self.options), self.listing.clone(), calls.to_vec());
-        world.client(host, move || {
-            let (mut agent, calls) = (listing.agent(&options, index), calls.clone());
-            agent.lifecycle = on_timeout.map(Lifecycle::new);
-            async move {
-                for (call, number) in calls.into_iter().zip(1..) {
-                    // A refusal is an event, not a failure of the run.
-                    let _ = agent.call(CallId { agent: index + 1, number }, call).await;
+        let earlier = Arc::new(Mutex::default());
+        for (index, host) in hosts.iter().enumerate() {
+            let (options, listing) = (Arc::clone(&self.options), self.listing.clone());
+            let (calls, earlier) =
+                (calls.get(index).cloned().unwrap_or_default(), Arc::clone(&earlier));
+            world.client(host, move || {
+                let (mut agent, calls) = (listing.agent(&options, index), calls.clone());
+                let earlier = Arc::clone(&earlier);
+                agent.lifecycle = on_timeout.map(Lifecycle::new);
+                async move {
+                    for (call, number) in calls.into_iter().zip(1..) {
+                        let id = CallId { agent: index + 1, number };
+                        if is_surveyed {
+                            agent.call_linked(id, call, &earlier).await;
+                        } else {
+                            // A refusal is an event, not a failure of the run.
+                            let _ = agent.call(id, &agent.prepare(id, call)).await;
+                        }
+                    }
+                    agent.disconnect().await;
                 }
-                agent.disconnect().await;
-            }
+            });
+            world.mark_built_in(host);
+            self.options.after.iter().for_each(|dependency| world.start_after(host, dependency));
+        }
+    }
+
+    /// Describes what the survey has found, and the options that would check more.
+    pub fn advice(&self) -> Vec<String> {
+        let failure = self.survey_failure.iter().map(|failure| {
+            format!("warning: trying the tools without faults failed, so the state is not checked: {failure}")
         });
-        world.mark_built_in(host);
-        self.options.after.iter().for_each(|dependency| world.start_after(host, dependency));
+        let lines =
+            advice::lines(&self.survey, &self.options, &self.listing, self.checks_effects());
+        failure.chain(lines).collect()
+    }
+
+    /// Whether the survey has shown that no rule of the agents can compare anything.
+    pub fn checks_nothing(&self) -> bool {
+        self.survey_failure.is_none() && !self.survey.has_echo && !self.checks_effects()
     }
 
     /// Each tool that refused its fault-free call, with its error message.
@@ -190,20 +347,27 @@ impl Workload {
         self.probe.results.iter().filter_map(|(tool, result)| Some((tool, result.as_ref().err()?)))
     }
 
-    /// Whether the effects can be listed.
-    pub fn has_effect_source(&self) -> bool {
-        self.options.effects.is_some()
+    /// Whether the effects can be listed or the state can be compared.
+    pub fn checks_effects(&self) -> bool {
+        self.options.effects.is_some() || self.references.is_some()
     }
 
     fn tool_names(&self) -> impl Iterator<Item = &String> {
-        self.examples.iter().map(|call| &call.tool)
+        let mut seen = BTreeSet::new();
+        self.examples.iter().map(|call| &call.tool).filter(move |tool| seen.insert(*tool))
     }
 
-    fn expected(&self, name: &str) -> Option<Expected> {
+    fn expected(&self, name: &str, is_surveyed: bool) -> Option<Expected> {
         let (tool, results) = (self.tool(name), &self.probe.results);
         // If no tool has an effect, the server or the list is broken.
-        let is_getter = results.get(name) == Some(&Ok(false))
-            && results.values().any(|result| *result == Ok(true));
+        let is_getter = if is_surveyed {
+            let has_others = self.survey.shows_state()
+                || self.options.effects.is_none() && self.survey.only_reads(name);
+            has_others && !self.survey.changes_state(name)
+        } else {
+            results.get(name) == Some(&Ok(false))
+                && results.values().any(|result| *result == Ok(true))
+        };
         match tool.and_then(Tool::read_only_hint) {
             Some(true) => None,
             None if is_getter => Some(Expected::AtMostOne),
@@ -212,41 +376,71 @@ impl Workload {
         }
     }
 
-    fn own_answer(&self) -> OwnAnswer {
-        let getters = self
-            .tool_names()
-            .filter(|name| matches!(self.expected(name), None | Some(Expected::AtMostOne)));
+    fn own_answer(&self, is_surveyed: bool) -> OwnAnswer {
+        let getters = self.tool_names().filter(|name| {
+            matches!(self.expected(name, is_surveyed), None | Some(Expected::AtMostOne))
+        });
         OwnAnswer::new(
             self.tool_names(),
             getters.cloned().collect(),
             self.options.exempt_fields.clone(),
+            is_surveyed.then(|| self.survey.exemptions.clone()),
         )
     }
 
-    fn done_once(&self) -> DoneOnce {
+    fn done_once(&self, is_surveyed: bool) -> DoneOnce {
         // A saved plan may call a read-only tool that is no longer selected.
-        let read_only =
-            self.listing.tools.iter().map(Tool::name).filter(|name| self.expected(name).is_none());
-        let expected = self
-            .tool_names()
-            .map(String::as_str)
+        let all = self.listing.tools.iter().map(Tool::name);
+        let read_only = all.filter(|name| self.expected(name, is_surveyed).is_none());
+        let is_listed = self.options.effects.is_some();
+        let expected = (self.tool_names().map(String::as_str))
+            .filter(|name| is_listed || !self.survey.only_reads(name))
             .chain(read_only)
-            .map(|name| (name.to_owned(), self.expected(name)));
+            .map(|name| (name.to_owned(), self.expected(name, is_surveyed)));
         let mut agent = self.listing.agent(&self.options, 0);
         let reading: LocalFuture<'static, _> = Box::pin(async move { agent.list_effects().await });
-        DoneOnce::new(
+        let mut rule = DoneOnce::new(
             expected.collect(),
             self.probe.initial_effects.clone(),
-            self.has_effect_source().then_some(reading),
-        )
+            is_listed.then_some(reading),
+        );
+        for tool in self.listing.tools.iter().filter(|_| is_surveyed && is_listed) {
+            let remark = match tool.retry_promise() {
+                Some(promise) => format!(", although the tool {promise}"),
+                None => format!("; {}", Tool::unsafe_to_retry(tool.name())),
+            };
+            rule.remarks.insert(tool.name().into(), remark);
+        }
+        rule
     }
 
-    /// The rules `own-answer` and `done-once`.
-    pub fn rules(&self) -> Rules {
-        Rules::custom(self.own_answer()).with(Rules::custom(self.done_once()))
+    fn state_check(&self, references: &Arc<References>, calls: &[Vec<Call>]) -> StateCheck {
+        let (options, survey) = (Arc::clone(&self.options), Arc::clone(&self.survey));
+        StateCheck::new(options, self.listing.clone(), survey, Arc::clone(references), calls)
     }
 
-    /// The coverage goals. Every tool that is not read-only has to succeed in some run.
+    /// The rules `own-answer` and `done-once`, and with the state check also `safe-to-retry`.
+    pub fn rules(&self, calls: &[Vec<Call>], is_surveyed: bool) -> Rules {
+        let effects = match self.references.as_ref().filter(|_| is_surveyed) {
+            Some(references) => Rules::custom(self.state_check(references, calls)),
+            None => Rules::custom(self.done_once(is_surveyed)),
+        };
+        Rules::custom(self.own_answer(is_surveyed)).with(effects)
+    }
+
+    /// Whether a sweep fails unless a call to this tool succeeds.
+    fn must_succeed(&self, tool: &str) -> bool {
+        let (survey, options) = (&self.survey, &self.options);
+        if !self.is_surveyed() || options.calls.is_some() {
+            return self.expected(tool, false).is_some();
+        }
+        let Some((role, _)) = survey.refusals.get(tool) else { return survey.changes_state(tool) };
+        let is_named = !options.tools.is_empty() || !options.script.calls.is_empty();
+        *role != Role::Reader
+            && (is_named || survey.writers().all(|one| survey.refusals.contains_key(one)))
+    }
+
+    /// The coverage goals.
     pub fn situations(&self) -> Vec<Situation> {
         let when =
             |name, meaning, is_it: fn(&Attempt) -> bool| Situation::when(name, meaning, is_it);
@@ -264,28 +458,32 @@ impl Workload {
         ];
         for tool in self.tool_names() {
             let succeeded = succeeded(tool);
-            all.push(if self.expected(tool).is_some() { succeeded.required() } else { succeeded });
+            all.push(if self.must_succeed(tool) { succeeded.required() } else { succeeded });
         }
         all
     }
 
     /// The situations in which `own-answer` and `done-once` have something to compare.
     pub fn rule_situations(self: &Arc<Self>) -> [Situation; 2] {
-        [
-            self.exercises(OWN_ANSWER, "A response repeats an argument.", Self::own_answer),
-            self.exercises(DONE_ONCE, "A successful call's effects are listed.", Self::done_once),
-        ]
+        let effects = if self.references.is_some() {
+            let survey = Arc::clone(&self.survey);
+            let meaning = "A call that changes the state succeeds.";
+            success(DONE_ONCE, meaning, move |tool| survey.changes_state(tool))
+        } else {
+            self.exercises(DONE_ONCE, "A successful call's effects are listed.", Self::done_once)
+        };
+        [self.exercises(OWN_ANSWER, "A response repeats an argument.", Self::own_answer), effects]
     }
 
     fn exercises<J: Judge + 'static>(
         self: &Arc<Self>,
         name: &str,
         meaning: &str,
-        rule: fn(&Self) -> J,
+        rule: fn(&Self, bool) -> J,
     ) -> Situation {
         let workload = Arc::clone(self);
         Situation::new(name, meaning, move || {
-            let mut rule = rule(&workload);
+            let mut rule = rule(&workload, workload.is_surveyed());
             move |sight: &Sight<'_>| {
                 let Sight::Event(record) = sight else { return false };
                 rule.sees(record).is_err() || rule.heard().iter().any(|(_, is_checked)| *is_checked)
@@ -296,13 +494,22 @@ impl Workload {
 
 /// Counts the successful calls to a tool.
 fn succeeded(tool: &str) -> Situation {
-    let wanted = tool.to_owned();
+    let (wanted, meaning) = (tool.to_owned(), format!("A call to {tool} succeeds."));
+    success(&format!("succeeded:{tool}"), &meaning, move |tool| tool == wanted).counted()
+}
+
+/// The situation in which a call to one of some tools succeeds.
+fn success(
+    name: &str,
+    meaning: &str,
+    wanted: impl Fn(&str) -> bool + Clone + Send + Sync + 'static,
+) -> Situation {
     let detector = move || {
         let (wanted, mut calls) = (wanted.clone(), Vec::new());
         move |sight: &Sight<'_>| {
             let Sight::Event(record) = sight else { return false };
             match record.event.get() {
-                Some(Attempt::Sent { call, tool, .. }) if *tool == wanted => {
+                Some(Attempt::Sent { call, tool, .. }) if wanted(tool) => {
                     calls.push(call.clone());
                 }
                 Some(Attempt::Done { call, .. }) => return calls.contains(call),
@@ -311,6 +518,5 @@ fn succeeded(tool: &str) -> Situation {
             false
         }
     };
-    let meaning = format!("A call to {tool} succeeds.");
-    Situation::new(&format!("succeeded:{tool}"), &meaning, detector).counted()
+    Situation::new(name, meaning, detector)
 }

@@ -50,7 +50,9 @@ use serde::{Deserialize as _, Serialize};
 use serde_json::Value;
 
 #[doc(inline)]
-pub use holdover_mcp_agents::{Attempt, Call, DONE_ONCE, Fields, OWN_ANSWER, ResponseText};
+pub use holdover_mcp_agents::{
+    Attempt, Call, DONE_ONCE, Fields, OWN_ANSWER, ResponseText, SAFE_TO_RETRY,
+};
 
 use connector::RmcpConnector;
 
@@ -193,6 +195,19 @@ impl Trial {
         self
     }
 
+    /// Compares the final state with that of fault-free runs of the same calls, as `holdover mcp` does.
+    ///
+    /// The state is read through the server's tools and resources, or through [`effects`](Self::effects)
+    /// if there is one. Calls take ids and names from earlier ones, so updates and deletions are
+    /// checked too. A repeated effect breaks [`DONE_ONCE`] if the tool declares `idempotentHint` or
+    /// takes an idempotency key, and [`SAFE_TO_RETRY`] otherwise. A sweep fails if no read shows a change.
+    #[must_use]
+    pub fn check_state(mut self) -> Self {
+        let options = self.options_mut();
+        (options.surveys, options.checks_state) = (true, true);
+        self
+    }
+
     /// Exempts response fields that share an argument's name but not its meaning from the
     /// [`OWN_ANSWER`] rule.
     #[must_use]
@@ -311,7 +326,7 @@ impl Trial {
             .map_err(|problem| format!("cannot list the tools of {}: {problem}", self.name))
     }
 
-    fn workload(&self) -> &Workload {
+    fn workload(&self) -> &Arc<Workload> {
         self.workload.get_or_init(|| {
             // Custom calls need no `tools/list`.
             let listing = if self.options.calls.is_some() {
@@ -356,17 +371,19 @@ impl System for Trial {
 
     fn build(&self, world: &mut World, work: &Self::Work) {
         self.install(world);
-        for (index, calls) in work.iter().enumerate() {
-            self.workload().add_agent(world, &format!("agent-{}", index + 1), index, calls, None);
-        }
+        let hosts: Vec<_> = (1..=work.len()).map(|number| format!("agent-{number}")).collect();
+        self.workload().add_agents(world, &hosts, work, None, self.workload().is_surveyed());
     }
 
-    fn rules(&self, _: &Self::Work) -> Rules {
-        self.rules.iter().fold(self.workload().rules(), |rules, make| rules.with(make()))
+    fn rules(&self, work: &Self::Work) -> Rules {
+        let of_agents = self.workload().rules(work, self.workload().is_surveyed());
+        self.rules.iter().fold(of_agents, |rules, make| rules.with(make()))
     }
 
     fn situations(&self) -> Vec<Situation> {
-        self.workload().situations()
+        let [_, effects] = self.workload().rule_situations();
+        let required = self.options.checks_state.then(|| effects.required());
+        self.workload().situations().into_iter().chain(required).collect()
     }
 
     fn environment(&self) -> Environment {

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::num::{NonZeroU8, NonZeroU16};
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use holdover::evidence::Secrets;
 use holdover_cli::{Problem, Verdict, duration, note, say, sweep};
@@ -10,15 +11,19 @@ use serde_json::{Map, Value, json};
 
 use crate::{mcp_launch, system_file};
 
+/// Each connection to a stdio server starts a process, so a sweep of the usual length can take an hour.
+const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
+
 /// Test an MCP server in any language under injected faults.
 ///
 /// Simulated agents call the server's tools with arguments generated from their schemas, and retry
-/// after a timeout. Each response must belong to its call and, with --effects, each call must take
-/// effect once. The server cannot change real files or reach the network.
+/// after a timeout. Each response must belong to its call, and the final state must be one that the
+/// same calls produce without faults. The server cannot change real files or reach the network.
+/// Without --seeds or --duration, the search ends after one minute at most.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
-  holdover mcp --effects list_payments -- python3 server.py  test a stdio server
+  holdover mcp -- python3 server.py                          test a stdio server
   holdover mcp --port 8000 -- node server.js                 test a streamable HTTP server
   holdover mcp --config .mcp.json --server notes             test a server of your MCP client
   holdover mcp --with postgres -- node server.js             add a database
@@ -36,9 +41,19 @@ pub(crate) struct Arguments {
     /// The path of the HTTP endpoint.
     #[arg(long, default_value = "/mcp", requires = "port")]
     path: String,
-    /// A tool that lists all effects as JSON. Without it, `done-once` is not checked.
-    #[arg(long, value_name = "TOOL")]
+    /// The tool that lists all effects, and the path of the list in its response [default: read the
+    /// state through all read-only tools and resources]
+    #[arg(long, value_name = "TOOL[:PATH]")]
     effects: Option<String>,
+    /// A TOML file with [[setup]], [[calls]] and [[reads]] tables, each with `tool` and `arguments`.
+    #[arg(long, value_name = "FILE")]
+    calls: Option<PathBuf>,
+    /// Do not compare the final state with that of fault-free runs.
+    #[arg(long)]
+    no_state_check: bool,
+    /// Do not call this tool. Repeatable.
+    #[arg(long, value_name = "NAME")]
+    exclude_tool: Vec<String>,
     /// Call only this tool. Repeatable.
     #[arg(long, value_name = "NAME")]
     tool: Vec<String>,
@@ -81,7 +96,7 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<Verdict, Problem> {
     let launch = arguments.launch.resolve(&arguments.command, &arguments.env)?;
     (arguments.command, arguments.env) = (launch.command.clone(), launch.env.clone());
     arguments.name = arguments.name.or(launch.name.clone());
-    let (mut system, given) = (arguments.system(), arguments.values());
+    let (mut system, given) = (arguments.system()?, arguments.values());
     launch.complete(&mut system);
     let text = toml::to_string(&system).map_err(|error| {
         format!("--argument: the value has no TOML form, such as null: {error}")
@@ -94,7 +109,7 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<Verdict, Problem> {
         }
         return Ok(Verdict::Holds);
     }
-    system_file::sweep_inline(&text, &given, arguments.sweep)
+    system_file::sweep_inline(&text, &given, arguments.sweep.with_default_limit(SEARCH_TIME_MAX))
 }
 
 impl Arguments {
@@ -128,27 +143,35 @@ impl Arguments {
         )
     }
 
-    fn system(&self) -> Value {
+    fn system(&self) -> Result<Value, Problem> {
         let fixed = self.argument.iter().map(|(name, text)| {
             (name.clone(), serde_json::from_str(text).unwrap_or_else(|_| json!(text)))
         });
         let mut fixed = Value::Object(fixed.collect::<Map<_, _>>());
         system_file::conceal(&mut fixed, &self.values());
-        let mcp = json!({
+        let mut mcp = json!({
             "stdio": self.port.is_none().then_some("server"),
             "url": self.port.map(|port| format!("http://server:{port}/{}", self.path.trim_start_matches('/'))),
             "effects": self.effects,
+            "check-state": self.no_state_check.then_some(false),
             "tools": self.tool,
+            "exclude-tools": self.exclude_tool,
             "arguments": fixed,
             "answers-differ-in": self.answers_differ_in,
             "timeout": self.timeout,
             "allow-stray-output": self.allow_stray_output.then_some(true),
         });
-        json!({
+        if let Some(path) = &self.calls {
+            for (key, mut calls) in system_file::read_calls(path)? {
+                system_file::conceal(&mut calls, &self.values());
+                mcp[key] = calls;
+            }
+        }
+        Ok(json!({
             "name": self.name.clone().unwrap_or_else(|| self.default_name()),
             "hosts": { "server": self.server() },
             "clients": { "agent": { "replicas": self.agents, "mcp": without_unset(mcp) } },
-        })
+        }))
     }
 
     /// Prefers the script to its interpreter, so that two servers do not share their saved plans.

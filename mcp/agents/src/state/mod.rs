@@ -91,7 +91,7 @@ impl StateCheck {
         };
         let mut reads: Vec<_> = (self.survey.global_reads.iter())
             .map(|call| {
-                let shows_file = self.options.names_file(call);
+                let shows_file = self.survey.names_file(call);
                 read(CallId::FIRST, call, call.clone(), Vec::new(), shows_file)
             })
             .collect();
@@ -110,7 +110,7 @@ impl StateCheck {
                         CallId::is_any_in(&text) && exchange.call.to_string().contains(&text)
                     })
                 });
-                let shows_file = self.options.names_file(&exchange.call);
+                let shows_file = self.survey.names_file(&exchange.call);
                 if is_constant {
                     reads.push(read(exchange.id, &sent.clone(), sent, Vec::new(), shows_file));
                 } else if *is_acknowledged {
@@ -125,23 +125,32 @@ impl StateCheck {
         let (id, tool) = (entry.exchange.id, &entry.exchange.call.tool);
         let is_source = self.history.entries.iter().any(|other| other.sources.contains(&id));
         let call = self.planned.get(id.agent - 1)?.get(id.number - 1)?;
-        (is_source || !self.survey.only_reads(tool))
-            .then(|| Step { id, call: call.clone(), sources: entry.sources.clone() })
+        (is_source || !self.survey.only_reads(tool)).then(|| Step {
+            id,
+            call: call.clone(),
+            sources: entry.sources.clone(),
+        })
     }
 
     fn repeated(&self, entry: &Entry, evidence: &str) -> (&'static str, String) {
         let (id, call) = (entry.exchange.id, &entry.exchange.call);
         let repeat = format!("{id} requested {call}, which took effect more than once");
         match self.tool_of(entry).and_then(Tool::retry_promise) {
-            Some(promise) => (DONE_ONCE, format!("{repeat}, although the tool {promise}. {evidence}")),
-            None => (SAFE_TO_RETRY, format!("{repeat}: {}. {evidence}", Tool::unsafe_to_retry(&call.tool))),
+            Some(promise) => {
+                (DONE_ONCE, format!("{repeat}, although the tool {promise}. {evidence}"))
+            }
+            None => (
+                SAFE_TO_RETRY,
+                format!("{repeat}: {}. {evidence}", Tool::unsafe_to_retry(&call.tool)),
+            ),
         }
     }
 
     /// Names an acknowledged call whose unique string is missing, if there is one.
     fn unexplained(&self, difference: &Difference, observed: &str, evidence: &str) -> String {
         let missing = &CallId::mentioned_in(&difference.expected) - &CallId::mentioned_in(observed);
-        let is_lost = |entry: &&Entry| entry.is_acknowledged && missing.contains(&entry.exchange.id);
+        let is_lost =
+            |entry: &&Entry| entry.is_acknowledged && missing.contains(&entry.exchange.id);
         match self.history.entries.iter().find(is_lost) {
             Some(Entry { exchange, .. }) => format!(
                 "{} received a success response for {}, but the write was lost. {evidence}",
@@ -179,9 +188,10 @@ impl Judge for StateCheck {
     fn review(&mut self, world: &World) -> Result<(), Broken> {
         let has_restarted = (world.host_statuses().iter())
             .any(|host| host.starts > 1 && self.options.servers.contains(&host.name));
-        let has_lost_power = world.faults_fired().iter().any(|fired| {
-            matches!(fired.fault.kind(), FaultKind::Crash | FaultKind::CrashLoop)
-        });
+        let has_lost_power = world
+            .faults_fired()
+            .iter()
+            .any(|fired| matches!(fired.fault.kind(), FaultKind::Crash | FaultKind::CrashLoop));
         let is_kept = |(read, _): &(&Read, Snapshot)| {
             !(has_restarted && self.survey.lost_on_restart.contains(&read.sent.tool)
                 || has_lost_power && read.shows_file)
@@ -208,7 +218,8 @@ impl Judge for StateCheck {
         let explanation = search.explain();
         let evidence = |Difference { read, diff, .. }: &Difference| {
             let Call { tool, arguments } = &reads[*read].sent;
-            let arguments = Some(Value::from(arguments.0.clone())).filter(|_| !arguments.0.is_empty());
+            let arguments =
+                Some(Value::from(arguments.0.clone())).filter(|_| !arguments.0.is_empty());
             let arguments = arguments.map(|arguments| format!(" {arguments}")).unwrap_or_default();
             format!("The result of {tool}{arguments} {diff}")
         };
@@ -228,7 +239,8 @@ impl Judge for StateCheck {
                 (Err((DONE_ONCE, self.unexplained(&difference, observed, &evidence))), true)
             }
         };
-        let checked = entries.iter().filter(|one| is_compared && one.is_acknowledged && changes_state(one));
+        let checked =
+            entries.iter().filter(|one| is_compared && one.is_acknowledged && changes_state(one));
         self.compared = checked.map(|entry| entry.exchange.call.tool.clone()).collect();
         result.map_err(|(rule, explanation)| Broken {
             rule: rule.into(),
@@ -240,9 +252,10 @@ impl Judge for StateCheck {
 
     fn heard(&self) -> Vec<(String, bool)> {
         let tools = self.survey.writers();
-        let effects =
-            tools.map(|tool| (format!("{DONE_ONCE}: effect of {tool}"), self.compared.contains(tool)));
-        let obstacle = self.obstacle.map(|why| (format!("{DONE_ONCE}: state of a run if {why}"), false));
+        let effects = tools
+            .map(|tool| (format!("{DONE_ONCE}: effect of {tool}"), self.compared.contains(tool)));
+        let obstacle =
+            self.obstacle.map(|why| (format!("{DONE_ONCE}: state of a run if {why}"), false));
         let retries = (format!("{SAFE_TO_RETRY}: state to compare"), !self.compared.is_empty());
         effects.chain(obstacle).chain([retries]).collect()
     }
@@ -252,13 +265,17 @@ impl Judge for StateCheck {
     }
 
     fn demands(&self) -> Vec<Demand> {
-        let demand = |name: &str, meaning: &str| Demand { name: name.into(), meaning: meaning.into() };
+        let demand =
+            |name: &str, meaning: &str| Demand { name: name.into(), meaning: meaning.into() };
         vec![
             demand(
                 DONE_ONCE,
                 "The final state is one that the same calls produce without faults, each successful one once.",
             ),
-            demand(SAFE_TO_RETRY, "A retry does not repeat the effect of a tool that promises no idempotency."),
+            demand(
+                SAFE_TO_RETRY,
+                "A retry does not repeat the effect of a tool that promises no idempotency.",
+            ),
         ]
     }
 

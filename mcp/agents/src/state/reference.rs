@@ -12,7 +12,7 @@ use holdover::world::{Pulse, World};
 use super::snapshot::{SETTLE, Snapshot};
 use crate::agent::Agent;
 use crate::call::Call;
-use crate::discovery::{Install, Listing, run_client};
+use crate::discovery::{Install, Listing, Solo};
 use crate::link::{Exchange, Exchanges};
 use crate::options::Options;
 use crate::placeholder::CallId;
@@ -26,6 +26,8 @@ const CLOCK_STEP_US: i64 = 90_061_300_000;
 /// The last sample waits for longer than most faults last, so that expiring state varies too.
 const SLOW_PAUSE: Duration = Duration::from_secs(7);
 const SLOW_SETTLE: Duration = Duration::from_secs(130);
+
+const RUN_TIME_MAX: Duration = Duration::from_secs(1800);
 
 /// Random workloads rarely repeat, so later runs are not kept beyond this number.
 const CACHED_MAX: usize = 4096;
@@ -81,14 +83,14 @@ impl References {
             session_tools: Arc::clone(&self.session_tools),
         });
         let client = move || Arc::clone(&script).run(listing.agent(&options, 0));
-        let (install, follower) = (Arc::clone(&self.install), Arc::clone(pulse));
-        let seed = Seed(index as u64);
-        let install = move |world: &mut World| {
-            install(world);
+        let (follower, seed) = (Arc::clone(pulse), Seed(index as u64));
+        let mut run = Solo::new(&self.options, Arc::clone(&self.install));
+        (run.seed, run.within) = (seed, RUN_TIME_MAX);
+        run.prepare = Box::new(move |world| {
             follower.follow(Some(world.pulse()));
             vary(world, seed);
-        };
-        let sample = run_client(&self.options, seed, install, client).and_then(|result| result).ok();
+        });
+        let sample = run.run(client).flatten().ok();
         pulse.follow(None);
         let mut cache = cache();
         if cache.len() < CACHED_MAX {
@@ -105,7 +107,8 @@ fn vary(world: &mut World, seed: Seed) {
     // Programs seed their generators while they start.
     world.set_boot_seed(seed);
     for host in world.hosts().into_iter().filter(|host| !host.is_client) {
-        let fault = Fault::ClockStep { host: host.name, by_us: CLOCK_STEP_US * seed.0.cast_signed() };
+        let fault =
+            Fault::ClockStep { host: host.name, by_us: CLOCK_STEP_US * seed.0.cast_signed() };
         let planned = PlannedFault { trigger: Trigger::After { at_us: None }, fault };
         world.plan(planned).expect("the host exists");
     }
@@ -124,7 +127,8 @@ impl Script {
         let mut earlier = Exchanges::default();
         for Step { id, call, sources } in &self.steps {
             let call = agent.prepare(*id, call.clone());
-            let Some(call) = earlier.resolve_from(sources, &call, agent.schema_of(&call.tool)) else {
+            let Some(call) = earlier.resolve_from(sources, &call, agent.schema_of(&call.tool))
+            else {
                 continue;
             };
             let response = agent.call_once(&call).await;
@@ -142,10 +146,12 @@ impl Script {
         sleep(if self.is_slow { SLOW_SETTLE } else { SETTLE }).await;
         let mut snapshots = Vec::new();
         for Step { call, sources, .. } in &self.reads {
-            snapshots.push(match earlier.resolve_from(sources, call, agent.schema_of(&call.tool)) {
-                Some(read) => Snapshot::read(&mut agent, &read).await,
-                None => Snapshot::failed("the record was not created"),
-            });
+            snapshots.push(
+                match earlier.resolve_from(sources, call, agent.schema_of(&call.tool)) {
+                    Some(read) => Snapshot::read(&mut agent, &read).await,
+                    None => Snapshot::failed("the record was not created"),
+                },
+            );
         }
         Ok(snapshots.into())
     }

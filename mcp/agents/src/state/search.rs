@@ -77,7 +77,8 @@ impl Search<'_> {
             Ok(is_compared) => return Some(Explanation::Permitted(is_compared)),
             Err(difference) => difference,
         };
-        let (firsts, others) = permitted.split_at(permitted.partition_point(|(rank, _)| *rank == 0));
+        let (firsts, others) =
+            permitted.split_at(permitted.partition_point(|(rank, _)| *rank == 0));
         let mut repeats_left = REPEATS_MAX;
         for sequences in [firsts, others] {
             for (_, sequence) in sequences {
@@ -165,15 +166,20 @@ impl Search<'_> {
     /// The sequences in which a retried call takes effect again after a call that may have undone it.
     fn late_repeats(&self, sequence: &[usize]) -> Vec<(usize, Sequence)> {
         let (entries, mut all) = (&self.history.entries, Vec::new());
-        let records = |call: usize| [&entries[call].sources[..], &[entries[call].exchange.id]].concat();
-        let changes = || sequence.iter().copied().enumerate().filter(|(_, call)| self.changes_state[*call]);
+        let records =
+            |call: usize| [&entries[call].sources[..], &[entries[call].exchange.id]].concat();
+        let changes =
+            || sequence.iter().copied().enumerate().filter(|(_, call)| self.changes_state[*call]);
         for (position, call) in changes().filter(|(_, call)| entries[*call].attempts > 1) {
             let own = records(call);
             let later: Vec<_> = changes().filter(|(later, _)| *later > position).collect();
             for (index, (after, other)) in later.iter().enumerate() {
                 let is_related = records(*other).iter().any(|record| own.contains(record));
                 if is_related || index < 2 || index + 1 == later.len() {
-                    all.push((call, [&sequence[..=*after], &[call], &sequence[after + 1..]].concat()));
+                    all.push((
+                        call,
+                        [&sequence[..=*after], &[call], &sequence[after + 1..]].concat(),
+                    ));
                 }
             }
         }
@@ -186,7 +192,11 @@ impl Search<'_> {
     }
 
     /// Compares a state with that of a sequence, and takes further samples only while it differs.
-    fn compare(&mut self, sequence: &[usize], state: &[Snapshot]) -> Option<Result<bool, Difference>> {
+    fn compare(
+        &mut self,
+        sequence: &[usize],
+        state: &[Snapshot],
+    ) -> Option<Result<bool, Difference>> {
         let mut calls = sequence.to_vec();
         calls.sort_unstable();
         calls.dedup();
@@ -198,7 +208,8 @@ impl Search<'_> {
                 let varies = samples.iter().any(|sample| !texts(sample).eq(texts(&samples[0])));
                 self.varies.entry(calls.clone()).or_insert(varies);
             }
-            if result.is_ok() || samples.len() == SAMPLES || self.varies.get(&calls) == Some(&false) {
+            if result.is_ok() || samples.len() == SAMPLES || self.varies.get(&calls) == Some(&false)
+            {
                 return Some(result);
             }
         }
@@ -230,7 +241,8 @@ fn compare_reads(samples: &[Arc<[Snapshot]>], state: &[Snapshot]) -> Result<bool
             is_compared = true;
         } else if let Ok(reference) = Reference::learn(&expected, &[], &[]) {
             let difference = |diff| Difference { read, expected: expected[0].into(), diff };
-            reference.compare_in_any_order(&observed.text).map_err(difference)?;
+            let reference = reference.in_any_order();
+            reference.compare(&observed.text).map_err(difference)?;
             is_compared |= reference.is_empty() || reference.has_stable_value();
         }
     }

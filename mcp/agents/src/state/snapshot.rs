@@ -133,7 +133,12 @@ fn join_pages(mut all: Value, page: Value) -> Value {
 /// Replaces each serial id with its rank among those of its field, because a failed transaction
 /// leaves a gap in a sequence.
 fn renumber_json(mut content: Value) -> Value {
-    fn visit(value: &mut Value, path: &str, is_id: bool, each: &mut dyn FnMut(&str, u64, &mut Value)) {
+    fn visit(
+        value: &mut Value,
+        path: &str,
+        is_id: bool,
+        each: &mut dyn FnMut(&str, u64, &mut Value),
+    ) {
         match value {
             Value::Array(items) => items.iter_mut().for_each(|item| visit(item, path, is_id, each)),
             Value::Object(fields) => {
@@ -170,7 +175,8 @@ fn renumber_prose(prose: &str) -> String {
         }
         offset += piece.len();
     }
-    let (all, mut text) = (ids.iter().map(|(_, id)| *id).collect::<BTreeSet<_>>(), prose.to_owned());
+    let (all, mut text) =
+        (ids.iter().map(|(_, id)| *id).collect::<BTreeSet<_>>(), prose.to_owned());
     for (range, id) in ids.into_iter().rev() {
         text.replace_range(range, &all.range(..=id).count().to_string());
     }
@@ -184,7 +190,8 @@ mod tests {
     #[test]
     fn gaps_between_ids_are_closed_and_other_numbers_stay() {
         let text = |content: Value| Snapshot::of(content).text;
-        let rows = |ids: [u64; 2], cents| json!(ids.map(|id| json!({ "userId": id, "cents": cents })));
+        let rows =
+            |ids: [u64; 2], cents| json!(ids.map(|id| json!({ "userId": id, "cents": cents })));
         assert_eq!(text(rows([2, 7], 5)), text(rows([1, 2], 5)));
         assert_ne!(text(rows([2, 2], 5)), text(rows([1, 2], 5)));
         assert_ne!(text(rows([1, 2], 6)), text(rows([1, 2], 5)));

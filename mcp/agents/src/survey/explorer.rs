@@ -6,17 +6,15 @@ use std::time::Duration;
 
 use holdover::fault::{Fault, PlannedFault, Trigger};
 use holdover::point::point;
-use holdover::random::Seed;
 use holdover::time::sleep;
-use holdover::world::World;
 use serde_json::{Map, Value, json};
 
+use super::findings::{Survey, Usage};
 use super::guess::{Guesser, Offer, Overlay, apply};
-use super::{Survey, Usage};
 use crate::agent::Agent;
 use crate::answers::OwnAnswer;
 use crate::call::Call;
-use crate::discovery::{Install, Listing, run_client};
+use crate::discovery::{Install, Listing, Solo};
 use crate::link::{Exchange, Link, plain};
 use crate::options::{EffectSource, Options};
 use crate::placeholder::CallId;
@@ -33,6 +31,8 @@ const PAUSE: Duration = Duration::from_millis(1500);
 const GUESSES_MAX: usize = 16;
 const IDLE_GUESSES_MAX: usize = 6;
 
+const RUN_TIME_MAX: Duration = Duration::from_secs(7200);
+
 const RESOURCES_MAX: usize = 20;
 const LINKED_READS_MAX: usize = 3;
 
@@ -43,40 +43,43 @@ const DIAGNOSTICS: &str = "health metric stat statistic uptime ping info env ver
 const RESTART: &str = "restart";
 
 /// Surveys the tools. Each of `samples` lists generated calls to one tool, the simplest first.
+/// The outer error is a failure of the run, and the inner one a mistake in the options.
 pub(crate) fn explore(
     options: &Arc<Options>,
     listing: &Listing,
     samples: BTreeMap<String, Vec<Call>>,
     selected: Vec<Call>,
     install: Install,
-) -> Result<Survey, String> {
-    let (shared, listing, servers) = (Arc::clone(options), listing.clone(), options.servers.clone());
+) -> Result<Result<Survey, String>, String> {
+    let (shared, listing, servers) =
+        (Arc::clone(options), listing.clone(), options.servers.clone());
     let client = move || {
         let explorer = Explorer {
             agent: listing.agent(&shared, 0),
             options: Arc::clone(&shared),
             listing: listing.clone(),
             samples: samples.clone(),
-            directory: shared.directories.first().cloned(),
-            survey: Survey::default(),
-            answers: OwnAnswer::default(),
+            survey: Survey { directory: shared.directory.clone(), ..Survey::default() },
+            answers: OwnAnswer::new([].iter(), BTreeSet::new(), shared.exempt_fields.clone(), None),
             readers: Vec::new(),
             unstable: BTreeSet::new(),
             offers: Vec::new(),
+            existing: Vec::new(),
             calls: 0,
         };
         explorer.run(selected.clone())
     };
-    let install = move |world: &mut World| {
-        install(world);
-        for host in servers.clone() {
-            let trigger = Trigger::Point { host: Listing::CLIENT.into(), name: RESTART.into(), nth: 1 };
+    let mut run = Solo::new(options, install);
+    run.within = RUN_TIME_MAX;
+    run.prepare = Box::new(|world| {
+        for host in servers {
+            let trigger =
+                Trigger::Point { host: Listing::CLIENT.into(), name: RESTART.into(), nth: 1 };
             let fault = Fault::Terminate { host, grace_us: 2_000_000, restart_after_us: 1_000 };
-            // The trigger's host is added next.
-            Listing::plan_later(world, PlannedFault { trigger, fault });
+            world.plan(PlannedFault { trigger, fault }).expect("the hosts exist");
         }
-    };
-    run_client(options, Seed(0), install, client)?
+    });
+    run.run(client)
 }
 
 struct Explorer {
@@ -84,7 +87,6 @@ struct Explorer {
     options: Arc<Options>,
     listing: Listing,
     samples: BTreeMap<String, Vec<Call>>,
-    directory: Option<String>,
     survey: Survey,
     answers: OwnAnswer,
     /// The tools and resource templates that may show the state, each with its simplest call.
@@ -92,6 +94,8 @@ struct Explorer {
     /// The readers whose results change without any write.
     unstable: BTreeSet<String>,
     offers: Vec<Offer>,
+    /// The ids of records that exist before any call.
+    existing: Vec<Offer>,
     calls: usize,
 }
 
@@ -108,7 +112,9 @@ impl Explorer {
     async fn run(mut self, mut selected: Vec<Call>) -> Result<Survey, String> {
         self.find_readers().await;
         for call in self.options.script.setup.clone() {
-            self.perform(&call).await.map_err(|why| format!("the setup call {call} fails: {why}"))?;
+            self.perform(&call)
+                .await
+                .map_err(|why| format!("the setup call {call} fails: {why}"))?;
             self.survey.setup.push(call);
         }
         self.read_initial_state().await;
@@ -142,12 +148,13 @@ impl Explorer {
 
     fn guesser<'a>(&'a self, tool: &'a Tool, simplest: &'a Call) -> Guesser<'a> {
         let fixed = self.options.arguments_of(tool.name(), tool.schema());
-        Guesser { tool, simplest, fixed, directory: self.directory.as_deref() }
+        Guesser { tool, simplest, fixed, directory: self.survey.directory.as_deref() }
     }
 
     async fn find_readers(&mut self) {
         let given = self.options.script.reads.iter().cloned();
-        let (global, linked): (Vec<_>, Vec<_>) = given.partition(|read| Link::all_in(read).is_empty());
+        let (global, linked): (Vec<_>, Vec<_>) =
+            given.partition(|read| Link::all_in(read).is_empty());
         self.survey.global_reads = global;
         for read in linked {
             let tool = Link::all_in(&read).remove(0).tool;
@@ -172,8 +179,11 @@ impl Explorer {
         };
         let list = listed["resources"].is_array().then(|| RESOURCE_LIST.to_owned());
         let resources = uris(&listed["resources"], "uri").into_iter();
-        for name in resources.chain(uris(&templates["resourceTemplates"], "uriTemplate")).chain(list) {
-            let variables = name.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
+        for name in
+            resources.chain(uris(&templates["resourceTemplates"], "uriTemplate")).chain(list)
+        {
+            let variables =
+                name.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
             let arguments: Map<_, _> = variables.map(|name| (name.to_owned(), "".into())).collect();
             let tool = Tool(json!({ "name": name, "annotations": { "readOnlyHint": true } }));
             self.readers.push((tool, Call::new(&name, arguments.into())));
@@ -190,7 +200,8 @@ impl Explorer {
     /// The reads that take their arguments from `offers`, or without offers, need none.
     fn guess_reads(&self, role: Role, offers: &[Offer]) -> Vec<Call> {
         let is_diagnostic = |tool: &Tool| {
-            offers.is_empty() && words::of_name(tool.name()).iter().any(|word| is_among(word, DIAGNOSTICS))
+            offers.is_empty()
+                && words::of_name(tool.name()).iter().any(|word| is_among(word, DIAGNOSTICS))
         };
         let readers = self.readers.iter().filter(|(tool, _)| {
             tool.role() == role
@@ -207,12 +218,12 @@ impl Explorer {
         for read in self.survey.global_reads.clone() {
             let snapshot = Snapshot::read(&mut self.agent, &read).await;
             if self.listing.tool(&read.tool).is_some() {
-                self.offers.extend(Offer::of_listing(&read.tool, &snapshot.content));
+                self.existing.extend(Offer::of_listing(&read.tool, &snapshot.content));
             }
             if ["allowed", "director"].iter().all(|word| read.tool.to_lowercase().contains(word)) {
                 let mut paths = snapshot.text.split(['\n', '"', ' ']);
                 let path = paths.find(|word| word.starts_with('/'));
-                self.directory = path.map(str::to_owned).or(self.directory.take());
+                self.survey.directory = path.map(str::to_owned).or(self.survey.directory.take());
             }
         }
     }
@@ -227,14 +238,17 @@ impl Explorer {
             role = Role::Reader;
         }
         let guesses = match self.listing.tool(&name).filter(|_| is_generated) {
-            Some(tool) => self.guesser(tool, simplest).calls(&self.offers),
+            Some(tool) => {
+                self.guesser(tool, simplest).calls(&[&self.offers[..], &self.existing].concat())
+            }
             None => vec![Overlay::new()],
         };
         let (mut best, mut refusal, mut successes) = (None, None, 0);
         for overlay in guesses.into_iter().take(GUESSES_MAX) {
             let call = apply(&overlay, simplest);
             let mut result = self.observe(&call, role, false).await;
-            if role != Role::Reader && result.as_ref().is_ok_and(|(_, changes)| changes.is_empty()) {
+            if role != Role::Reader && result.as_ref().is_ok_and(|(_, changes)| changes.is_empty())
+            {
                 result = self.observe(&call, role, true).await.or(result);
             }
             match result {
@@ -270,8 +284,7 @@ impl Explorer {
             accumulates: self.accumulates(&exchange, &changes).await,
         };
         if !matches!(role, Role::Reader | Role::Deleter) {
-            // Records that calls create are preferred to those that exist already.
-            self.offers.splice(0..0, Offer::of_exchange(&exchange));
+            self.offers.extend(Offer::of_exchange(&exchange));
         }
         self.adopt_reads(&name, changes);
         self.vary(&mut usage).await;
@@ -295,7 +308,8 @@ impl Explorer {
 
     /// Keeps the global reads, and the few linked ones that show most.
     fn adopt_reads(&mut self, tool: &str, changes: Vec<Change>) {
-        let (mut own, others): (Vec<_>, Vec<_>) = changes.into_iter().partition(|change| change.is_own);
+        let (mut own, others): (Vec<_>, Vec<_>) =
+            changes.into_iter().partition(|change| change.is_own);
         for Change { planned, .. } in others {
             if Link::all_in(&planned).is_empty() && !self.survey.global_reads.contains(&planned) {
                 self.survey.global_reads.push(planned);
@@ -303,7 +317,11 @@ impl Explorer {
         }
         // File times and the like change in more ways than the contents do.
         let has_clock = |text: &str| {
-            text.as_bytes().windows(3).filter(|at| at[1] == b':' && at[0].is_ascii_digit() && at[2].is_ascii_digit()).count() > 1
+            text.as_bytes()
+                .windows(3)
+                .filter(|at| at[1] == b':' && at[0].is_ascii_digit() && at[2].is_ascii_digit())
+                .count()
+                > 1
         };
         let rank = |change: &Change| {
             let text = &change.after.text;
@@ -324,8 +342,10 @@ impl Explorer {
         self.calls += 1;
         let id = CallId { agent: 1, number: self.calls };
         let call = self.agent.prepare(id, planned.clone());
-        let resolved = self.survey.exchanges.resolve_for(1, &call, self.agent.schema_of(&call.tool));
-        let unresolved = || RequestError::Refused(0, format!("no earlier call has a value for {planned}"));
+        let resolved =
+            self.survey.exchanges.resolve_for(1, &call, self.agent.schema_of(&call.tool));
+        let unresolved =
+            || RequestError::Refused(0, format!("no earlier call has a value for {planned}"));
         Ok(Exchange { id, call: resolved.ok_or_else(unresolved)?.0, content: Value::Null })
     }
 
@@ -346,7 +366,10 @@ impl Explorer {
         self.send(exchange).await
     }
 
-    async fn perform_with_sources(&mut self, planned: &Call) -> Result<Vec<Exchange>, RequestError> {
+    async fn perform_with_sources(
+        &mut self,
+        planned: &Call,
+    ) -> Result<Vec<Exchange>, RequestError> {
         let mut exchanges = Vec::new();
         for call in self.survey.with_sources(planned) {
             exchanges.push(self.perform(&call).await?);
@@ -355,7 +378,9 @@ impl Explorer {
     }
 
     fn resolve_read(&self, read: &Call, source: &Exchange) -> Option<Call> {
-        crate::link::resolve(read, self.agent.schema_of(&read.tool), |link| source.value_at(&link.path))
+        crate::link::resolve(read, self.agent.schema_of(&read.tool), |link| {
+            source.value_at(&link.path)
+        })
     }
 
     /// The known reads that may show the effects of these calls, as planned and as they are sent.
@@ -378,7 +403,10 @@ impl Explorer {
     ) -> Result<(Exchange, Vec<Change>), RequestError> {
         let reader_role = if tries_unknown { Role::Unknown } else { Role::Reader };
         if tries_unknown
-            && !self.readers.iter().any(|(tool, _)| tool.role() == reader_role && tool.name() != planned.tool)
+            && !self
+                .readers
+                .iter()
+                .any(|(tool, _)| tool.role() == reader_role && tool.name() != planned.tool)
         {
             return Err(RequestError::Refused(0, "no other tool may be a reader".into()));
         }
@@ -394,16 +422,26 @@ impl Explorer {
         let own_reads = |explorer: &Self, exchange: &Exchange| {
             let offers = Offer::of_exchange(exchange);
             let is_writer = role != Role::Reader && !offers.is_empty();
-            let mut reads = if is_writer { explorer.guess_reads(reader_role, &offers) } else { Vec::new() };
+            let mut reads =
+                if is_writer { explorer.guess_reads(reader_role, &offers) } else { Vec::new() };
             reads.extend_from_slice(explorer.survey.reads_after(&planned.tool));
             let resolved = |read: Call| Some((explorer.resolve_read(&read, exchange)?, read));
-            reads.into_iter().filter_map(resolved).map(|(sent, read)| (read, sent, true)).collect::<Vec<_>>()
+            reads
+                .into_iter()
+                .filter_map(resolved)
+                .map(|(sent, read)| (read, sent, true))
+                .collect::<Vec<_>>()
         };
         let mut reads = own_reads(self, &exchange);
         let unknown = if tries_unknown { self.guess_reads(reader_role, &[]) } else { Vec::new() };
-        let others = self.known_reads(&sources).into_iter().chain(unknown.into_iter().map(|read| (read.clone(), read)));
+        let others = self
+            .known_reads(&sources)
+            .into_iter()
+            .chain(unknown.into_iter().map(|read| (read.clone(), read)));
         reads.extend(others.map(|(planned, sent)| (planned, sent, false)));
-        reads.retain(|(read, ..)| role == Role::Reader || read.tool != planned.tool || !tries_unknown);
+        reads.retain(|(read, ..)| {
+            role == Role::Reader || read.tool != planned.tool || !tries_unknown
+        });
         let mut before = Vec::new();
         for (_, sent, _) in &reads {
             before.push(Some(Snapshot::read(&mut self.agent, sent).await));
@@ -421,14 +459,22 @@ impl Explorer {
         for ((planned, sent, is_own), before) in reads.into_iter().zip(before) {
             let after = Snapshot::read(&mut self.agent, &sent).await;
             if Some(&sent) == self.effects_read().as_ref() {
-                self.survey.has_irregular_effects |= !is_one_effect(&exchange.call, before.as_ref(), &after);
+                self.survey.has_irregular_effects |=
+                    !is_one_effect(&exchange.call, before.as_ref(), &after);
             }
             let is_change = match &before {
                 // A reader of another type of record refuses the new one.
-                _ if is_own && after.has_failed && (role != Role::Deleter || before.as_ref().is_none_or(|one| one.has_failed)) => false,
+                _ if is_own
+                    && after.has_failed
+                    && (role != Role::Deleter
+                        || before.as_ref().is_none_or(|one| one.has_failed)) =>
+                {
+                    false
+                }
                 Some(before) => self.has_changed(&sent, before, &after).await,
                 None => {
-                    (role == Role::Creator || CallId::mentioned_in(&after.text).contains(&exchange.id))
+                    (role == Role::Creator
+                        || CallId::mentioned_in(&after.text).contains(&exchange.id))
                         && self.has_changed(&sent, &Snapshot::failed(""), &after).await
                 }
             };
@@ -449,14 +495,16 @@ impl Explorer {
         if words::are_permuted(&after.text, &again.text) {
             return after.text == again.text || !words::are_permuted(&before.text, &after.text);
         }
-        let [old, new, newer] = [before, after, &again].map(|one| words::tokens(&one.text).collect::<Vec<_>>());
+        let [old, new, newer] =
+            [before, after, &again].map(|one| words::tokens(&one.text).collect::<Vec<_>>());
         let mentions = |snapshot: &Snapshot| CallId::mentioned_in(&snapshot.text);
         if new.len() != newer.len() || mentions(after) != mentions(&again) {
             self.unstable.insert(read.tool.clone());
             return false;
         }
         !mentions(after).is_empty()
-            && (old.len() != new.len() || (0..new.len()).any(|at| new[at] == newer[at] && old[at] != new[at]))
+            && (old.len() != new.len()
+                || (0..new.len()).any(|at| new[at] == newer[at] && old[at] != new[at]))
     }
 
     /// Whether sending the same call again changes the state again.
@@ -541,7 +589,9 @@ impl Explorer {
 
 /// Whether a call has at most added entries to a list, and has no list of its own to add several.
 fn is_one_effect(call: &Call, before: Option<&Snapshot>, after: &Snapshot) -> bool {
-    let list = |snapshot: &Snapshot| Response { structured: Value::Null, text: plain(&snapshot.content) }.list();
+    let list = |snapshot: &Snapshot| {
+        Response { structured: Value::Null, text: plain(&snapshot.content) }.list()
+    };
     // The list of effects reports a refusal itself.
     if after.has_failed {
         return true;

@@ -16,7 +16,7 @@ use crate::words::{self, is_among};
 /// The last words of the names of fields that identify a record.
 const KEYS: &str = "id uuid uid guid key name slug number path uri handle token ref code";
 const ENDPOINTS: &str = "from to source src target parent old";
-const PATHS: &str = "path file filename filepath dir directory folder source destination";
+const PATHS: &str = "path file filename filepath dir directory folder";
 const ROOTS: &str = "repo repository root workspace project cwd";
 
 /// The number of earlier tools whose values one tool is tried with.
@@ -113,12 +113,16 @@ impl Offer {
         let (tool, arguments) = (&exchange.call.tool, json!(exchange.call.arguments));
         let is_key = |leaf: &Leaf<'_>| ends_among(&leaf.name, KEYS);
         let sent = leaves(&arguments, 1).into_iter().filter(|leaf| {
-            is_key(leaf) || has_among(&leaf.name, ENDPOINTS) || CallId::is_any_in(&leaf.value.to_string())
+            is_key(leaf)
+                || has_among(&leaf.name, ENDPOINTS)
+                || CallId::is_any_in(&leaf.value.to_string())
         });
         let returned = leaves(&exchange.content, 1).into_iter().filter(is_key);
-        let linked = |leaf: Leaf<'_>| Self::new(tool, &leaf, Ok(leaf.pointer[1..].replace('/', ".")));
+        let linked =
+            |leaf: Leaf<'_>| Self::new(tool, &leaf, Ok(leaf.pointer[1..].replace('/', ".")));
         let prose = exchange.prose_ids().zip(1..=2).map(|(token, nth)| {
-            let leaf = Leaf { pointer: String::new(), name: vec!["id".into()], value: &token.into() };
+            let leaf =
+                Leaf { pointer: String::new(), name: vec!["id".into()], value: &token.into() };
             Self::new(tool, &leaf, Ok(format!("#{nth}")))
         });
         sent.chain(returned).map(linked).chain(prose).collect()
@@ -132,7 +136,9 @@ impl Offer {
 
     fn placeholder(&self, nth: usize) -> Value {
         match &self.value {
-            Ok(path) => Link { tool: self.tool.clone(), path: path.clone(), nth }.to_string().into(),
+            Ok(path) => {
+                Link { tool: self.tool.clone(), path: path.clone(), nth }.to_string().into()
+            }
             Err(constant) => constant.clone(),
         }
     }
@@ -196,9 +202,11 @@ impl Guesser<'_> {
     fn common(&self) -> Overlay {
         let mut overlay = Overlay::new();
         for (name, schema) in self.properties() {
-            let (words, is_sent) = (words::of_name(name), self.simplest.arguments.0.contains_key(name));
+            let (words, is_sent) =
+                (words::of_name(name), self.simplest.arguments.0.contains_key(name));
             let example = || schema::example(self.tool.schema(), schema);
-            let is_bound = self.tool.role() == Role::Reader && example().is_some_and(|one| one.is_number());
+            let is_bound =
+                self.tool.role() == Role::Reader && example().is_some_and(|one| one.is_number());
             let value = if self.tool.idempotency_key() == Some(name) {
                 example()
             } else if is_bound && is_sent && has_among(&words, "start offset skip min") {
@@ -212,9 +220,13 @@ impl Guesser<'_> {
         }
         let Some(directory) = self.directory else { return overlay };
         for slot in self.slots(&json!(self.simplest.arguments)) {
-            if has_among(&slot.name, ROOTS) && ends_among(&slot.name, &format!("{PATHS} root cwd")) {
+            if has_among(&slot.name, ROOTS) && ends_among(&slot.name, &format!("{PATHS} root cwd"))
+            {
                 overlay.push((slot.pointer, directory.into()));
-            } else if ends_among(&slot.name, PATHS) {
+            } else if ends_among(&slot.name, PATHS)
+                || ends_among(&slot.name, "source destination")
+                    && has_among(&words::of_name(self.tool.name()), PATHS)
+            {
                 overlay.push((slot.pointer, format!("{directory}/{CALL}").into()));
             }
         }
@@ -224,7 +236,8 @@ impl Guesser<'_> {
     /// The schema's examples and defaults for the required arguments.
     fn examples(&self) -> Overlay {
         let required = self.properties().filter(|(name, _)| {
-            self.simplest.arguments.0.contains_key(*name) && self.tool.idempotency_key() != Some(name)
+            self.simplest.arguments.0.contains_key(*name)
+                && self.tool.idempotency_key() != Some(name)
         });
         let example = |(name, schema): (&String, &Value)| {
             let given = [&schema["examples"][0], &schema["example"], &schema["default"]];
@@ -240,7 +253,10 @@ impl Guesser<'_> {
         });
         let example = |(name, schema): (&String, &Value)| {
             let given = schema["examples"].get(0).cloned();
-            Some((format!("/{name}"), given.or_else(|| schema::example(self.tool.schema(), schema))?))
+            Some((
+                format!("/{name}"),
+                given.or_else(|| schema::example(self.tool.schema(), schema))?,
+            ))
         };
         optional.filter_map(example).collect()
     }
@@ -252,12 +268,16 @@ impl Guesser<'_> {
             // An unrelated tool's value needs a good fit.
             let fit = |offer: &Offer| match offer.fit(slot, &tool) {
                 fit if offer.tool == source => fit,
-                fit => usize::from(fit >= 12 && ends_among(&slot.name, "id") && !overlay.is_empty()),
+                fit => {
+                    usize::from(fit >= 12 && ends_among(&slot.name, "id") && !overlay.is_empty())
+                }
             };
             let mut ranked: Vec<_> = offers.iter().filter(|offer| fit(offer) > 0).collect();
             ranked.sort_by_key(|offer| Reverse(fit(offer)));
-            let values = ranked.iter().flat_map(|one| [1, 2].map(|nth| (fit(one), one.placeholder(nth))));
-            let unused = values.into_iter().find(|(_, value)| overlay.iter().all(|(_, used)| used != value));
+            let values =
+                ranked.iter().flat_map(|one| [1, 2].map(|nth| (fit(one), one.placeholder(nth))));
+            let unused =
+                values.into_iter().find(|(_, value)| overlay.iter().all(|(_, used)| used != value));
             if let Some((fit, value)) = unused {
                 total += fit;
                 overlay.push((slot.pointer.clone(), value));
@@ -271,8 +291,10 @@ impl Guesser<'_> {
         let (common, role) = (self.common(), self.tool.role());
         let arguments = json!(apply(&common, self.simplest).arguments);
         let slots = self.slots(&arguments);
-        let is_key = |slot: &&Leaf<'_>| ends_among(&slot.name, KEYS) || has_among(&slot.name, ENDPOINTS);
-        let (all, keys): (Vec<_>, Vec<_>) = (slots.iter().collect(), slots.iter().filter(is_key).collect());
+        let is_key =
+            |slot: &&Leaf<'_>| ends_among(&slot.name, KEYS) || has_among(&slot.name, ENDPOINTS);
+        let (all, keys): (Vec<_>, Vec<_>) =
+            (slots.iter().collect(), slots.iter().filter(is_key).collect());
         let mut sources: Vec<_> = offers.iter().map(|offer| offer.tool.as_str()).collect();
         sources.dedup();
         let choices = [&keys[..], &keys[..keys.len().min(1)], &all[..], &all[..all.len().min(1)]];

@@ -37,7 +37,8 @@ use std::pin::Pin;
 use holdover_events::invariant::Subject;
 use serde::de::DeserializeOwned;
 
-pub(crate) use comparison::Reference;
+#[doc(hidden)]
+pub use comparison::Reference;
 pub use fields::fields_of;
 #[cfg(feature = "model")]
 pub(crate) use ground::fewest;
@@ -124,6 +125,11 @@ pub trait Judge {
     /// Takes the inspection, with the name of its rule.
     fn inspection(&mut self) -> Option<(String, Inspection)> {
         None
+    }
+
+    /// Checks the results of the inspection. It runs outside of the simulation, so it may make other runs.
+    fn review(&mut self, _world: &World) -> Result<(), Broken> {
+        Ok(())
     }
 
     /// Takes the program to run at the end, with the name of its rule.
@@ -228,6 +234,10 @@ impl Rules {
 
     pub(crate) fn inspections(&mut self) -> Vec<(String, Inspection)> {
         self.0.iter_mut().filter_map(|judge| judge.inspection()).collect()
+    }
+
+    pub(crate) fn review(&mut self, world: &World) -> Result<(), Broken> {
+        self.0.iter_mut().try_for_each(|judge| judge.review(world))
     }
 
     pub(crate) fn final_programs(&mut self) -> Vec<(String, AddClient)> {

@@ -401,6 +401,7 @@ impl Course {
             let deadline = self.world.now().saturating_add(settles_within);
             self.part(|world| world.run_until_clients_end(deadline))?;
             self.has_ended(settles_within)?;
+            self.bench.rules.borrow_mut().review(&self.world).map_err(Finding::Broken)?;
         }
         self.bench.rules.borrow_mut().end().map_err(Finding::Broken)?;
         self.run_final_programs(programs, settles_within)?;

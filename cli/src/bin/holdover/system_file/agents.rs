@@ -1,19 +1,23 @@
 //! A client with the `mcp` key: simulated agents that call a server's tools.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use holdover::events::text::one_line;
 use holdover::proptest::strategy::{BoxedStrategy, Strategy as _};
+use holdover::rule::Rules;
 use holdover::situation::Situation;
 use holdover::system::Boots;
 use holdover::world::World;
-use holdover_mcp_agents::{Call, EffectSource, Listing, OnTimeout, Options, Transport, Workload};
+use holdover_mcp_agents::{
+    Call, EffectSource, Fields, Listing, OnTimeout, Options, Script, Transport, Workload,
+};
 
 use super::error::Invalid;
 use super::hosts::Group;
 use super::names::HostNames;
-use super::schema::{Host, Limits, Mcp, SystemFile};
+use super::schema::{Command, Host, Limits, Mcp, SystemFile, ToolCall};
 use super::secrets::{Variables, change_strings};
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -32,6 +36,7 @@ impl Agents {
     /// Connects the file's MCP client, if any, to its servers among `groups`, and lists their tools.
     pub(super) fn new(
         file: &SystemFile,
+        directory: &Path,
         names: &HostNames,
         variables: &Variables,
         groups: &mut [Group],
@@ -50,12 +55,13 @@ impl Agents {
         }
         let locate = |error: Invalid| error.within(name).within("clients");
         reject_program_keys(host).map_err(locate)?;
-        let (mut options, transport) =
-            connect(mcp, file, names, groups).map_err(|error| locate(error.within("mcp")))?;
+        let (mut options, transport) = connect(mcp, file, directory, names, groups)
+            .map_err(|error| locate(error.within("mcp")))?;
         options
             .after
             .extend(names.awaited(&host.after).map_err(locate)?.into_iter().map(str::to_owned));
-        for value in options.arguments.values_mut() {
+        let given = options.script.all_mut().flat_map(|call| call.arguments.0.values_mut());
+        for value in options.arguments.values_mut().chain(given) {
             change_strings(value, &|text| variables.reveal(text));
         }
 
@@ -106,6 +112,15 @@ impl Agents {
         change_arguments(self.workload.simplest(), &|text| self.variables.conceal(text))
     }
 
+    pub(super) fn concurrent(&self) -> Option<Vec<Vec<Call>>> {
+        let calls = self.workload.concurrent().filter(|_| self.hosts.len() > 1)?;
+        Some(change_arguments(calls, &|text| self.variables.conceal(text)))
+    }
+
+    pub(super) fn rules(&self, calls: &[Vec<Call>], is_surveyed: bool) -> Rules {
+        self.workload.rules(&self.revealed(calls), is_surveyed)
+    }
+
     pub(super) fn admit(&self, calls: &[Vec<Call>]) -> Result<(), String> {
         self.workload.admit(&self.revealed(calls)).map_err(|problem| self.variables.mask(&problem))
     }
@@ -120,23 +135,21 @@ impl Agents {
         world: &mut World,
         calls: &[Vec<Call>],
         on_timeout: Option<OnTimeout>,
+        is_surveyed: bool,
     ) {
-        let calls = self.revealed(calls);
-        for (index, host) in self.hosts.iter().enumerate() {
-            self.workload.add_agent(
-                world,
-                host,
-                index,
-                calls.get(index).map_or(&[], Vec::as_slice),
-                on_timeout,
-            );
-        }
+        self.workload.add_agents(
+            world,
+            &self.hosts,
+            &self.revealed(calls),
+            on_timeout,
+            is_surveyed,
+        );
     }
 
     /// The coverage goals. A sweep in which no rule compared anything does not pass.
     pub(super) fn situations(&self, has_other_rules: bool) -> Vec<Situation> {
         let [answers, effects] = self.workload.rule_situations();
-        let rules = match (self.workload.has_effect_source(), has_other_rules) {
+        let rules = match (self.workload.checks_effects(), has_other_rules) {
             (true, _) => [answers, effects.required()],
             (false, false) => [answers.required(), effects],
             (false, true) => [answers, effects],
@@ -145,13 +158,17 @@ impl Agents {
     }
 
     pub(super) fn warnings(&self) -> Vec<String> {
-        let refusals = self.workload.refusals().map(|(tool, why)| {
-            let why = self.variables.mask(why);
-            one_line(&format!("warning: {tool} refused a call without faults: {why:.300}. Fix its arguments (--argument) or select other tools (--tool)."))
-        });
-        let unchecked = "warning: done-once is not checked, so duplicate effects go unnoticed. Name a tool that lists the effects (--effects, or `effects` in a system file).";
-        refusals.chain((!self.workload.has_effect_source()).then(|| unchecked.into())).collect()
+        self.workload.advice().iter().map(|line| one_line(&self.variables.mask(line))).collect()
     }
+}
+
+/// The last directory on a server's command line, such as the one that it may write to.
+fn directory_argument(server: &Host, base: &Path) -> Option<String> {
+    let base = base.join(server.cwd.as_deref().unwrap_or(Path::new("")));
+    let Command::Arguments(words) = server.command.as_ref()?;
+    let values = words.iter().skip(1).filter_map(|word| word.rsplit('=').next());
+    let found = values.rev().find(|word| !word.is_empty() && base.join(word).is_dir())?;
+    Some(found.strip_suffix('/').filter(|rest| !rest.is_empty()).unwrap_or(found).into())
 }
 
 fn change_arguments(mut calls: Vec<Vec<Call>>, change: &impl Fn(&str) -> String) -> Vec<Vec<Call>> {
@@ -194,6 +211,7 @@ fn reject_program_keys(host: &Host) -> Result<(), Invalid> {
 fn connect(
     mcp: &Mcp,
     file: &SystemFile,
+    directory: &Path,
     names: &HostNames,
     groups: &mut [Group],
 ) -> Result<(Options, Transport), Invalid> {
@@ -242,7 +260,26 @@ fn connect(
         return Err(Invalid::at("timeout", "the timeout must be at least 100ms"));
     }
     let servers = names.replicas(&server).to_vec();
+    let calls = |given: &[ToolCall]| {
+        let call = |one: &ToolCall| Call {
+            tool: one.tool.clone(),
+            arguments: Fields(one.arguments.clone()),
+        };
+        given.iter().map(call).collect()
+    };
+    // A reference run has no record of the writes of other clients.
+    let is_only_client = file.clients.values().all(|client| client.prepare || client.mcp.is_some());
     let options = Options {
+        starts_per_connection: mcp.stdio.is_some(),
+        surveys: true,
+        checks_state: mcp.check_state.unwrap_or(is_only_client),
+        script: Script {
+            setup: calls(&mcp.setup),
+            calls: calls(&mcp.calls),
+            reads: calls(&mcp.reads),
+        },
+        excluded_tools: mcp.exclude_tools.to_vec(),
+        directory: directory_argument(table, directory),
         after: servers.clone(),
         backs_off: true,
         effects: mcp.effects.clone().map(EffectSource::Tool),

@@ -15,7 +15,7 @@ use holdover::sweep::Sweep;
 use holdover::system::{AnySystem, Environment};
 use holdover::world::Sight;
 use holdover::world::guest::OutputLine;
-use holdover_mcp_agents::{DONE_ONCE, OWN_ANSWER};
+use holdover_mcp_agents::{DONE_ONCE, OWN_ANSWER, SAFE_TO_RETRY};
 
 /// How much of each host's output is shown.
 const TAIL_LINES: usize = 20;
@@ -105,7 +105,9 @@ impl Baseline {
         // Comparisons and agents have warnings of their own.
         let unheard = unheard.filter(|(rule, _)| !rule.ends_with(&comparable_output("")));
         let unheard = unheard.filter(|(rule, _)| {
-            ![OWN_ANSWER, DONE_ONCE].iter().any(|name| rule.starts_with(&format!("{name}: ")))
+            ![OWN_ANSWER, DONE_ONCE, SAFE_TO_RETRY]
+                .iter()
+                .any(|name| rule.starts_with(&format!("{name}: ")))
         });
         let unheard: Vec<_> = unheard.map(|(rule, _)| rule.as_str()).collect();
         let kinds: BTreeSet<_> =

@@ -48,6 +48,23 @@ pub(crate) fn load_inline(text: &str, given: &[(String, String)]) -> Result<AnyS
     Ok(ProgramSystem::inline(text, given, None)?.into())
 }
 
+/// Reads the file of `--calls`, and returns its lists as keys of an `mcp` table.
+pub(crate) fn read_calls(
+    path: &Path,
+) -> Result<serde_json::Map<String, serde_json::Value>, Problem> {
+    let text = crate::text_file::read(path)?;
+    let describe = |error| error::describe_syntax(path, &text, &error);
+    let schema::CallsFile { setup, calls, reads } = toml::from_str(&text).map_err(describe)?;
+    if setup.len() + calls.len() + reads.len() == 0 {
+        return Err(format!(
+            "{}: expected a [[setup]], [[calls]] or [[reads]] table",
+            path.display()
+        )
+        .into());
+    }
+    Ok(toml::from_str(&text).map_err(describe)?)
+}
+
 pub(crate) fn sweep_inline(
     text: &str,
     given: &[(String, String)],
@@ -80,16 +97,25 @@ fn sweep_system(
     let system = load(&boots)?;
     let erase = |system: ProgramSystem| AnySystem::from(system).for_sweep(boots.clone(), jobs);
     preparation.rename(&System::name(&system));
-    let arguments = arguments.for_source(&system.source);
+    let mut arguments = arguments.for_source(&system.source);
     preparation.begin("running the system without faults");
     let baseline = Baseline::run(erase(system.clone()), hang_after)?;
     if let Some(failure) = baseline.failure() {
+        system
+            .agents
+            .iter()
+            .flat_map(agents::Agents::warnings)
+            .for_each(|line| preparation.note(&line));
         drop(preparation);
         note(&failure);
         arguments.run_unshrunk(&baseline.sweep().hang_after(hang_after))?;
         return Ok(Verdict::Found);
     }
     warnings(&baseline, &system).for_each(|warning| preparation.note(&warning));
+    if system.checks_nothing() && baseline.assertions().next().is_none() {
+        preparation.note("warning: nothing can be checked, because no response repeats an argument and no read shows a change");
+        arguments = arguments.with_default_runs(1);
+    }
     preparation.begin("finding the system's requests and timeouts");
     let mut sweep = sweep_after(&baseline, system, erase)?;
     drop(preparation);

@@ -124,8 +124,18 @@ pub(super) struct Mcp {
     pub(super) stdio: Option<String>,
     /// A streamable HTTP endpoint, such as `http://server:8000/mcp`.
     pub(super) url: Option<String>,
-    /// A tool that lists all effects as JSON. Without it, `done-once` is not checked.
+    /// The tool that lists all effects, as TOOL or "TOOL:PATH". By default, all read-only tools show the state.
     pub(super) effects: Option<String>,
+    /// Compare the final state with that of fault-free runs. The default is true, unless there are other clients.
+    pub(super) check_state: Option<bool>,
+    /// The calls with which each agent starts.
+    pub(super) setup: Vec<ToolCall>,
+    /// The calls to make, instead of generated ones.
+    pub(super) calls: Vec<ToolCall>,
+    /// The calls that read the state, instead of discovered ones.
+    pub(super) reads: Vec<ToolCall>,
+    /// The tools not to call.
+    pub(super) exclude_tools: Names,
     /// The tools to call. The default is all of them.
     pub(super) tools: Names,
     /// Fixed argument values, by NAME or "TOOL.NAME".
@@ -136,6 +146,25 @@ pub(super) struct Mcp {
     pub(super) timeout: Option<Time>,
     /// Skip lines on standard output that are not MCP messages, instead of failing.
     pub(super) allow_stray_output: bool,
+}
+
+/// The file of `holdover mcp --calls`, whose keys are those of [`Mcp`].
+#[derive(Deserialize, Default)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct CallsFile {
+    pub(super) setup: Vec<ToolCall>,
+    pub(super) calls: Vec<ToolCall>,
+    pub(super) reads: Vec<ToolCall>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table with `tool` and `arguments`")]
+pub(super) struct ToolCall {
+    /// The name of the tool.
+    pub(super) tool: String,
+    /// The arguments. Strings may contain placeholders, such as "{call}" and "{from TOOL FIELD}".
+    #[serde(default)]
+    pub(super) arguments: serde_json::Map<String, serde_json::Value>,
 }
 
 #[derive(Deserialize, JsonSchema)]

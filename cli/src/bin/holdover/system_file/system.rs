@@ -73,6 +73,9 @@ pub(super) struct Work {
     /// The way in which the agents give up. Without it, they behave as in the first release.
     #[serde(skip_serializing_if = "Option::is_none")]
     on_timeout: Option<OnTimeout>,
+    /// Whether the calls may have links, and the agents' rules use the survey of the tools.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    surveyed: bool,
 }
 
 impl ProgramSystem {
@@ -103,8 +106,17 @@ impl ProgramSystem {
 
     /// Unlike the rules' situations, only some of these are required.
     pub(super) fn agent_situations(&self) -> Vec<Situation> {
-        let rules = self.event_rules.len() + self.command_rules.len() + self.assertions.len();
-        self.agents.iter().flat_map(|agents| agents.situations(rules > 0)).collect()
+        self.agents.iter().flat_map(|agents| agents.situations(self.has_own_rules())).collect()
+    }
+
+    fn has_own_rules(&self) -> bool {
+        self.event_rules.len() + self.command_rules.len() + self.assertions.len() > 0
+    }
+
+    /// Whether the only rules are those of agents, and they have nothing to compare.
+    pub(super) fn checks_nothing(&self) -> bool {
+        !self.has_own_rules()
+            && self.agents.as_ref().is_some_and(|one| one.workload.checks_nothing())
     }
 
     fn new(
@@ -145,7 +157,7 @@ impl ProgramSystem {
         );
         let mut groups = groups.collect::<Result<Vec<_>, _>>()?;
         preparation::apply(file, &names, &mut groups)?;
-        let agents = Agents::new(file, &names, &variables, &mut groups, boots)?;
+        let agents = Agents::new(file, directory, &names, &variables, &mut groups, boots)?;
         // A relative path also works in another checkout.
         let relative = std::env::current_dir().ok().and_then(|here| path.strip_prefix(here).ok());
         Ok(Self {
@@ -156,6 +168,7 @@ impl ProgramSystem {
                 // The search replaces it in random and mutated plans.
                 boot_seed: Some(0),
                 start_time: file.start_time.0.first().copied(),
+                surveyed: agents.as_ref().is_some_and(|agents| agents.workload.is_surveyed()),
                 on_timeout: agents.as_ref().map(|_| OnTimeout::Cancel),
                 ..Work::default()
             },
@@ -204,7 +217,9 @@ impl System for ProgramSystem {
 
     fn variants(&self) -> Vec<Work> {
         let further = self.start_times.iter().skip(1);
-        further.map(|time| Work { start_time: Some(*time), ..self.simplest() }).collect()
+        let times = further.map(|time| Work { start_time: Some(*time), ..self.simplest() });
+        let concurrent = self.agents.iter().filter_map(Agents::concurrent);
+        times.chain(concurrent.map(|calls| Work { calls, ..self.work.clone() })).collect()
     }
 
     fn admit(&self, work: &Work) -> Result<(), String> {
@@ -222,17 +237,17 @@ impl System for ProgramSystem {
         self.variables.add_to(world);
         self.groups.iter().for_each(|group| group.add_to(world));
         if let Some(agents) = &self.agents {
-            agents.add_to(world, &work.calls, work.on_timeout);
+            agents.add_to(world, &work.calls, work.on_timeout, work.surveyed);
         }
     }
 
-    fn rules(&self, _: &Work) -> Rules {
+    fn rules(&self, work: &Work) -> Rules {
         let events = self.event_rules.iter().map(EventRule::checker);
         let commands = self.command_rules.iter().map(CommandRule::checker);
         let assertions =
             self.assertions.iter().map(|name| Rule::new(name, "The assertion holds.", ()).into());
         let built_in = Rules::custom(AuditedInvariants::new(self.guarantee));
-        let of_agents = self.agents.iter().map(|agents| agents.workload.rules());
+        let of_agents = self.agents.iter().map(|agents| agents.rules(&work.calls, work.surveyed));
         events.chain(of_agents).chain(commands).chain(assertions).fold(built_in, Rules::with)
     }
 
@@ -265,6 +280,6 @@ impl System for ProgramSystem {
     }
 
     fn fixed(&self) -> &[&str] {
-        &["system_file", "system", "boot_seed", "quiet_us", "start_time", "on_timeout"]
+        &["system_file", "system", "boot_seed", "quiet_us", "start_time", "on_timeout", "surveyed"]
     }
 }

@@ -21,6 +21,10 @@ pub(crate) fn load_inline(_: &str, _: &[(String, String)]) -> Result<AnySystem, 
     Err(UNSUPPORTED.into())
 }
 
+pub(crate) fn read_calls(_: &Path) -> Result<serde_json::Map<String, serde_json::Value>, Problem> {
+    Err(UNSUPPORTED.into())
+}
+
 pub(crate) fn sweep_inline(
     _: &str,
     _: &[(String, String)],

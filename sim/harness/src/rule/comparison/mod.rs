@@ -33,7 +33,7 @@ const EXAMPLES_MAX: usize = 3;
 
 /// What the outputs of fault-free runs have in common.
 #[derive(Debug)]
-pub(crate) struct Reference {
+pub struct Reference {
     masks: Masks,
     expected: Masked,
     /// The ranges of rows whose order varies.
@@ -74,12 +74,10 @@ impl Reference {
     /// host names such as `worker-1`. `shifted` are outputs from runs whose clocks were set. The
     /// system may have acted differently then, so each counts only if just times and ids have moved.
     ///
+    /// # Errors
+    ///
     /// Fails with a diff if the outputs do not have the same rows.
-    pub(crate) fn learn(
-        outputs: &[&str],
-        shifted: &[&str],
-        replicas: &[String],
-    ) -> Result<Self, String> {
+    pub fn learn(outputs: &[&str], shifted: &[&str], replicas: &[String]) -> Result<Self, String> {
         let mut outputs = outputs.to_vec();
         let mut reference = Self::of(&outputs, replicas)?;
         for output in shifted {
@@ -121,12 +119,13 @@ impl Reference {
         Ok(Self { masks, expected, unordered, has_replica_names })
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    /// Whether the outputs have no row.
+    pub fn is_empty(&self) -> bool {
         self.expected.lines.is_empty()
     }
 
     /// Whether any value is compared, apart from the names of fields and the number of rows.
-    pub(crate) fn has_stable_value(&self) -> bool {
+    pub fn has_stable_value(&self) -> bool {
         self.expected.has_unmasked_value
             || self.expected.totals.keys().any(|total| total.value != serial::MASK)
     }
@@ -150,8 +149,19 @@ impl Reference {
         parts
     }
 
+    /// Ignores the order of all rows, also where the fault-free runs agree on it.
+    #[must_use]
+    pub fn in_any_order(self) -> Self {
+        let everything = 0..self.expected.lines.len();
+        Self { unordered: vec![everything], ..self }
+    }
+
+    /// Compares an output with those of the fault-free runs.
+    ///
+    /// # Errors
+    ///
     /// Fails with a description of the difference, which continues "the output ".
-    pub(crate) fn compare(&self, output: &str) -> Result<(), String> {
+    pub fn compare(&self, output: &str) -> Result<(), String> {
         const DIFFERS: &str = "differs from that of a fault-free run";
         let (expected, actual) = (&self.expected, self.masks.apply(output));
         let everything = 0..expected.lines.len().max(actual.lines.len());

@@ -1,0 +1,110 @@
+//! The results of a survey for the user, with the options that would check more.
+
+use std::collections::BTreeSet;
+
+use crate::discovery::Listing;
+use crate::options::Options;
+use crate::survey::Survey;
+
+const CALLS_FILE: &str = "Give calls that work and a read of the state in a file (--calls FILE), or name a tool that lists the effects (--effects TOOL).";
+
+fn list<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
+    let names: BTreeSet<_> = names.into_iter().map(String::as_str).collect();
+    Vec::from_iter(names).join(", ")
+}
+
+/// The notes and warnings, one per line.
+pub(crate) fn lines(
+    survey: &Survey,
+    options: &Options,
+    listing: &Listing,
+    checks_effects: bool,
+) -> Vec<String> {
+    let mut lines = Vec::new();
+    for usage in survey.usages.iter().filter(|usage| checks_effects && !usage.shown_by.is_empty()) {
+        lines.push(format!(
+            "note: {} changes the state, as shown by {}",
+            usage.call.tool,
+            list(&usage.shown_by)
+        ));
+    }
+    let is_invisible =
+        |tool: &&String| !survey.changes_state(tool) && !survey.refusals.contains_key(*tool);
+    let invisible = list(survey.writers().filter(is_invisible));
+    if !invisible.is_empty() {
+        lines.push(format!("note: not seen to change the state: {invisible}"));
+    }
+    lines.extend(refusals(survey, options, listing));
+    if !survey.per_connection.is_empty() {
+        lines.push(format!(
+            "warning: not checked, because a new connection does not see the same state: {}. Configure storage that the server's processes share.",
+            list(&survey.per_connection)
+        ));
+    }
+    if checks_effects && options.effects.is_none() && !survey.lost_on_restart.is_empty() {
+        lines.push(format!(
+            "warning: not checked after a restart, because the server keeps this state in memory: {}. Configure its storage to check that too.",
+            list(&survey.lost_on_restart)
+        ));
+    }
+    if survey
+        .usages
+        .iter()
+        .any(|usage| !usage.shown_by.is_empty() && survey.names_file(&usage.call))
+    {
+        lines.push("note: files that calls name are not checked after a power loss, which may undo any write that is not synced".into());
+    }
+    if !checks_effects {
+        let reason = if options.checks_state {
+            format!("No read showed a change of the state. {CALLS_FILE}")
+        } else {
+            "The state check is off. Name a tool that lists the effects (--effects, or `effects` in a system file).".into()
+        };
+        lines.push(format!(
+            "warning: done-once is not checked, so duplicate effects go unnoticed. {reason}"
+        ));
+    }
+    lines
+}
+
+/// A warning for each tool that never succeeded, and the options that would supply its arguments.
+fn refusals(survey: &Survey, options: &Options, listing: &Listing) -> Vec<String> {
+    let required = |tool: &str| -> Vec<String> {
+        let Some(tool) = listing.tool(tool) else { return Vec::new() };
+        let fixed = options.arguments_of(tool.name(), tool.schema());
+        let names = tool.schema()["required"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(|name| name.as_str());
+        let names: Vec<_> = names.map(str::to_owned).collect();
+        let all = || {
+            tool.schema()["properties"].as_object().into_iter().flat_map(|all| all.keys().cloned())
+        };
+        let names = if names.is_empty() { all().collect() } else { names };
+        names.into_iter().filter(|name| !fixed.contains_key(name)).collect()
+    };
+    let mut lines = Vec::new();
+    for (tool, (_, why)) in &survey.refusals {
+        let flags: Vec<_> =
+            required(tool).iter().map(|name| format!("--argument {tool}.{name}=VALUE")).collect();
+        let supply = match (why.contains("timeout"), flags.is_empty()) {
+            (true, _) => "Raise --timeout, or leave".into(),
+            (false, true) => "Leave".into(),
+            (false, false) => format!("Supply its arguments ({}), or leave", flags.join(" ")),
+        };
+        lines.push(format!(
+            "warning: {tool} is not checked, because it refused every call without faults: {why:.300}. {supply} it out (--exclude-tool {tool})."
+        ));
+    }
+    let mut needs = survey.refusals.keys().map(|tool| BTreeSet::from_iter(required(tool)));
+    let common = needs.next().map(|first| needs.fold(first, |common, names| &common & &names));
+    if let Some(common) = common.filter(|names| !names.is_empty() && survey.refusals.len() > 1) {
+        let flags: Vec<_> = common.iter().map(|name| format!("--argument {name}=VALUE")).collect();
+        lines.push(format!(
+            "note: to supply what all of these tools need, run: holdover mcp {} -- COMMAND",
+            flags.join(" ")
+        ));
+    }
+    lines
+}

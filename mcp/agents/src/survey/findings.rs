@@ -1,0 +1,117 @@
+//! The facts that a fault-free run reveals about a server's tools: the arguments that each accepts,
+//! whether it changes the state, and the reads that show that change.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::guess::Overlay;
+use crate::answers::Exemptions;
+use crate::call::Call;
+use crate::link::{Exchanges, Link};
+use crate::tool::Role;
+
+/// Bounds the calls that one call requires, in case the links of given calls form a cycle.
+const DEPTH_MAX: usize = 6;
+
+/// A way to call a tool that succeeded without faults.
+#[derive(Clone)]
+pub(crate) struct Usage {
+    pub(crate) call: Call,
+    pub(crate) role: Role,
+    /// The values that generated arguments need. A given call has none, and is never varied.
+    pub(crate) overlay: Option<Overlay>,
+    /// Other arguments that succeeded.
+    pub(crate) variations: Vec<Call>,
+    /// The readers whose results it changed.
+    pub(crate) shown_by: BTreeSet<String>,
+    /// Whether the same call changed them again.
+    pub(crate) accumulates: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct Survey {
+    /// A usage comes after those that its links refer to.
+    pub(crate) usages: Vec<Usage>,
+    /// The error message of each tool that never succeeded.
+    pub(crate) refusals: BTreeMap<String, (Role, String)>,
+    /// The calls with which each agent starts.
+    pub(crate) setup: Vec<Call>,
+    /// The reads that need no value from a call.
+    pub(crate) global_reads: Vec<Call>,
+    /// By tool, the reads whose links refer to a call to it.
+    pub(crate) linked_reads: BTreeMap<String, Vec<Call>>,
+    /// The readers that show a change only on the connection that made it.
+    pub(crate) per_connection: BTreeSet<String>,
+    /// The readers whose results an orderly restart of the server resets.
+    pub(crate) lost_on_restart: BTreeSet<String>,
+    /// Whether the source of effects is anything but a list to which a call adds one entry.
+    pub(crate) has_irregular_effects: bool,
+    /// The directory of generated paths.
+    pub(crate) directory: Option<String>,
+    pub(crate) exemptions: Exemptions,
+    /// Whether `own-answer` had anything to compare.
+    pub(crate) has_echo: bool,
+    pub(crate) exchanges: Exchanges,
+}
+
+impl Survey {
+    fn usages_of<'a>(&'a self, tool: &'a str) -> impl Iterator<Item = &'a Usage> {
+        self.usages.iter().filter(move |usage| usage.call.tool == tool)
+    }
+
+    pub(crate) fn changes_state(&self, tool: &str) -> bool {
+        self.usages_of(tool).any(|usage| !usage.shown_by.is_empty())
+    }
+
+    pub(crate) fn shows_state(&self) -> bool {
+        self.usages.iter().any(|usage| !usage.shown_by.is_empty())
+    }
+
+    /// Whether a tool looks like a reader and was not seen to change the state.
+    pub(crate) fn only_reads(&self, tool: &str) -> bool {
+        !self.changes_state(tool) && self.usages_of(tool).any(|usage| usage.role == Role::Reader)
+    }
+
+    /// The tools that may have effects, including those that never succeeded.
+    pub(crate) fn writers(&self) -> impl Iterator<Item = &String> {
+        let working = self.usages.iter().map(|usage| &usage.call.tool);
+        let refused = self.refusals.iter().filter(|(_, (role, _))| *role != Role::Reader);
+        let all =
+            working.filter(|tool| !self.only_reads(tool)).chain(refused.map(|(tool, _)| tool));
+        all.collect::<BTreeSet<_>>().into_iter()
+    }
+
+    /// Whether a call has a path in the server's directory as an argument.
+    pub(crate) fn names_file(&self, call: &Call) -> bool {
+        let mut texts = call.arguments.0.values().filter_map(|value| value.as_str());
+        self.directory
+            .as_ref()
+            .is_some_and(|directory| texts.any(|text| text.starts_with(directory)))
+    }
+
+    pub(crate) fn reads_after(&self, tool: &str) -> &[Call] {
+        self.linked_reads.get(tool).map_or(&[], Vec::as_slice)
+    }
+
+    /// Appends `call` after the calls that its links need and that neither `calls` nor `elsewhere` has.
+    pub(crate) fn push_with_sources(&self, calls: &mut Vec<Call>, elsewhere: &[Call], call: &Call) {
+        self.push_within(DEPTH_MAX, calls, elsewhere, call);
+    }
+
+    fn push_within(&self, depth: usize, calls: &mut Vec<Call>, elsewhere: &[Call], call: &Call) {
+        for Link { tool, nth, .. } in Link::all_in(call).into_iter().filter(|_| depth > 0) {
+            let Some(source) = self.usages_of(&tool).next() else { continue };
+            let all = calls.iter().chain(elsewhere).chain(&self.setup);
+            for _ in all.filter(|earlier| earlier.tool == tool).count()..nth {
+                self.push_within(depth - 1, calls, elsewhere, &source.call);
+            }
+        }
+        calls.push(call.clone());
+    }
+
+    /// A call after those that create its own records.
+    pub(crate) fn with_sources(&self, call: &Call) -> Vec<Call> {
+        let mut calls = Vec::new();
+        self.push_with_sources(&mut calls, &[], call);
+        calls
+    }
+}

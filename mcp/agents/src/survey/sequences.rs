@@ -1,0 +1,83 @@
+//! Workloads from the calls that succeeded in a survey.
+
+use std::sync::Arc;
+
+use holdover::proptest::collection::vec;
+use holdover::proptest::sample::select;
+use holdover::proptest::strategy::{BoxedStrategy, Strategy as _, Union};
+
+use super::findings::{Survey, Usage};
+use super::guess::apply;
+use crate::call::Call;
+use crate::link::Link;
+use crate::tool::Role;
+
+/// How much more often a tool that changes the state is called.
+const CHANGE_WEIGHT: u32 = 6;
+
+/// A call to each tool that changes the state, or else to every tool, with records of its own.
+///
+/// Deletions come first, so that they remove no evidence. The search starts with the last calls,
+/// so those are the ones that a retry would repeat.
+pub(crate) fn tour(survey: &Survey) -> Vec<Call> {
+    let mut usages: Vec<_> = survey.usages.iter().collect();
+    usages.retain(|usage| !usage.shown_by.is_empty() || !survey.shows_state());
+    if usages.iter().all(|usage| usage.overlay.is_some()) {
+        usages.sort_by_key(|usage| (usage.role != Role::Deleter, usage.accumulates));
+    }
+    let calls = usages.into_iter().flat_map(|usage| survey.with_sources(&usage.call));
+    survey.setup.iter().cloned().chain(calls).collect()
+}
+
+/// Two agents that each create a record, and then update the same one if a tool does that.
+pub(crate) fn race(survey: &Survey) -> Vec<Vec<Call>> {
+    let changes = || survey.usages.iter().filter(|usage| !usage.shown_by.is_empty());
+    let is_update =
+        |usage: &&Usage| usage.role != Role::Deleter && !Link::all_in(&usage.call).is_empty();
+    let update = changes().filter(is_update).min_by_key(|usage| !usage.accumulates);
+    let calls: Vec<_> =
+        changes().next().into_iter().chain(update).map(|usage| usage.call.clone()).collect();
+    let mut agents = with_sources(survey, &[calls.clone(), calls]);
+    // With a record of its own, the second agent would not update that of the first.
+    if let Some(update) = update {
+        agents[1] =
+            with_sources(survey, &[agents[0].clone(), vec![update.call.clone()]]).swap_remove(1);
+        agents[1].extend(changes().next().map(|usage| usage.call.clone()));
+    }
+    agents
+}
+
+/// Up to three calls for each of up to `agents` agents. `generated` varies the arguments of a tool.
+pub(crate) fn random(
+    survey: &Arc<Survey>,
+    agents: usize,
+    generated: &dyn Fn(&str) -> Option<BoxedStrategy<Call>>,
+) -> BoxedStrategy<Vec<Vec<Call>>> {
+    let calls_like = |usage: &Usage| {
+        let known = select([std::slice::from_ref(&usage.call), &usage.variations].concat()).boxed();
+        if usage.shown_by.is_empty() {
+            // Other arguments could make it run for longer than any timeout.
+            return (1, known);
+        }
+        let varied = usage.overlay.clone().zip(generated(&usage.call.tool));
+        let varied = varied
+            .map(|(overlay, calls)| calls.prop_map(move |call| apply(&overlay, &call)).boxed());
+        (CHANGE_WEIGHT, Union::new([known].into_iter().chain(varied)).boxed())
+    };
+    let (call, survey) =
+        (Union::new_weighted(survey.usages.iter().map(calls_like).collect()), Arc::clone(survey));
+    vec(vec(call, 1..4), 1..=agents).prop_map(move |agents| with_sources(&survey, &agents)).boxed()
+}
+
+/// Adds the setup and the calls that links need. A later agent shares the records of earlier ones.
+fn with_sources(survey: &Survey, agents: &[Vec<Call>]) -> Vec<Vec<Call>> {
+    let mut completed: Vec<Vec<Call>> = Vec::new();
+    for wanted in agents {
+        let (mut calls, elsewhere) = (Vec::new(), completed.concat());
+        for call in wanted {
+            survey.push_with_sources(&mut calls, &elsewhere, call);
+        }
+        completed.push([survey.setup.clone(), calls].concat());
+    }
+    completed
+}
