@@ -6,9 +6,13 @@ use std::fs;
 
 use super::{folder, holdover, text};
 
-/// Replays one call to `pay` without faults. `on_timeout` is a line of the plan.
+/// A saved plan without `on_timeout`. A handwritten one would get the default.
+const RELEASED: &str =
+    "[expected]\nfinding = 'none'\nexplanation = ''\nversion = '0.1.0'\ndigest = '0'";
+
+/// Replays one call to `pay` without faults. `ending` completes the plan's workload.
 #[track_caller]
-fn expect_with(on_timeout: &str, server: &str, code: i32, part: &str) {
+fn expect_with(ending: &str, server: &str, code: i32, part: &str) {
     let folder = folder();
     let words: Vec<_> = server.split(' ').collect();
     let endpoint =
@@ -30,7 +34,7 @@ fn expect_with(on_timeout: &str, server: &str, code: i32, part: &str) {
         [plan.work]
         system_file = 'holdover.toml'
         calls = [[{{ tool = 'pay', arguments = {{ order = '' }} }}]]
-        {on_timeout}"
+        {ending}"
     );
     let server_text = include_str!("servers/protocol.py");
     for (name, text) in
@@ -54,19 +58,19 @@ fn expect(server: &str, code: i32, part: &str) {
 fn an_effect_can_follow_its_cancellation() {
     for transport in ["stdio", "session"] {
         expect(&format!("{transport} cancel buggy"), 1, "done-once");
-        expect(&format!("{transport} cancel"), 0, "unanswered");
+        expect(&format!("{transport} cancel"), 0, "Unanswered {");
     }
 }
 
 #[test]
 fn an_agent_may_disconnect_without_cancelling() {
-    expect_with("on_timeout = 'disconnect'", "stdio cancel buggy", 0, "unanswered");
+    expect_with("on_timeout = 'disconnect'", "stdio cancel buggy", 0, "Unanswered {");
 }
 
 #[test]
 fn a_stateless_retry_has_a_new_id() {
     expect("stateless ids buggy", 1, "done-once");
-    expect("stateless ids", 0, "unanswered");
+    expect("stateless ids", 0, "Unanswered {");
 }
 
 #[test]
@@ -77,19 +81,19 @@ fn an_unknown_method_is_a_final_error() {
 #[test]
 fn an_agent_ends_its_session() {
     expect("session end buggy", 1, "done-once");
-    expect("session end", 0, "done");
+    expect("session end", 0, "Done {");
 }
 
 #[test]
 fn a_response_names_the_task_of_its_request() {
-    expect("stdio task", 0, "done");
-    expect_with("", "stdio task", 0, "unknown task");
+    expect("stdio task", 0, "Done {");
+    expect_with(RELEASED, "stdio task", 0, "unknown task");
 }
 
 #[test]
 fn progress_extends_the_timeout_up_to_a_bound() {
-    expect("stdio progress", 0, "done");
-    expect("session progress", 0, "done");
+    expect("stdio progress", 0, "Done {");
+    expect("session progress", 0, "Done {");
     expect("session silent", 1, "keeps retrying pay: no response within the timeout of 1 s");
     expect("session endless", 1, "pay: progress but no response for 10 times the timeout of 1 s");
 }
@@ -97,6 +101,6 @@ fn progress_extends_the_timeout_up_to_a_bound() {
 #[test]
 fn agents_of_released_plans_send_nothing_new() {
     for server in ["stdio cancel buggy", "stateless ids buggy", "session end buggy"] {
-        expect_with("", server, 0, "done");
+        expect_with(RELEASED, server, 0, "Done {");
     }
 }
