@@ -280,7 +280,7 @@ impl Client {
             // Only `tasks/cancel` may cancel a task, and its id has not arrived.
             (None, _) if creates_task => {}
             (None, Channel::Http(http)) if self.handshake == Handshake::Discover => {
-                http.close_streams()
+                http.close_streams();
             }
             (None, _) => {
                 let params = json!({ "requestId": id, "reason": "The request timed out." });

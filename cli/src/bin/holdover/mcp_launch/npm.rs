@@ -100,9 +100,9 @@ fn roots(search: &Search) -> Vec<PathBuf> {
         .filter_map(|node| Some(node.canonicalize().ok()?.parent()?.parent()?.to_owned()));
     let of_path = search.path.iter().filter_map(|entry| Some(entry.parent()?.to_owned()));
     let global = configured.into_iter().flatten().chain(of_node).chain(of_path);
-    let caches = ["npm_config_cache", "NPM_CONFIG_CACHE"].map(|name| user_directory(name, ".npm"));
+    let stores = ["npm_config_cache", "NPM_CONFIG_CACHE"].map(|name| user_directory(name, ".npm"));
     let mut cached: Vec<_> =
-        caches.iter().flatten().flat_map(|cache| entries(&cache.join("_npx"))).collect();
+        stores.iter().flatten().flat_map(|cache| entries(&cache.join("_npx"))).collect();
     cached.sort_by_cached_key(|directory| {
         std::cmp::Reverse(fs::metadata(directory).and_then(|it| it.modified()).ok())
     });

@@ -190,9 +190,9 @@ impl System for ProgramSystem {
             None => Just(None).boxed(),
         };
         (calls, time, on_timeout).prop_map(move |(calls, start_time, on_timeout)| Work {
-            on_timeout,
             start_time,
             calls,
+            on_timeout,
             ..work.clone()
         })
     }
