@@ -179,6 +179,16 @@ fn uvx_is_replaced_with_the_installed_package() {
 }
 
 #[test]
+fn uv_run_uses_the_projects_environment() {
+    let files = ["shop/pyproject.toml", "shop/.venv/bin/python", "shop/main.py"];
+    let folder = project(&files.map(|name| (name, "")));
+    let server = &hosts(folder.path(), "-- uv --directory shop run --frozen main.py -v")["server"];
+    assert_eq!(*server, json!({ "command": [".venv/bin/python", "main.py", "-v"], "cwd": "shop" }));
+    let other = hosts(folder.path(), "-- uv --directory shop run --with extra main.py");
+    assert_eq!(other["server"]["command"][0], "uv");
+}
+
+#[test]
 fn a_database_replaces_the_configured_one() {
     let config = r#"{"mcpServers": {"shop": {"command": "shop",
         "args": ["--db=postgresql+asyncpg://me:hidden@localhost:5433/shop", "${REDIS_URL}"],

@@ -70,12 +70,12 @@ impl Arguments {
                 launch.server_keys.insert("secrets-from".into(), source);
                 launch.configure(&server, &mut variables, &here)?
             }
-            None => here,
+            None => here.clone(),
         };
         launch.redirect_urls(&mut variables);
         let path = variables.get("PATH").cloned().flatten().or_else(|| env::var("PATH").ok());
         let search = Search::new(directory, &path.unwrap_or_default());
-        launch.replace_runner(&search, self.config.is_some())?;
+        launch.replace_runner(&search, &here, self.config.is_some())?;
         if variables.is_empty() {
             launch.server_keys.remove("secrets-from");
         }
@@ -161,7 +161,12 @@ impl Launch {
     }
 
     /// Replaces a package runner, which would need the network, with the installed executable.
-    fn replace_runner(&mut self, search: &Search, is_configured: bool) -> Result<(), String> {
+    fn replace_runner(
+        &mut self,
+        search: &Search,
+        here: &Path,
+        is_configured: bool,
+    ) -> Result<(), String> {
         let mut words: Vec<_> = self.command.iter().map(String::as_str).collect();
         // A configuration that is shared with Windows.
         if let ["cmd" | "cmd.exe", "/c", _, ..] = words[..] {
@@ -172,6 +177,14 @@ impl Launch {
             ("npx", rest) | ("npm", ["exec", rest @ ..]) => npm::resolve(rest, search)?,
             ("uvx", rest) | ("uv", ["tool", "run", rest @ ..]) => {
                 python::resolve(rest, "uv tool", search)?
+            }
+            ("uv", rest) => {
+                python::resolve_in_project(rest, search).map(|(installed, directory)| {
+                    if directory != search.directory {
+                        self.server_keys.insert("cwd".into(), json!(relative(&directory, here)));
+                    }
+                    installed
+                })
             }
             ("pipx", ["run", rest @ ..]) => python::resolve(rest, "pipx", search)?,
             ("docker" | "podman", ["run", ..]) if is_configured => {

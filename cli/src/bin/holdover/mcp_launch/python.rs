@@ -1,10 +1,10 @@
-//! Finds the installed executable that `uvx` or `pipx run` would run.
+//! Finds the installed executable that `uvx`, `uv run` or `pipx run` would run.
 
 use std::env;
 use std::path::{Path, PathBuf};
 
 use super::package::{
-    Candidate, Installed, Options, Request, Search, entries, quoted, user_directory,
+    Candidate, Installed, Options, Request, Search, entries, quoted, relative, user_directory,
 };
 
 const OPTIONS_WITH_VALUE: [&str; 26] = [
@@ -80,6 +80,41 @@ pub(super) fn resolve(
     let request =
         Request { package, version, arguments: options.arguments, remedy: remedy.join(" ") };
     request.choose(candidates, search).map(Some)
+}
+
+/// Resolves the words after `uv`, if they run something in a project's existing environment. Also
+/// returns the working directory. `uv` itself handles the other forms, if it needs no download.
+pub(super) fn resolve_in_project(words: &[&str], search: &Search) -> Option<(Installed, PathBuf)> {
+    const WITH_VALUE: [&str; 2] = ["--directory", "--project"];
+    const FLAGS: [&str; 7] =
+        ["--frozen", "--locked", "--no-dev", "--no-sync", "--offline", "--quiet", "-q"];
+    let global = Options::parse(words, &WITH_VALUE).filter(|options| options.operand == "run")?;
+    let run = Options::parse(global.arguments, &WITH_VALUE)?;
+    let is_known = |word: &&str| {
+        let name = word.split('=').next().unwrap_or_default();
+        !name.starts_with('-') || WITH_VALUE.contains(&name) || FLAGS.contains(&name)
+    };
+    if !words[..words.len() - run.arguments.len()].iter().all(is_known) {
+        return None;
+    }
+    let option = |name| run.values(&[name]).pop().or(global.values(&[name]).pop()).unwrap_or(".");
+    let directory = search.directory.join(option("--directory")).canonicalize().ok()?;
+    let project = directory.join(option("--project")).canonicalize().ok()?;
+    let project = project.ancestors().find(|path| path.join("pyproject.toml").is_file())?;
+    let script = std::fs::read_to_string(directory.join(run.operand)).ok();
+    let script =
+        script.filter(|_| Path::new(run.operand).extension().is_some_and(|end| end == "py"));
+    // A script with inline metadata has an environment of its own.
+    if script.as_ref().is_some_and(|text| text.contains("# /// script")) {
+        return None;
+    }
+    let name = if script.is_some() { "python" } else { run.operand };
+    let executable = Some(project.join(".venv/bin").join(name)).filter(|file| file.is_file())?;
+    let file = relative(&executable, &directory);
+    let operands = script.iter().map(|_| run.operand).chain(run.arguments.iter().copied());
+    let command = std::iter::once(&*file).chain(operands).map(str::to_owned).collect();
+    let name = project.file_name()?.to_string_lossy().into_owned();
+    Some((Installed { command, name, description: file }, directory))
 }
 
 fn without_credentials(url: &str) -> String {
