@@ -163,7 +163,8 @@ impl Arguments {
         Self { source: source.into(), ..self }
     }
 
-    /// Ends a sweep of the default length early if it takes longer than `limit`.
+    /// Ends a sweep of the default length early if it takes longer than `limit`, and shrinks each
+    /// failure for a quarter of that.
     #[doc(hidden)]
     #[must_use]
     pub fn with_default_limit(self, limit: Duration) -> Self {
@@ -443,7 +444,9 @@ fn examples(arguments: &Arguments, outcome: &Outcome) -> Vec<Example> {
     if outcome.failures.is_empty() {
         return Vec::new();
     }
-    let effort = (!arguments.no_shrink).then(|| match arguments.shrink_seconds {
+    let is_default = arguments.seeds.is_none() && arguments.duration.is_none();
+    let default = arguments.default_limit.filter(|_| is_default).map(|limit| limit.as_secs() / 4);
+    let effort = (!arguments.no_shrink).then(|| match arguments.shrink_seconds.or(default) {
         // The sweep limits the number of runs.
         None if outcome.sweep.has_programs() => Effort::runs(u64::MAX),
         seconds => Effort::seconds(seconds.unwrap_or(10)),

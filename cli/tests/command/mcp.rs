@@ -26,7 +26,10 @@ while read -r line; do
     *tools/list*) result='{"tools":[{"name":"pay","inputSchema":{"properties":{"order":{"type":"string"}},"required":["order"]}},{"name":"list","inputSchema":{}}]}' ;;
     *'"list"'*) result='{"structuredContent":{"orders":['${paid#,}']}}' ;;
     refuses*'"pay"'*) result='{"isError":true,"content":[{"type":"text","text":"no such order"}]}' ;;
-    leaks*'"pay"'*) result='{"structuredContent":{"order":"'$API_KEY'"}}' ;;
+    # The survey's calls are not the first request of their connection, so it sees no wrong response.
+    leaks*'"pay"'*)
+      [ "${id%%,*}" = 1 ] && order='"agent-9-9/'$API_KEY'"'
+      result='{"structuredContent":{"order":'$order'}}' ;;
     tells*'"pay"'*) result='{"isError":true,"content":[{"type":"text","text":"'$API_KEY'"}]}' ;;
     mute*'"pay"'*) result='{"content":[]}' ;;
     *'"pay"'*)
@@ -108,7 +111,10 @@ fn a_pass_needs_a_successful_call_and_a_comparison() {
         1,
         &["not checked", "REQUIRED and never reached: own-answer"],
     );
-    let output = holdover(folder.path(), &words("mcp --tool pay --seeds 1 --json -- sh shop.sh"));
+    let output = holdover(
+        folder.path(),
+        &words("mcp --tool pay --no-state-check --seeds 1 --json -- sh shop.sh"),
+    );
     assert!(output.status.success() && text(&output.stderr).contains("done-once is not checked"));
     assert_eq!(json(&output)["occurrences"]["succeeded:pay"], 1);
     assert!(
@@ -196,7 +202,7 @@ fn a_secret_is_in_no_output_and_replay_takes_it_again() {
     };
     let report = sweep(&format!("--env API_KEY={SECRET} --html a.html --junit a.xml"));
     assert!(
-        report.contains("has order \"<env:API_KEY>\"") && report.contains("debug=1"),
+        report.contains("has order \"agent-9-9/<env:API_KEY>\"") && report.contains("debug=1"),
         "{report}"
     );
     sweep("--env API_KEY --json --shard 1/1 --store store");

@@ -20,6 +20,7 @@ mod launchers;
 mod mcp;
 mod mcp_launch;
 mod mcp_protocol;
+mod mcp_state;
 mod pictures;
 mod prepared_data;
 mod proxy_faults;

@@ -23,8 +23,8 @@ use crate::tool::Tool;
 /// The delay before a retry.
 pub(crate) const PAUSE: Duration = Duration::from_millis(100);
 
-/// The first wait for the call that a link refers to.
-const LINK_PAUSE: Duration = Duration::from_millis(1);
+/// The shortest wait for the call that a link refers to. It grows with the time already waited.
+const LINK_PAUSE: Duration = Duration::from_micros(500);
 
 /// The number of refusals after which a call is abandoned.
 const REFUSALS_MAX: usize = 10;
@@ -85,17 +85,18 @@ impl Agent {
         earlier: &Mutex<Exchanges>,
     ) {
         let earlier = || earlier.lock().unwrap_or_else(PoisonError::into_inner);
-        let (call, mut pause) = (self.prepare(id, planned), LINK_PAUSE);
+        let (call, mut waited) = (self.prepare(id, planned), Duration::ZERO);
         let (call, sources) = loop {
             let resolved = earlier().resolve_for(id.agent, &call, self.schema_of(&call.tool));
             match resolved {
                 Some(resolved) => break resolved,
-                None if pause > 2 * self.options.timeout => return,
+                None if waited > 6 * self.options.timeout => return,
                 // Connecting first lets the agents' calls to one record overlap.
                 None => self.reconnect().await,
             }
+            let pause = LINK_PAUSE.max(waited / 100);
             sleep(pause).await;
-            pause *= 2;
+            waited += pause;
         };
         if !sources.is_empty() {
             emit(Linked { call: id, to: sources });

@@ -73,10 +73,13 @@ impl Tool {
         let is_key = |(name, schema): &(&String, &Value)| {
             let description = schema["description"].as_str().unwrap_or_default();
             let text = format!("{} {description}", words::of_name(name).join(" ")).to_lowercase();
-            schema["type"] != "boolean"
-                && ["idempoten", "dedup", "client token", "client request"]
-                    .iter()
-                    .any(|sign| text.contains(sign))
+            let is_retry_id = self.is_idempotent()
+                && (text.starts_with("request id") || text.starts_with("operation id"));
+            is_retry_id
+                || schema["type"] != "boolean"
+                    && ["idempoten", "dedup", "client token", "client request"]
+                        .iter()
+                        .any(|sign| text.contains(sign))
         };
         self.schema()["properties"].as_object()?.iter().find(is_key).map(|(name, _)| name.as_str())
     }

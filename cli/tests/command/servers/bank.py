@@ -21,7 +21,13 @@ def tool(name, hints=None, **properties):
 
 TOOLS = [
     tool("close_account", id=ID),
-    tool("add_credit", {"idempotentHint": "hinted" in TRAITS}, id=ID, amount=INTEGER, **KEY),
+    tool(
+        "add_credit",
+        {"idempotentHint": "hinted" in TRAITS},
+        id=ID,
+        amount=INTEGER,
+        **KEY,
+    ),
     tool("create_account", owner=STRING),
     tool("send_statement", address=STRING),
 ]
@@ -106,7 +112,10 @@ def call(name, arguments):
             text = describe(name, execute(name, arguments))
     except (OSError, StopIteration) as error:
         text = f"Error: {error!r}"
-        return {"content": [{"type": "text", "text": text}], "isError": "prose" not in TRAITS}
+        return {
+            "content": [{"type": "text", "text": text}],
+            "isError": "prose" not in TRAITS,
+        }
     return {"content": [{"type": "text", "text": text}]}
 
 
@@ -120,9 +129,16 @@ def respond(request):
     if method == "tools/call":
         return response | {"result": call(params["name"], params["arguments"])}
     if method.startswith("resources/") and "resource" in TRAITS:
-        result = {"resources": [], "resourceTemplates": [{"uriTemplate": "bank://{id}"}]}
+        result = {
+            "resources": [],
+            "resourceTemplates": [{"uriTemplate": "bank://{id}"}],
+        }
         if method == "resources/read":
-            found = [one for one in load()["accounts"] if params["uri"] == f"bank://{one['id']}"]
+            found = [
+                one
+                for one in load()["accounts"]
+                if params["uri"] == f"bank://{one['id']}"
+            ]
             result = {"contents": [{"text": json.dumps(found)}]}
         return response | {"result": result}
     return response | {"error": {"code": -32601, "message": "Method not found"}}

@@ -256,7 +256,10 @@ impl Judge for StateCheck {
             .map(|tool| (format!("{DONE_ONCE}: effect of {tool}"), self.compared.contains(tool)));
         let obstacle =
             self.obstacle.map(|why| (format!("{DONE_ONCE}: state of a run if {why}"), false));
-        let retries = (format!("{SAFE_TO_RETRY}: state to compare"), !self.compared.is_empty());
+        let is_retried =
+            |entry: &Entry| entry.attempts > 1 && self.compared.contains(&entry.exchange.call.tool);
+        let retries =
+            (format!("{SAFE_TO_RETRY}: retried call"), self.history.entries.iter().any(is_retried));
         effects.chain(obstacle).chain([retries]).collect()
     }
 

@@ -28,8 +28,8 @@ use crate::words::{self, is_among};
 const PAUSE: Duration = Duration::from_millis(1500);
 
 /// The number of guesses for one tool, and of those that may succeed without a visible effect.
-const GUESSES_MAX: usize = 16;
-const IDLE_GUESSES_MAX: usize = 6;
+const GUESSES_MAX: usize = 24;
+const IDLE_GUESSES_MAX: usize = 12;
 
 const RUN_TIME_MAX: Duration = Duration::from_secs(7200);
 

@@ -14,13 +14,18 @@ use crate::tool::{Role, Tool};
 use crate::words::{self, is_among};
 
 /// The last words of the names of fields that identify a record.
-const KEYS: &str = "id uuid uid guid key name slug number path uri handle token ref code";
+const KEYS: &str =
+    "id uuid uid guid key name slug number path uri handle token ref code version revision etag";
 const ENDPOINTS: &str = "from to source src target parent old";
 const PATHS: &str = "path file filename filepath dir directory folder";
 const ROOTS: &str = "repo repository root workspace project cwd";
 
 /// The number of earlier tools whose values one tool is tried with.
 const SOURCES_MAX: usize = 8;
+
+/// The number of ways to name a record that are also tried with examples and optional arguments.
+const LIKELY_BINDINGS: usize = 4;
+
 const PAGE_SIZE: u64 = 100;
 
 /// Values for some arguments, by JSON pointer.
@@ -303,16 +308,31 @@ impl Guesser<'_> {
             .collect();
         bound.sort_by_key(|choices| Reverse((choices[0].0, choices[2].0)));
         let bound = bound.into_iter().take(SOURCES_MAX).flatten().map(|(_, overlay)| overlay);
-        let mut bindings: Vec<_> = bound.filter(|overlay| !overlay.is_empty()).collect();
+        let mut bindings = Vec::new();
+        for overlay in bound {
+            if !overlay.is_empty() && !bindings.contains(&overlay) {
+                bindings.push(overlay);
+            }
+        }
         // A generated id that happens to exist would make the call depend on the others.
         let names_record = keys.iter().any(|slot| {
             ends_among(&slot.name, "id") || slot.name.len() > 1 || has_among(&slot.name, ENDPOINTS)
         });
         let is_fresh = matches!(role, Role::Creator | Role::Unknown) && !names_record;
-        bindings.insert(if is_fresh { 0 } else { bindings.len() }, Overlay::new());
-        let mut guesses = Vec::new();
-        for extra in [Overlay::new(), self.examples(), self.optional()] {
-            for binding in &bindings {
+        bindings.insert(
+            if is_fresh { 0 } else { bindings.len().min(LIKELY_BINDINGS - 1) },
+            Overlay::new(),
+        );
+        let (likely, others) = bindings.split_at(bindings.len().min(LIKELY_BINDINGS));
+        let (none, mut guesses) = (Overlay::new(), Vec::new());
+        let groups = [
+            (&none, likely),
+            (&self.examples(), likely),
+            (&self.optional(), likely),
+            (&none, others),
+        ];
+        for (extra, bindings) in groups {
+            for binding in bindings {
                 let guess = [&extra[..], &common, binding].concat();
                 if !guesses.contains(&guess) {
                     guesses.push(guess);

@@ -29,22 +29,15 @@ pub(crate) fn tour(survey: &Survey) -> Vec<Call> {
     survey.setup.iter().cloned().chain(calls).collect()
 }
 
-/// Two agents that each create a record, and then update the same one if a tool does that.
+/// Two agents that update the same record, if a tool does that, and then each create one.
 pub(crate) fn race(survey: &Survey) -> Vec<Vec<Call>> {
     let changes = || survey.usages.iter().filter(|usage| !usage.shown_by.is_empty());
     let is_update =
         |usage: &&Usage| usage.role != Role::Deleter && !Link::all_in(&usage.call).is_empty();
     let update = changes().filter(is_update).min_by_key(|usage| !usage.accumulates);
     let calls: Vec<_> =
-        changes().next().into_iter().chain(update).map(|usage| usage.call.clone()).collect();
-    let mut agents = with_sources(survey, &[calls.clone(), calls]);
-    // With a record of its own, the second agent would not update that of the first.
-    if let Some(update) = update {
-        agents[1] =
-            with_sources(survey, &[agents[0].clone(), vec![update.call.clone()]]).swap_remove(1);
-        agents[1].extend(changes().next().map(|usage| usage.call.clone()));
-    }
-    agents
+        update.into_iter().chain(changes().next()).map(|usage| usage.call.clone()).collect();
+    with_sources(survey, &[calls.clone(), calls])
 }
 
 /// Up to three calls for each of up to `agents` agents. `generated` varies the arguments of a tool.

@@ -28,6 +28,7 @@ const STDIO_PORT: u16 = 1023;
 #[derive(Clone)]
 pub(super) struct Agents {
     pub(super) hosts: Vec<String>,
+    pub(super) servers: Vec<String>,
     pub(super) workload: Arc<Workload>,
     variables: Variables,
 }
@@ -91,9 +92,11 @@ impl Agents {
         let lenient = Options { connector: Arc::new(lenient), ..options.clone() };
         let listing = Listing::read(&lenient, install.clone())
             .map_err(|problem| format!("cannot list the tools: {problem}"));
+        let servers = options.servers.clone();
         let workload = listing.and_then(|listing| Workload::new(options, listing, install));
         Ok(Some(Self {
             hosts,
+            servers,
             workload: workload
                 .map_err(|problem| locate(Invalid::at("mcp", variables.mask(&problem))))?,
             variables: variables.clone(),

@@ -7,19 +7,25 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use holdover::events::text::{one_line, shell_word};
+use holdover::fault::{DiskFault, Fault, PlannedFault, Trigger};
 use holdover::plan::{Plan, PlanError};
 use holdover::process::{Assertion, Launcher, LauncherWatch};
 use holdover::rule::comparable_output;
+use holdover::run::watchdog;
 use holdover::search::{FirstRun, Guide, Matrix, Mix, Profile, Targets};
 use holdover::sweep::Sweep;
 use holdover::system::{AnySystem, Environment};
 use holdover::world::Sight;
 use holdover::world::guest::OutputLine;
 use holdover_mcp_agents::{DONE_ONCE, OWN_ANSWER, SAFE_TO_RETRY};
+use serde_json::Value;
 
 /// How much of each host's output is shown.
 const TAIL_LINES: usize = 20;
 const LINE_CHARS_MAX: usize = 300;
+
+const RACE_WRITE_US: u64 = 5_000;
+const RACE_US: u64 = 10_000_000;
 
 pub(super) struct Baseline {
     pub(super) system: AnySystem,
@@ -136,7 +142,36 @@ impl Baseline {
 
     /// A sweep of only this run, for the usual reports.
     pub(super) fn sweep(&self) -> Sweep {
-        let guide = Arc::new(OnePlan(self.first.plan.clone()));
+        self.sweep_of(self.first.plan.clone())
+    }
+
+    /// Runs a workload whose clients act in lockstep, and returns a sweep of it if it fails. Writes on
+    /// `servers` take a few milliseconds, as on a real disk, so that the clients' requests overlap.
+    pub(super) fn failing_race(
+        &self,
+        work: Value,
+        servers: &[String],
+        hang_after: Duration,
+    ) -> Option<Sweep> {
+        let slow = |host: &String| PlannedFault {
+            trigger: Trigger::At { at_us: 0 },
+            fault: Fault::Disk(DiskFault::Slow {
+                host: host.clone(),
+                by_us: RACE_WRITE_US,
+                for_us: RACE_US,
+            }),
+        };
+        let mut plan =
+            Plan { work, faults: servers.iter().map(slow).collect(), ..self.first.plan.clone() };
+        if self.system.admits(&plan).is_err() {
+            plan.faults.clear();
+        }
+        watchdog::run(&self.system, &plan, hang_after, |_| ()).ok()?.finding?;
+        Some(self.sweep_of(plan))
+    }
+
+    fn sweep_of(&self, plan: Plan) -> Sweep {
+        let guide = Arc::new(OnePlan(plan));
         let sweep = Sweep::guided(self.system.clone(), guide, Profile::default());
         Sweep { situations: Vec::new(), ..sweep }.runs(1).mix(Mix {
             matrix: 1,

@@ -116,6 +116,17 @@ fn sweep_system(
         preparation.note("warning: nothing can be checked, because no response repeats an argument and no read shows a change");
         arguments = arguments.with_default_runs(1);
     }
+    if let Some((work, servers)) = system.race() {
+        preparation.begin("running two agents at the same time");
+        if let Some(sweep) = baseline.failing_race(serde_json::json!(work), servers, hang_after) {
+            drop(preparation);
+            note(
+                "Two agents that call at the same time break a rule, so no other fault was injected. To test the rest, use one agent (--agents 1).\n",
+            );
+            arguments.run_unshrunk(&sweep.hang_after(hang_after))?;
+            return Ok(Verdict::Found);
+        }
+    }
     preparation.begin("finding the system's requests and timeouts");
     let mut sweep = sweep_after(&baseline, system, erase)?;
     drop(preparation);

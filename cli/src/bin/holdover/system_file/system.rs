@@ -109,6 +109,12 @@ impl ProgramSystem {
         self.agents.iter().flat_map(|agents| agents.situations(self.has_own_rules())).collect()
     }
 
+    /// A workload in which two agents change the state at the same time, and their servers.
+    pub(super) fn race(&self) -> Option<(Work, &[String])> {
+        let agents = self.agents.as_ref()?;
+        Some((Work { calls: agents.concurrent()?, ..self.work.clone() }, &agents.servers))
+    }
+
     fn has_own_rules(&self) -> bool {
         self.event_rules.len() + self.command_rules.len() + self.assertions.len() > 0
     }
@@ -217,9 +223,7 @@ impl System for ProgramSystem {
 
     fn variants(&self) -> Vec<Work> {
         let further = self.start_times.iter().skip(1);
-        let times = further.map(|time| Work { start_time: Some(*time), ..self.simplest() });
-        let concurrent = self.agents.iter().filter_map(Agents::concurrent);
-        times.chain(concurrent.map(|calls| Work { calls, ..self.work.clone() })).collect()
+        further.map(|time| Work { start_time: Some(*time), ..self.simplest() }).collect()
     }
 
     fn admit(&self, work: &Work) -> Result<(), String> {
@@ -277,6 +281,17 @@ impl System for ProgramSystem {
             work.system_file.clone_from(&self.work.system_file);
             work.system.clone_from(&self.work.system);
         }
+    }
+
+    fn tell(&self, work: &Work) -> Option<String> {
+        let hosts = &self.agents.as_ref().filter(|_| work.surveyed)?.hosts;
+        let lines = hosts.iter().zip(&work.calls).flat_map(|(host, calls)| {
+            calls
+                .iter()
+                .zip(1..)
+                .map(move |(call, number)| format!("work:  {host}-{number}: {call}\n"))
+        });
+        Some(lines.collect())
     }
 
     fn fixed(&self) -> &[&str] {
