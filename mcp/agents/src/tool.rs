@@ -9,7 +9,7 @@ const READ_VERBS: &str = "get list read search find show describe query fetch lo
 const CREATE_VERBS: &str = "create add new insert write set put save store push append register \
     open make post record remember upsert init";
 const UPDATE_VERBS: &str = "update edit modify change patch replace increment decrement assign mark \
-    complete close approve pay send transfer commit toggle run execute start stop publish";
+    complete close approve pay send transfer commit toggle run execute start stop publish subscribe";
 const DELETE_VERBS: &str =
     "delete remove drop clear purge reset pop move rename cancel archive forget expire flush";
 

@@ -381,7 +381,7 @@ impl Workload {
             matches!(self.expected(name, is_surveyed), None | Some(Expected::AtMostOne))
         });
         OwnAnswer::new(
-            self.tool_names(),
+            self.tool_names().filter(|name| !(is_surveyed && self.survey.only_reads(name))),
             getters.cloned().collect(),
             self.options.exempt_fields.clone(),
             is_surveyed.then(|| self.survey.exemptions.clone()),

@@ -6,7 +6,7 @@ mod search;
 pub(crate) mod snapshot;
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ use crate::agent::Agent;
 use crate::call::Call;
 use crate::discovery::Listing;
 use crate::effects::DONE_ONCE;
-use crate::link::{self, Exchanges, Link};
+use crate::link::{self, Exchange, Exchanges, Link};
 use crate::options::Options;
 use crate::placeholder::CallId;
 use crate::session::LocalFuture;
@@ -204,6 +204,25 @@ impl Judge for StateCheck {
         let entries = &self.history.entries;
         let changes_state = |entry: &Entry| self.survey.changes_state(&entry.exchange.call.tool);
         let has_key = |entry| self.tool_of(entry).and_then(Tool::idempotency_key).is_some();
+        let named: BTreeSet<_> = observed
+            .iter()
+            .filter(|one| !one.has_failed)
+            .flat_map(|one| CallId::mentioned_in(&one.text))
+            .collect();
+        let is_evident = |entry: &Entry| {
+            let Exchange { id, call, .. } = &entry.exchange;
+            let is_named_record = self.survey.creates_named_record(&call.tool)
+                && CallId::mentioned_in(&call.to_string()).contains(id);
+            if entry.is_acknowledged {
+                Some(true)
+            } else if !changes_state(entry) && !entry.has_open_attempt
+                || is_named_record && !named.contains(id)
+            {
+                Some(false)
+            } else {
+                None
+            }
+        };
         let mut search = Search {
             references: &self.references,
             pulse: world.pulse(),
@@ -213,7 +232,9 @@ impl Judge for StateCheck {
             has_key: entries.iter().map(has_key).collect(),
             reads: &reads.iter().map(|read| read.step.clone()).collect::<Vec<_>>(),
             observed: &observed,
-            varies: BTreeMap::new(),
+            is_evident: entries.iter().map(is_evident).collect(),
+            variation: None,
+            runs: BTreeSet::new(),
         };
         let explanation = search.explain();
         let evidence = |Difference { read, diff, .. }: &Difference| {

@@ -2,7 +2,7 @@
 //!
 //! Each sequence costs a reference run, so the likely ones come first. Most runs need only one.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use holdover::rule::Reference;
@@ -11,11 +11,15 @@ use holdover::world::Pulse;
 use super::history::History;
 use super::reference::{References, SAMPLES, Step};
 use super::snapshot::Snapshot;
+use crate::placeholder::CallId;
 use crate::words;
 
-/// The number of permitted sequences, and of those with a repeated call, that one search tries.
-const SEQUENCES_MAX: usize = 32;
-const REPEATS_MAX: usize = 12;
+/// The number of reference runs that one search may use. Cached ones count too, so that the verdict
+/// does not depend on earlier runs.
+const RUNS_MAX: usize = 24;
+
+/// The number of those that may have an immediate repeat.
+const REPEATS_MAX: usize = 6;
 
 /// A call is repeated at most this often in a sequence.
 const COPIES_MAX: usize = 4;
@@ -42,7 +46,7 @@ pub(super) enum Explanation {
     /// No sequence produces the state.
     None(Difference),
     /// The search could not be completed, for this reason.
-    Unknown(&'static str),
+    Unknown(Obstacle),
 }
 
 pub(super) struct Search<'a> {
@@ -55,26 +59,38 @@ pub(super) struct Search<'a> {
     pub(super) changes_state: Vec<bool>,
     /// Whether each entry has an idempotency key.
     pub(super) has_key: Vec<bool>,
+    /// Whether the state shows that each entry took effect, or that it did not.
+    pub(super) is_evident: Vec<Option<bool>>,
     pub(super) reads: &'a [Step],
     pub(super) observed: &'a [Snapshot],
-    /// By set of calls, whether the samples of its first sequence differ.
-    pub(super) varies: BTreeMap<Sequence, bool>,
+    /// How each read differs among the samples of the likeliest sequence, once that is known.
+    pub(super) variation: Option<Vec<Variation>>,
+    pub(super) runs: BTreeSet<(Sequence, usize)>,
 }
 
-const FAILED_REFERENCE: &str = "a fault-free run of the same calls fails";
+pub(super) enum Variation {
+    /// The samples are equal, and name these calls.
+    None(BTreeSet<CallId>),
+    /// The samples differ, but name the same calls.
+    Values,
+    Records,
+}
+
+/// The reason why a search ended without a result.
+type Obstacle = &'static str;
+
+const TOO_MANY_ORDERS: Obstacle = "its calls have too many possible orders";
 
 impl Search<'_> {
     pub(super) fn explain(&mut self) -> Explanation {
-        self.search().unwrap_or(Explanation::Unknown(FAILED_REFERENCE))
+        self.search().unwrap_or_else(Explanation::Unknown)
     }
 
-    fn search(&mut self) -> Option<Explanation> {
+    fn search(&mut self) -> Result<Explanation, Obstacle> {
         let (permitted, is_complete) = self.permitted();
-        let Some((_, likeliest)) = permitted.first() else {
-            return Some(Explanation::Unknown("it has too many calls"));
-        };
+        let (_, likeliest) = permitted.first().ok_or(TOO_MANY_ORDERS)?;
         let difference = match self.compare(likeliest, self.observed)? {
-            Ok(is_compared) => return Some(Explanation::Permitted(is_compared)),
+            Ok(is_compared) => return Ok(Explanation::Permitted(is_compared)),
             Err(difference) => difference,
         };
         let (firsts, others) =
@@ -83,7 +99,7 @@ impl Search<'_> {
         for sequences in [firsts, others] {
             for (_, sequence) in sequences {
                 if let Ok(is_compared) = self.compare(sequence, self.observed)? {
-                    return Some(Explanation::Permitted(is_compared));
+                    return Ok(Explanation::Permitted(is_compared));
                 }
             }
             // If an immediate repeat produces the state and the single call does not, the tool is
@@ -92,7 +108,7 @@ impl Search<'_> {
                 for (calls, repeated) in self.repeats(sequence).into_iter().take(repeats_left) {
                     repeats_left -= 1;
                     if self.compare(&repeated, self.observed)? == Ok(true) {
-                        return Some(Explanation::Repeated(calls, difference));
+                        return Ok(Explanation::Repeated(calls, difference));
                     }
                 }
             }
@@ -101,22 +117,18 @@ impl Search<'_> {
             self.late_repeats(sequence).into_iter().map(move |(call, late)| (sequence, call, late))
         });
         let late: Vec<_> = late.collect();
-        for (sequence, call, repeated) in late.iter().take(REPEATS_MAX) {
+        for (sequence, call, repeated) in &late {
             if self.compare(repeated, self.observed)? == Ok(true) {
                 // Without a key, a server cannot tell a late attempt from a new call.
                 let twice = self.sample(&with_copies(sequence, &[*call], 2), 0)?;
-                return Some(if !self.has_key[*call] && self.compare(sequence, &twice)?.is_ok() {
+                return Ok(if !self.has_key[*call] && self.compare(sequence, &twice)?.is_ok() {
                     Explanation::Permitted(true)
                 } else {
                     Explanation::Repeated(vec![*call], difference)
                 });
             }
         }
-        Some(if is_complete && late.len() <= REPEATS_MAX {
-            Explanation::None(difference)
-        } else {
-            Explanation::Unknown("its calls have too many possible orders")
-        })
+        if is_complete { Ok(Explanation::None(difference)) } else { Err(TOO_MANY_ORDERS) }
     }
 
     /// The sequences with each acknowledged call once and any other at most once, each with its rank
@@ -124,7 +136,8 @@ impl Search<'_> {
     fn permitted(&self) -> (Vec<(usize, Sequence)>, bool) {
         let entries = &self.history.entries;
         let calls = || (0..entries.len()).filter(|call| self.steps[*call].is_some());
-        let mut optional: Vec<_> = calls().filter(|call| !entries[*call].is_acknowledged).collect();
+        let mut optional: Vec<_> =
+            calls().filter(|call| self.is_evident[*call].is_none()).collect();
         optional.sort_by_key(|call| (!entries[*call].has_open_attempt, !self.changes_state[*call]));
         let mut is_complete = optional.len() <= OPTIONAL_MAX;
         optional.truncate(OPTIONAL_MAX);
@@ -134,17 +147,18 @@ impl Search<'_> {
         for subset in subsets {
             let is_chosen = |call: &usize| {
                 let position = optional.iter().position(|other| other == call);
-                entries[*call].is_acknowledged || position.is_some_and(|bit| subset >> bit & 1 == 1)
+                self.is_evident[*call] == Some(true)
+                    || position.is_some_and(|bit| subset >> bit & 1 == 1)
             };
             let chosen: Vec<_> = calls().filter(is_chosen).collect();
             let (orders, are_all) =
-                self.history.orders(&chosen, &|call| self.changes_state[call], SEQUENCES_MAX);
+                self.history.orders(&chosen, &|call| self.changes_state[call], RUNS_MAX);
             is_complete &= are_all;
             all.extend(orders.into_iter().enumerate());
         }
         all.sort_by_key(|(rank, _)| *rank);
-        is_complete &= all.len() <= SEQUENCES_MAX;
-        all.truncate(SEQUENCES_MAX);
+        is_complete &= all.len() <= RUNS_MAX;
+        all.truncate(RUNS_MAX);
         (all, is_complete)
     }
 
@@ -186,38 +200,59 @@ impl Search<'_> {
         all
     }
 
-    fn sample(&self, sequence: &[usize], index: usize) -> Option<Arc<[Snapshot]>> {
+    fn sample(&mut self, sequence: &[usize], index: usize) -> Result<Arc<[Snapshot]>, Obstacle> {
+        self.runs.insert((sequence.into(), index));
+        if self.runs.len() > RUNS_MAX {
+            return Err(TOO_MANY_ORDERS);
+        }
         let steps: Vec<_> = sequence.iter().filter_map(|call| self.steps[*call].clone()).collect();
-        self.references.sample(&steps, self.reads, index, &self.pulse)
+        let sample = self.references.sample(&steps, self.reads, index, &self.pulse);
+        sample.ok_or("a fault-free run of the same calls fails")
     }
 
-    /// Compares a state with that of a sequence, and takes further samples only while it differs.
+    /// Compares a state with that of a sequence, and takes further samples only while they may help.
     fn compare(
         &mut self,
         sequence: &[usize],
         state: &[Snapshot],
-    ) -> Option<Result<bool, Difference>> {
-        let mut calls = sequence.to_vec();
-        calls.sort_unstable();
-        calls.dedup();
+    ) -> Result<Result<bool, Difference>, Obstacle> {
         let mut samples = Vec::new();
         loop {
             samples.push(self.sample(sequence, samples.len())?);
             let result = compare_reads(&samples, state);
             if samples.len() == SAMPLES {
-                let varies = samples.iter().any(|sample| !texts(sample).eq(texts(&samples[0])));
-                self.varies.entry(calls.clone()).or_insert(varies);
+                self.variation.get_or_insert_with(|| {
+                    (0..state.len()).map(|read| variation(&samples, read)).collect()
+                });
             }
-            if result.is_ok() || samples.len() == SAMPLES || self.varies.get(&calls) == Some(&false)
-            {
-                return Some(result);
+            let Err(Difference { read, expected, .. }) = &result else { return Ok(result) };
+            let (expected, observed) = (expected.as_str(), state[*read].text.as_str());
+            let names_others = CallId::mentioned_in(expected) != CallId::mentioned_in(observed);
+            let is_final = match self.variation.as_ref().map(|reads| &reads[*read]) {
+                // A record that the likeliest sequence lacks may have generated values.
+                Some(Variation::None(known)) => {
+                    names_others || CallId::mentioned_in(expected).is_subset(known)
+                }
+                Some(Variation::Values) => names_others,
+                Some(Variation::Records) | None => false,
+            };
+            if is_final || samples.len() == SAMPLES {
+                return Ok(result);
             }
         }
     }
 }
 
-fn texts(state: &[Snapshot]) -> impl Iterator<Item = &str> {
-    state.iter().map(|snapshot| snapshot.text.as_str())
+fn variation(samples: &[Arc<[Snapshot]>], read: usize) -> Variation {
+    let mut texts = samples.iter().map(|sample| sample[read].text.as_str());
+    let first = texts.next().unwrap_or_default();
+    if texts.clone().all(|text| text == first) {
+        Variation::None(CallId::mentioned_in(first))
+    } else if texts.all(|text| CallId::mentioned_in(text) == CallId::mentioned_in(first)) {
+        Variation::Values
+    } else {
+        Variation::Records
+    }
 }
 
 fn with_copies(sequence: &[usize], calls: &[usize], copies: usize) -> Sequence {

@@ -33,6 +33,9 @@ const IDLE_GUESSES_MAX: usize = 12;
 
 const RUN_TIME_MAX: Duration = Duration::from_secs(7200);
 
+/// A read that has failed this often and never shown a change is given up.
+const FAILURES_MAX: usize = 8;
+
 const RESOURCES_MAX: usize = 20;
 const LINKED_READS_MAX: usize = 3;
 
@@ -63,6 +66,8 @@ pub(crate) fn explore(
             answers: OwnAnswer::new([].iter(), BTreeSet::new(), shared.exempt_fields.clone(), None),
             readers: Vec::new(),
             unstable: BTreeSet::new(),
+            stable: BTreeSet::new(),
+            failures: BTreeMap::new(),
             offers: Vec::new(),
             existing: Vec::new(),
             calls: 0,
@@ -93,6 +98,9 @@ struct Explorer {
     readers: Vec<(Tool, Call)>,
     /// The readers whose results change without any write.
     unstable: BTreeSet<String>,
+    stable: BTreeSet<String>,
+    /// How often each global read has failed although there was some state.
+    failures: BTreeMap<String, usize>,
     offers: Vec<Offer>,
     /// The ids of records that exist before any call.
     existing: Vec<Offer>,
@@ -127,8 +135,13 @@ impl Explorer {
         for round in 0..2 {
             let known = self.survey.usages.len();
             for call in &selected {
-                if round == 0 || self.survey.refusals.contains_key(&call.tool) && is_generated {
+                let is_untried = |(role, _): &(Role, String)| is_generated && *role < Role::Deleter;
+                if round == 0 || self.survey.refusals.get(&call.tool).is_some_and(is_untried) {
                     self.try_tool(call, is_generated).await;
+                    if !self.survey.changes_state(&call.tool) && !self.survey.only_reads(&call.tool)
+                    {
+                        self.repair_connection().await;
+                    }
                 }
             }
             if self.survey.usages.len() == known {
@@ -244,11 +257,20 @@ impl Explorer {
             None => vec![Overlay::new()],
         };
         let (mut best, mut refusal, mut successes) = (None, None, 0);
-        for overlay in guesses.into_iter().take(GUESSES_MAX) {
+        for (index, overlay) in guesses.into_iter().take(GUESSES_MAX).enumerate() {
             let call = apply(&overlay, simplest);
-            let mut result = self.observe(&call, role, false).await;
-            if role != Role::Reader && result.as_ref().is_ok_and(|(_, changes)| changes.is_empty())
+            let is_linked = !Link::all_in(&call).is_empty();
+            // Most guesses are refused, which shows without any read.
+            if is_linked
+                && (index > 0 || role == Role::Reader)
+                && let Err(RequestError::Refused(_, why)) = self.perform_with_sources(&call).await
             {
+                refusal = refusal.or(Some(why));
+                continue;
+            }
+            let mut result = self.observe(&call, role, false).await;
+            let is_idle = result.as_ref().is_ok_and(|(_, changes)| changes.is_empty());
+            if is_idle && role != Role::Reader && successes < 2 && self.needs_unknown_readers() {
                 result = self.observe(&call, role, true).await.or(result);
             }
             match result {
@@ -258,7 +280,9 @@ impl Explorer {
                         best = Some((overlay, call, exchange, changes));
                     }
                     successes += 1;
-                    if is_final || successes == IDLE_GUESSES_MAX {
+                    let limit =
+                        if role == Role::Deleter { IDLE_GUESSES_MAX } else { IDLE_GUESSES_MAX / 2 };
+                    if is_final || successes == limit {
                         break;
                     }
                 }
@@ -281,6 +305,9 @@ impl Explorer {
             overlay: is_generated.then_some(overlay),
             variations: Vec::new(),
             shown_by: changes.iter().map(|change| change.sent.tool.clone()).collect(),
+            shows_own_string: changes
+                .iter()
+                .any(|change| CallId::mentioned_in(&change.after.text).contains(&exchange.id)),
             accumulates: self.accumulates(&exchange, &changes).await,
         };
         if !matches!(role, Role::Reader | Role::Deleter) {
@@ -289,6 +316,30 @@ impl Explorer {
         self.adopt_reads(&name, changes);
         self.vary(&mut usage).await;
         self.survey.usages.push(usage);
+    }
+
+    /// Whether the tools that are known to read are too few to rely on.
+    fn needs_unknown_readers(&self) -> bool {
+        let mut readers = self.survey.usages.iter().flat_map(|usage| &usage.shown_by);
+        !self.survey.shows_state()
+            || readers.any(|name| {
+                self.listing.tool(name).is_some_and(|tool| tool.role() == Role::Unknown)
+            })
+    }
+
+    /// Reconnects if a call that has worked before no longer does. Subscriptions may use up a pool.
+    async fn repair_connection(&mut self) {
+        let Some(usage) = self
+            .survey
+            .usages
+            .first()
+            .filter(|usage| usage.call.clone().filled(CallId::FIRST) != usage.call)
+        else {
+            return;
+        };
+        if self.perform_with_sources(&usage.call.clone()).await.is_err() {
+            self.agent.disconnect().await;
+        }
     }
 
     /// Tries other generated arguments, which also shows more responses to `own-answer`.
@@ -385,7 +436,16 @@ impl Explorer {
 
     /// The known reads that may show the effects of these calls, as planned and as they are sent.
     fn known_reads(&self, exchanges: &[Exchange]) -> Vec<(Call, Call)> {
-        let global = self.survey.global_reads.iter().map(|read| (read.clone(), read.clone()));
+        let may_work = |read: &&Call| {
+            self.failures.get(&read.tool).is_none_or(|count| *count < FAILURES_MAX)
+                || self.survey.usages.iter().any(|usage| usage.shown_by.contains(&read.tool))
+        };
+        let global = self
+            .survey
+            .global_reads
+            .iter()
+            .filter(may_work)
+            .map(|read| (read.clone(), read.clone()));
         let linked = exchanges.iter().flat_map(|source| {
             let reads = self.survey.reads_after(&source.call.tool).iter();
             reads.filter_map(|read| Some((read.clone(), self.resolve_read(read, source)?)))
@@ -462,10 +522,13 @@ impl Explorer {
                 self.survey.has_irregular_effects |=
                     !is_one_effect(&exchange.call, before.as_ref(), &after);
             }
+            if after.has_failed && Link::all_in(&planned).is_empty() {
+                *self.failures.entry(sent.tool.clone()).or_default() +=
+                    usize::from(self.survey.shows_state());
+            }
             let is_change = match &before {
                 // A reader of another type of record refuses the new one.
-                _ if is_own
-                    && after.has_failed
+                _ if after.has_failed
                     && (role != Role::Deleter
                         || before.as_ref().is_none_or(|one| one.has_failed)) =>
                 {
@@ -490,8 +553,14 @@ impl Explorer {
         if before.text == after.text {
             return false;
         }
+        if self.stable.contains(&read.tool) {
+            return true;
+        }
         sleep(PAUSE).await;
         let again = Snapshot::read(&mut self.agent, read).await;
+        if after.text == again.text && CallId::is_any_in(&after.text) {
+            self.stable.insert(read.tool.clone());
+        }
         if words::are_permuted(&after.text, &again.text) {
             return after.text == again.text || !words::are_permuted(&before.text, &after.text);
         }

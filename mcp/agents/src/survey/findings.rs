@@ -23,6 +23,8 @@ pub(crate) struct Usage {
     pub(crate) variations: Vec<Call>,
     /// The readers whose results it changed.
     pub(crate) shown_by: BTreeSet<String>,
+    /// Whether one of them repeats a unique string of the call.
+    pub(crate) shows_own_string: bool,
     /// Whether the same call changed them again.
     pub(crate) accumulates: bool,
 }
@@ -60,6 +62,13 @@ impl Survey {
 
     pub(crate) fn changes_state(&self, tool: &str) -> bool {
         self.usages_of(tool).any(|usage| !usage.shown_by.is_empty())
+    }
+
+    /// Whether each call to a tool creates a record of its own, in which reads show its unique string.
+    pub(crate) fn creates_named_record(&self, tool: &str) -> bool {
+        let mut usages = self.usages_of(tool).peekable();
+        usages.peek().is_some()
+            && usages.all(|usage| usage.role == Role::Creator && usage.shows_own_string)
     }
 
     pub(crate) fn shows_state(&self) -> bool {

@@ -245,7 +245,15 @@ impl Guesser<'_> {
                 && self.tool.idempotency_key() != Some(name)
         });
         let example = |(name, schema): (&String, &Value)| {
-            let given = [&schema["examples"][0], &schema["example"], &schema["default"]];
+            // An object without declared fields is generated empty.
+            let entry =
+                (self.simplest.arguments.0[name] == json!({})).then(|| json!({ "field": "" }));
+            let given = [
+                &schema["examples"][0],
+                &schema["example"],
+                &schema["default"],
+                &entry.unwrap_or_default(),
+            ];
             Some((format!("/{name}"), given.into_iter().find(|value| !value.is_null())?.clone()))
         };
         required.filter_map(example).collect()
