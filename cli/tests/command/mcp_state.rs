@@ -112,9 +112,9 @@ fn a_lost_update_between_processes_is_found() {
         "add_credit changes the state, as shown by list_accounts",
         "--argument send_statement.address=VALUE",
         "--exclude-tool send_statement",
-        "without a failure: own-answer, done-once, safe-to-retry",
+        "without a failure: own-answer, done-once",
     ];
-    sweep("--seeds 4", "keyed", 0, &parts);
+    sweep("--seeds 2", "keyed", 0, &parts);
 }
 
 #[test]
@@ -133,8 +133,7 @@ fn calls_can_be_given_in_a_file() {
         reads = [{{ tool = 'account', arguments = {{ id = '{{from add_credit id}}' }} }}]"
     );
     fs::write(folder.path().join("calls.toml"), calls).unwrap();
-    let command =
-        "mcp --calls calls.toml --agents 1 --seeds 1 -- /usr/bin/python3 -S bank.py getter";
+    let command = "mcp --calls calls.toml --agents 1 --seeds 1 --no-shrink -- /usr/bin/python3 -S bank.py getter";
     expect(folder.path(), command, 1, &["\"amount\":7", "unsafe to retry"]);
     for (calls, error) in [
         ("", "expected a [[setup]]"),

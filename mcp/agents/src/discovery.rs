@@ -145,13 +145,22 @@ pub(crate) struct Solo<'a> {
     pub(crate) seed: Seed,
     /// The time that the client has, apart from a few timeouts.
     pub(crate) within: Duration,
+    /// Whether `prepare` plans a fault that may be injected at any time.
+    pub(crate) has_late_fault: bool,
     /// Changes the world once it has all hosts.
     pub(crate) prepare: Box<dyn FnOnce(&mut World) + Send>,
 }
 
 impl<'a> Solo<'a> {
     pub(crate) fn new(options: &'a Options, install: Install) -> Self {
-        Self { options, install, seed: Seed(0), within: SETTLE_TIMEOUT, prepare: Box::new(|_| ()) }
+        Self {
+            options,
+            install,
+            seed: Seed(0),
+            within: SETTLE_TIMEOUT,
+            has_late_fault: false,
+            prepare: Box::new(|_| ()),
+        }
     }
 
     /// Returns the client's result, or the finding that ended the run before it.
@@ -159,7 +168,7 @@ impl<'a> Solo<'a> {
         self,
         client: impl Fn() -> F + Clone + Send + Sync + 'static,
     ) -> Result<Result<T, String>, String> {
-        let Self { options, install, seed, within, prepare } = self;
+        let Self { options, install, seed, within, has_late_fault, prepare } = self;
         let ((sender, results), after) = (mpsc::channel(), options.after.clone());
         let system = holdover::system("discovery", move |world| {
             install(world);
@@ -175,7 +184,10 @@ impl<'a> Solo<'a> {
         let system = AnySystem::from(system.settles_within(within + 10 * options.timeout));
         let tail = Arc::new(Mutex::new(VecDeque::new()));
         let (lines, servers) = (Arc::clone(&tail), options.servers.clone());
-        let plan = Plan { seed, ..quiet(system.simplest()) };
+        let mut plan = Plan { seed, ..quiet(system.simplest()) };
+        if has_late_fault {
+            plan.heal_at_us = within.as_secs() * 1_000_000;
+        }
         let run = watchdog::run(&system, &plan, watchdog::HANG_AFTER, |world| {
             prepare(world);
             world.watch(move |sight| {

@@ -211,7 +211,8 @@ impl Judge for StateCheck {
             .collect();
         let is_evident = |entry: &Entry| {
             let Exchange { id, call, .. } = &entry.exchange;
-            let is_named_record = self.survey.creates_named_record(&call.tool)
+            let is_named_record = entry.sources.is_empty()
+                && self.survey.creates_named_record(&call.tool)
                 && CallId::mentioned_in(&call.to_string()).contains(id);
             if entry.is_acknowledged {
                 Some(true)

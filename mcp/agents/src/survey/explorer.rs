@@ -76,6 +76,7 @@ pub(crate) fn explore(
     };
     let mut run = Solo::new(options, install);
     run.within = RUN_TIME_MAX;
+    run.has_late_fault = options.checks_state && !options.starts_per_connection;
     run.prepare = Box::new(|world| {
         for host in servers {
             let trigger =
@@ -114,6 +115,8 @@ struct Change {
     after: Snapshot,
     /// Whether its links refer to the call that made the change.
     is_own: bool,
+    /// Whether it needs a value from the response.
+    needs_response: bool,
 }
 
 impl Explorer {
@@ -305,9 +308,10 @@ impl Explorer {
             overlay: is_generated.then_some(overlay),
             variations: Vec::new(),
             shown_by: changes.iter().map(|change| change.sent.tool.clone()).collect(),
-            shows_own_string: changes
-                .iter()
-                .any(|change| CallId::mentioned_in(&change.after.text).contains(&exchange.id)),
+            shows_own_string: changes.iter().any(|change| {
+                !change.needs_response
+                    && CallId::mentioned_in(&change.after.text).contains(&exchange.id)
+            }),
             accumulates: self.accumulates(&exchange, &changes).await,
         };
         if !matches!(role, Role::Reader | Role::Deleter) {
@@ -542,7 +546,13 @@ impl Explorer {
                 }
             };
             if is_change {
-                changes.push(Change { planned, sent, after, is_own });
+                changes.push(Change {
+                    planned,
+                    sent,
+                    after,
+                    is_own,
+                    needs_response: before.is_none(),
+                });
             }
         }
         Ok((exchange, changes))
@@ -600,7 +610,7 @@ impl Explorer {
         for usage in usages {
             exchanges.extend(self.perform_with_sources(&usage.call).await.unwrap_or_default());
         }
-        if exchanges.is_empty() {
+        if exchanges.is_empty() || !self.options.checks_state {
             return;
         }
         sleep(SETTLE).await;

@@ -23,7 +23,7 @@ pub(crate) struct Usage {
     pub(crate) variations: Vec<Call>,
     /// The readers whose results it changed.
     pub(crate) shown_by: BTreeSet<String>,
-    /// Whether one of them repeats a unique string of the call.
+    /// Whether one of them repeats a unique string of the call, and needs nothing from its response.
     pub(crate) shows_own_string: bool,
     /// Whether the same call changed them again.
     pub(crate) accumulates: bool,

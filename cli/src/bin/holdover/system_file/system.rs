@@ -284,14 +284,11 @@ impl System for ProgramSystem {
     }
 
     fn tell(&self, work: &Work) -> Option<String> {
-        let hosts = &self.agents.as_ref().filter(|_| work.surveyed)?.hosts;
-        let lines = hosts.iter().zip(&work.calls).flat_map(|(host, calls)| {
-            calls
-                .iter()
-                .zip(1..)
-                .map(move |(call, number)| format!("work:  {host}-{number}: {call}\n"))
+        let lines = work.calls.iter().zip(1..).flat_map(|(calls, agent)| {
+            let line = move |(call, number)| format!("work:  agent-{agent}-{number}: {call}\n");
+            calls.iter().zip(1..).map(line)
         });
-        Some(lines.collect())
+        work.surveyed.then(|| lines.collect())
     }
 
     fn fixed(&self) -> &[&str] {
