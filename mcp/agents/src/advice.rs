@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::discovery::Listing;
 use crate::options::Options;
 use crate::survey::Survey;
+use crate::words;
 
 const CALLS_FILE: &str = "Give calls that work and a read of the state in a file (--calls FILE), or name a tool that lists the effects (--effects TOOL).";
 
@@ -91,6 +92,12 @@ fn refusals(survey: &Survey, options: &Options, listing: &Listing) -> Vec<String
         let supply = match (why.contains("timeout"), flags.is_empty()) {
             (true, _) => "Raise --timeout, or leave".into(),
             (false, true) => "Leave".into(),
+            (false, false) if required(tool).iter().any(|name| words::is_id(name)) => {
+                format!(
+                    "Give the calls that create its record (--calls FILE), supply its arguments ({}), or leave",
+                    flags.join(" ")
+                )
+            }
             (false, false) => format!("Supply its arguments ({}), or leave", flags.join(" ")),
         };
         lines.push(format!(

@@ -34,7 +34,10 @@ const IDLE_GUESSES_MAX: usize = 12;
 const RUN_TIME_MAX: Duration = Duration::from_secs(7200);
 
 /// A read that has failed this often and never shown a change is given up.
-const FAILURES_MAX: usize = 8;
+const FAILURES_MAX: usize = 6;
+
+/// A reader that has repeated its result this often is taken to be stable.
+const CONFIRMATIONS: usize = 2;
 
 const RESOURCES_MAX: usize = 20;
 const LINKED_READS_MAX: usize = 3;
@@ -66,9 +69,10 @@ pub(crate) fn explore(
             answers: OwnAnswer::new([].iter(), BTreeSet::new(), shared.exempt_fields.clone(), None),
             readers: Vec::new(),
             unstable: BTreeSet::new(),
-            stable: BTreeSet::new(),
+            confirmations: BTreeMap::new(),
             failures: BTreeMap::new(),
             offers: Vec::new(),
+            unused: Vec::new(),
             existing: Vec::new(),
             calls: 0,
         };
@@ -99,10 +103,13 @@ struct Explorer {
     readers: Vec<(Tool, Call)>,
     /// The readers whose results change without any write.
     unstable: BTreeSet<String>,
-    stable: BTreeSet<String>,
+    /// How often each reader has repeated a changed result.
+    confirmations: BTreeMap<String, usize>,
     /// How often each global read has failed although there was some state.
     failures: BTreeMap<String, usize>,
     offers: Vec<Offer>,
+    /// The sources of links whose records are as they were created.
+    unused: Vec<Exchange>,
     /// The ids of records that exist before any call.
     existing: Vec<Offer>,
     calls: usize,
@@ -253,6 +260,8 @@ impl Explorer {
         } else if is_reading {
             role = Role::Reader;
         }
+        let is_known_reader =
+            is_reading || self.listing.tool(&name).and_then(Tool::read_only_hint) == Some(true);
         let guesses = match self.listing.tool(&name).filter(|_| is_generated) {
             Some(tool) => {
                 self.guesser(tool, simplest).calls(&[&self.offers[..], &self.existing].concat())
@@ -263,6 +272,19 @@ impl Explorer {
         for (index, overlay) in guesses.into_iter().take(GUESSES_MAX).enumerate() {
             let call = apply(&overlay, simplest);
             let is_linked = !Link::all_in(&call).is_empty();
+            if is_known_reader {
+                match self.perform_with_sources(&call).await {
+                    Ok(mut all) => {
+                        best = all.pop().map(|exchange| (overlay, call, exchange, Vec::new()))
+                    }
+                    Err(RequestError::Refused(_, why)) => {
+                        refusal = refusal.or(Some(why));
+                        continue;
+                    }
+                    Err(RequestError::Unanswered(why)) => refusal = Some(why),
+                }
+                break;
+            }
             // Most guesses are refused, which shows without any read.
             if is_linked
                 && (index > 0 || role == Role::Reader)
@@ -271,10 +293,13 @@ impl Explorer {
                 refusal = refusal.or(Some(why));
                 continue;
             }
-            let mut result = self.observe(&call, role, false).await;
+            // A deletion shows in the reads of its record.
+            let is_new = successes < 2 && !(is_linked && role == Role::Deleter);
+            let new_readers = (is_new || !self.survey.shows_state()).then_some(Role::Reader);
+            let mut result = self.observe(&call, role, new_readers).await;
             let is_idle = result.as_ref().is_ok_and(|(_, changes)| changes.is_empty());
             if is_idle && role != Role::Reader && successes < 2 && self.needs_unknown_readers() {
-                result = self.observe(&call, role, true).await.or(result);
+                result = self.observe(&call, role, Some(Role::Unknown)).await.or(result);
             }
             match result {
                 Ok((exchange, changes)) => {
@@ -421,13 +446,30 @@ impl Explorer {
         self.send(exchange).await
     }
 
+    /// Makes the calls that a call's links need. Records that no successful call has used are reused.
+    async fn perform_sources(&mut self, planned: &Call) -> Result<Vec<Exchange>, RequestError> {
+        let unused: Vec<_> = self.unused.iter().map(|exchange| exchange.call.clone()).collect();
+        let mut missing = Vec::new();
+        self.survey.push_with_sources(&mut missing, &unused, planned);
+        for call in &missing[..missing.len() - 1] {
+            let exchange = self.perform(call).await?;
+            self.unused.push(exchange);
+        }
+        let needed = self.survey.with_sources(planned);
+        let is_needed = |one: &&Exchange| {
+            needed[..needed.len() - 1].iter().any(|call| call.tool == one.call.tool)
+        };
+        Ok(self.unused.iter().filter(is_needed).cloned().collect())
+    }
+
     async fn perform_with_sources(
         &mut self,
         planned: &Call,
     ) -> Result<Vec<Exchange>, RequestError> {
-        let mut exchanges = Vec::new();
-        for call in self.survey.with_sources(planned) {
-            exchanges.push(self.perform(&call).await?);
+        let mut exchanges = self.perform_sources(planned).await?;
+        exchanges.push(self.perform(planned).await?);
+        if self.role(&planned.tool) != Role::Reader {
+            self.unused.clear();
         }
         Ok(exchanges)
     }
@@ -457,15 +499,16 @@ impl Explorer {
         global.chain(linked).filter(|(read, _)| !self.unstable.contains(&read.tool)).collect()
     }
 
-    /// Makes a call with records of its own, and returns the reads that it changed. `tries_unknown`
-    /// also reads with tools whose names do not say what they do.
+    /// Makes a call with records of its own, and returns the reads that it changed. Besides the
+    /// known reads, it tries the tools with the role `new_readers`.
     async fn observe(
         &mut self,
         planned: &Call,
         role: Role,
-        tries_unknown: bool,
+        new_readers: Option<Role>,
     ) -> Result<(Exchange, Vec<Change>), RequestError> {
-        let reader_role = if tries_unknown { Role::Unknown } else { Role::Reader };
+        let tries_unknown = new_readers == Some(Role::Unknown);
+        let reader_role = new_readers.unwrap_or(Role::Reader);
         if tries_unknown
             && !self
                 .readers
@@ -474,18 +517,14 @@ impl Explorer {
         {
             return Err(RequestError::Refused(0, "no other tool may be a reader".into()));
         }
-        let mut sources = Vec::new();
-        let chain = self.survey.with_sources(planned);
-        for call in &chain[..chain.len() - 1] {
-            sources.push(self.perform(call).await?);
-        }
+        let sources = self.perform_sources(planned).await?;
         if !sources.is_empty() {
             sleep(PAUSE).await;
         }
         let exchange = self.prepare(planned)?;
         let own_reads = |explorer: &Self, exchange: &Exchange| {
             let offers = Offer::of_exchange(exchange);
-            let is_writer = role != Role::Reader && !offers.is_empty();
+            let is_writer = new_readers.is_some() && role != Role::Reader && !offers.is_empty();
             let mut reads =
                 if is_writer { explorer.guess_reads(reader_role, &offers) } else { Vec::new() };
             reads.extend_from_slice(explorer.survey.reads_after(&planned.tool));
@@ -511,6 +550,9 @@ impl Explorer {
             before.push(Some(Snapshot::read(&mut self.agent, sent).await));
         }
         let exchange = self.send(exchange).await?;
+        if role != Role::Reader {
+            self.unused.clear();
+        }
         sleep(PAUSE).await;
         // A read of a generated id has no result before the call.
         for read in own_reads(self, &exchange) {
@@ -541,6 +583,8 @@ impl Explorer {
                 Some(before) => self.has_changed(&sent, before, &after).await,
                 None => {
                     (role == Role::Creator
+                        && CallId::mentioned_in(&exchange.call.to_string()).contains(&exchange.id)
+                        || role == Role::Creator && sources.is_empty()
                         || CallId::mentioned_in(&after.text).contains(&exchange.id))
                         && self.has_changed(&sent, &Snapshot::failed(""), &after).await
                 }
@@ -563,13 +607,13 @@ impl Explorer {
         if before.text == after.text {
             return false;
         }
-        if self.stable.contains(&read.tool) {
+        if self.confirmations.get(&read.tool) >= Some(&CONFIRMATIONS) {
             return true;
         }
         sleep(PAUSE).await;
         let again = Snapshot::read(&mut self.agent, read).await;
-        if after.text == again.text && CallId::is_any_in(&after.text) {
-            self.stable.insert(read.tool.clone());
+        if after.text == again.text {
+            *self.confirmations.entry(read.tool.clone()).or_default() += 1;
         }
         if words::are_permuted(&after.text, &again.text) {
             return after.text == again.text || !words::are_permuted(&before.text, &after.text);

@@ -88,6 +88,17 @@ fn has_among(name: &[String], list: &str) -> bool {
     name.iter().any(|word| is_among(word, list))
 }
 
+/// The first of the choices that a string's description lists, as in "The stage: draft, final".
+fn listed_choice(schema: &Value) -> Option<Value> {
+    let description = schema["description"].as_str().filter(|_| schema["type"] == "string")?;
+    let list = [": ", "one of ", "One of ", "e.g., ", "e.g. "]
+        .iter()
+        .find_map(|lead| description.split_once(lead))?
+        .1;
+    let first = list.split_once([',', '|'])?.0.trim_matches([' ', '"', '\'', '`', '[', '(']);
+    (!first.is_empty() && first.split(' ').count() <= 3).then(|| first.into())
+}
+
 /// A value that a later call can use.
 #[derive(Clone)]
 pub(super) struct Offer {
@@ -217,7 +228,9 @@ impl Guesser<'_> {
             } else if is_bound && is_sent && has_among(&words, "start offset skip min") {
                 Some(schema["minimum"].as_u64().unwrap_or(0).into())
             } else if is_bound && has_among(&words, "limit count stop end max size per") {
-                Some(schema["maximum"].as_u64().unwrap_or(PAGE_SIZE).min(PAGE_SIZE).into())
+                let wanted = [&schema["minimum"], &schema["default"]].map(Value::as_u64);
+                let size = wanted.into_iter().flatten().fold(PAGE_SIZE, u64::max);
+                Some(size.min(schema["maximum"].as_u64().unwrap_or(size)).into())
             } else {
                 None
             };
@@ -252,7 +265,7 @@ impl Guesser<'_> {
                 &schema["examples"][0],
                 &schema["example"],
                 &schema["default"],
-                &entry.unwrap_or_default(),
+                &entry.or_else(|| listed_choice(schema)).unwrap_or_default(),
             ];
             Some((format!("/{name}"), given.into_iter().find(|value| !value.is_null())?.clone()))
         };
