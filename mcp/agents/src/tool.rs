@@ -68,6 +68,14 @@ impl Tool {
         }
     }
 
+    /// The words of its name that are not known verbs.
+    pub(crate) fn nouns(&self) -> Vec<String> {
+        let verbs = [READ_VERBS, CREATE_VERBS, UPDATE_VERBS, DELETE_VERBS];
+        let mut words = words::of_name(self.name());
+        words.retain(|word| !verbs.iter().any(|list| is_among(word, list)));
+        words
+    }
+
     /// The argument that identifies a call across its retries.
     pub(crate) fn idempotency_key(&self) -> Option<&str> {
         let is_key = |(name, schema): &(&String, &Value)| {

@@ -297,6 +297,18 @@ impl Explorer {
             let is_new = successes < 2 && !(is_linked && role == Role::Deleter);
             let new_readers = (is_new || !self.survey.shows_state()).then_some(Role::Reader);
             let mut result = self.observe(&call, role, new_readers).await;
+            if role == Role::Reader
+                && let Ok((_, changes)) = &mut result
+                && !changes.is_empty()
+            {
+                // A timer is a likelier cause than a reader, unless the change happens again.
+                let again = self
+                    .observe(&call, role, None)
+                    .await
+                    .map(|(_, again)| again)
+                    .unwrap_or_default();
+                changes.retain(|change| again.iter().any(|other| other.planned == change.planned));
+            }
             let is_idle = result.as_ref().is_ok_and(|(_, changes)| changes.is_empty());
             if is_idle && role != Role::Reader && successes < 2 && self.needs_unknown_readers() {
                 result = self.observe(&call, role, Some(Role::Unknown)).await.or(result);
@@ -687,15 +699,17 @@ impl Explorer {
         readers
     }
 
-    /// Drops the readers that showed no change, cannot be compared, or change the state themselves.
+    /// Drops the readers that showed no change, cannot be compared, or have turned out to be writers.
     fn keep_useful_reads(&mut self) {
         let survey = &mut self.survey;
         let given: Vec<_> = self.options.script.reads.iter().map(|read| &read.tool).collect();
+        let is_reader =
+            |name: &str| self.listing.tool(name).is_some_and(|tool| tool.role() == Role::Reader);
         let shown = survey.usages.iter().flat_map(|usage| &usage.shown_by);
         let is_useful = |reader: &&String| {
             !self.unstable.contains(*reader)
                 && !survey.per_connection.contains(*reader)
-                && (given.contains(reader) || !survey.changes_state(reader))
+                && (given.contains(reader) || is_reader(reader) || !survey.changes_state(reader))
         };
         let useful: BTreeSet<_> = shown.filter(is_useful).cloned().collect();
         for reads in survey.linked_reads.values_mut().chain([&mut survey.global_reads]) {

@@ -159,8 +159,8 @@ impl Offer {
         }
     }
 
-    /// How well the value suits an argument of a tool; 0 if not at all.
-    fn fit(&self, slot: &Leaf<'_>, tool: &[String]) -> usize {
+    /// How well the value suits an argument of a tool with these nouns in its name; 0 if not at all.
+    fn fit(&self, slot: &Leaf<'_>, nouns: &[String]) -> usize {
         let (wanted, name) = (&slot.name, &self.name);
         let shared = |words: &[String]| words.iter().any(|word| self.context.contains(word));
         let qualifier = &wanted[..wanted.len().saturating_sub(1)];
@@ -178,8 +178,8 @@ impl Offer {
         } else {
             usize::from(is_main_key && ends_among(wanted, KEYS))
         };
-        let nouns = tool.get(1..).unwrap_or_default();
-        if by_name == 0 { 0 } else { 2 * by_name + usize::from(shared(nouns)) }
+        let shared_nouns = nouns.iter().filter(|noun| self.context.contains(noun)).count();
+        if by_name == 0 { 0 } else { 2 * by_name + 4 * shared_nouns }
     }
 }
 
@@ -289,10 +289,10 @@ impl Guesser<'_> {
 
     /// Takes a value for each slot from the offers, preferring those of `source`.
     fn bind(&self, slots: &[&Leaf<'_>], offers: &[Offer], source: &str) -> (usize, Overlay) {
-        let (tool, mut overlay, mut total) = (words::of_name(self.tool.name()), Overlay::new(), 0);
+        let (nouns, mut overlay, mut total) = (self.tool.nouns(), Overlay::new(), 0);
         for slot in slots {
             // An unrelated tool's value needs a good fit.
-            let fit = |offer: &Offer| match offer.fit(slot, &tool) {
+            let fit = |offer: &Offer| match offer.fit(slot, &nouns) {
                 fit if offer.tool == source => fit,
                 fit => {
                     usize::from(fit >= 12 && ends_among(&slot.name, "id") && !overlay.is_empty())
