@@ -139,11 +139,32 @@ impl StateCheck {
             Some(promise) => {
                 (DONE_ONCE, format!("{repeat}, although the tool {promise}. {evidence}"))
             }
-            None => (
-                SAFE_TO_RETRY,
-                format!("{repeat}: {}. {evidence}", Tool::unsafe_to_retry(&call.tool)),
-            ),
+            None => {
+                let verdict = Tool::unsafe_to_retry(&call.tool);
+                (
+                    SAFE_TO_RETRY,
+                    format!("{repeat}: {verdict}. {}{evidence}", self.also_unsafe(&call.tool)),
+                )
+            }
         }
+    }
+
+    /// Names the other tools without a promise that repeated their effect in the survey. A report
+    /// shows only one failure of each class.
+    fn also_unsafe(&self, tool: &str) -> String {
+        let repeating = self.survey.usages.iter().filter(|usage| usage.accumulates);
+        let others: BTreeSet<_> = repeating
+            .filter_map(|usage| self.listing.tool(&usage.call.tool))
+            .filter(|other| other.name() != tool && other.retry_promise().is_none())
+            .map(Tool::name)
+            .collect();
+        if others.is_empty() {
+            return String::new();
+        }
+        format!(
+            "A second identical call also repeats the effect of {}. ",
+            Vec::from_iter(others).join(", ")
+        )
     }
 
     /// Names an acknowledged call whose unique string is missing, if there is one.

@@ -297,17 +297,8 @@ impl Explorer {
             let is_new = successes < 2 && !(is_linked && role == Role::Deleter);
             let new_readers = (is_new || !self.survey.shows_state()).then_some(Role::Reader);
             let mut result = self.observe(&call, role, new_readers).await;
-            if role == Role::Reader
-                && let Ok((_, changes)) = &mut result
-                && !changes.is_empty()
-            {
-                // A timer is a likelier cause than a reader, unless the change happens again.
-                let again = self
-                    .observe(&call, role, None)
-                    .await
-                    .map(|(_, again)| again)
-                    .unwrap_or_default();
-                changes.retain(|change| again.iter().any(|other| other.planned == change.planned));
+            if let Ok((exchange, changes)) = &mut result {
+                self.confirm(&call, role, exchange, changes).await;
             }
             let is_idle = result.as_ref().is_ok_and(|(_, changes)| changes.is_empty());
             if is_idle && role != Role::Reader && successes < 2 && self.needs_unknown_readers() {
@@ -357,6 +348,30 @@ impl Explorer {
         self.adopt_reads(&name, changes);
         self.vary(&mut usage).await;
         self.survey.usages.push(usage);
+    }
+
+    /// Drops the changes that a timer or an expiry may have caused, unless another call repeats them.
+    async fn confirm(
+        &mut self,
+        planned: &Call,
+        role: Role,
+        exchange: &Exchange,
+        changes: &mut Vec<Change>,
+    ) {
+        let is_related = |change: &Change| {
+            change.planned != change.sent
+                || CallId::mentioned_in(&change.after.text).contains(&exchange.id)
+        };
+        // A call with constant arguments may have nothing left to change.
+        let is_doubtful =
+            role == Role::Reader || *planned != exchange.call && !changes.iter().any(is_related);
+        if is_doubtful && !changes.is_empty() {
+            let readers = changes.iter().filter_map(|change| self.listing.tool(&change.sent.tool));
+            let unknown = readers.map(Tool::role).find(|role| *role == Role::Unknown);
+            if let Ok((_, again)) = self.observe(planned, role, unknown).await {
+                changes.retain(|change| again.iter().any(|other| other.planned == change.planned));
+            }
+        }
     }
 
     /// Whether the tools that are known to read are too few to rely on.
