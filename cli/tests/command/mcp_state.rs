@@ -101,7 +101,7 @@ fn an_acknowledged_write_has_to_survive_a_power_loss() {
 
 #[test]
 fn state_in_memory_is_checked_only_until_a_restart() {
-    replay("http in-memory", "", &after_success("kill"), 0, &["kill"]);
+    replay("http in-memory", "", &after_success("kill"), 1, &["verdict not checked"]);
     replay("http in-memory", "", LOST_RESPONSE, 1, &["unsafe to retry"]);
 }
 

@@ -20,6 +20,7 @@ mod placeholder;
 mod response;
 mod schema;
 pub mod session;
+mod snapshot;
 mod state;
 mod survey;
 mod tool;

@@ -212,7 +212,7 @@ impl Workload {
                     self.examples.extend(schema::simplest(&calls));
                 }
                 Err(problem) if options.surveys && options.tools.is_empty() => {
-                    ungenerated.push((name, problem))
+                    ungenerated.push((name, problem));
                 }
                 Err(problem) => return Err(explain(&name, &problem)),
             }

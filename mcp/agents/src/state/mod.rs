@@ -3,7 +3,6 @@
 mod history;
 pub(crate) mod reference;
 mod search;
-pub(crate) mod snapshot;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -23,12 +22,12 @@ use crate::link::{self, Exchange, Exchanges, Link};
 use crate::options::Options;
 use crate::placeholder::CallId;
 use crate::session::LocalFuture;
+use crate::snapshot::Snapshot;
 use crate::survey::Survey;
 use crate::tool::Tool;
 use history::{Entry, History};
 use reference::{References, Step};
 use search::{Difference, Explanation, Search};
-use snapshot::Snapshot;
 
 /// The id of the rule that a retry does not repeat the effect of a tool that promises no idempotency.
 pub const SAFE_TO_RETRY: &str = "safe-to-retry";
@@ -135,18 +134,11 @@ impl StateCheck {
     fn repeated(&self, entry: &Entry, evidence: &str) -> (&'static str, String) {
         let (id, call) = (entry.exchange.id, &entry.exchange.call);
         let repeat = format!("{id} requested {call}, which took effect more than once");
-        match self.tool_of(entry).and_then(Tool::retry_promise) {
-            Some(promise) => {
-                (DONE_ONCE, format!("{repeat}, although the tool {promise}. {evidence}"))
-            }
-            None => {
-                let verdict = Tool::unsafe_to_retry(&call.tool);
-                (
-                    SAFE_TO_RETRY,
-                    format!("{repeat}: {verdict}. {}{evidence}", self.also_unsafe(&call.tool)),
-                )
-            }
+        if let Some(promise) = self.tool_of(entry).and_then(Tool::retry_promise) {
+            return (DONE_ONCE, format!("{repeat}, although the tool {promise}. {evidence}"));
         }
+        let (verdict, others) = (Tool::unsafe_to_retry(&call.tool), self.also_unsafe(&call.tool));
+        (SAFE_TO_RETRY, format!("{repeat}: {verdict}. {others}{evidence}"))
     }
 
     /// Names the other tools without a promise that repeated their effect in the survey. A report

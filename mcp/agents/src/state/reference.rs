@@ -9,13 +9,13 @@ use holdover::random::Seed;
 use holdover::time::sleep;
 use holdover::world::{Pulse, World};
 
-use super::snapshot::{SETTLE, Snapshot};
 use crate::agent::Agent;
 use crate::call::Call;
 use crate::discovery::{Install, Listing, Solo};
 use crate::link::{Exchange, Exchanges};
 use crate::options::Options;
 use crate::placeholder::CallId;
+use crate::snapshot::{SETTLE, Snapshot};
 
 /// The number of different runs of one sequence. They show which values vary without faults.
 pub(super) const SAMPLES: usize = 3;

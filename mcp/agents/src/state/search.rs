@@ -10,8 +10,8 @@ use holdover::world::Pulse;
 
 use super::history::History;
 use super::reference::{References, SAMPLES, Step};
-use super::snapshot::Snapshot;
 use crate::placeholder::CallId;
+use crate::snapshot::Snapshot;
 use crate::words;
 
 /// The number of reference runs that one search may use. Cached ones count too, so that the verdict
@@ -256,8 +256,8 @@ fn variation(samples: &[Arc<[Snapshot]>], read: usize) -> Variation {
 }
 
 fn with_copies(sequence: &[usize], calls: &[usize], copies: usize) -> Sequence {
-    let copied = |call: &usize| vec![*call; if calls.contains(call) { copies } else { 1 }];
-    sequence.iter().flat_map(copied).collect()
+    let repeat = |call: &usize| vec![*call; if calls.contains(call) { copies } else { 1 }];
+    sequence.iter().flat_map(repeat).collect()
 }
 
 /// Returns whether anything was compared. A read whose rows vary among the samples is left out.

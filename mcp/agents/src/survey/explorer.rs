@@ -20,7 +20,7 @@ use crate::options::{EffectSource, Options};
 use crate::placeholder::CallId;
 use crate::response::{Response, describes_failure};
 use crate::session::RequestError;
-use crate::state::snapshot::{EFFECTS, RESOURCE, RESOURCE_LIST, SETTLE, Snapshot};
+use crate::snapshot::{EFFECTS, RESOURCE, RESOURCE_LIST, SETTLE, Snapshot};
 use crate::tool::{Role, Tool};
 use crate::words::{self, is_among};
 
@@ -275,7 +275,7 @@ impl Explorer {
             if is_known_reader {
                 match self.perform_with_sources(&call).await {
                     Ok(mut all) => {
-                        best = all.pop().map(|exchange| (overlay, call, exchange, Vec::new()))
+                        best = all.pop().map(|exchange| (overlay, call, exchange, Vec::new()));
                     }
                     Err(RequestError::Refused(_, why)) => {
                         refusal = refusal.or(Some(why));
@@ -609,10 +609,11 @@ impl Explorer {
                 }
                 Some(before) => self.has_changed(&sent, before, &after).await,
                 None => {
-                    (role == Role::Creator
-                        && CallId::mentioned_in(&exchange.call.to_string()).contains(&exchange.id)
-                        || role == Role::Creator && sources.is_empty()
-                        || CallId::mentioned_in(&after.text).contains(&exchange.id))
+                    let is_named_in =
+                        |text: &str| CallId::mentioned_in(text).contains(&exchange.id);
+                    // `open_ticket(id)` may only fetch the record of its source.
+                    let is_new = sources.is_empty() || is_named_in(&exchange.call.to_string());
+                    (role == Role::Creator && is_new || is_named_in(&after.text))
                         && self.has_changed(&sent, &Snapshot::failed(""), &after).await
                 }
             };
