@@ -213,6 +213,11 @@ impl Arguments {
         Ok(Some(store))
     }
 
+    fn time_limit_by_default(&self) -> Option<Duration> {
+        let has_length = self.seeds.is_some() || self.duration.is_some() || self.shard().is_some();
+        self.default_limit.filter(|_| !has_length)
+    }
+
     fn shard(&self) -> Option<Shard> {
         self.shard.or(self.store.as_ref().map(|_| Shard::WHOLE))
     }
@@ -230,7 +235,9 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
         (None, Some(_)) => sweep.runs(UNLIMITED_RUNS),
         (None, None) => sweep,
     };
-    if let Some(mix) = &arguments.mix {
+    // With few runs, core faults find most, and they share their fault-free runs.
+    let short_mix = arguments.time_limit_by_default().map(|_| "matrix=8,swarm=1,mutation=1");
+    if let Some(mix) = arguments.mix.as_deref().or(short_mix) {
         sweep = sweep.mix(mix.parse().map_err(|error| format!("--mix: {error}"))?);
     }
     if arguments.seeds.is_none() {
@@ -402,7 +409,7 @@ fn run_with_progress(
     record(&execution.status(), false);
     let is_out_of_time = execution.run(&mut |status| {
         record(status, false);
-        match arguments.duration.or(arguments.default_limit.filter(|_| ends_early)) {
+        match arguments.duration.or(arguments.time_limit_by_default()) {
             Some(budget) if status.elapsed >= budget => ControlFlow::Break(()),
             _ => ControlFlow::Continue(()),
         }
@@ -444,8 +451,7 @@ fn examples(arguments: &Arguments, outcome: &Outcome) -> Vec<Example> {
     if outcome.failures.is_empty() {
         return Vec::new();
     }
-    let is_default = arguments.seeds.is_none() && arguments.duration.is_none();
-    let default = arguments.default_limit.filter(|_| is_default).map(|limit| limit.as_secs() / 4);
+    let default = arguments.time_limit_by_default().map(|limit| limit.as_secs() / 4);
     let effort = (!arguments.no_shrink).then(|| match arguments.shrink_seconds.or(default) {
         // The sweep limits the number of runs.
         None if outcome.sweep.has_programs() => Effort::runs(u64::MAX),
