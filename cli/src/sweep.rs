@@ -97,6 +97,9 @@ pub struct Arguments {
     reports: Reports,
     #[arg(skip)]
     source: String,
+    /// Limits a sweep that has neither `--seeds` nor `--duration`.
+    #[arg(skip)]
+    default_limit: Option<Duration>,
 }
 
 /// The number of runs of a sweep that only `--duration` limits.
@@ -160,6 +163,22 @@ impl Arguments {
         Self { source: source.into(), ..self }
     }
 
+    /// Ends a sweep of the default length early if it takes longer than `limit`, and shrinks each
+    /// failure for a quarter of that.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_default_limit(self, limit: Duration) -> Self {
+        Self { default_limit: Some(limit), ..self }
+    }
+
+    /// Sets the number of runs, unless the user has chosen a length.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_default_runs(self, runs: u64) -> Self {
+        let default = self.duration.is_none().then(|| runs.to_string());
+        Self { seeds: self.seeds.or(default), ..self }
+    }
+
     /// Begins the work that precedes [`run`]. Drop the result before that call.
     ///
     /// # Errors
@@ -194,6 +213,11 @@ impl Arguments {
         Ok(Some(store))
     }
 
+    fn time_limit_by_default(&self) -> Option<Duration> {
+        let has_length = self.seeds.is_some() || self.duration.is_some() || self.shard().is_some();
+        self.default_limit.filter(|_| !has_length)
+    }
+
     fn shard(&self) -> Option<Shard> {
         self.shard.or(self.store.as_ref().map(|_| Shard::WHOLE))
     }
@@ -211,7 +235,9 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
         (None, Some(_)) => sweep.runs(UNLIMITED_RUNS),
         (None, None) => sweep,
     };
-    if let Some(mix) = &arguments.mix {
+    // With few runs, core faults find most, and they share their fault-free runs.
+    let short_mix = arguments.time_limit_by_default().map(|_| "matrix=8,swarm=1,mutation=1");
+    if let Some(mix) = arguments.mix.as_deref().or(short_mix) {
         sweep = sweep.mix(mix.parse().map_err(|error| format!("--mix: {error}"))?);
     }
     if arguments.seeds.is_none() {
@@ -383,7 +409,7 @@ fn run_with_progress(
     record(&execution.status(), false);
     let is_out_of_time = execution.run(&mut |status| {
         record(status, false);
-        match arguments.duration {
+        match arguments.duration.or(arguments.time_limit_by_default()) {
             Some(budget) if status.elapsed >= budget => ControlFlow::Break(()),
             _ => ControlFlow::Continue(()),
         }
@@ -392,9 +418,14 @@ fn run_with_progress(
     watch.finish();
     let (outcome, results) = execution.finish(is_out_of_time);
     if ends_early && is_out_of_time && outcome.runs < total {
-        crate::note(
-            "ending early to report the failures; use --seeds or --duration for a longer sweep",
-        );
+        let reason = if outcome.failures.is_empty() {
+            "at the default time limit"
+        } else {
+            "to report the failures"
+        };
+        crate::note(&format!(
+            "ending early {reason}; use --seeds or --duration for a longer sweep"
+        ));
     }
     draft.update(|draft| draft.results = regressions.add_to(results));
     outcome
@@ -420,7 +451,8 @@ fn examples(arguments: &Arguments, outcome: &Outcome) -> Vec<Example> {
     if outcome.failures.is_empty() {
         return Vec::new();
     }
-    let effort = (!arguments.no_shrink).then(|| match arguments.shrink_seconds {
+    let default = arguments.time_limit_by_default().map(|limit| limit.as_secs() / 4);
+    let effort = (!arguments.no_shrink).then(|| match arguments.shrink_seconds.or(default) {
         // The sweep limits the number of runs.
         None if outcome.sweep.has_programs() => Effort::runs(u64::MAX),
         seconds => Effort::seconds(seconds.unwrap_or(10)),

@@ -401,6 +401,7 @@ impl Course {
             let deadline = self.world.now().saturating_add(settles_within);
             self.part(|world| world.run_until_clients_end(deadline))?;
             self.has_ended(settles_within)?;
+            self.bench.rules.borrow_mut().review(&self.world).map_err(Finding::Broken)?;
         }
         self.bench.rules.borrow_mut().end().map_err(Finding::Broken)?;
         self.run_final_programs(programs, settles_within)?;
@@ -493,11 +494,15 @@ impl Course {
 
     /// Checks that every client has finished.
     fn has_ended(&self, within: Duration) -> Result<(), Finding> {
-        let output = match &self.world.busy_clients()[..] {
+        let busy = self.world.busy_clients();
+        let mut output = match &busy[..] {
             [] => return Ok(()),
             [only] => self.world.last_output(only),
             _ => String::new(),
         };
+        output.extend(
+            busy.iter().filter_map(|host| Some(format!("; {host} {}", self.world.status(host)?))),
+        );
         Err(Finding::Broken(Broken {
             rule: EVERYTHING_SETTLES.into(),
             host: None,

@@ -78,7 +78,7 @@ pub(super) fn describe(program: &Program) -> Result<String, String> {
         .resolve_executable()
         .map_err(|reason| format!("cannot start `{}`: {reason}", arguments[0].display()))?;
     let paths = (executable, program.resolve_directory()?, mounts, volumes);
-    let order = (readiness, after, program.stop_signal, &program.container);
+    let order = (readiness, after, program.stop_signal, &program.container, &program.forwards);
     Ok(format!("{:?}", (arguments, environment, paths, limits, order)))
 }
 

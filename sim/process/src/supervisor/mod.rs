@@ -112,6 +112,7 @@ impl Supervisor {
             owners: boot.layout.owners.clone(),
             container: boot.layout.container.clone(),
             address: kernel.address(),
+            forwards: boot.forwards.clone(),
             interfaces: None,
             opened_ports: Vec::new(),
             timeouts_ns: Vec::new(),

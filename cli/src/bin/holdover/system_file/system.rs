@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover::events::design::guarantee::Guarantee;
+use holdover::proptest::sample::select;
 use holdover::proptest::strategy::{Just, Strategy};
 use holdover::rule::{Rule, Rules};
 use holdover::situation::Situation;
 use holdover::system::{Boots, Environment, System};
 use holdover::world::World;
-use holdover_mcp_agents::Call;
+use holdover_mcp_agents::{Call, OnTimeout};
 use serde::{Deserialize, Serialize};
 
 use super::agents::Agents;
@@ -69,6 +70,12 @@ pub(super) struct Work {
     /// The tool calls of each MCP agent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     calls: Vec<Vec<Call>>,
+    /// The way in which the agents give up. Without it, they behave as in the first release.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    on_timeout: Option<OnTimeout>,
+    /// Whether the calls may have links, and the agents' rules use the survey of the tools.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    surveyed: bool,
 }
 
 impl ProgramSystem {
@@ -99,8 +106,23 @@ impl ProgramSystem {
 
     /// Unlike the rules' situations, only some of these are required.
     pub(super) fn agent_situations(&self) -> Vec<Situation> {
-        let rules = self.event_rules.len() + self.command_rules.len() + self.assertions.len();
-        self.agents.iter().flat_map(|agents| agents.situations(rules > 0)).collect()
+        self.agents.iter().flat_map(|agents| agents.situations(self.has_own_rules())).collect()
+    }
+
+    /// A workload in which two agents change the state at the same time, and their servers.
+    pub(super) fn race(&self) -> Option<(Work, &[String])> {
+        let agents = self.agents.as_ref()?;
+        Some((Work { calls: agents.concurrent()?, ..self.work.clone() }, &agents.servers))
+    }
+
+    fn has_own_rules(&self) -> bool {
+        self.event_rules.len() + self.command_rules.len() + self.assertions.len() > 0
+    }
+
+    /// Whether the only rules are those of agents, and they have nothing to compare.
+    pub(super) fn checks_nothing(&self) -> bool {
+        !self.has_own_rules()
+            && self.agents.as_ref().is_some_and(|one| one.workload.checks_nothing())
     }
 
     fn new(
@@ -141,7 +163,7 @@ impl ProgramSystem {
         );
         let mut groups = groups.collect::<Result<Vec<_>, _>>()?;
         preparation::apply(file, &names, &mut groups)?;
-        let agents = Agents::new(file, &names, &variables, &mut groups, boots)?;
+        let agents = Agents::new(file, directory, &names, &variables, &mut groups, boots)?;
         // A relative path also works in another checkout.
         let relative = std::env::current_dir().ok().and_then(|here| path.strip_prefix(here).ok());
         Ok(Self {
@@ -152,6 +174,8 @@ impl ProgramSystem {
                 // The search replaces it in random and mutated plans.
                 boot_seed: Some(0),
                 start_time: file.start_time.0.first().copied(),
+                surveyed: agents.as_ref().is_some_and(|agents| agents.workload.is_surveyed()),
+                on_timeout: agents.as_ref().map(|_| OnTimeout::Cancel),
                 ..Work::default()
             },
             start_times: file.start_time.0.clone(),
@@ -180,9 +204,14 @@ impl System for ProgramSystem {
         let calls = self.agents.as_ref().map_or_else(|| Just(Vec::new()).boxed(), Agents::calls);
         let times = self.start_times.clone();
         let time = (0..times.len().max(1)).prop_map(move |index| times.get(index).copied());
-        (calls, time).prop_map(move |(calls, start_time)| Work {
+        let on_timeout = match self.agents {
+            Some(_) => select(&[Some(OnTimeout::Cancel), Some(OnTimeout::Disconnect)][..]).boxed(),
+            None => Just(None).boxed(),
+        };
+        (calls, time, on_timeout).prop_map(move |(calls, start_time, on_timeout)| Work {
             start_time,
             calls,
+            on_timeout,
             ..work.clone()
         })
     }
@@ -212,17 +241,17 @@ impl System for ProgramSystem {
         self.variables.add_to(world);
         self.groups.iter().for_each(|group| group.add_to(world));
         if let Some(agents) = &self.agents {
-            agents.add_to(world, &work.calls);
+            agents.add_to(world, &work.calls, work.on_timeout, work.surveyed);
         }
     }
 
-    fn rules(&self, _: &Work) -> Rules {
+    fn rules(&self, work: &Work) -> Rules {
         let events = self.event_rules.iter().map(EventRule::checker);
         let commands = self.command_rules.iter().map(CommandRule::checker);
         let assertions =
             self.assertions.iter().map(|name| Rule::new(name, "The assertion holds.", ()).into());
         let built_in = Rules::custom(AuditedInvariants::new(self.guarantee));
-        let of_agents = self.agents.iter().map(|agents| agents.workload.rules());
+        let of_agents = self.agents.iter().map(|agents| agents.rules(&work.calls, work.surveyed));
         events.chain(of_agents).chain(commands).chain(assertions).fold(built_in, Rules::with)
     }
 
@@ -254,7 +283,15 @@ impl System for ProgramSystem {
         }
     }
 
+    fn tell(&self, work: &Work) -> Option<String> {
+        let lines = work.calls.iter().zip(1..).flat_map(|(calls, agent)| {
+            let line = move |(call, number)| format!("work:  agent-{agent}-{number}: {call}\n");
+            calls.iter().zip(1..).map(line)
+        });
+        work.surveyed.then(|| lines.collect())
+    }
+
     fn fixed(&self) -> &[&str] {
-        &["system_file", "system", "boot_seed", "quiet_us", "start_time"]
+        &["system_file", "system", "boot_seed", "quiet_us", "start_time", "on_timeout", "surveyed"]
     }
 }
