@@ -215,7 +215,7 @@ fn database(init: &str) -> Project {
         fi
         echo $(cat /data/*) $(stat -c %U /data /data/begun /data/root); exec sleep infinity";
     let process = json!({ "Entrypoint": ["sh", "-ec", script], "Volumes": { "/data": {} } });
-    let tools = Layer::with_tools(&["sh", "sleep", "cat", "chown", "stat"]);
+    let tools = Layer::with_tools(&["sh", "sleep", "cat", "chown", "stat", "getent"]);
     let image = Image::new(&process, [tools.file("data/seed", "seed\n")]);
     let system =
         SERVER.replace("echo client; ", "") + "mounts.'/init' = 'init'\nlimits.startup = '5s'";
@@ -233,6 +233,12 @@ fn the_first_boot_is_cached_until_its_script_changes() {
     assert_eq!(project.entries(), entries);
     project.write("init/script", "echo two >/data/row");
     assert_eq!(project.printed(), ["two seed app app root"]);
+}
+
+#[test]
+fn a_first_boot_that_looks_for_a_peer_is_not_cached() {
+    let project = database("getent ahostsv4 till >/dev/null && echo joined >/data/row || :");
+    assert_eq!(project.printed(), ["initialising", "joined seed app app root"]);
 }
 
 #[test]

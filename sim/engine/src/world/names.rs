@@ -57,6 +57,12 @@ impl World {
         let random = core.seed.stream(&format!("alias {name}"));
         core.network.aliases.insert(name.to_owned(), Alias { hosts: targets, random });
     }
+
+    /// Whether a host has looked up a name that does not exist.
+    #[doc(hidden)]
+    pub fn has_missed_name(&self) -> bool {
+        self.core.borrow().network.has_missed_name
+    }
 }
 
 impl Core {
@@ -78,7 +84,9 @@ impl Core {
         if fails {
             return Resolution { delay: delay.saturating_add(FAILURE_DELAY), addresses: None };
         }
-        Resolution { delay, addresses: Some(self.addresses_of(name)) }
+        let addresses = self.addresses_of(name);
+        self.network.has_missed_name |= addresses.is_empty();
+        Resolution { delay, addresses: Some(addresses) }
     }
 
     /// The addresses of a host or an alias.

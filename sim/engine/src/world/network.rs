@@ -45,6 +45,8 @@ pub(super) struct Network {
     /// The time until which a late segment blocks its connection, by source and target.
     held_up: BTreeMap<(SocketAddr, SocketAddr), u64>,
     pub(super) aliases: BTreeMap<String, Alias>,
+    /// Whether a host has looked up a name that does not exist.
+    pub(super) has_missed_name: bool,
     pub(super) proxies: Proxies,
 }
 
@@ -115,6 +117,7 @@ impl Network {
             late: Vec::new(),
             held_up: BTreeMap::new(),
             aliases: BTreeMap::new(),
+            has_missed_name: false,
             proxies: Proxies::default(),
         }
     }

@@ -98,6 +98,10 @@ impl Preparation {
             if let RunEnd::Broken { explanation, .. } = world.run_for(SETTLE_FOR) {
                 return Err(explanation);
             }
+            // A member of a cluster could have founded one of its own.
+            if world.has_missed_name() {
+                return Err("it has looked for another host".into());
+            }
         } else {
             job::run_clients(world, duration)?;
         }
