@@ -106,6 +106,11 @@ fn refusals(survey: &Survey, options: &Options, listing: &Listing) -> Vec<String
     }
     let mut needs = survey.refusals.keys().map(|tool| BTreeSet::from_iter(required(tool)));
     let common = needs.next().map(|first| needs.fold(first, |common, names| &common & &names));
+    // An argument that another tool has accepted is not the obstacle.
+    let is_open = |name: &String| {
+        survey.usages.iter().all(|usage| !usage.call.arguments.0.contains_key(name))
+    };
+    let common = common.map(|names| names.into_iter().filter(is_open).collect::<Vec<_>>());
     if let Some(common) = common.filter(|names| !names.is_empty() && survey.refusals.len() > 1) {
         let flags: Vec<_> = common.iter().map(|name| format!("--argument {name}=VALUE")).collect();
         lines.push(format!(
