@@ -12,7 +12,7 @@ jobs:
       fail-fast: false
       matrix:
         # ci.yml runs `release` and `slurm` for every change.
-        suite: [wheel, field, long, user, edits, sweeps, images]
+        suite: [wheel, field, long, user, edits, sweeps, known-bugs, servers, images, mcp-servers, fuzz]
     container:
       image: rust:1.95-bookworm
       options: --privileged
@@ -20,6 +20,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with: { node-version: "20" }
+      - uses: mamba-org/setup-micromamba@v2
       - run: rustup component add clippy rustfmt
       - run: git config --global --add safe.directory '*'
       - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
