@@ -96,7 +96,14 @@ def taskmanager(setup: Setup) -> None:
     servers = [setup.start("mcp-taskmanager") for _ in range(2)]
     for tool, arguments in [plan("retried")] * 2:
         servers[0].call(tool, **arguments)
-    check(len(json.loads(servers[0].call("list_requests"))["requests"]) == 2, "a repeated call plans a second request")
+    check(
+        len(json.loads(servers[0].call("list_requests"))["requests"]) == 2,
+        "a repeated call plans a second request",
+    )
+    for _ in range(2):
+        servers[0].call("add_tasks_to_request", requestId="req-1", tasks=[{"title": "u", "description": "d"}])
+    first = json.loads(servers[0].call("list_requests"))["requests"][0]
+    check(first["totalTasks"] == 3, "a repeated call adds its task again")
     is_lost = loses_update(servers, plan, "list_requests")
     check(is_lost, "two processes each acknowledge a request, and the list has only one of them")
     check(not setup.syncs("mcp-taskmanager", plan("a")), "it acknowledges a request without a sync")

@@ -47,14 +47,14 @@ def sweep(name: str, holdover: str, options: list[str]) -> bool:
     environment = {**os.environ, "HOME": str(directory / "home")}
     environment.pop("VIRTUAL_ENV", None)
     began, report = time.monotonic(), directory / "report.txt"
-    command = [holdover, "mcp", *options, *shlex.split(server["options"])]
+    command = [holdover, "mcp", "--no-shrink", *options, *shlex.split(server["options"])]
     with report.open("w") as file:
         result = subprocess.run(
             command, cwd=directory, env=environment, stdout=file, stderr=file, check=False
         )
     unwrapped = " ".join(report.read_text().split())
     problems = [f"no {text!r}" for text in server["expect"] if text not in unwrapped]
-    if result.returncode != server["status"]:
+    if result.returncode != server.get("status", result.returncode):
         problems.append(f"status {result.returncode} instead of {server['status']}")
     print(
         f"{name}: {'; '.join(problems) or 'as expected'} after {time.monotonic() - began:.0f} s ({report})",
