@@ -54,7 +54,7 @@ def sweep(name: str, holdover: str, options: list[str]) -> bool:
         )
     unwrapped = " ".join(report.read_text().split())
     problems = [f"no {text!r}" for text in server["expect"] if text not in unwrapped]
-    if result.returncode != server.get("status", result.returncode):
+    if result.returncode != server["status"]:
         problems.append(f"status {result.returncode} instead of {server['status']}")
     print(
         f"{name}: {'; '.join(problems) or 'as expected'} after {time.monotonic() - began:.0f} s ({report})",
