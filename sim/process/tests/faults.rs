@@ -202,7 +202,7 @@ fn lookups_fail_during_a_dns_fault() {
     assert_eq!(connected(client).fault_at(1, fault).lines(), ["2 True error", "4 True"]);
 }
 
-/// c-ares 1.18, which PgBouncer uses, resolves no name if the file has the line `search .`.
+/// c-ares 1.18, which `PgBouncer` uses, resolves no name if the file has the line `search .`.
 #[test]
 fn resolv_conf_lists_only_a_name_server() {
     require!("cut");

@@ -91,7 +91,7 @@ pub fn note_assertion() {
 /// Sets the text that a finding quotes if the calling client does not finish.
 #[doc(hidden)]
 pub fn set_status(status: Option<String>) {
-    context::if_free(|core, host| core.hosts[host].lifecycle.status = status);
+    context::try_with_current(|core, host| core.hosts[host].lifecycle.status = status);
 }
 
 /// Passes a value to the world's [watchers](super::World::watch), for example a message that has

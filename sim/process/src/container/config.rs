@@ -7,7 +7,6 @@ use std::str::FromStr as _;
 
 use nix::sys::signal::Signal;
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 
 #[derive(Deserialize)]
 pub(super) struct Config {
@@ -33,7 +32,7 @@ pub(super) struct Process {
     env: Option<Vec<String>>,
     pub(super) working_dir: Option<String>,
     pub(super) user: Option<String>,
-    pub(super) volumes: Option<BTreeMap<String, IgnoredAny>>,
+    pub(super) volumes: Option<BTreeMap<String, serde_json::Value>>,
     stop_signal: Option<String>,
     healthcheck: Option<HealthCheck>,
 }

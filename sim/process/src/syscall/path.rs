@@ -250,21 +250,14 @@ fn rename(call: &mut Call<'_>, old: Name, new: Name) -> Outcome {
 
 fn link(call: &mut Call<'_>, old: Name, new: Name, follows: bool) -> Outcome {
     let Some(new) = locate(call, new, false)? else { return Ok(Step::Pass) };
-    match locate(call, old, follows)?.filter(|old| metadata(call, old).is_some()) {
-        Some(old) => {
-            change(call, &[&old, &new], true, |call| {
-                ask(call.kernel, || {
-                    simulated::link((HERE, bytes(&old)), (HERE, bytes(&new)), false)
-                })
-            })?;
-            copy_owners(call, &old, &new);
-        }
-        None => {
-            change(call, &[&new], true, |call| {
-                call.machine.disk.record_creation(call.kernel, &new)
-            })?;
-            record_creator(call, &new);
-        }
+    if let Some(old) = locate(call, old, follows)?.filter(|old| metadata(call, old).is_some()) {
+        change(call, &[&old, &new], true, |call| {
+            ask(call.kernel, || simulated::link((HERE, bytes(&old)), (HERE, bytes(&new)), false))
+        })?;
+        copy_owners(call, &old, &new);
+    } else {
+        change(call, &[&new], true, |call| call.machine.disk.record_creation(call.kernel, &new))?;
+        record_creator(call, &new);
     }
     record_change(call, &new);
     touch(call, new.parent());

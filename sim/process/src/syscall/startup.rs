@@ -75,8 +75,9 @@ pub(crate) fn continues_startup(call: &Call<'_>, is_main_process: bool, is_seede
         ),
         libc::SYS_arch_prctl => [ARCH_SET_FS, ARCH_GET_FS, ARCH_CET_STATUS].contains(&first),
         libc::SYS_membarrier => first as i32 == libc::MEMBARRIER_CMD_QUERY,
-        // These stop only in an image.
-        libc::SYS_getegid | libc::SYS_geteuid | libc::SYS_getgid | libc::SYS_getuid => true,
+        libc::SYS_getegid | libc::SYS_geteuid | libc::SYS_getgid | libc::SYS_getuid => {
+            call.machine.container.is_some()
+        }
         libc::SYS_connect | libc::SYS_setxattr..=libc::SYS_fremovexattr => true,
         number => [ALLOWED, ABSENT, FORBIDDEN, IGNORED].iter().any(|list| list.contains(&number)),
     }
