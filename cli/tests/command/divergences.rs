@@ -80,3 +80,19 @@ fn a_sweep_and_a_merge_name_it_too() {
     assert_eq!(merged["divergences"][0]["host"], "dice");
     assert_eq!(sweep(&game("seeded")).status.code(), Some(0));
 }
+
+#[test]
+fn a_divergence_that_ends_a_sweep_is_no_hang() {
+    let folder = game("rdrand");
+    let sweep = std::process::Command::new(env!("CARGO_BIN_EXE_holdover"))
+        .args("sweep --seeds 9 -j1 --check-determinism --fail-fast".split(' '))
+        .env("KEY", "not-a-real-key")
+        .current_dir(folder.path())
+        .output()
+        .unwrap();
+    let report = super::text(&sweep.stdout);
+    assert!(
+        report.contains("1 of 1 runs are nondeterministic") && !report.contains("hung"),
+        "{report}"
+    );
+}

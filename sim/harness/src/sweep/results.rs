@@ -11,7 +11,7 @@ use super::counts::Counts;
 use super::digests::RunDigests;
 use super::outcome;
 use super::records::{ClassRecord, DivergenceRecord, FailureRecord, ReplayRecord};
-use super::{Outcome, Replayed, Sweep};
+use super::{EndsAt, Outcome, Replayed, Sweep};
 use crate::fault::FaultName;
 use crate::run::Finding;
 use crate::search::{CoreSize, Mix, Shard};
@@ -80,8 +80,10 @@ pub(crate) enum Ending {
 }
 
 impl Ending {
-    pub(super) fn of(Outcome { sweep, runs, failures, .. }: &Outcome, planned_runs: u64) -> Self {
+    pub(super) fn of(outcome: &Outcome, planned_runs: u64) -> Self {
+        let Outcome { sweep, runs, failures, divergences, .. } = outcome;
         if *runs >= planned_runs
+            || sweep.ends_at == EndsAt::Failure && !divergences.is_empty()
             || failures.iter().any(|failure| sweep.ends_at.is_at(&failure.finding))
         {
             Self::Complete
