@@ -6,6 +6,7 @@ mod assertions;
 mod bytecode;
 mod calls;
 mod clocks;
+mod containers;
 mod containment;
 mod cpython;
 mod failures;
