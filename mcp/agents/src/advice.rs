@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::discovery::Listing;
-use crate::options::Options;
+use crate::options::Settings;
 use crate::survey::Survey;
 use crate::words;
 
@@ -17,7 +17,7 @@ fn list<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
 /// The notes and warnings, one per line.
 pub(crate) fn lines(
     survey: &Survey,
-    options: &Options,
+    options: &Settings,
     listing: &Listing,
     checks_effects: bool,
 ) -> Vec<String> {
@@ -56,7 +56,7 @@ pub(crate) fn lines(
         lines.push("note: files that calls name are not checked after a power loss, which may undo any write that is not synced".into());
     }
     if !checks_effects {
-        let reason = if options.checks_state {
+        let reason = if options.survey.checks_state {
             format!("No read showed a change of the state. {CALLS_FILE}")
         } else {
             "The state check is off. Name a tool that lists the effects (--effects, or `effects` in a system file).".into()
@@ -69,7 +69,7 @@ pub(crate) fn lines(
 }
 
 /// A warning for each tool that never succeeded, and the options that would supply its arguments.
-fn refusals(survey: &Survey, options: &Options, listing: &Listing) -> Vec<String> {
+fn refusals(survey: &Survey, options: &Settings, listing: &Listing) -> Vec<String> {
     let required = |tool: &str| -> Vec<String> {
         let Some(tool) = listing.tool(tool) else { return Vec::new() };
         let fixed = options.arguments_of(tool.name(), tool.schema());

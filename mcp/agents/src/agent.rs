@@ -14,7 +14,7 @@ use crate::call::{Attempt, Call, Fields, ResponseText};
 use crate::input;
 use crate::lifecycle::Lifecycle;
 use crate::link::{Exchange, Exchanges, Linked};
-use crate::options::{EffectSource, Options};
+use crate::options::{EffectSource, Settings};
 use crate::placeholder::CallId;
 use crate::response::{Response, describes_failure};
 use crate::session::{Handshake, RequestError, STATELESS_VERSION, Session};
@@ -39,7 +39,7 @@ const PERMANENT_ERRORS: [i64; 2] = [-32601, -32602];
 
 /// A client that fails over between servers.
 pub(crate) struct Agent {
-    options: Arc<Options>,
+    options: Arc<Settings>,
     tools: Arc<[Tool]>,
     handshake: Handshake,
     /// The index of the current server.
@@ -51,7 +51,7 @@ pub(crate) struct Agent {
 
 impl Agent {
     pub(crate) fn new(
-        options: Arc<Options>,
+        options: Arc<Settings>,
         tools: Arc<[Tool]>,
         handshake: Handshake,
         index: usize,
@@ -67,7 +67,7 @@ impl Agent {
         }
     }
 
-    pub(crate) fn options(&self) -> &Options {
+    pub(crate) fn options(&self) -> &Settings {
         &self.options
     }
 

@@ -17,7 +17,7 @@ use serde_json::Value;
 
 use crate::agent::{Agent, PAUSE};
 use crate::call::{Call, Fields};
-use crate::options::Options;
+use crate::options::{Options, Settings};
 use crate::placeholder::CallId;
 use crate::session::Handshake;
 use crate::tool::Tool;
@@ -60,11 +60,12 @@ impl Listing {
         options: &Options,
         install: impl Fn(&mut World) + Send + Sync + 'static,
     ) -> Result<Self, String> {
-        let shared = Arc::new(options.clone());
-        Solo::new(options, Arc::new(install)).run(move || Self::request(Arc::clone(&shared)))?
+        let options = Arc::new(Settings::new(options.clone(), None));
+        let shared = Arc::clone(&options);
+        Solo::new(&options, Arc::new(install)).run(move || Self::request(Arc::clone(&shared)))?
     }
 
-    async fn request(options: Arc<Options>) -> Result<Self, String> {
+    async fn request(options: Arc<Settings>) -> Result<Self, String> {
         let (connector, mut problem) = (&options.connector, String::new());
         for handshake in connector.handshakes().repeat(ATTEMPTS) {
             match Agent::new(Arc::clone(&options), Arc::default(), handshake, 0).list_tools().await
@@ -92,7 +93,7 @@ impl Listing {
         self.tools.iter().find(|tool| tool.name() == name)
     }
 
-    pub(crate) fn agent(&self, options: &Arc<Options>, index: usize) -> Agent {
+    pub(crate) fn agent(&self, options: &Arc<Settings>, index: usize) -> Agent {
         Agent::new(Arc::clone(options), Arc::clone(&self.tools), self.handshake, index)
     }
 }
@@ -107,7 +108,7 @@ pub(crate) struct Probe {
 
 impl Probe {
     pub(crate) fn run(
-        options: &Arc<Options>,
+        options: &Arc<Settings>,
         listing: &Listing,
         calls: Vec<Call>,
         install: Install,
@@ -140,7 +141,7 @@ impl Probe {
 
 /// A fault-free run with one client.
 pub(crate) struct Solo<'a> {
-    options: &'a Options,
+    options: &'a Settings,
     install: Install,
     pub(crate) seed: Seed,
     /// The time that the client has, apart from a few timeouts.
@@ -152,7 +153,7 @@ pub(crate) struct Solo<'a> {
 }
 
 impl<'a> Solo<'a> {
-    pub(crate) fn new(options: &'a Options, install: Install) -> Self {
+    pub(crate) fn new(options: &'a Settings, install: Install) -> Self {
         Self {
             options,
             install,

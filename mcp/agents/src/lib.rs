@@ -33,6 +33,6 @@ pub use client::{PROTOCOL_OUTPUT, Transport};
 pub use discovery::Listing;
 pub use effects::DONE_ONCE;
 pub use lifecycle::{Lifecycle, OnTimeout};
-pub use options::{EffectSource, Options, Script};
+pub use options::{EffectSource, Options, Script, SurveyOptions};
 pub use state::SAFE_TO_RETRY;
 pub use workload::Workload;

@@ -1,6 +1,7 @@
 //! The configuration of agents and their rules.
 
 use std::collections::BTreeSet;
+use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,27 +20,8 @@ pub enum EffectSource {
     Tool(String),
 }
 
-/// Calls that the user has written.
-#[derive(Clone, Default)]
-pub struct Script {
-    /// The calls with which each agent starts.
-    pub setup: Vec<Call>,
-    /// Replaces the generated calls.
-    pub calls: Vec<Call>,
-    /// Replaces the discovered reads of the state.
-    pub reads: Vec<Call>,
-}
-
-impl Script {
-    /// All calls and reads.
-    pub fn all_mut(&mut self) -> impl Iterator<Item = &mut Call> {
-        self.setup.iter_mut().chain(&mut self.calls).chain(&mut self.reads)
-    }
-}
-
 /// The servers to call, the calls to make and the evidence to check.
 #[derive(Clone)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Options {
     /// The MCP client.
     pub connector: Arc<dyn Connector>,
@@ -51,28 +33,14 @@ pub struct Options {
     pub timeout: Duration,
     /// Whether the pause between failed connections grows. Each one may start a process.
     pub backs_off: bool,
-    /// Whether each connection has a server process of its own.
-    pub starts_per_connection: bool,
-    /// Whether a fault-free survey of the tools guides the workloads and calibrates the rules.
-    pub surveys: bool,
-    /// Whether surveyed workloads compare the final state with that of fault-free runs.
-    pub checks_state: bool,
     /// Without a source, only the state check finds repeated effects.
     pub effects: Option<EffectSource>,
-    /// The part of the effects tool's response that has the list.
-    pub effects_path: Option<String>,
     /// The fields that `own-answer` ignores.
     pub exempt_fields: BTreeSet<String>,
     /// Replaces the calls that are generated from the schemas.
     pub calls: Option<Arc<dyn Fn() -> BoxedStrategy<Call> + Send + Sync>>,
     /// The tools to call; all of them if empty.
     pub tools: Vec<String>,
-    /// The tools not to call.
-    pub excluded_tools: Vec<String>,
-    /// Given calls, which need a survey.
-    pub script: Script,
-    /// A directory in which the server may create files.
-    pub directory: Option<String>,
     /// Fixed argument values, by `NAME` or `TOOL.NAME`.
     pub arguments: Map<String, Value>,
 }
@@ -90,14 +58,7 @@ impl Options {
             after: Vec::new(),
             timeout,
             backs_off: false,
-            starts_per_connection: false,
-            surveys: false,
-            checks_state: false,
             effects: None,
-            effects_path: None,
-            excluded_tools: Vec::new(),
-            script: Script::default(),
-            directory: None,
             exempt_fields: BTreeSet::new(),
             calls: None,
             tools: Vec::new(),
@@ -105,6 +66,7 @@ impl Options {
         }
     }
 
+    /// The fixed arguments that apply to a tool with this schema.
     pub(crate) fn effects_tool(&self) -> Option<&str> {
         if let Some(EffectSource::Tool(tool)) = &self.effects { Some(tool) } else { None }
     }
@@ -121,5 +83,68 @@ impl Options {
             (name.to_owned(), if is_text { value.to_string().into() } else { value.clone() })
         };
         general.chain(specific).map(typed).collect()
+    }
+}
+
+/// The options of a fault-free survey of the tools, which guides the workloads and calibrates the rules.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct SurveyOptions {
+    /// Whether each connection has a server process of its own.
+    pub starts_per_connection: bool,
+    /// Whether workloads compare the final state with that of fault-free runs.
+    pub checks_state: bool,
+    /// The tools not to call.
+    pub excluded_tools: Vec<String>,
+    /// Given calls.
+    pub script: Script,
+    /// A directory in which the server may create files.
+    pub directory: Option<String>,
+}
+
+/// Calls that the user has written.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct Script {
+    /// The calls with which each agent starts.
+    pub setup: Vec<Call>,
+    /// Replaces the generated calls.
+    pub calls: Vec<Call>,
+    /// Replaces the discovered reads of the state.
+    pub reads: Vec<Call>,
+}
+
+impl Script {
+    /// All calls and reads.
+    pub fn all_mut(&mut self) -> impl Iterator<Item = &mut Call> {
+        self.setup.iter_mut().chain(&mut self.calls).chain(&mut self.reads)
+    }
+}
+
+/// All options together. [`Options`] has only public fields, so it cannot grow.
+pub(crate) struct Settings {
+    pub(crate) base: Options,
+    pub(crate) surveys: bool,
+    pub(crate) survey: SurveyOptions,
+    /// The part of the effects tool's response that has the list.
+    pub(crate) effects_path: Option<String>,
+}
+
+impl Settings {
+    pub(crate) fn new(base: Options, survey: Option<SurveyOptions>) -> Self {
+        Self {
+            base,
+            surveys: survey.is_some(),
+            survey: survey.unwrap_or_default(),
+            effects_path: None,
+        }
+    }
+}
+
+impl Deref for Settings {
+    type Target = Options;
+
+    fn deref(&self) -> &Options {
+        &self.base
     }
 }

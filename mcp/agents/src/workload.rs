@@ -16,7 +16,7 @@ use crate::discovery::{Install, Listing, Probe};
 use crate::effects::{DONE_ONCE, DoneOnce, Expected};
 use crate::lifecycle::{Lifecycle, OnTimeout};
 use crate::link::{self, Link};
-use crate::options::{EffectSource, Options};
+use crate::options::{EffectSource, Options, Settings, SurveyOptions};
 use crate::placeholder::CallId;
 use crate::schema::{self, Schema};
 use crate::session::LocalFuture;
@@ -33,7 +33,7 @@ const VARIATIONS: usize = 2;
 /// A plan says whether its calls are *surveyed*. If not, it has no links and no state check, as in
 /// the first release.
 pub struct Workload {
-    options: Arc<Options>,
+    options: Arc<Settings>,
     listing: Listing,
     /// The schemas from which calls are generated, by tool.
     schemas: BTreeMap<String, Schema>,
@@ -54,11 +54,26 @@ impl Workload {
     ///
     /// Fails if the options do not fit the tools, or valid arguments cannot be generated.
     pub fn new(
-        mut options: Options,
+        options: Options,
         listing: Listing,
         install: impl Fn(&mut World) + Send + Sync + 'static,
     ) -> Result<Arc<Self>, String> {
-        if let Some(EffectSource::Tool(name)) = &mut options.effects
+        Self::with_survey(options, None, listing, install)
+    }
+
+    /// Like [`new`](Self::new), and first surveys the tools if `survey` is given.
+    ///
+    /// # Errors
+    ///
+    /// Fails as `new` does.
+    pub fn with_survey(
+        options: Options,
+        survey: Option<SurveyOptions>,
+        listing: Listing,
+        install: impl Fn(&mut World) + Send + Sync + 'static,
+    ) -> Result<Arc<Self>, String> {
+        let mut options = Settings::new(options, survey);
+        if let Some(EffectSource::Tool(name)) = &mut options.base.effects
             && listing.tool(name).is_none()
             && let Some((tool, path)) = name.clone().split_once(':')
         {
@@ -121,7 +136,7 @@ impl Workload {
             survey.refusals.insert(tool, (role, format!("cannot generate arguments: {problem}")));
         }
         let is_listed = options.effects.is_some() && !survey.has_irregular_effects;
-        if options.checks_state && survey.shows_state() && !is_listed {
+        if options.survey.checks_state && survey.shows_state() && !is_listed {
             let invisible = survey.writers().filter(|tool| !survey.changes_state(tool));
             self.references = Some(Arc::new(References::new(
                 Arc::clone(options),
@@ -145,7 +160,8 @@ impl Workload {
 
     fn check_names(&self) -> Result<(), String> {
         let tools = &self.listing.tools;
-        let Options { tools: chosen, excluded_tools, script, .. } = &*self.options;
+        let SurveyOptions { excluded_tools, script, .. } = &self.options.survey;
+        let chosen = &self.options.tools;
         let given = || script.setup.iter().chain(&script.calls).chain(&script.reads);
         let sources: Vec<_> = given().flat_map(Link::all_in).map(|link| link.tool).collect();
         let named = chosen
@@ -186,12 +202,13 @@ impl Workload {
         }
         let is_chosen = |name: &str| {
             let has = |names: &[String]| names.iter().any(|one| one == name);
-            !has(&options.excluded_tools)
+            !has(&options.survey.excluded_tools)
                 && (has(&options.tools)
                     || options.tools.is_empty() && options.effects_tool() != Some(name))
         };
-        self.examples
-            .extend(options.script.calls.iter().filter(|call| is_chosen(&call.tool)).cloned());
+        self.examples.extend(
+            options.survey.script.calls.iter().filter(|call| is_chosen(&call.tool)).cloned(),
+        );
         let explain = |name: &str, problem: &str| {
             format!(
                 "cannot generate arguments for tool {name}: {problem}; fix their values or leave the tool out"
@@ -201,7 +218,7 @@ impl Workload {
             .listing
             .tools
             .iter()
-            .filter(|tool| is_chosen(tool.name()) && options.script.calls.is_empty())
+            .filter(|tool| is_chosen(tool.name()) && options.survey.script.calls.is_empty())
         {
             let name = tool.name().to_owned();
             match Schema::new(tool.schema())
@@ -300,11 +317,27 @@ impl Workload {
         on_timeout: Option<OnTimeout>,
         is_surveyed: bool,
     ) {
+        let of_host = |index: usize| calls.get(index).map_or(&[][..], Vec::as_slice);
+        let agents = hosts.iter().enumerate().map(|(index, host)| (index, &**host, of_host(index)));
+        self.add_clients(world, agents, on_timeout, is_surveyed);
+    }
+
+    /// Adds the agent with this index as a client, for calls that are not surveyed.
+    pub fn add_agent(&self, world: &mut World, host: &str, index: usize, calls: &[Call]) {
+        self.add_clients(world, [(index, host, calls)], None, false);
+    }
+
+    fn add_clients<'a>(
+        &self,
+        world: &mut World,
+        agents: impl IntoIterator<Item = (usize, &'a str, &'a [Call])>,
+        on_timeout: Option<OnTimeout>,
+        is_surveyed: bool,
+    ) {
         let earlier = Arc::new(Mutex::default());
-        for (index, host) in hosts.iter().enumerate() {
+        for (index, host, calls) in agents {
             let (options, listing) = (Arc::clone(&self.options), self.listing.clone());
-            let (calls, earlier) =
-                (calls.get(index).cloned().unwrap_or_default(), Arc::clone(&earlier));
+            let (calls, earlier) = (calls.to_vec(), Arc::clone(&earlier));
             world.client(host, move || {
                 let (mut agent, calls) = (listing.agent(&options, index), calls.clone());
                 let earlier = Arc::clone(&earlier);
@@ -419,8 +452,18 @@ impl Workload {
         StateCheck::new(options, self.listing.clone(), survey, Arc::clone(references), calls)
     }
 
+    /// The rules `own-answer` and `done-once`, for calls that are not surveyed.
+    pub fn rules(&self) -> Rules {
+        self.rules_for(&[], false)
+    }
+
+    /// Whether the effects can be listed.
+    pub fn has_effect_source(&self) -> bool {
+        self.options.effects.is_some()
+    }
+
     /// The rules `own-answer` and `done-once`, and with the state check also `safe-to-retry`.
-    pub fn rules(&self, calls: &[Vec<Call>], is_surveyed: bool) -> Rules {
+    pub fn rules_for(&self, calls: &[Vec<Call>], is_surveyed: bool) -> Rules {
         let effects = match self.references.as_ref().filter(|_| is_surveyed) {
             Some(references) => Rules::custom(self.state_check(references, calls)),
             None => Rules::custom(self.done_once(is_surveyed)),
@@ -435,7 +478,7 @@ impl Workload {
             return self.expected(tool, false).is_some();
         }
         let Some((role, _)) = survey.refusals.get(tool) else { return survey.changes_state(tool) };
-        let is_named = !options.tools.is_empty() || !options.script.calls.is_empty();
+        let is_named = !options.tools.is_empty() || !options.survey.script.calls.is_empty();
         *role != Role::Reader
             && (is_named || survey.writers().all(|one| survey.refusals.contains_key(one)))
     }

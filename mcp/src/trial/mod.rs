@@ -43,7 +43,7 @@ use holdover::situation::Situation;
 use holdover::sweep::Sweep;
 use holdover::system::{Environment, Safeguard, System};
 use holdover::world::{RestartPolicy, World};
-use holdover_mcp_agents::{EffectSource, Listing, Options, Workload};
+use holdover_mcp_agents::{EffectSource, Listing, Options, SurveyOptions, Workload};
 use rmcp::ServerHandler;
 use rmcp::model::Tool;
 use serde::{Deserialize as _, Serialize};
@@ -79,6 +79,8 @@ type Instance = Arc<dyn Fn(&mut World, &str) + Send + Sync>;
 pub struct Trial {
     name: String,
     options: Options,
+    /// Present if the state is checked.
+    survey: Option<SurveyOptions>,
     instance: Instance,
     /// The server's dependencies, by host name.
     others: Vec<(String, Install)>,
@@ -153,6 +155,7 @@ impl Trial {
                 server_names(INSTANCES),
                 PATIENCE,
             ),
+            survey: None,
             instance,
             others: Vec::new(),
             rules: Vec::new(),
@@ -203,8 +206,8 @@ impl Trial {
     /// takes an idempotency key, and [`SAFE_TO_RETRY`] otherwise. A sweep fails if no read shows a change.
     #[must_use]
     pub fn check_state(mut self) -> Self {
-        let options = self.options_mut();
-        (options.surveys, options.checks_state) = (true, true);
+        self.survey.get_or_insert_default().checks_state = true;
+        self.workload = OnceLock::new();
         self
     }
 
@@ -334,8 +337,14 @@ impl Trial {
             } else {
                 self.listing()
             };
-            let workload = listing
-                .and_then(|listing| Workload::new(self.options.clone(), listing, self.installer()));
+            let workload = listing.and_then(|listing| {
+                Workload::with_survey(
+                    self.options.clone(),
+                    self.survey.clone(),
+                    listing,
+                    self.installer(),
+                )
+            });
             workload.unwrap_or_else(|problem| panic!("{problem}"))
         })
     }
@@ -376,13 +385,13 @@ impl System for Trial {
     }
 
     fn rules(&self, work: &Self::Work) -> Rules {
-        let of_agents = self.workload().rules(work, self.workload().is_surveyed());
+        let of_agents = self.workload().rules_for(work, self.workload().is_surveyed());
         self.rules.iter().fold(of_agents, |rules, make| rules.with(make()))
     }
 
     fn situations(&self) -> Vec<Situation> {
         let [_, effects] = self.workload().rule_situations();
-        let required = self.options.checks_state.then(|| effects.required());
+        let required = self.survey.is_some().then(|| effects.required());
         self.workload().situations().into_iter().chain(required).collect()
     }
 

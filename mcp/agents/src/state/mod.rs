@@ -19,7 +19,7 @@ use crate::call::Call;
 use crate::discovery::Listing;
 use crate::effects::DONE_ONCE;
 use crate::link::{self, Exchange, Exchanges, Link};
-use crate::options::Options;
+use crate::options::Settings;
 use crate::placeholder::CallId;
 use crate::session::LocalFuture;
 use crate::snapshot::Snapshot;
@@ -41,7 +41,7 @@ struct Read {
 }
 
 pub(crate) struct StateCheck {
-    options: Arc<Options>,
+    options: Arc<Settings>,
     listing: Listing,
     survey: Arc<Survey>,
     references: Arc<References>,
@@ -57,7 +57,7 @@ pub(crate) struct StateCheck {
 
 impl StateCheck {
     pub(crate) fn new(
-        options: Arc<Options>,
+        options: Arc<Settings>,
         listing: Listing,
         survey: Arc<Survey>,
         references: Arc<References>,

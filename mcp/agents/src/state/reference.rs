@@ -13,7 +13,7 @@ use crate::agent::Agent;
 use crate::call::Call;
 use crate::discovery::{Install, Listing, Solo};
 use crate::link::{Exchange, Exchanges};
-use crate::options::Options;
+use crate::options::Settings;
 use crate::placeholder::CallId;
 use crate::snapshot::{SETTLE, Snapshot};
 
@@ -43,7 +43,7 @@ pub(super) struct Step {
 type Sample = Option<Arc<[Snapshot]>>;
 
 pub(crate) struct References {
-    options: Arc<Options>,
+    options: Arc<Settings>,
     listing: Listing,
     install: Install,
     /// Tools without a visible effect that may configure the connection.
@@ -53,7 +53,7 @@ pub(crate) struct References {
 
 impl References {
     pub(crate) fn new(
-        options: Arc<Options>,
+        options: Arc<Settings>,
         listing: Listing,
         install: Install,
         session_tools: BTreeSet<String>,

@@ -16,7 +16,7 @@ use crate::answers::OwnAnswer;
 use crate::call::Call;
 use crate::discovery::{Install, Listing, Solo};
 use crate::link::{Exchange, Link, plain};
-use crate::options::{EffectSource, Options};
+use crate::options::{EffectSource, Settings};
 use crate::placeholder::CallId;
 use crate::response::{Response, describes_failure};
 use crate::session::RequestError;
@@ -51,7 +51,7 @@ const RESTART: &str = "restart";
 /// Surveys the tools. Each of `samples` lists generated calls to one tool, the simplest first.
 /// The outer error is a failure of the run, and the inner one a mistake in the options.
 pub(crate) fn explore(
-    options: &Arc<Options>,
+    options: &Arc<Settings>,
     listing: &Listing,
     samples: BTreeMap<String, Vec<Call>>,
     selected: Vec<Call>,
@@ -65,7 +65,7 @@ pub(crate) fn explore(
             options: Arc::clone(&shared),
             listing: listing.clone(),
             samples: samples.clone(),
-            survey: Survey { directory: shared.directory.clone(), ..Survey::default() },
+            survey: Survey { directory: shared.survey.directory.clone(), ..Survey::default() },
             answers: OwnAnswer::new([].iter(), BTreeSet::new(), shared.exempt_fields.clone(), None),
             readers: Vec::new(),
             unstable: BTreeSet::new(),
@@ -80,7 +80,7 @@ pub(crate) fn explore(
     };
     let mut run = Solo::new(options, install);
     run.within = RUN_TIME_MAX;
-    run.has_late_fault = options.checks_state && !options.starts_per_connection;
+    run.has_late_fault = options.survey.checks_state && !options.survey.starts_per_connection;
     run.prepare = Box::new(|world| {
         for host in servers {
             let trigger =
@@ -94,7 +94,7 @@ pub(crate) fn explore(
 
 struct Explorer {
     agent: Agent,
-    options: Arc<Options>,
+    options: Arc<Settings>,
     listing: Listing,
     samples: BTreeMap<String, Vec<Call>>,
     survey: Survey,
@@ -129,14 +129,15 @@ struct Change {
 impl Explorer {
     async fn run(mut self, mut selected: Vec<Call>) -> Result<Survey, String> {
         self.find_readers().await;
-        for call in self.options.script.setup.clone() {
+        for call in self.options.survey.script.setup.clone() {
             self.perform(&call)
                 .await
                 .map_err(|why| format!("the setup call {call} fails: {why}"))?;
             self.survey.setup.push(call);
         }
         self.read_initial_state().await;
-        let is_generated = self.options.script.calls.is_empty() && self.options.calls.is_none();
+        let is_generated =
+            self.options.survey.script.calls.is_empty() && self.options.calls.is_none();
         if is_generated {
             // A tool without arguments is more likely to read than one with them.
             selected.sort_by_key(|call| (self.role(&call.tool), call.arguments.0.is_empty()));
@@ -175,7 +176,7 @@ impl Explorer {
     }
 
     async fn find_readers(&mut self) {
-        let given = self.options.script.reads.iter().cloned();
+        let given = self.options.survey.script.reads.iter().cloned();
         let (global, linked): (Vec<_>, Vec<_>) =
             given.partition(|read| Link::all_in(read).is_empty());
         self.survey.global_reads = global;
@@ -184,7 +185,7 @@ impl Explorer {
             self.survey.linked_reads.entry(tool).or_default().push(read);
         }
         self.survey.global_reads.extend(self.effects_read());
-        if self.options.effects.is_some() || !self.options.script.reads.is_empty() {
+        if self.options.effects.is_some() || !self.options.survey.script.reads.is_empty() {
             return;
         }
         for tool in &*self.listing.tools {
@@ -682,7 +683,7 @@ impl Explorer {
         for usage in usages {
             exchanges.extend(self.perform_with_sources(&usage.call).await.unwrap_or_default());
         }
-        if exchanges.is_empty() || !self.options.checks_state {
+        if exchanges.is_empty() || !self.options.survey.checks_state {
             return;
         }
         sleep(SETTLE).await;
@@ -694,7 +695,7 @@ impl Explorer {
         self.agent = self.listing.agent(&self.options, self.options.servers.len() - 1);
         sleep(SETTLE).await;
         self.survey.per_connection = self.readers_without(&expected).await;
-        if !self.options.starts_per_connection {
+        if !self.options.survey.starts_per_connection {
             self.agent.disconnect().await;
             point(RESTART).await;
             sleep(SETTLE).await;
@@ -718,7 +719,8 @@ impl Explorer {
     /// Drops the readers that showed no change, cannot be compared, or have turned out to be writers.
     fn keep_useful_reads(&mut self) {
         let survey = &mut self.survey;
-        let given: Vec<_> = self.options.script.reads.iter().map(|read| &read.tool).collect();
+        let given: Vec<_> =
+            self.options.survey.script.reads.iter().map(|read| &read.tool).collect();
         let is_reader =
             |name: &str| self.listing.tool(name).is_some_and(|tool| tool.role() == Role::Reader);
         let shown = survey.usages.iter().flat_map(|usage| &usage.shown_by);

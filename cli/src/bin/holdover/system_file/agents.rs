@@ -11,7 +11,7 @@ use holdover::situation::Situation;
 use holdover::system::Boots;
 use holdover::world::World;
 use holdover_mcp_agents::{
-    Call, EffectSource, Fields, Listing, OnTimeout, Options, Script, Transport, Workload,
+    Call, EffectSource, Fields, Listing, OnTimeout, Options, SurveyOptions, Transport, Workload,
 };
 
 use super::error::Invalid;
@@ -56,12 +56,12 @@ impl Agents {
         }
         let locate = |error: Invalid| error.within(name).within("clients");
         reject_program_keys(host).map_err(locate)?;
-        let (mut options, transport) = connect(mcp, file, directory, names, groups)
+        let (mut options, mut survey, transport) = connect(mcp, file, directory, names, groups)
             .map_err(|error| locate(error.within("mcp")))?;
         options
             .after
             .extend(names.awaited(&host.after).map_err(locate)?.into_iter().map(str::to_owned));
-        let given = options.script.all_mut().flat_map(|call| call.arguments.0.values_mut());
+        let given = survey.script.all_mut().flat_map(|call| call.arguments.0.values_mut());
         for value in options.arguments.values_mut().chain(given) {
             change_strings(value, &|text| variables.reveal(text));
         }
@@ -93,7 +93,8 @@ impl Agents {
         let listing = Listing::read(&lenient, install.clone())
             .map_err(|problem| format!("cannot list the tools: {problem}"));
         let servers = options.servers.clone();
-        let workload = listing.and_then(|listing| Workload::new(options, listing, install));
+        let workload = listing
+            .and_then(|listing| Workload::with_survey(options, Some(survey), listing, install));
         Ok(Some(Self {
             hosts,
             servers,
@@ -121,7 +122,7 @@ impl Agents {
     }
 
     pub(super) fn rules(&self, calls: &[Vec<Call>], is_surveyed: bool) -> Rules {
-        self.workload.rules(&self.revealed(calls), is_surveyed)
+        self.workload.rules_for(&self.revealed(calls), is_surveyed)
     }
 
     pub(super) fn admit(&self, calls: &[Vec<Call>]) -> Result<(), String> {
@@ -218,7 +219,7 @@ fn connect(
     directory: &Path,
     names: &HostNames,
     groups: &mut [Group],
-) -> Result<(Options, Transport), Invalid> {
+) -> Result<(Options, SurveyOptions, Transport), Invalid> {
     let (key, (server, transport)) = match (&mcp.stdio, &mcp.url) {
         (Some(host), None) => (
             "stdio",
@@ -274,17 +275,15 @@ fn connect(
     };
     // A reference run has no record of the writes of other clients.
     let is_only_client = file.clients.values().all(|client| client.prepare || client.mcp.is_some());
+    let mut survey = SurveyOptions::default();
+    survey.starts_per_connection = mcp.stdio.is_some();
+    survey.checks_state = mcp.check_state.unwrap_or(is_only_client);
+    survey.script.setup = calls(&mcp.setup);
+    survey.script.calls = calls(&mcp.calls);
+    survey.script.reads = calls(&mcp.reads);
+    survey.excluded_tools = mcp.exclude_tools.to_vec();
+    survey.directory = directory_argument(table, directory);
     let options = Options {
-        starts_per_connection: mcp.stdio.is_some(),
-        surveys: true,
-        checks_state: mcp.check_state.unwrap_or(is_only_client),
-        script: Script {
-            setup: calls(&mcp.setup),
-            calls: calls(&mcp.calls),
-            reads: calls(&mcp.reads),
-        },
-        excluded_tools: mcp.exclude_tools.to_vec(),
-        directory: directory_argument(table, directory),
         after: servers.clone(),
         backs_off: true,
         effects: mcp.effects.clone().map(EffectSource::Tool),
@@ -293,5 +292,5 @@ fn connect(
         arguments: mcp.arguments.clone(),
         ..Options::new(transport.clone(), servers, timeout)
     };
-    Ok((options, transport))
+    Ok((options, survey, transport))
 }
