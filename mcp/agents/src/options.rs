@@ -66,7 +66,6 @@ impl Options {
         }
     }
 
-    /// The fixed arguments that apply to a tool with this schema.
     pub(crate) fn effects_tool(&self) -> Option<&str> {
         if let Some(EffectSource::Tool(tool)) = &self.effects { Some(tool) } else { None }
     }

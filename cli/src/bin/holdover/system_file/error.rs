@@ -17,6 +17,14 @@ pub(super) struct Invalid {
 }
 
 impl Invalid {
+    /// Fails at the first of `keys` that is set, because the table lacks the `needed` one.
+    pub(super) fn reject_without(needed: &str, keys: &[(&str, bool)]) -> Result<(), Self> {
+        match keys.iter().find(|(_, is_set)| *is_set) {
+            Some((key, _)) => Err(Self::at(key, format!("`{key}` needs {needed}"))),
+            None => Ok(()),
+        }
+    }
+
     pub(super) fn at(key: impl Display, message: impl Display) -> Self {
         Self { path: vec![key.to_string()], message: message.to_string() }
     }

@@ -92,22 +92,17 @@ impl Group {
 
 impl Context<'_> {
     pub(super) fn program(&self, host: &Host) -> Result<Program, Invalid> {
-        let only_with = |needed: &str, keys: [(&str, bool); 2]| match keys.iter().find(|key| key.1)
-        {
-            Some((key, _)) => Err(Invalid::at(key, format!("`{key}` needs {needed}"))),
-            None => Ok(()),
-        };
         if host.image.is_none() {
-            only_with(
+            Invalid::reject_without(
                 "an `image`",
-                [("entrypoint", host.entrypoint.is_some()), ("user", host.user.is_some())],
+                &[("entrypoint", host.entrypoint.is_some()), ("user", host.user.is_some())],
             )?;
         }
         let program = match (host.service, host.command.is_some() || host.image.is_some()) {
             (None, true) => {
-                only_with(
+                Invalid::reject_without(
                     "a `service`",
-                    [("init", host.init.is_some()), ("settings", !host.settings.is_empty())],
+                    &[("init", host.init.is_some()), ("settings", !host.settings.is_empty())],
                 )?;
                 self.command(host)
             }
@@ -156,9 +151,7 @@ impl Context<'_> {
             ("cwd", host.cwd.is_some()),
             ("expand", host.expand),
         ];
-        if let Some((key, _)) = command_keys.iter().find(|(_, is_set)| *is_set) {
-            return Err(Invalid::at(key, format!("`{key}` needs a `command`")));
-        }
+        Invalid::reject_without("a `command`", &command_keys)?;
         let init = host.init.as_ref().map(|file| self.directory.join(file));
         if let Some(file) = init.as_ref().filter(|file| !file.is_file()) {
             return Err(Invalid::at(

@@ -117,8 +117,8 @@ fn event_rule(rule: &Rule, mapping: &mut Mapping) -> Result<Option<EventRule>, I
         ("image", rule.image.is_some()),
         ("mounts", !rule.mounts.is_empty()),
     ];
-    if let Some((key, _)) = command_keys.iter().find(|(_, is_set)| commands == 0 && *is_set) {
-        return Err(Invalid::at(key, format!("`{key}` needs a `command` or `same-result`")));
+    if commands == 0 {
+        Invalid::reject_without("a `command` or `same-result`", &command_keys)?;
     }
     if commands > 0 && rule.allow_absent {
         return Err(Invalid::at(
