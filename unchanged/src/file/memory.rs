@@ -169,9 +169,10 @@ stand_in! {
     ) -> *mut c_void = map(length, flags, descriptor, offset),
         has_effect = map_has_effect(flags, descriptor);
     munmap(address: *mut c_void, length: size_t) -> c_int = unmap(address, length);
-    msync(address: *mut c_void, _length: size_t, flags: c_int) -> c_int =
-        region_start(address).map(|from| {
-            to_libc_status(delayed(file::sync_mapped(from, flags & MS_SYNC != 0))).unwrap_or(0)
+    msync(address: *mut c_void, length: size_t, flags: c_int) -> c_int =
+        region_start(address).map(|_| {
+            let synced = file::sync_mapped_range(address.addr(), length, flags & MS_SYNC != 0);
+            to_libc_status(delayed(synced)).unwrap_or(0)
         });
     // The region must stay readable and writable, because the simulated kernel accesses it.
     mprotect(address: *mut c_void, _length: size_t, _access: c_int) -> c_int =

@@ -8,6 +8,7 @@ mod count;
 mod long_timeouts;
 mod number;
 mod outside;
+mod partial_sync;
 mod process;
 mod signal;
 mod slow_disk;

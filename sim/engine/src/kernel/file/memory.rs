@@ -61,13 +61,12 @@ impl Files {
         Some(inode)
     }
 
-    /// The file whose mapping contains `address`.
-    pub(crate) fn mapped_at(&self, address: usize) -> Option<Inode> {
-        let is_match = |mapping: &&Mapping| {
-            let from = mapping.memory.address();
-            (from..from + mapping.memory.length()).contains(&address)
-        };
-        self.mappings.iter().find(is_match).map(|mapping| mapping.inode)
+    /// The file whose mapping contains `address`, and the offset of that address in the file.
+    pub(crate) fn mapped_at(&self, address: usize) -> Option<(Inode, usize)> {
+        self.mappings.iter().find_map(|Mapping { inode, offset, memory }| {
+            let distance = address.checked_sub(memory.address())?;
+            (distance < memory.length()).then(|| (*inode, offset + distance))
+        })
     }
 
     /// Writes the changed pages of a file's mappings to the file, up to its end.

@@ -413,12 +413,18 @@ pub fn unmap(address: usize) -> Answer<()> {
     })
 }
 
-/// `msync`: writes back the mapping at this address, and syncs its file if `is_durable` is set.
+/// Like [`sync_mapped_range`], from this address to the end of the file.
 pub fn sync_mapped(address: usize, is_durable: bool) -> Answer<()> {
+    sync_mapped_range(address, usize::MAX, is_durable)
+}
+
+/// `msync`: writes back the mapping at this address. If `is_durable` is set, also syncs the pages
+/// that overlap the next `length` bytes.
+pub fn sync_mapped_range(address: usize, length: usize, is_durable: bool) -> Answer<()> {
     with_kernel(|core, host| {
-        let Some(inode) = core.files(host).mapped_at(address) else { return Ok(()) };
+        let Some((inode, start)) = core.files(host).mapped_at(address) else { return Ok(()) };
         if is_durable {
-            return core.sync_file(host, inode);
+            return core.sync_file_range(host, inode, &(start..start.saturating_add(length)));
         }
         core.files(host).write_back(inode);
         Ok(())
@@ -655,7 +661,8 @@ impl Core {
             }
         };
         if file.flags & O_DSYNC != 0 {
-            self.sync_file(host, file.inode)?;
+            let start = usize::try_from(offset).unwrap_or(usize::MAX);
+            self.sync_file_range(host, file.inode, &(start..start.saturating_add(length)))?;
         }
         Ok((offset, length))
     }
