@@ -1,0 +1,198 @@
+//! Tries guesses at a tool's arguments until one changes the state.
+
+use super::Explorer;
+use super::observation::Change;
+use crate::call::Call;
+use crate::link::{Exchange, Link};
+use crate::placeholder::CallId;
+use crate::session::RequestError;
+use crate::survey::findings::Usage;
+use crate::survey::guess::{Offer, Overlay, apply};
+use crate::tool::{Role, Tool};
+
+/// The number of guesses for one tool, and of those that may succeed without a visible effect.
+const GUESSES_MAX: usize = 24;
+const IDLE_GUESSES_MAX: usize = 12;
+
+const LINKED_READS_MAX: usize = 3;
+
+impl Explorer {
+    /// Records the first guess that changes the state, or else the first that succeeds.
+    pub(super) async fn try_tool(&mut self, simplest: &Call, is_generated: bool) {
+        let (name, mut role) = (simplest.tool.clone(), self.role(&simplest.tool));
+        let is_reading = self.survey.usages.iter().any(|usage| usage.shown_by.contains(&name));
+        if !is_generated && self.listing.tool(&name).and_then(Tool::read_only_hint) != Some(true) {
+            role = if role == Role::Reader && !is_reading { Role::Unknown } else { role };
+        } else if is_reading {
+            role = Role::Reader;
+        }
+        let is_known_reader =
+            is_reading || self.listing.tool(&name).and_then(Tool::read_only_hint) == Some(true);
+        let guesses = match self.listing.tool(&name).filter(|_| is_generated) {
+            Some(tool) => {
+                self.guesser(tool, simplest).calls(&[&self.offers[..], &self.existing].concat())
+            }
+            None => vec![Overlay::new()],
+        };
+        let (mut best, mut refusal, mut successes) = (None, None, 0);
+        for (index, overlay) in guesses.into_iter().take(GUESSES_MAX).enumerate() {
+            let call = apply(&overlay, simplest);
+            let is_linked = !Link::all_in(&call).is_empty();
+            if is_known_reader {
+                match self.perform_with_sources(&call).await {
+                    Ok(mut all) => {
+                        best = all.pop().map(|exchange| (overlay, call, exchange, Vec::new()));
+                    }
+                    Err(RequestError::Refused(_, why)) => {
+                        refusal = refusal.or(Some(why));
+                        continue;
+                    }
+                    Err(RequestError::Unanswered(why)) => refusal = Some(why),
+                }
+                break;
+            }
+            // Most guesses are refused, which shows without any read.
+            if is_linked
+                && (index > 0 || role == Role::Reader)
+                && let Err(RequestError::Refused(_, why)) = self.perform_with_sources(&call).await
+            {
+                refusal = refusal.or(Some(why));
+                continue;
+            }
+            // A deletion shows in the reads of its record.
+            let is_new = successes < 2 && !(is_linked && role == Role::Deleter);
+            let new_readers = (is_new || !self.survey.shows_state()).then_some(Role::Reader);
+            let mut result = self.observe(&call, role, new_readers).await;
+            if let Ok((exchange, changes)) = &mut result {
+                self.confirm(&call, role, exchange, changes).await;
+            }
+            let is_idle = result.as_ref().is_ok_and(|(_, changes)| changes.is_empty());
+            if is_idle && role != Role::Reader && successes < 2 && self.needs_unknown_readers() {
+                result = self.observe(&call, role, Some(Role::Unknown)).await.or(result);
+            }
+            match result {
+                Ok((exchange, changes)) => {
+                    let is_final = !changes.is_empty() || role == Role::Reader;
+                    if is_final || best.is_none() {
+                        best = Some((overlay, call, exchange, changes));
+                    }
+                    successes += 1;
+                    let limit =
+                        if role == Role::Deleter { IDLE_GUESSES_MAX } else { IDLE_GUESSES_MAX / 2 };
+                    if is_final || successes == limit {
+                        break;
+                    }
+                }
+                Err(RequestError::Refused(_, why)) => refusal = refusal.or(Some(why)),
+                // Each further attempt would cost a timeout and a new connection.
+                Err(RequestError::Unanswered(why)) => {
+                    refusal = Some(why);
+                    break;
+                }
+            }
+        }
+        let Some((overlay, call, exchange, changes)) = best else {
+            self.survey.refusals.insert(name, (role, refusal.unwrap_or_default()));
+            return;
+        };
+        self.survey.refusals.remove(&name);
+        let mut usage = Usage {
+            call,
+            role,
+            overlay: is_generated.then_some(overlay),
+            variations: Vec::new(),
+            shown_by: changes.iter().map(|change| change.sent.tool.clone()).collect(),
+            shows_own_string: changes.iter().any(|change| {
+                !change.needs_response
+                    && CallId::mentioned_in(&change.after.text).contains(&exchange.id)
+            }),
+            accumulates: self.accumulates(&exchange, &changes).await,
+        };
+        if !matches!(role, Role::Reader | Role::Deleter) {
+            self.offers.extend(Offer::of_exchange(&exchange));
+        }
+        self.adopt_reads(&name, changes);
+        self.vary(&mut usage).await;
+        self.survey.usages.push(usage);
+    }
+
+    /// Drops the changes that a timer or an expiry may have caused, unless another call repeats them.
+    async fn confirm(
+        &mut self,
+        planned: &Call,
+        role: Role,
+        exchange: &Exchange,
+        changes: &mut Vec<Change>,
+    ) {
+        let is_related = |change: &Change| {
+            change.planned != change.sent
+                || CallId::mentioned_in(&change.after.text).contains(&exchange.id)
+        };
+        // A call with constant arguments may have nothing left to change.
+        let is_doubtful =
+            role == Role::Reader || *planned != exchange.call && !changes.iter().any(is_related);
+        if is_doubtful && !changes.is_empty() {
+            let readers = changes.iter().filter_map(|change| self.listing.tool(&change.sent.tool));
+            let unknown = readers.map(Tool::role).find(|role| *role == Role::Unknown);
+            if let Ok((_, again)) = self.observe(planned, role, unknown).await {
+                changes.retain(|change| again.iter().any(|other| other.planned == change.planned));
+            }
+        }
+    }
+
+    /// Whether the tools that are known to read are too few to rely on.
+    fn needs_unknown_readers(&self) -> bool {
+        let mut readers = self.survey.usages.iter().flat_map(|usage| &usage.shown_by);
+        !self.survey.shows_state()
+            || readers.any(|name| {
+                self.listing.tool(name).is_some_and(|tool| tool.role() == Role::Unknown)
+            })
+    }
+
+    /// Tries other generated arguments, which also shows more responses to `own-answer`.
+    async fn vary(&mut self, usage: &mut Usage) {
+        let Some(overlay) = &usage.overlay else { return };
+        for sample in self.samples.get(&usage.call.tool).cloned().into_iter().flatten().skip(1) {
+            let call = apply(overlay, &sample);
+            if call != usage.call && !usage.variations.contains(&call) {
+                match self.perform_with_sources(&call).await {
+                    Ok(_) => usage.variations.push(call),
+                    Err(RequestError::Refused(..)) => {}
+                    Err(RequestError::Unanswered(_)) => return,
+                }
+            }
+        }
+    }
+
+    /// Keeps the global reads, and the few linked ones that show most.
+    fn adopt_reads(&mut self, tool: &str, changes: Vec<Change>) {
+        let (mut own, others): (Vec<_>, Vec<_>) =
+            changes.into_iter().partition(|change| change.is_own);
+        for Change { planned, .. } in others {
+            if Link::all_in(&planned).is_empty() && !self.survey.global_reads.contains(&planned) {
+                self.survey.global_reads.push(planned);
+            }
+        }
+        // File times and the like change in more ways than the contents do.
+        let has_clock = |text: &str| {
+            text.as_bytes()
+                .windows(3)
+                .filter(|at| at[1] == b':' && at[0].is_ascii_digit() && at[2].is_ascii_digit())
+                .count()
+                > 1
+        };
+        let rank = |change: &Change| {
+            let text = &change.after.text;
+            (change.after.has_failed, !CallId::is_any_in(text) && has_clock(text))
+        };
+        let best = own.iter().map(rank).min();
+        own.retain(|change| Some(rank(change)) == best);
+        own.sort_by_key(|change| !CallId::is_any_in(&change.after.text));
+        let reads = self.survey.linked_reads.entry(tool.into()).or_default();
+        for Change { planned, .. } in own.into_iter().take(LINKED_READS_MAX) {
+            if !reads.contains(&planned) {
+                reads.push(planned);
+            }
+        }
+    }
+}
