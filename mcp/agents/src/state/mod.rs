@@ -32,10 +32,6 @@ use search::{Difference, Explanation, Search};
 /// The id of the rule that a retry does not repeat the effect of a tool that promises no idempotency.
 pub const SAFE_TO_RETRY: &str = "safe-to-retry";
 
-/// The faults that discard unsynced files.
-const POWER_LOSSES: [FaultKind; 4] =
-    [FaultKind::Crash, FaultKind::CrashLoop, FaultKind::PowerLoss, FaultKind::Tear];
-
 /// A read as the reference runs make it, and as this run did.
 struct Read {
     step: Step,
@@ -205,8 +201,10 @@ impl Judge for StateCheck {
     fn review(&mut self, world: &World) -> Result<(), Broken> {
         let has_restarted = (world.host_statuses().iter())
             .any(|host| host.starts > 1 && self.options.servers.contains(&host.name));
-        let has_lost_power =
-            world.faults_fired().iter().any(|fired| POWER_LOSSES.contains(&fired.fault.kind()));
+        let has_lost_power = world
+            .faults_fired()
+            .iter()
+            .any(|fired| FaultKind::POWER_LOSSES.contains(&fired.fault.kind()));
         let is_kept = |(read, _): &(&Read, Snapshot)| {
             !(has_restarted && self.survey.lost_on_restart.contains(&read.sent.tool)
                 || has_lost_power && read.shows_file)

@@ -28,6 +28,16 @@ macro_rules! kinds {
             pub const ALL: &'static [Self] =
                 &[$(Self::$kind,)* $(Self::$disk,)* $(Self::$gone_kind),*];
 
+            /// The kinds in which a machine loses power.
+            pub const POWER_LOSSES: [Self; 6] = [
+                Self::Crash,
+                Self::CrashLoop,
+                Self::Tear,
+                Self::PowerLoss,
+                Self::Restore,
+                Self::GoneCrash,
+            ];
+
             /// Returns the name used in plans, such as `lose-response` or `disk.tear`.
             pub fn name(self) -> &'static str {
                 match self {

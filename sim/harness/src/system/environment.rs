@@ -74,16 +74,6 @@ pub enum Promise {
     StepUsMax(u64),
 }
 
-/// The kinds of fault in which a machine loses power.
-const POWER_LOSSES: [FaultKind; 6] = [
-    FaultKind::Crash,
-    FaultKind::CrashLoop,
-    FaultKind::Tear,
-    FaultKind::PowerLoss,
-    FaultKind::Restore,
-    FaultKind::GoneCrash,
-];
-
 /// The kinds of fault that end only the process.
 const KILLS: [FaultKind; 2] = [FaultKind::Kill, FaultKind::Terminate];
 
@@ -166,7 +156,7 @@ impl Environment {
     /// Excludes every fault that takes this host down: power loss, kill and termination.
     #[must_use]
     pub fn never_crashes(self, host: &str) -> Self {
-        let kinds = POWER_LOSSES.into_iter().chain(KILLS).collect();
+        let kinds = FaultKind::POWER_LOSSES.into_iter().chain(KILLS).collect();
         self.with(Promise::Never {
             hosts: [host.into()].into(),
             kinds,
@@ -178,7 +168,7 @@ impl Environment {
     /// unsynced writes survive.
     #[must_use]
     pub fn never_loses_power(self, host: &str) -> Self {
-        let (kinds, meaning) = (POWER_LOSSES.into(), "never loses power".into());
+        let (kinds, meaning) = (FaultKind::POWER_LOSSES.into(), "never loses power".into());
         self.with(Promise::Never { hosts: [host.into()].into(), kinds, meaning })
     }
 
@@ -315,7 +305,7 @@ impl Environment {
     /// Excludes crashes, disk faults and permanent failures on clients.
     pub(crate) fn sparing(self, clients: &[String]) -> Self {
         let permanent = FaultKind::ALL.iter().copied().filter(|kind| kind.is_for_good());
-        let kinds = permanent.chain(POWER_LOSSES).chain(KILLS).chain(DISK).collect();
+        let kinds = permanent.chain(FaultKind::POWER_LOSSES).chain(KILLS).chain(DISK).collect();
         let meaning = match clients {
             [] => return self,
             [_] => "never crashes (client)",
