@@ -64,6 +64,22 @@ fn the_finding_quotes_the_error_of_a_rust_host() {
 }
 
 #[test]
+fn a_stuck_client_does_not_hide_a_loop() {
+    let explanation = |fails: bool| {
+        let system = holdover::system("shop", move |world| {
+            world.try_host("server", move || async move {
+                if fails { Err("locked") } else { pending().await }
+            });
+            world.restart_policy("server", RestartPolicy::on_failure());
+            world.client("buyer", pending);
+        });
+        killed(system).finding.unwrap().explanation()
+    };
+    assert!(explanation(true).contains("; server keeps failing"));
+    assert!(!explanation(false).contains("keeps failing"));
+}
+
+#[test]
 fn a_server_that_recovers_or_is_too_slow_to_tell_passes() {
     for system in [
         shop(|start| {

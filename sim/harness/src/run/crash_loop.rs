@@ -49,19 +49,31 @@ impl Streak {
         self.exits >= EXITS_MIN as usize && self.span >= lasts
     }
 
-    fn finding(&self, world: &World) -> RunEnd {
-        let Self { host, exits, span, last: FailedExit { status, error, .. } } = self;
-        let output = match error {
+    fn last_exit(&self, world: &World) -> String {
+        let output = match &self.last.error {
             Some(error) => format!("; its last error was: {error}"),
-            None => world.last_output(host),
+            None => world.last_output(&self.host),
         };
-        let explanation = format!(
-            "the server is in a crash loop: it failed {exits} times in {:.0} s after all faults \
-             healed, most recently with exit status {status}{output}",
-            span.as_secs_f64()
-        );
-        RunEnd::Broken { host: host.clone(), rule: EVERYTHING_SETTLES.into(), explanation }
+        format!("most recently with exit status {}{output}", self.last.status)
     }
+
+    fn finding(&self, world: &World) -> RunEnd {
+        let explanation = format!(
+            "the server is in a crash loop: it failed {} times in {:.0} s after all faults healed, {}",
+            self.exits,
+            self.span.as_secs_f64(),
+            self.last_exit(world)
+        );
+        RunEnd::Broken { host: self.host.clone(), rule: EVERYTHING_SETTLES.into(), explanation }
+    }
+}
+
+/// Names the servers that keep failing, which is the likely reason why a client cannot finish.
+pub(super) fn describe(world: &World) -> String {
+    let streaks = world.failing_servers(|server| Streak::of(&server, Duration::ZERO));
+    let describe =
+        |streak: &Streak| format!("; {} keeps failing, {}", streak.host, streak.last_exit(world));
+    streaks.iter().filter(|streak| streak.is_loop(STEP)).map(describe).collect()
 }
 
 /// Runs until every server has recovered, or one is in a loop, or its restarts are too slow to tell.

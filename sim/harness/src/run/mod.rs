@@ -506,7 +506,7 @@ impl Course {
         Err(Finding::Broken(Broken {
             rule: EVERYTHING_SETTLES.into(),
             host: None,
-            explanation: self.stuck_clients(within) + &output,
+            explanation: self.stuck_clients(within) + &output + &crash_loop::describe(&self.world),
             subject: Box::default(),
         }))
     }
