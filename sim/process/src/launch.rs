@@ -51,6 +51,7 @@ pub(crate) fn plan(
         files,
         size_bytes: program.limits.disk_bytes.max(1),
     };
+    let unlisted = unlisted_directories(program, &layout);
     let assignments =
         environment.into_iter().map(|(name, value)| [name, value].join(OsStr::new("=")));
     let (payload, arguments) = command(program, closure)?;
@@ -70,6 +71,7 @@ pub(crate) fn plan(
         reads: program.inputs.as_ref().map(|inputs| Reads::new(inputs, &layout)),
         layout,
         stdio_port,
+        unlisted,
         forwards: program.forwards.clone(),
         payload,
         arguments,
@@ -78,6 +80,30 @@ pub(crate) fn plan(
         environment,
         command,
     })
+}
+
+/// The temporary directories in which the program has no file of its own. Python imports the
+/// neighbours of a script only if it can list them.
+fn unlisted_directories(program: &Program, layout: &Layout) -> Vec<&'static Path> {
+    let search_paths =
+        program.environment.iter().filter(|(name, _)| name.as_encoded_bytes().ends_with(b"PATH"));
+    let texts = program.arguments.iter().chain(search_paths.map(|(_, value)| value));
+    let words =
+        texts.filter_map(|text| text.to_str()).flat_map(|text| text.split([' ', ':', '=', ';']));
+    let named: Vec<_> = words.map(Path::new).chain([&*layout.directory]).collect();
+    let volumes = layout.volumes.iter().map(|(_, target)| target);
+    let targets: Vec<_> = layout.mounts.iter().map(|(_, target)| target).chain(volumes).collect();
+    let is_foreign = |directory: &&Path| {
+        let is_input = |path: &&Path| {
+            path == directory
+                || path.parent() == Some(directory)
+                    && (path.is_file() || path.to_string_lossy().contains(['*', '?']))
+        };
+        layout.container.is_none()
+            && !named.iter().any(is_input)
+            && !targets.iter().any(|target| target.starts_with(directory))
+    };
+    ["/tmp", "/var/tmp"].into_iter().map(Path::new).filter(is_foreign).collect()
 }
 
 /// The executable is looked up in the sandbox, because the program may have created it.

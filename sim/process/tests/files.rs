@@ -97,6 +97,26 @@ print(*(f'{entry.name}{entry.inode()}' for entry in os.scandir()))";
 }
 
 #[test]
+fn the_temporary_directory_lists_the_machines_files_only_for_a_program_that_names_one() {
+    require!(PYTHON);
+    let foreign = tempfile::NamedTempFile::new_in("/tmp").unwrap();
+    let script = format!(
+        "import os, time
+print(os.listdir('/tmp'), os.path.exists({:?}))
+open('/tmp/holdover-own', 'w'); os.sync(); print(os.listdir('/tmp')); time.sleep(2)",
+        foreign.path()
+    );
+    let crash = "crash = { host = 'a', restart_after_us = 0 }";
+    let own = "['holdover-own']";
+    let expected =
+        ["0 [] True".into(), format!("0 {own}"), format!("1 {own} True"), format!("1 {own}")];
+    assert_eq!(Scene::of(python(&script)).fault_at(1, crash).lines(), expected);
+
+    let script = "import os, sys; print(os.path.basename(sys.argv[1]) in os.listdir('/tmp'))";
+    assert_eq!(Scene::of(python(script).arg(foreign.path())).lines(), ["0 True"]);
+}
+
+#[test]
 fn a_descriptor_and_a_path_show_the_same_owner() {
     require!(PYTHON);
     let script = "import os

@@ -39,6 +39,8 @@ pub(crate) struct Machine {
     pub(crate) owners: Owners,
     /// Exists if the host runs an image.
     pub(crate) container: Option<Container>,
+    /// The directories whose listings omit the machine's files.
+    pub(crate) unlisted: Vec<&'static Path>,
     pub(crate) address: IpAddr,
     /// The host that stands in for each port of `localhost`.
     pub(crate) forwards: BTreeMap<u16, String>,

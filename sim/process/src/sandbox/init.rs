@@ -9,6 +9,7 @@ use std::ffi::{CString, c_char};
 use std::fs::File;
 use std::io::{self, Write as _};
 use std::os::fd::{AsRawFd as _, OwnedFd};
+use std::path::Path;
 
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};
@@ -48,6 +49,8 @@ pub(crate) struct Boot {
     pub(crate) layout: Layout,
     /// The port whose connections each start the program.
     pub(crate) stdio_port: Option<u16>,
+    /// The directories whose listings omit the machine's files, which other processes keep changing.
+    pub(crate) unlisted: Vec<&'static Path>,
     pub(crate) forwards: BTreeMap<u16, String>,
     pub(crate) payload: Payload,
     pub(crate) arguments: Vec<CString>,

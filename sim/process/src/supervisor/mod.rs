@@ -111,6 +111,7 @@ impl Supervisor {
             random,
             owners: boot.layout.owners.clone(),
             container: boot.layout.container.clone(),
+            unlisted: boot.unlisted.clone(),
             address: kernel.address(),
             forwards: boot.forwards.clone(),
             interfaces: None,

@@ -2,12 +2,13 @@
 //!
 //! The real order depends on the machine's kernel and file system. A changed directory takes its order
 //! from the run's seed, and an unchanged one from the boot seed, which keeps boot images valid. Without a
-//! boot seed it keeps its real order, on which saved plans depend.
+//! boot seed it keeps its real order, on which saved plans depend. `/tmp` usually lists only the host's files.
 
 use std::ffi::CStr;
 use std::ops::Range;
 use std::os::fd::{AsRawFd as _, OwnedFd};
 
+use holdover_engine::random::Seed;
 use nix::errno::Errno;
 use nix::fcntl::AtFlags;
 use nix::sys::stat::{fstat, fstatat};
@@ -17,6 +18,7 @@ use rand_core::Rng as _;
 use super::call::{Call, Outcome, Step};
 use crate::fingerprint;
 use crate::machine::disk::stamp;
+use crate::sandbox::path_of;
 
 /// The offsets in the listings of changed and unchanged directories. File systems accept them, but do not use them.
 const CHANGED: Range<i64> = 2 << 30..3 << 30;
@@ -35,11 +37,12 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
 
 fn list(call: &mut Call<'_>) -> Outcome {
     let [descriptor, address, room, ..] = call.arguments;
-    let (disk, boot_seed) = (&call.machine.disk, call.kernel.boot_seed());
+    let (disk, directory) = (&call.machine.disk, call.borrow(descriptor)?);
+    let is_unlisted = path_of(&directory).is_ok_and(|path| call.machine.unlisted.contains(&&*path));
+    let boot_seed = call.kernel.boot_seed().or(is_unlisted.then_some(Seed(0)));
     if !disk.is_changed && boot_seed.is_none() {
         return Ok(Step::Pass);
     }
-    let directory = call.borrow(descriptor)?;
     let status = fstat(&directory)?;
     if status.st_mode & libc::S_IFMT != libc::S_IFDIR || disk.stamps.is_in_procfs(&status) {
         return Ok(Step::Pass);
@@ -59,7 +62,13 @@ fn list(call: &mut Call<'_>) -> Outcome {
         .into_iter()
         .map(|record| (offsets.start + rank(key, name_of(&record)), record))
         .collect();
-    records.retain(|(offset, _)| *offset > start);
+    let status_of =
+        |record: &[u8]| fstatat(&directory, name_of(record), AtFlags::AT_SYMLINK_NOFOLLOW);
+    let is_own = |record: &[u8]| {
+        [c".", c".."].contains(&name_of(record))
+            || status_of(record).is_ok_and(|real| stamp::is_set(&real))
+    };
+    records.retain(|(offset, record)| *offset > start && (!is_unlisted || is_own(record)));
     records.sort_by(|one, other| (one.0, name_of(&one.1)).cmp(&(other.0, name_of(&other.1))));
 
     let (mut listing, mut end) = (Vec::<u8>::new(), start);
@@ -71,8 +80,7 @@ fn list(call: &mut Call<'_>) -> Outcome {
         }
         for (offset, record) in group {
             let inode = if offsets == CHANGED {
-                let real = fstatat(&directory, name_of(record), AtFlags::AT_SYMLINK_NOFOLLOW);
-                real.map_or(1, |real| disk.stamps.number(&real))
+                status_of(record).map_or(1, |real| disk.stamps.number(&real))
             } else {
                 // Looking up every installed module would slow start-ups. On overlayfs it can differ from `st_ino` too.
                 *offset as u64

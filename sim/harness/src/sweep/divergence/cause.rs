@@ -68,7 +68,7 @@ impl Clues {
             }
             (true, _) => {
                 "`rdrand` in generated code, a FIPS module or a function without unwind tables; `cpuid` or `rdpid`; \
-                 a real file that changes, or its times; or a read of /proc/sys, or a `pread` of /proc or /dev/urandom"
+                 a real file that changes, its times or its directory; or a read of /proc/sys, or a `pread` of /proc or /dev/urandom"
             }
             (false, Symptom::Order) => {
                 "hash map order, a `tokio::select!` without `biased;`, or a real thread"
