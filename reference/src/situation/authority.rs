@@ -26,7 +26,7 @@ pub(super) fn situations() -> [Situation; 2] {
              epoch for that resource.",
             Restored::default,
         )
-        .from("etcd-io/etcd#16028; oxia-db/oxia#87")
+        .from("restoring a snapshot rolls a counter back, so its epochs are issued again")
         .watching(&[granted, SightKind::Struck]),
     ]
 }

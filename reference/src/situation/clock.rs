@@ -22,7 +22,7 @@ pub(super) fn situations() -> [Situation; 6] {
             &format!("The wall clock of the {role} steps while an agent waits for a response."),
             move || Stepped { hosts, waiting: 0 },
         )
-        .from("twitter-archive/snowflake#6; lukas-krecan/ShedLock#132")
+        .from("ids and lease times that come from a wall clock can repeat or expire early")
         .watching(&[
             SightKind::Event(EventKind::IntentRequested),
             SightKind::Event(EventKind::IntentAnswered),

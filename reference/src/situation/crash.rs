@@ -28,7 +28,7 @@ pub(super) fn situations() -> [Situation; 2] {
             "A worker crashes after dispatching a mutation and before learning its outcome.",
             Dispatched::default,
         )
-        .from("a request that may have been sent must be reconciled; Nine-Minds/alga-psa#1590")
+        .from("a request that may have been sent must be reconciled")
         .watching(&[dispatched, SightKind::Shown, SightKind::Down]),
     ]
 }

@@ -48,7 +48,7 @@ pub(super) fn situations() -> Vec<Situation> {
             ),
             || Reused::new(*change),
         )
-        .from("an id must not be reusable for a modified intent; google/adk-js#670")
+        .from("an id must not be reusable for a modified intent")
         .watching(&[claimed, SightKind::Shown])
     }));
     situations

@@ -21,14 +21,14 @@ pub(super) fn situations() -> [Situation; 3] {
             "A worker responds to three heartbeats while its working task is stalled.",
             Stuck::default,
         )
-        .from("OptimalBits/bull#308; langchain-ai/langgraph#7213: \"distinguish runner liveness from work progress\"")
+        .from("a heartbeat shows that a worker is alive, not that its job makes progress")
         .watching(&liveness),
         Situation::new(
             "job-stuck-while-heartbeat-lives",
             "A worker responds to three heartbeats while its working task is permanently stuck.",
             PermanentlyStuck::default,
         )
-        .from("ablative-io/aion#221; NousResearch/hermes-agent#100971; atlanhq/application-sdk#2746")
+        .from("a background thread can renew a stuck job's lease forever, preventing a takeover")
         .watching(&[&liveness[..], &[SightKind::Struck]].concat()),
         Situation::new(
             "worker-gone-for-good",

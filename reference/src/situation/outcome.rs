@@ -20,7 +20,7 @@ pub(super) fn situations() -> [Situation; 5] {
             "An effect commits, but its worker times out waiting for the response.",
             || Unanswered::new(true),
         )
-        .from("release checklist, `lose-the-write-response`; akash-network/console#3449")
+        .from("release checklist, `lose-the-write-response`")
         .watching(&all),
         Situation::new(
             "request-lost-before-commit",
@@ -43,7 +43,7 @@ pub(super) fn situations() -> [Situation; 5] {
              never will.",
             || Reconciled::new(false),
         )
-        .from("ietf-wg-httpapi/idempotency#41")
+        .from("an error response does not show whether an effect occurred")
         .watching(&[unknown, reconciled]),
         Situation::new(
             "retry-answered-from-receipt",

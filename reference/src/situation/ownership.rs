@@ -31,7 +31,7 @@ pub(super) fn situations() -> [Situation; 6] {
             "A lease expires while its holder, or the holder's working task, is paused.",
             ExpiredWhilePaused::default,
         )
-        .from("lease expiry does not stop the old process; etcd-io/etcd#10811")
+        .from("lease expiry does not stop the old process")
         .watching(&[
             SightKind::Event(EventKind::LeaseEnded),
             SightKind::Frozen,
@@ -71,7 +71,7 @@ pub(super) fn situations() -> [Situation; 6] {
             "The fence advances while the destination is processing an earlier holder's write.",
             FencedWhilePending::default,
         )
-        .from("pravega/pravega#2052")
+        .from("a write that has passed the fence can commit after the successor has read")
         .watching(
             &[
                 &DECISIONS[..],

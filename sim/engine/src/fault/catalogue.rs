@@ -433,8 +433,7 @@ const RESTORE: Entry = Entry {
               system's generated plans restore only an authority with its own store, because no \
               design can recover effects that a destination has forgotten.",
     ranges: &[("age_us", BACKUP_AGE_US), ("restart_after_us", LASTS_US)],
-    real_case: "A cluster restored from a snapshot reissues revisions that it has already issued \
-                (etcd-io/etcd#16028).",
+    real_case: "A cluster restored from a snapshot reissues revisions that it has already issued.",
 };
 
 const POWER_LOSS: Entry = Entry {
@@ -495,8 +494,7 @@ const GONE_STALL: Entry = Entry {
               tasks keep answering health checks and renewing leases.",
     ranges: &[],
     real_case: "A job deadlocks or makes a call without a timeout while a separate thread keeps \
-                renewing its lease (ablative-io/aion#221, NousResearch/hermes-agent#100971, \
-                atlanhq/application-sdk#2746).",
+                renewing its lease.",
 };
 
 const HTTP_ERROR_BEFORE: Entry = Entry {
