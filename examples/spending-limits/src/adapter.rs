@@ -24,7 +24,7 @@ pub enum Form {
     Fenced,
 }
 
-/// What an assistant wants.
+/// The arguments of `raise_limit`.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub struct Raise {
     /// The card.
@@ -47,7 +47,7 @@ pub enum Card {
     Office,
 }
 
-/// What an assistant is told when a limit was raised.
+/// The result of `raise_limit`.
 #[derive(Debug, Serialize, schemars::JsonSchema)]
 pub struct Raised {
     /// The ticket for which it was.
