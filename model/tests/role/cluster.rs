@@ -248,7 +248,7 @@ impl Cluster {
 
     pub(crate) fn worker(&self, letter: &str) -> &Worker {
         let found = self.workers.iter().find(|(actor, _)| *actor == worker(letter));
-        found.expect("a worker of the cluster").1.role()
+        found.expect("the worker exists").1.role()
     }
 
     pub(crate) fn ledger(&self) -> &Ledger {
@@ -438,11 +438,11 @@ impl Cluster {
             (Actor::Supervisor, _) => self.supervisor.step(context, input),
             (Actor::Worker(_), _) => {
                 let found = self.workers.iter_mut().find(|(actor, _)| actor == home);
-                found.expect("a worker of the cluster").1.step(context, input)
+                found.expect("the worker exists").1.step(context, input)
             }
             (Actor::Agent(_), _) => {
                 let found = self.agents.iter_mut().find(|(actor, _)| actor == home);
-                found.expect("an agent of the cluster").1.step(context, input)
+                found.expect("the agent exists").1.step(context, input)
             }
         };
         self.held_back += held_back;

@@ -82,7 +82,7 @@ fn assert_found(system: Closure, rule: &str, kind: FaultKind) -> String {
         failure.finding.class() == rule
             && failure.plan.faults.iter().any(|planned| planned.fault.kind() == kind)
     });
-    let failure = failures.min_by_key(|failure| failure.plan.faults.len()).expect("not found");
+    let failure = failures.min_by_key(|failure| failure.plan.faults.len()).expect("a run fails");
     println!("found in run {}", failure.run);
     explanation::of(&outcome.sweep.system, &Shown::of_plan(&outcome.sweep, &failure.plan)).join(" ")
 }

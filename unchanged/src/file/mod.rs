@@ -32,7 +32,7 @@ pub(crate) use open::openat;
 enum SharedPath {
     /// The real file is read.
     Read,
-    /// The call is meant for the real file, so it gets no answer here and the guard blocks it.
+    /// The call targets the real file, so it is not simulated and the guard blocks it.
     Change,
     /// The path does not exist. This lets `create_dir_all` shadow a shared directory on the host's disk.
     HostOnly,

@@ -1,5 +1,5 @@
 //! One server is killed, terminated or exits, both as a real process and as a host. Its client and
-//! its successor must observe the same.
+//! its successor must observe the same behavior in both.
 
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader, BufWriter, ErrorKind, Write as _};
@@ -35,7 +35,7 @@ impl Drop for RemoveOnDrop {
 }
 
 fn sigterm_set() -> libc::sigset_t {
-    // SAFETY: zeros are an empty set.
+    // SAFETY: all-zero bytes are a valid, empty `sigset_t`.
     unsafe {
         let mut set = mem::zeroed();
         libc::sigaddset(&raw mut set, libc::SIGTERM);

@@ -69,7 +69,7 @@ impl Judge for Translated {
     fn sees(&mut self, sight: &Sight<'_>) {
         self.judge.sees(sight);
         match *sight {
-            // The judge takes the host that reports leases for the ownership service.
+            // The judge treats the host that reports leases as the ownership service.
             Sight::Up { at_ns, host: "db" } => {
                 self.judge.sees(&Sight::Up { at_ns, host: "auditor" });
             }

@@ -38,7 +38,7 @@ pub fn must_hold_isolated(system: Closure) {
 
 pub fn must_find_isolated(system: Closure, rule: &str) {
     let failure = isolated_sweep(system).runs(200).first_failure();
-    assert_eq!(failure.expect("a failure").finding.class(), rule);
+    assert_eq!(failure.expect("the sweep fails").finding.class(), rule);
 }
 
 /// Serves one request per connection; `None` closes it without a response.
@@ -115,7 +115,7 @@ pub fn right_answer() -> Rule<()> {
     })
 }
 
-/// Takes `ID ORDER`, books the first order of each id, and answers with that one.
+/// Serves `ID ORDER` requests. It books the first order for each id, and responds with that order.
 async fn ledger() {
     let booked = Arc::new(Mutex::new(BTreeMap::new()));
     serve(move |line| {
@@ -126,7 +126,8 @@ async fn ledger() {
     .await;
 }
 
-/// Workers book orders at a ledger. `boot` is called at each start of one and gives its source of operation ids.
+/// Workers that book orders in a ledger. Each calls `boot` when it starts, to get a generator of
+/// operation ids.
 pub fn bookings<I>(name: &str, workers: usize, boot: fn() -> I) -> Closure
 where
     I: Fn() -> String + Clone + Send + 'static,
