@@ -3,13 +3,13 @@
 //! A line may be missing because it comes later, because the system does not log it, or because
 //! the log starts in the middle. Its absence only breaks a rule if none of these can be the cause.
 
+use holdover_model::check::is_claimed;
 use holdover_model::event::EventKind;
 use holdover_model::invariant::InvariantId;
 
 use crate::findings::Findings;
 use crate::judge::judge;
 use crate::line::Line;
-use crate::needs;
 
 /// Knowledge about the lines that have not been read yet.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -86,7 +86,7 @@ impl Case {
                 continue;
             }
             self.reported.push((invariant, line.id()));
-            if !needs::is_claimed(invariant, findings.claims.guarantee) {
+            if !is_claimed(invariant, findings.claims.guarantee) {
                 // Other resources have lease events, but this write could not be compared with any.
                 if is_absence && excuse.is_none() {
                     findings.weaken(

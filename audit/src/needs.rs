@@ -77,18 +77,6 @@ pub(crate) fn can_fail_alone(rule: Rule) -> bool {
     )
 }
 
-pub(crate) fn is_claimed(rule: Rule, guarantee: Guarantee) -> bool {
-    match rule {
-        Rule::NoStaleEffect => {
-            guarantee.fenced_from != FencedFrom::Never || guarantee.expiry || guarantee.revocation
-        }
-        Rule::NoForgedEpoch => guarantee.rejects_invented_epochs,
-        Rule::OneOperationPerIntent => guarantee.stable_identity,
-        Rule::UnknownStaysUnknown => guarantee.definite_outcomes,
-        _ => true,
-    }
-}
-
 #[derive(Debug, Default)]
 struct Entry {
     count: u64,

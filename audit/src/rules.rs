@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use holdover_model::check::is_claimed;
 use holdover_model::event::EventKind;
 use holdover_model::event::line::Field;
 use holdover_model::invariant::InvariantId;
@@ -101,7 +102,7 @@ impl RuleResult {
         let Findings { claims, report, inventory, .. } = findings;
         let violations = report.broken.get(&invariant).copied().unwrap_or(0);
         let mut result = Self { invariant, violations, could_fail: false, gaps: Vec::new() };
-        if !needs::is_claimed(invariant, claims.guarantee) {
+        if !is_claimed(invariant, claims.guarantee) {
             return Self { gaps: vec![Gap::NotClaimed], ..result };
         }
         if invariant == InvariantId::EveryOperationSettles && !claims.is_at_rest {

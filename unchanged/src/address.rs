@@ -2,7 +2,7 @@
 
 use std::ffi::c_void;
 use std::mem::{offset_of, size_of};
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4, SocketAddrV6};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddrV4, SocketAddrV6};
 
 use holdover_engine::world::syscall::Address;
 use libc::{
@@ -76,39 +76,13 @@ pub(crate) unsafe fn write(value: &Address, address: *mut sockaddr, length: *mut
     if address.is_null() || length.is_null() {
         return;
     }
-    let mut bytes = Vec::with_capacity(size_of::<sockaddr_un>());
-    match value {
-        Address::Network(SocketAddr::V4(v4)) => {
-            bytes.extend(family(AF_INET));
-            bytes.extend(v4.port().to_be_bytes());
-            bytes.extend(v4.ip().octets());
-            bytes.resize(size_of::<sockaddr_in>(), 0);
-        }
-        Address::Network(SocketAddr::V6(v6)) => {
-            bytes.extend(family(AF_INET6));
-            bytes.extend(v6.port().to_be_bytes());
-            bytes.extend([0; 4]);
-            bytes.extend(v6.ip().octets());
-            bytes.resize(size_of::<sockaddr_in6>(), 0);
-        }
-        Address::Path(path) => {
-            bytes.extend(family(AF_UNIX));
-            bytes.extend(path);
-            if path.first().is_some_and(|first| *first != 0) {
-                bytes.push(0);
-            }
-        }
-    }
+    let bytes = value.to_sockaddr();
     // SAFETY: neither pointer is null, and at most `*length` bytes are copied, from a separate allocation.
     unsafe {
         let size = bytes.len().min(length.read() as usize);
         address.cast::<u8>().copy_from_nonoverlapping(bytes.as_ptr(), size);
         length.write(socklen_t::try_from(bytes.len()).unwrap_or(socklen_t::MAX));
     }
-}
-
-fn family(family: c_int) -> [u8; size_of::<sa_family_t>()] {
-    sa_family_t::try_from(family).unwrap_or_default().to_ne_bytes()
 }
 
 /// Reads an integer socket option. A value shorter than an `int` is read as one byte.

@@ -59,7 +59,7 @@ impl Desk {
         let is_for = |one: &mut Waiting| one.from == *to && words::answers(&one.question, message);
         for one in waiting.extract_if(.., is_for) {
             // The receiver is gone if the client cancelled.
-            let _ = one.answer.send(words::say(message));
+            let _ = one.answer.send(words::encode_result(message));
         }
     }
 }

@@ -66,7 +66,7 @@ impl Asker {
     async fn attempt(self, server: Peer<RoleClient>, question: Message) {
         let answer = client::attempt(&server, words::ask(&self.me, &question)).await;
         if let Ok(CallToolResponse::Complete(answer)) = answer
-            && let Some(answer) = words::hear(&question, &answer)
+            && let Some(answer) = words::decode_result(&question, &answer)
         {
             let _ = self.incoming.send((self.server, answer));
         }

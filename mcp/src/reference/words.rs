@@ -29,7 +29,7 @@ const TOOLS: [(&str, &str); 4] =
 
 /// The fields of a result other than the receipt.
 #[derive(Debug, Default, Serialize, Deserialize)]
-struct Said {
+struct ResultFields {
     /// Set if the operation failed. If true, a person must approve a new one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     is_blocked: Option<bool>,
@@ -156,26 +156,28 @@ pub(super) fn answers(question: &Message, answer: &Message) -> bool {
 }
 
 /// Encodes a response as a tool result.
-pub(super) fn say(answer: &Message) -> CallToolResult {
-    let nothing = Said::default();
-    let (said, receipt) = match answer {
+pub(super) fn encode_result(answer: &Message) -> CallToolResult {
+    let nothing = ResultFields::default();
+    let (fields, receipt) = match answer {
         Message::Answered { answer, .. } => match answer {
             Answer::Committed(receipt) => (nothing, receipt.as_ref()),
-            Answer::Failed => (Said { is_blocked: Some(false), ..nothing }, None),
-            Answer::Blocked => (Said { is_blocked: Some(true), ..nothing }, None),
+            Answer::Failed => (ResultFields { is_blocked: Some(false), ..nothing }, None),
+            Answer::Blocked => (ResultFields { is_blocked: Some(true), ..nothing }, None),
         },
         Message::Applied { receipt, .. } => (nothing, Some(receipt)),
-        Message::Rejected { reason, .. } => (Said { reason: Some(*reason), ..nothing }, None),
+        Message::Rejected { reason, .. } => {
+            (ResultFields { reason: Some(*reason), ..nothing }, None)
+        }
         Message::Reconciled { attempt_id, receipt, .. } => {
-            (Said { closed: Some(*attempt_id), ..nothing }, receipt.as_ref())
+            (ResultFields { closed: Some(*attempt_id), ..nothing }, receipt.as_ref())
         }
         Message::State { version, value, .. } => {
-            (Said { version: Some(*version), value: *value, ..nothing }, None)
+            (ResultFields { version: Some(*version), value: *value, ..nothing }, None)
         }
         _ => unreachable!("`answers` has found it to be one"),
     };
-    let has_failed = said.is_blocked.is_some() || said.reason.is_some();
-    let mut content = serde_json::to_value(said).expect("the fields are plain data");
+    let has_failed = fields.is_blocked.is_some() || fields.reason.is_some();
+    let mut content = serde_json::to_value(fields).expect("the fields are plain data");
     if let Some(receipt) = receipt {
         content[receipt::KEY] = receipt::write(receipt);
     }
@@ -190,30 +192,30 @@ pub(super) fn say(answer: &Message) -> CallToolResult {
 }
 
 /// Decodes a result. A malformed result is treated as no response.
-pub(super) fn hear(question: &Message, answer: &CallToolResult) -> Option<Message> {
-    let said = Said::deserialize(answer.structured_content.as_ref()?).ok()?;
+pub(super) fn decode_result(question: &Message, answer: &CallToolResult) -> Option<Message> {
+    let fields = ResultFields::deserialize(answer.structured_content.as_ref()?).ok()?;
     let receipt: Option<Receipt> = receipt::read(answer).ok();
     Some(match question.clone() {
         Message::Perform { intent, .. } => Message::Answered {
             intent_hash: intent.hash(),
-            answer: match said.is_blocked {
+            answer: match fields.is_blocked {
                 None => Answer::Committed(receipt),
                 Some(false) => Answer::Failed,
                 Some(true) => Answer::Blocked,
             },
         },
         Message::Read { resource, intent_hash } => {
-            Message::State { resource, version: said.version?, value: said.value, intent_hash }
+            Message::State { resource, version: fields.version?, value: fields.value, intent_hash }
         }
         Message::Apply { envelope, .. } => {
             let Envelope { operation_id, intent_hash, attempt_id, .. } = envelope;
-            match said.reason {
+            match fields.reason {
                 Some(reason) => Message::Rejected { operation_id, intent_hash, attempt_id, reason },
                 None => Message::Applied { intent_hash, attempt_id, receipt: receipt? },
             }
         }
         Message::Reconcile { operation_id, intent_hash, .. } => {
-            Message::Reconciled { operation_id, intent_hash, attempt_id: said.closed?, receipt }
+            Message::Reconciled { operation_id, intent_hash, attempt_id: fields.closed?, receipt }
         }
         _ => return None,
     })

@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::check::action::Action;
 use crate::check::cache::SpaceCache;
-use crate::check::in_flight::{InFlight, Post};
+use crate::check::in_flight::{Happening, InFlight, Post};
 use crate::check::livelock::Livelock;
 use crate::check::moment::{Moment, moment};
 use crate::check::refutation::Refutation;
@@ -30,6 +30,16 @@ pub struct Counterexample {
 }
 
 impl Counterexample {
+    /// The messages that were delivered or lost, with repeats, and then the undelivered ones.
+    #[doc(hidden)]
+    pub fn posts(&self) -> impl Iterator<Item = &Post> {
+        let moved = self.steps.iter().filter_map(|step| match &step.happening {
+            Happening::Delivery { post, .. } | Happening::Loss(post) => Some(post),
+            _ => None,
+        });
+        moved.chain(&self.under_way)
+    }
+
     /// Appends a livelock cycle to this run.
     pub(crate) fn with_cycle(mut self, livelock: Livelock) -> Self {
         self.repeats_from = Some(self.steps.len() + livelock.repeats_from);

@@ -102,8 +102,8 @@ fn explanation_of(id: SettingId) -> Explanation {
     }
 }
 
-/// Joins the lines of a doc comment.
-fn one_line(text: &str) -> String {
+/// Joins lines, and collapses white space.
+pub(super) fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 

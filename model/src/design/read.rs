@@ -11,6 +11,7 @@ use toml::de::{DeTable, DeValue};
 
 use crate::design::changeable::{Costs, Part};
 use crate::design::cost::Cost;
+use crate::design::explain::one_line;
 use crate::design::refusal::{quoted, refusal, short};
 use crate::design::setting::SettingSet;
 use crate::design::vocabulary::{Section, Setting};
@@ -72,10 +73,6 @@ fn not_toml(text: &str, error: &toml::de::Error) -> SpannedError {
         found => format!("{}: {message}", quoted(found)),
     };
     (span, problem)
-}
-
-fn one_line(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 fn check_document(document: &DeTable<'_>) -> Result<(), SpannedError> {

@@ -106,7 +106,7 @@ fn late(counterexample: &Counterexample) -> Vec<&Post> {
             let is_from = post.from.name() == step.actor || matches!(signal, Signal::Effect(..));
             post.kind == kind && is_from && post.sent_at < Some(index)
         };
-        let post = posts(counterexample).filter(is_awaited).max_by_key(|post| post.sent_at)?;
+        let post = counterexample.posts().filter(is_awaited).max_by_key(|post| post.sent_at)?;
         Some((since(post, index), post))
     });
     let mut late: Vec<_> = delivered.chain(never).chain(unanswered).collect();
@@ -119,15 +119,6 @@ fn late(counterexample: &Counterexample) -> Vec<&Post> {
         }
     }
     posts
-}
-
-/// Every message of a counterexample.
-fn posts(counterexample: &Counterexample) -> impl Iterator<Item = &Post> {
-    let moved = counterexample.steps.iter().filter_map(|step| match &step.happening {
-        Happening::Delivery { post, .. } | Happening::Loss(post) => Some(post),
-        _ => None,
-    });
-    moved.chain(&counterexample.under_way)
 }
 
 /// The kind of message whose effect or response a timer waits for.
@@ -249,7 +240,7 @@ fn triggers_near(counterexample: &Counterexample, before: usize, actor: &str) ->
                 }
             }
         }
-        for post in posts(counterexample) {
+        for post in counterexample.posts() {
             if post.sent_at == Some(last) && post.from.name() == actor {
                 triggers.push(Trigger::BeforePacket {
                     from: actor.into(),

@@ -2,13 +2,14 @@
 
 use std::fmt::Write;
 
+use holdover_harness::report::count::counted;
 use holdover_model::ablate::{Ablated, Ablation, Cover, Finding, Pair};
 use holdover_model::check::Judgement;
 use holdover_model::design::change::Change;
 use holdover_model::design::setting::SettingId;
 use holdover_model::trial::Objection;
 
-use super::phrase::{bounds, change, count, paragraph, value};
+use super::phrase::{bounds, change, paragraph, value};
 use holdover_harness::report::table::table;
 
 /// The width of the findings column.
@@ -123,7 +124,7 @@ fn evidence(finding: &Finding) -> String {
             format!(
                 "{} in {}: {}",
                 violation.invariant,
-                count(*steps, "step"),
+                counted(*steps, "step"),
                 violation.explanation
             )
         }
@@ -179,7 +180,7 @@ fn summary(ablation: &Ablation) -> String {
     let line = format!(
         "{}, {}: {}",
         ablation.design,
-        count(strongest.len(), "setting"),
+        counted(strongest.len(), "setting"),
         counts.collect::<Vec<_>>().join(", ")
     );
     let _ = writeln!(text, "{}", paragraph(&line, 2));

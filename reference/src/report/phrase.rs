@@ -24,14 +24,6 @@ fn size(bounds: &Bounds) -> u32 {
     budgets + counts + bounds.attempts_max
 }
 
-/// Formats a count with a singular or plural noun.
-pub(super) fn count(n: usize, noun: &str) -> String {
-    match n {
-        1 => format!("1 {noun}"),
-        _ => format!("{n} {noun}s"),
-    }
-}
-
 /// Formats a value compactly.
 pub(super) fn value(value: SettingValue) -> String {
     let SettingValue::Fields(binds) = value else { return value.to_string() };

@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Write};
 
+use holdover_harness::report::count::counted;
 use holdover_model::check::Judgement;
 use holdover_model::design::Design;
 use holdover_model::design::change::Change;
@@ -10,7 +11,7 @@ use holdover_model::repair::{Impossible, Refused, Repair, Repairs};
 use holdover_model::trial::Objection;
 use serde::Serialize;
 
-use super::phrase::{self, bounds, count, paragraph};
+use super::phrase::{self, bounds, paragraph};
 
 /// A design file with a repair applied.
 #[derive(Clone, Debug, Serialize)]
@@ -95,7 +96,7 @@ impl<'a> Proposal<'a> {
     fn repairs(&self) -> String {
         let found = &self.found.repairs;
         let each = found.iter().zip(&self.repaired).enumerate().map(|(index, (repair, edited))| {
-            let changes = count(repair.changes.len(), "change");
+            let changes = counted(repair.changes.len(), "change");
             let title = format!("repair {}: {changes}, cost {}\n", index + 1, repair.cost);
             title + &self.changes(repair, edited)
         });
@@ -185,12 +186,12 @@ fn refused(refused: &Refused) -> String {
 fn summary(found: &Repairs) -> String {
     let mut text = String::new();
     if !found.is_complete {
-        let repairs = count(found.repairs.len(), "repair");
+        let repairs = counted(found.repairs.len(), "repair");
         let line = format!("PARTIAL: interrupted; {repairs} found so far, and more may exist");
         let _ = writeln!(text, "{line}");
     }
     if found.undecided > 0 {
-        let candidates = count(found.undecided, "candidate");
+        let candidates = counted(found.undecided, "candidate");
         let line = format!(
             "{candidates} ran out of memory; a higher --memory-mib may find a cheaper repair"
         );

@@ -2,12 +2,13 @@
 
 use std::fmt::{Display, Write};
 
+use holdover_harness::report::count::counted;
 use holdover_model::check::rollout::{Answer, Forbidden, Rollout};
 use holdover_model::check::{Assumptions, Judgement, RuleStatus};
 use holdover_model::invariant::InvariantId;
 
 use super::check::bound;
-use super::phrase::{bounds, change, count};
+use super::phrase::{bounds, change};
 use super::rules::{counterexample, summary, table};
 
 /// Formats the answer, the safe orders and rollbacks, the counterexamples and the bounds.
@@ -107,7 +108,7 @@ fn counterexamples(found: &Rollout) -> String {
         let _ = writeln!(
             text,
             "\nthe shortest counterexample, {}\nwithin {}\n\n{run}",
-            count(run.steps.len(), "step"),
+            counted(run.steps.len(), "step"),
             report.bounds
         );
     }

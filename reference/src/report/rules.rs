@@ -2,13 +2,13 @@
 
 use std::fmt::Write;
 
+use holdover_harness::report::count::counted;
 use holdover_model::check::{
     Failure, Judgement, RuleStatus, RuleVerdict, RuleVerdicts, Unchecked, Verdict,
 };
 use holdover_model::invariant::InvariantId;
 
 use super::check::{NOT_EXHAUSTED, searches};
-use super::phrase::count;
 
 /// Formats the status of each rule, the counterexamples and the searched bounds.
 pub fn verdicts(found: &RuleVerdicts) -> String {
@@ -33,7 +33,9 @@ fn headline(found: &RuleVerdicts) -> String {
     let is_selection = found.rules.iter().any(is_unselected);
     match (broken.next(), broken.count(), found.first.verdict) {
         (Some(rule), 0, _) => format!("{rule} is broken"),
-        (Some(rule), others, _) => format!("{rule} is broken, and {}", count(others, "other rule")),
+        (Some(rule), others, _) => {
+            format!("{rule} is broken, and {}", counted(others, "other rule"))
+        }
         (None, _, Judgement::Safe) if is_selection => {
             "the selected rules hold within these bounds".into()
         }
@@ -59,7 +61,7 @@ pub(super) fn table(rules: &[RuleVerdict]) -> String {
         let (status, detail) = match &verdict.status {
             RuleStatus::Broken(failure) => {
                 let protected = rules.iter().find(|other| Some(other.rule) == verdict.protects);
-                let steps = count(failure.counterexample.steps.len(), "step");
+                let steps = counted(failure.counterexample.steps.len(), "step");
                 ("BROKEN", steps + &protected.map(harm).unwrap_or_default())
             }
             RuleStatus::NotChecked(reason) => ("not checked", reason.to_string()),
@@ -87,7 +89,7 @@ pub fn summary(failure: &Failure) -> String {
     format!(
         "{} is broken in {}: {}",
         found.violation.invariant,
-        count(found.steps.len(), "step"),
+        counted(found.steps.len(), "step"),
         found.violation.explanation
     )
 }

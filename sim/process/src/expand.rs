@@ -30,12 +30,12 @@ impl Program {
     ///
     /// Fails if a reference is malformed, unknown or circular.
     #[doc(hidden)]
-    pub fn expanded(&self, host: &str) -> Result<Self, ExpandError> {
-        let mut program = Self { expands: false, ..self.clone() };
+    pub fn expanded(self, host: &str) -> Result<Self, ExpandError> {
         if !self.expands {
-            return Ok(program);
+            return Ok(self);
         }
-        let mut scope = Scope { program: self, host, done: BTreeMap::new(), open: Vec::new() };
+        let mut program = Self { expands: false, ..self.clone() };
+        let mut scope = Scope { program: &self, host, done: BTreeMap::new(), open: Vec::new() };
         for (name, value) in &mut program.environment {
             let Some(name) = name.to_str() else { continue };
             *value = scope.value(name).map_err(|message| {

@@ -174,12 +174,12 @@ impl SpaceCache<'_> {
                 }
                 Kind::View => {
                     guards.leases_are_stable
-                        && self.is_only_view(state, index)
+                        && self.is_only_for_intent(state, index, Kind::ToLedger, Kind::View)
                         && self.is_independent(state, remaining, index)
                 }
                 Kind::State => {
                     guards.leases_are_stable
-                        && self.is_only_state(state, index)
+                        && self.is_only_for_intent(state, index, Kind::Read, Kind::State)
                         && self.is_independent(state, remaining, index)
                 }
                 Kind::Fate(fate) => {
@@ -301,30 +301,20 @@ impl SpaceCache<'_> {
         self.finds_state_gone(after_read.component, key)
     }
 
-    /// Whether this is the only ledger response that the worker can receive for its intent.
-    fn is_only_view(&mut self, state: &[u32], index: usize) -> bool {
-        let letter = state[index];
-        let (key, worker) = (self.facts(letter).key, receiver(letter));
-        !self.any_other(state, index, |facts, other| {
-            facts.key == key
-                && match facts.kind {
-                    Kind::View => receiver(other) == worker,
-                    Kind::ToLedger => sender(other) == worker,
-                    _ => false,
-                }
-        })
-    }
-
-    /// Whether this is the only resource state that the worker can receive for its intent.
-    fn is_only_state(&mut self, state: &[u32], index: usize) -> bool {
+    /// Whether this is the only `response` that the worker can receive for its intent: no other is in
+    /// flight, and no `request` that would cause one.
+    fn is_only_for_intent(
+        &mut self,
+        state: &[u32],
+        index: usize,
+        request: Kind,
+        response: Kind,
+    ) -> bool {
         let (key, worker) = (self.facts(state[index]).key, receiver(state[index]));
         !self.any_other(state, index, |facts, other| {
             facts.key == key
-                && match facts.kind {
-                    Kind::State => receiver(other) == worker,
-                    Kind::Read => sender(other) == worker,
-                    _ => false,
-                }
+                && (facts.kind == response && receiver(other) == worker
+                    || facts.kind == request && sender(other) == worker)
         })
     }
 

@@ -422,46 +422,53 @@ pub struct PlannedFault {
     pub fault: Fault,
 }
 
+/// Lists the host names of a fault, by shared or by mutable reference.
+macro_rules! named_hosts {
+    ($fault:expr, $iter:ident, $convert:path, $host:ident) => {
+        match $fault {
+            Fault::Freeze { host, .. }
+            | Fault::Crash { host, .. }
+            | Fault::Stall { host, .. }
+            | Fault::CrashLoop { host, .. }
+            | Fault::ClockStep { host, .. }
+            | Fault::ClockDrift { host, .. }
+            | Fault::Kill { host, .. }
+            | Fault::Terminate { host, .. }
+            | Fault::Upgrade { host, .. }
+            | Fault::Rollback { host, .. }
+            | Fault::Suspend { host, .. }
+            | Fault::FreezeOne { host, .. }
+            | Fault::ShortWrites { host, .. }
+            | Fault::DnsFailure { host, .. }
+            | Fault::DnsDelay { host, .. }
+            | Fault::Throttle { host, .. } => vec![host],
+            Fault::Partition { a, b, .. } => a.$iter().chain(b).map($convert).collect(),
+            Fault::PartitionGroups { groups, .. } => {
+                groups.$iter().flatten().map($convert).collect()
+            }
+            Fault::Reset { a, b } => vec![a, b],
+            Fault::PartitionOneWay { from, to, .. }
+            | Fault::LoseRequest { from, to }
+            | Fault::LoseResponse { from, to }
+            | Fault::Delay { from, to, .. }
+            | Fault::Late { from, to, .. }
+            | Fault::SlowLink { from, to, .. }
+            | Fault::ShortReads { from, to, .. }
+            | Fault::LoseDatagrams { from, to, .. }
+            | Fault::DuplicateDatagrams { from, to, .. }
+            | Fault::ReorderDatagrams { from, to, .. }
+            | Fault::LoseMessage { from, to, .. }
+            | Fault::Redeliver { from, to, .. } => vec![from, to],
+            Fault::Disk(fault) => vec![fault.$host()],
+            Fault::Gone(fault) => vec![fault.$host()],
+        }
+    };
+}
+
 impl Fault {
     /// Every host that this fault names.
     pub fn hosts(&self) -> Vec<&str> {
-        match self {
-            Self::Freeze { host, .. }
-            | Self::Crash { host, .. }
-            | Self::Stall { host, .. }
-            | Self::CrashLoop { host, .. }
-            | Self::ClockStep { host, .. }
-            | Self::ClockDrift { host, .. }
-            | Self::Kill { host, .. }
-            | Self::Terminate { host, .. }
-            | Self::Upgrade { host, .. }
-            | Self::Rollback { host, .. }
-            | Self::Suspend { host, .. }
-            | Self::FreezeOne { host, .. }
-            | Self::ShortWrites { host, .. }
-            | Self::DnsFailure { host, .. }
-            | Self::DnsDelay { host, .. }
-            | Self::Throttle { host, .. } => vec![host],
-            Self::Partition { a, b, .. } => a.iter().chain(b).map(String::as_str).collect(),
-            Self::PartitionGroups { groups, .. } => {
-                groups.iter().flatten().map(String::as_str).collect()
-            }
-            Self::Reset { a, b } => vec![a, b],
-            Self::PartitionOneWay { from, to, .. }
-            | Self::LoseRequest { from, to }
-            | Self::LoseResponse { from, to }
-            | Self::Delay { from, to, .. }
-            | Self::Late { from, to, .. }
-            | Self::SlowLink { from, to, .. }
-            | Self::ShortReads { from, to, .. }
-            | Self::LoseDatagrams { from, to, .. }
-            | Self::DuplicateDatagrams { from, to, .. }
-            | Self::ReorderDatagrams { from, to, .. }
-            | Self::LoseMessage { from, to, .. }
-            | Self::Redeliver { from, to, .. } => vec![from, to],
-            Self::Disk(fault) => vec![fault.host()],
-            Self::Gone(fault) => vec![fault.host()],
-        }
+        named_hosts!(self, iter, String::as_str, host)
     }
 
     /// Returns the host that this fault removes permanently, if any.
@@ -493,40 +500,6 @@ impl Fault {
     /// Mutable references to every host name in the fault.
     #[doc(hidden)]
     pub fn hosts_mut(&mut self) -> Vec<&mut String> {
-        match self {
-            Self::Freeze { host, .. }
-            | Self::Crash { host, .. }
-            | Self::Stall { host, .. }
-            | Self::CrashLoop { host, .. }
-            | Self::ClockStep { host, .. }
-            | Self::ClockDrift { host, .. }
-            | Self::Kill { host, .. }
-            | Self::Terminate { host, .. }
-            | Self::Upgrade { host, .. }
-            | Self::Rollback { host, .. }
-            | Self::Suspend { host, .. }
-            | Self::FreezeOne { host, .. }
-            | Self::ShortWrites { host, .. }
-            | Self::DnsFailure { host, .. }
-            | Self::DnsDelay { host, .. }
-            | Self::Throttle { host, .. } => vec![host],
-            Self::Partition { a, b, .. } => a.iter_mut().chain(b).collect(),
-            Self::PartitionGroups { groups, .. } => groups.iter_mut().flatten().collect(),
-            Self::Reset { a, b } => vec![a, b],
-            Self::PartitionOneWay { from, to, .. }
-            | Self::LoseRequest { from, to }
-            | Self::LoseResponse { from, to }
-            | Self::Delay { from, to, .. }
-            | Self::Late { from, to, .. }
-            | Self::SlowLink { from, to, .. }
-            | Self::ShortReads { from, to, .. }
-            | Self::LoseDatagrams { from, to, .. }
-            | Self::DuplicateDatagrams { from, to, .. }
-            | Self::ReorderDatagrams { from, to, .. }
-            | Self::LoseMessage { from, to, .. }
-            | Self::Redeliver { from, to, .. } => vec![from, to],
-            Self::Disk(fault) => vec![fault.host_mut()],
-            Self::Gone(fault) => vec![fault.host_mut()],
-        }
+        named_hosts!(self, iter_mut, std::convert::identity, host_mut)
     }
 }

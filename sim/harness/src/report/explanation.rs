@@ -53,7 +53,8 @@ pub(super) fn sentences(
     transcript: &Transcript,
     grounds: &[usize],
 ) -> Vec<String> {
-    Story::new(system, shown, transcript, grounds).map_or_else(Vec::new, |story| story.told())
+    Explanation::new(system, shown, transcript, grounds)
+        .map_or_else(Vec::new, |facts| facts.sentences())
 }
 
 /// The indices, in the run's records, of the events that are evidence for the finding.
@@ -62,7 +63,7 @@ pub fn grounds(system: &AnySystem, shown: &Shown) -> Vec<usize> {
 }
 
 /// The facts of a failure.
-struct Story<'a> {
+struct Explanation<'a> {
     system: &'a AnySystem,
     plan: &'a Plan,
     run: &'a Run,
@@ -82,7 +83,7 @@ enum Step<'a> {
     Clause(String),
 }
 
-impl<'a> Story<'a> {
+impl<'a> Explanation<'a> {
     fn new(
         system: &'a AnySystem,
         shown: &'a Shown,
@@ -121,13 +122,13 @@ impl<'a> Story<'a> {
         }
     }
 
-    fn told(&self) -> Vec<String> {
-        let mut told: Vec<_> = self.wanted().into_iter().collect();
-        told.extend(self.course());
-        told.push(self.demanded());
-        told.extend(filesystem::needed(self.system, self.plan, self.run, HANG_AFTER));
-        told.extend(self.would_help());
-        told
+    fn sentences(&self) -> Vec<String> {
+        let mut sentences: Vec<_> = self.wanted().into_iter().collect();
+        sentences.extend(self.course());
+        sentences.push(self.demanded());
+        sentences.extend(filesystem::needed(self.system, self.plan, self.run, HANG_AFTER));
+        sentences.extend(self.would_help());
+        sentences
     }
 
     /// The clients and the resources that they requested, according to built-in events.
@@ -148,8 +149,8 @@ impl<'a> Story<'a> {
     /// The faults, the requests around the nearest one, and the evidence, in order.
     fn course(&self) -> Vec<String> {
         let left_out = self.events.len().saturating_sub(EVENTS_MAX);
-        let is_told = |place: usize| place == 0 || place > left_out;
-        let events = self.events.iter().enumerate().filter(|(place, _)| is_told(*place));
+        let is_described = |place: usize| place == 0 || place > left_out;
+        let events = self.events.iter().enumerate().filter(|(place, _)| is_described(*place));
         let events = events
             .map(|(place, record)| (record.at_ns, record.sequence, Step::Event(place, record)));
         let fired = &self.run.faults_fired;
@@ -179,7 +180,7 @@ impl<'a> Story<'a> {
         course.extend(events);
         course.sort_by_key(|(at_ns, sequence, _)| (*at_ns, *sequence));
 
-        let (mut told, mut before, mut last_ns) = (Vec::new(), None, None);
+        let (mut sentences, mut before, mut last_ns) = (Vec::new(), None, None);
         for (at_ns, _, step) in course {
             let background = background
                 .take_if(|(fault, _)| matches!(step, Step::Fault(index) if index == *fault));
@@ -202,16 +203,16 @@ impl<'a> Story<'a> {
                 Some(last_ns) if last_ns == at_ns => "Then".to_owned(),
                 _ => format!("At {}", milliseconds(at_ns)),
             };
-            told.push(sentence(&format!("{when} {what}")));
-            told.extend(background.map(|(_, text)| sentence(&text)));
+            sentences.push(sentence(&format!("{when} {what}")));
+            sentences.extend(background.map(|(_, text)| sentence(&text)));
         }
-        told.append(&mut undated);
+        sentences.append(&mut undated);
         if fired.is_empty() {
-            told.push("The run fails without any fault.".into());
+            sentences.push("The run fails without any fault.".into());
         } else if let more @ 1.. = fired.len() - self.faults.len() {
-            told.push(format!("The other faults ({more}) are further from the evidence."));
+            sentences.push(format!("The other faults ({more}) are further from the evidence."));
         }
-        told
+        sentences
     }
 
     /// The line of code at which a fault found a program.
@@ -344,9 +345,9 @@ mod tests {
         };
         let sweep = shop.rule(cheap).sweep();
         let shown = Shown::of_seed(&sweep, Seed(7));
-        let told = explanation::of(&sweep.system, &shown);
-        assert_eq!(told[0], "At 0 ms anna emitted Paid { cents: 300 }.");
-        assert_eq!(told[1], "The run fails without any fault.");
-        assert_eq!(told[2], "This breaks `cheap`: Nothing costs more than 2.00.");
+        let sentences = explanation::of(&sweep.system, &shown);
+        assert_eq!(sentences[0], "At 0 ms anna emitted Paid { cents: 300 }.");
+        assert_eq!(sentences[1], "The run fails without any fault.");
+        assert_eq!(sentences[2], "This breaks `cheap`: Nothing costs more than 2.00.");
     }
 }

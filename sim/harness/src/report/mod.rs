@@ -16,7 +16,8 @@ pub mod annotation;
 pub mod case;
 mod class;
 mod core_faults;
-mod count;
+#[doc(hidden)]
+pub mod count;
 pub mod explanation;
 mod filesystem;
 pub mod html;

@@ -24,11 +24,14 @@ impl Rules {
         let suffices = |places: &[usize]| {
             asked += places.len() + 1;
             asked <= ASKED_MAX
-                && quietly(|| rules().only(&broken.rule).say(records, places)).is_some_and(|said| {
-                    said.own_explanation() == broken.own_explanation() && said.rule == broken.rule
-                })
+                && quietly(|| rules().only(&broken.rule).check_subset(records, places)).is_some_and(
+                    |found| {
+                        found.own_explanation() == broken.own_explanation()
+                            && found.rule == broken.rule
+                    },
+                )
         };
-        fewest(records.len(), suffices).unwrap_or_default()
+        minimize(records.len(), suffices).unwrap_or_default()
     }
 
     /// Keeps only the named rule.
@@ -38,7 +41,7 @@ impl Rules {
     }
 
     /// Checks the selected events and returns the violation, if any.
-    fn say(mut self, records: &[Record], places: &[usize]) -> Option<Broken> {
+    fn check_subset(mut self, records: &[Record], places: &[usize]) -> Option<Broken> {
         let mut events = places.iter().map(|place| &records[*place]);
         events.try_for_each(|record| self.sees(record)).and_then(|()| self.end()).err()
     }
@@ -46,7 +49,7 @@ impl Rules {
 
 /// A minimal subset of `0..count` that is enough, or `None` if the whole range is not. Prefers
 /// later events, which are closer to the failure.
-pub(crate) fn fewest(
+pub(crate) fn minimize(
     count: usize,
     mut is_enough: impl FnMut(&[usize]) -> bool,
 ) -> Option<Vec<usize>> {
@@ -91,9 +94,9 @@ fn quietly(ask: impl FnOnce() -> Option<Broken>) -> Option<Broken> {
         }));
     });
     IS_ASKED.set(true);
-    let said = panic::catch_unwind(AssertUnwindSafe(ask));
+    let found = panic::catch_unwind(AssertUnwindSafe(ask));
     IS_ASKED.set(false);
-    said.unwrap_or_default()
+    found.unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -151,15 +154,15 @@ mod tests {
         let needs = |needed: &'static [usize]| {
             move |places: &[usize]| needed.iter().all(|place| places.contains(place))
         };
-        assert_eq!(fewest(1_000, needs(&[3, 512, 999])).unwrap(), [3, 512, 999]);
-        assert_eq!(fewest(5, needs(&[])), Some(Vec::new()));
-        assert_eq!(fewest(5, needs(&[7])), None);
+        assert_eq!(minimize(1_000, needs(&[3, 512, 999])).unwrap(), [3, 512, 999]);
+        assert_eq!(minimize(5, needs(&[])), Some(Vec::new()));
+        assert_eq!(minimize(5, needs(&[7])), None);
     }
 
     #[test]
     fn the_later_of_two_equivalent_events_is_kept() {
         let is_enough = |places: &[usize]| places.iter().any(|place| [10, 90].contains(place));
-        assert_eq!(fewest(100, is_enough).unwrap(), [90]);
+        assert_eq!(minimize(100, is_enough).unwrap(), [90]);
     }
 
     #[test]

@@ -41,7 +41,7 @@ use serde::de::DeserializeOwned;
 pub use comparison::Reference;
 pub use fields::fields_of;
 #[cfg(feature = "model")]
-pub(crate) use ground::fewest;
+pub(crate) use ground::minimize;
 pub use invariants::Invariants;
 pub(crate) use term::Closest;
 #[doc(hidden)]

@@ -221,9 +221,9 @@ fn execute(
     let finding =
         own_panic::catch(|| course.take(system, plan, settles_within, &inspections, purpose)).err();
     let finding = finding.map(|finding| certificates.advise(finding, system.is_from_file()));
-    let Course { mut world, bench, settled_at, activity, compared, .. } = course;
-    let activity = activity.unwrap_or_else(|| Activity::of(&world, &bench.rules.borrow()));
-    let mut heard = bench.rules.borrow().heard();
+    let Course { mut world, runner, settled_at, activity, compared, .. } = course;
+    let activity = activity.unwrap_or_else(|| Activity::of(&world, &runner.rules.borrow()));
+    let mut heard = runner.rules.borrow().heard();
     for (subscription, was_received) in &mut heard {
         *was_received |= compared.contains(subscription);
     }
@@ -244,7 +244,7 @@ fn execute(
         trace: world.trace(),
     };
     // The rules have given their verdict, and must not stop the world again.
-    bench.rules.take();
+    runner.rules.take();
     epilogue(&mut world, &run);
     // Closing the hosts' descriptors runs the simulated kernel once more.
     let teardown = own_panic::catch(|| {
@@ -275,13 +275,13 @@ async fn inspect(inspections: Vec<(String, Inspection)>) {
 }
 
 /// The rules and their result so far.
-struct Bench {
+struct RuleRunner {
     rules: RefCell<Rules>,
     broken: RefCell<Option<Broken>>,
     ends_when_settled: Cell<bool>,
 }
 
-impl Bench {
+impl RuleRunner {
     fn observe(&self, record: &Record) -> ControlFlow<()> {
         if let Err(broken) = self.rules.borrow_mut().sees(record) {
             *self.broken.borrow_mut() = Some(broken);
@@ -297,7 +297,7 @@ impl Bench {
 /// A run in progress. Each phase returns a finding as its error.
 struct Course {
     world: World,
-    bench: Rc<Bench>,
+    runner: Rc<RuleRunner>,
     has_clients: bool,
     settled_at: Duration,
     /// The activity until the final checks began.
@@ -310,17 +310,17 @@ struct Course {
 
 impl Course {
     fn new(mut world: World, rules: Rules) -> Self {
-        let bench = Rc::new(Bench {
+        let runner = Rc::new(RuleRunner {
             rules: RefCell::new(rules),
             broken: RefCell::default(),
             ends_when_settled: Cell::new(false),
         });
-        let observer = Rc::clone(&bench);
+        let observer = Rc::clone(&runner);
         world.observe(move |record| observer.observe(record));
         let has_clients = !world.busy_clients().is_empty();
         Self {
             world,
-            bench,
+            runner,
             has_clients,
             settled_at: Duration::ZERO,
             activity: None,
@@ -378,38 +378,38 @@ impl Course {
             self.settled_at = finished_at.unwrap_or(self.settled_at);
             return self.part(|world| world.run_for(WATCH_FOR));
         }
-        let programs = self.bench.rules.borrow_mut().final_programs();
-        let commands = self.bench.rules.borrow_mut().result_commands();
+        let programs = self.runner.rules.borrow_mut().final_programs();
+        let commands = self.runner.rules.borrow_mut().result_commands();
         let watch_for = if programs.is_empty() && commands.is_empty() || is_quiet {
             WATCH_FOR
         } else {
             RECOVER_FOR
         };
-        while self.bench.rules.borrow().are_settled() {
+        while self.runner.rules.borrow().are_settled() {
             self.part(|world| world.run_for(watch_for))?;
-            if self.bench.rules.borrow().are_settled() || self.world.now() >= deadline {
+            if self.runner.rules.borrow().are_settled() || self.world.now() >= deadline {
                 break;
             }
             // A delayed message may have started new work.
             self.settle(deadline)?;
         }
         self.settled_at = finished_at.unwrap_or(self.settled_at);
-        self.activity = Some(Activity::of(&self.world, &self.bench.rules.borrow()));
-        if self.bench.rules.borrow().want_inspection() {
-            *inspections.borrow_mut() = self.bench.rules.borrow_mut().inspections();
+        self.activity = Some(Activity::of(&self.world, &self.runner.rules.borrow()));
+        if self.runner.rules.borrow().want_inspection() {
+            *inspections.borrow_mut() = self.runner.rules.borrow_mut().inspections();
             self.world.switch_on(INSPECTOR);
             let deadline = self.world.now().saturating_add(settles_within);
             self.part(|world| world.run_until_clients_end(deadline))?;
             self.has_ended(settles_within)?;
-            self.bench.rules.borrow_mut().review(&self.world).map_err(Finding::Broken)?;
+            self.runner.rules.borrow_mut().review(&self.world).map_err(Finding::Broken)?;
         }
-        self.bench.rules.borrow_mut().end().map_err(Finding::Broken)?;
+        self.runner.rules.borrow_mut().end().map_err(Finding::Broken)?;
         self.run_final_programs(programs, settles_within)?;
         self.check_results(&commands, (system, plan), purpose, settles_within)?;
         // Rules that have ended must receive no more events.
-        let rules = self.bench.rules.take();
+        let rules = self.runner.rules.take();
         let end = crash_loop::watch(&mut self.world, healed_at, settles_within);
-        self.bench.rules.replace(rules);
+        self.runner.rules.replace(rules);
         self.part(|_| end)
     }
 
@@ -426,7 +426,7 @@ impl Course {
                 let has_lasted = quiet.has_lasted(&self.world);
                 if has_lasted
                     && self.world.busy_clients().is_empty()
-                    && self.bench.rules.borrow().are_settled()
+                    && self.runner.rules.borrow().are_settled()
                 {
                     self.world.heal();
                     return Ok(true);
@@ -483,10 +483,10 @@ impl Course {
             self.has_ended(within).map_err(|stuck| self.open_rule(within).unwrap_or(stuck))?;
             self.settled_at = self.world.now();
         }
-        if !self.bench.rules.borrow().are_settled() {
-            self.bench.ends_when_settled.set(true);
+        if !self.runner.rules.borrow().are_settled() {
+            self.runner.ends_when_settled.set(true);
             let end = self.part(|world| world.run_until(deadline));
-            self.bench.ends_when_settled.set(false);
+            self.runner.ends_when_settled.set(false);
             end?;
         }
         Ok(())
@@ -522,14 +522,14 @@ impl Course {
         if self.world.programs().is_empty() {
             return None;
         }
-        let open = self.bench.rules.borrow_mut().open_goals().into_iter().next()?;
+        let open = self.runner.rules.borrow_mut().open_goals().into_iter().next()?;
         Some(Finding::Broken(open.with_stuck_clients(&self.stuck_clients(within))))
     }
 
     fn part(&mut self, run: impl FnOnce(&mut World) -> RunEnd) -> Result<(), Finding> {
         match run(&mut self.world) {
             RunEnd::Stopped | RunEnd::Deadline | RunEnd::Idle => {
-                let broken = self.bench.broken.borrow().clone();
+                let broken = self.runner.broken.borrow().clone();
                 broken.map_or(Ok(()), |broken| Err(Finding::Broken(broken)))
             }
             RunEnd::Broken { host, rule, explanation } => Err(Finding::Broken(Broken {

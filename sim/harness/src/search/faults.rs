@@ -52,15 +52,7 @@ impl Draw<'_> {
     /// Sometimes replaces the first fault with one of these kinds, at about the rate of the other
     /// kinds. Sampling them separately keeps the remaining plans of existing seeds unchanged.
     pub(super) fn exchange_one(&mut self, all: &[FaultKind], faults: &mut [PlannedFault]) {
-        if self.between(1, EXCHANGED_ONE_IN) > 1 {
-            return;
-        }
-        if let (Some(first), false) = (faults.first_mut(), all.is_empty()) {
-            let kind = self.pick(all);
-            if let Some(fault) = self.fault_that_fits(kind) {
-                *first = fault;
-            }
-        }
+        self.replace_sometimes(EXCHANGED_ONE_IN, all, faults.first_mut());
     }
 
     /// Replaces faults so that each of these kinds is about as frequent as each of `others` kinds.
@@ -87,13 +79,22 @@ impl Draw<'_> {
 
     /// Sometimes replaces the last fault with a permanent failure.
     pub(super) fn add_permanent_failure(&mut self, all: &[FaultKind], faults: &mut [PlannedFault]) {
-        if self.between(1, self.profile.loss_one_in.max(1)) > 1 {
-            return;
-        }
-        if let (Some(last), false) = (faults.last_mut(), all.is_empty()) {
+        self.replace_sometimes(self.profile.loss_one_in.max(1), all, faults.last_mut());
+    }
+
+    fn replace_sometimes(
+        &mut self,
+        one_in: u64,
+        all: &[FaultKind],
+        planned: Option<&mut PlannedFault>,
+    ) {
+        if self.between(1, one_in) == 1
+            && !all.is_empty()
+            && let Some(planned) = planned
+        {
             let kind = self.pick(all);
-            if let Some(loss) = self.fault_that_fits(kind) {
-                *last = loss;
+            if let Some(fault) = self.fault_that_fits(kind) {
+                *planned = fault;
             }
         }
     }
@@ -114,7 +115,7 @@ impl Draw<'_> {
         let (mut from, mut to) = if targets.conversations.is_empty() {
             Default::default()
         } else {
-            self.pick_one(&targets.conversations)
+            self.pick(&targets.conversations)
         };
         let trigger = match kind {
             // The fault affects the packet that triggers it.
@@ -135,7 +136,7 @@ impl Draw<'_> {
             _ => self.trigger(&from, &to),
         };
         if is_datagrams(kind) {
-            (from, to) = self.pick_one(&targets.datagrams);
+            (from, to) = self.pick(&targets.datagrams);
         }
         let may_turn = matches!(
             kind,
@@ -289,9 +290,9 @@ impl Draw<'_> {
         let points: Vec<_> = points.cloned().collect();
         let (host, point, trigger) = if points.is_empty() {
             let at_us = self.between(0, self.profile.fault_within_us);
-            (self.pick_one(&losable), String::new(), Trigger::At { at_us })
+            (self.pick(&losable), String::new(), Trigger::At { at_us })
         } else {
-            let (host, point) = self.pick_one(&points);
+            let (host, point) = self.pick(&points);
             let nth = self.between_log(1, 4);
             (host.clone(), point.clone(), Trigger::Point { host, name: point, nth })
         };
@@ -305,7 +306,7 @@ impl Draw<'_> {
     }
 
     fn disk(&mut self, kind: FaultKind, for_us: u64, (from, to): (&str, &str)) -> PlannedFault {
-        let host = self.pick_one(&self.targets.disks);
+        let host = self.pick(&self.targets.disks);
         // Half are injected between a write and its sync, if a failpoint marks it. Only unsynced
         // writes can tear.
         let trigger = if let Some(name) = &self.targets.sync_point
@@ -361,9 +362,9 @@ impl Draw<'_> {
 
     /// A kind of message, in either direction.
     fn message(&mut self) -> (String, String, String) {
-        let Messages { from, to, there, back } = self.pick_one(&self.targets.messages);
+        let Messages { from, to, there, back } = self.pick(&self.targets.messages);
         let is_there = back.is_empty() || (!there.is_empty() && self.is_heads());
-        if is_there { (from, to, self.pick_one(&there)) } else { (to, from, self.pick_one(&back)) }
+        if is_there { (from, to, self.pick(&there)) } else { (to, from, self.pick(&back)) }
     }
 
     /// Three groups, one possibly empty, and sometimes a host that bridges them.
@@ -387,7 +388,7 @@ impl Draw<'_> {
     }
 
     fn at_point(&mut self) -> Trigger {
-        let (host, name) = self.pick_one(&self.targets.points);
+        let (host, name) = self.pick(&self.targets.points);
         Trigger::Point { host, name, nth: self.between_log(1, 4) }
     }
 
@@ -400,7 +401,7 @@ impl Draw<'_> {
             1 => self.at_point(),
             2 => self.before_packet(from, to),
             _ => {
-                let kind = self.pick_one(events);
+                let kind = self.pick(events);
                 Trigger::Event { kind, nth: self.between_log(1, 6), host: None }
             }
         }
@@ -415,7 +416,7 @@ impl Draw<'_> {
                 let Targets { replaceable, others, .. } = self.targets;
                 let is_replaceable =
                     others.is_empty() || (!replaceable.is_empty() && self.is_heads());
-                self.pick_one(if is_replaceable { replaceable } else { others })
+                self.pick(if is_replaceable { replaceable } else { others })
             }
         }
     }
@@ -433,7 +434,7 @@ impl Draw<'_> {
         let restorable: Vec<_> = self.environment.restorable().map(str::to_owned).collect();
         match &restorable[..] {
             [only] => only.clone(),
-            several => self.pick_one(several),
+            several => self.pick(several),
         }
     }
 }

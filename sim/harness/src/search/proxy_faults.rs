@@ -64,7 +64,7 @@ impl Draw<'_> {
                 let Moment::Packet { from, to, .. } = request else { return None };
                 (from.clone(), to.clone(), request.trigger())
             } else {
-                let (from, to) = self.pick_one(&self.targets.conversations);
+                let (from, to) = self.pick(&self.targets.conversations);
                 let trigger = self.trigger(&from, &to);
                 (from, to, trigger)
             };

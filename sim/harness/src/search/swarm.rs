@@ -122,11 +122,7 @@ impl Draw<'_> {
         between(&mut self.rng, min, max)
     }
 
-    pub(super) fn pick<T: Copy>(&mut self, items: &[T]) -> T {
-        *choose(&mut self.rng, items)
-    }
-
-    pub(super) fn pick_one<T: Clone>(&mut self, items: &[T]) -> T {
+    pub(super) fn pick<T: Clone>(&mut self, items: &[T]) -> T {
         choose(&mut self.rng, items).clone()
     }
 

@@ -30,7 +30,7 @@ const SLOW: u64 = 2_000;
 /// The clock drift, in parts per million.
 const PPM: i32 = 300_000;
 
-fn freeze(host: &str, for_us: u64) -> Fault {
+pub(super) fn freeze(host: &str, for_us: u64) -> Fault {
     Fault::Freeze { host: host.into(), for_us }
 }
 

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::conversation::{Conversation, Entry};
 use super::excerpt::shortened;
 use super::{Log, Place, Trace};
-use crate::wire::Protocol;
+use crate::wire::{PacketId, Protocol};
 
 /// The level of a mark. Its text is a remark on the entry.
 pub(crate) const RELEVANT: &str = "RELEVANT";
@@ -20,10 +20,7 @@ const ENTRIES_MAX: usize = 30;
 const STATEMENT_CHARS_MAX: usize = 4_000;
 const REPEAT_CHARS_MAX: usize = 120;
 
-/// The sender, recipient and number of a message's first packet.
-pub(super) type PacketId = (String, String, u64);
-
-/// `packets` has an element for each message of the trace.
+/// `packets` has the first packet of each message of the trace.
 pub(super) fn annotate(
     trace: &mut Trace,
     packets: Vec<Option<PacketId>>,

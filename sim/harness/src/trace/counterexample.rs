@@ -13,7 +13,7 @@ use super::run::explanation;
 use super::tenure::tenures;
 use super::{Clock, Effect, Fate, FaultSpan, Found, Message, Place, Trace, VERSION};
 use crate::evidence::Evidence;
-use crate::rule::fewest;
+use crate::rule::minimize;
 
 /// The pseudo-host that advances time.
 const CLOCK: &str = "clock";
@@ -105,11 +105,7 @@ impl Trace {
 /// The distinct messages of a counterexample.
 fn posts(counterexample: &Counterexample) -> Vec<&Post> {
     let mut posts: Vec<&Post> = Vec::new();
-    let of_steps = counterexample.steps.iter().filter_map(|step| match &step.happening {
-        Happening::Delivery { post, .. } | Happening::Loss(post) => Some(post),
-        _ => None,
-    });
-    for post in of_steps.chain(&counterexample.under_way) {
+    for post in counterexample.posts() {
         if !posts.contains(&post) {
             posts.push(post);
         }
@@ -130,7 +126,7 @@ fn found(design: &Design, violation: &Violation, known: &[Told<'_>], place: Plac
                 && violation.explanation.starts_with(&again.explanation)
         })
     };
-    let grounds = fewest(known.len(), is_enough).unwrap_or_default();
+    let grounds = minimize(known.len(), is_enough).unwrap_or_default();
     Found {
         rule: violation.invariant.as_str().into(),
         statement: Some(violation.invariant.holds_when().into()),

@@ -9,7 +9,6 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::Place;
-use super::annotation::PacketId;
 use super::effect::Effect;
 use super::excerpt::shortened;
 use super::fault_span::Strike;
@@ -18,7 +17,7 @@ use super::journal::Note;
 use crate::evidence::Secrets;
 use crate::fault::{Fault, ProxyFaultKind};
 use crate::run::Run;
-use crate::wire::Labels;
+use crate::wire::{Labels, PacketId};
 use crate::world::{What, nanoseconds};
 
 /// A message between two hosts.
@@ -111,7 +110,8 @@ pub(super) struct Draft {
 impl Draft {
     /// Its first packet, unless the sender has given it a label.
     pub(super) fn packet(&self) -> Option<PacketId> {
-        Some((self.from.clone(), self.to.clone(), self.nth.filter(|_| self.label.is_none())?))
+        let nth = self.nth.filter(|_| self.label.is_none())?;
+        Some((self.from.as_str().into(), self.to.as_str().into(), nth))
     }
 }
 

@@ -144,7 +144,7 @@ pub(crate) struct Label {
 }
 
 /// The sender, recipient and number of a packet.
-type PacketId = (Arc<str>, Arc<str>, u64);
+pub(crate) type PacketId = (Arc<str>, Arc<str>, u64);
 
 /// The labels of a run's packets.
 #[derive(Clone, Default)]

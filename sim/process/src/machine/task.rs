@@ -61,7 +61,7 @@ pub(crate) struct Thread {
     pub(crate) clear_on_exit: u64,
     /// Extra simulated time that the current call takes.
     pub(crate) latency_ns: u64,
-    pub(crate) restlessness: Restlessness,
+    pub(crate) poll_counters: PollCounters,
     pub(crate) speed_check: SpeedCheck,
 }
 
@@ -155,7 +155,7 @@ pub(crate) enum FutexKey {
 
 /// Signs that a thread is polling, counted since it last did something useful.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Restlessness {
+pub(crate) struct PollCounters {
     pub(crate) fruitless_calls: u64,
     pub(crate) local_calls: u64,
     pub(crate) listings: u64,
@@ -222,7 +222,7 @@ impl Tasks {
             may_have_signal: process.is_some(),
             clear_on_exit,
             latency_ns: 0,
-            restlessness: Restlessness::default(),
+            poll_counters: PollCounters::default(),
             speed_check: SpeedCheck::default(),
         };
         self.threads.insert(serial, Box::new(thread));

@@ -10,7 +10,7 @@ use crate::machine::disk::numbering::Numbering;
 use crate::machine::disk::stamp::Inode;
 use crate::machine::output::Unfinished;
 use crate::machine::speed_check::SpeedCheck;
-use crate::machine::task::{Restlessness, Serial, State, Thread, Wait};
+use crate::machine::task::{PollCounters, Serial, State, Thread, Wait};
 use crate::machine::{ProbeSocket, StartupLog};
 use crate::syscall::{Call, import, probe_socket};
 use crate::tracee::Tracee;
@@ -54,7 +54,7 @@ struct ThreadState {
     may_have_signal: bool,
     clear_on_exit: u64,
     latency_ns: u64,
-    restlessness: Restlessness,
+    poll_counters: PollCounters,
     speed_check: SpeedCheck,
 }
 
@@ -102,7 +102,7 @@ impl Supervisor {
             let Some(wait) = thread.wait.convert(0, |file| subject.number_of(file)) else {
                 return refuse("a thread waits for a descriptor that was closed");
             };
-            let Thread { may_have_signal, clear_on_exit, latency_ns, restlessness, .. } = *thread;
+            let Thread { may_have_signal, clear_on_exit, latency_ns, poll_counters, .. } = *thread;
             let state = if thread.serial == current.serial { State::Parked } else { thread.state };
             let serial = thread.serial - main;
             threads.push(ThreadState {
@@ -112,7 +112,7 @@ impl Supervisor {
                 may_have_signal,
                 clear_on_exit,
                 latency_ns,
-                restlessness,
+                poll_counters,
                 speed_check: thread.speed_check,
             });
         }
@@ -174,8 +174,8 @@ impl Supervisor {
             let Some(wait) = saved.wait.convert(main, |number| process.borrow(*number).ok()) else {
                 return refuse("a descriptor is missing");
             };
-            (thread.state, thread.wait, thread.restlessness) =
-                (saved.state, wait, saved.restlessness);
+            (thread.state, thread.wait, thread.poll_counters) =
+                (saved.state, wait, saved.poll_counters);
             (thread.may_have_signal, thread.clear_on_exit, thread.latency_ns) =
                 (saved.may_have_signal, saved.clear_on_exit, saved.latency_ns);
             thread.speed_check = saved.speed_check;

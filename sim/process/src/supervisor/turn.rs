@@ -13,7 +13,7 @@ use super::watchdog::Halt;
 use crate::failure::Failure;
 use crate::machine::Machine;
 use crate::machine::clock::STEP_NS;
-use crate::machine::task::{Restlessness, Serial, State, Thread, Wait};
+use crate::machine::task::{PollCounters, Serial, State, Thread, Wait};
 use crate::rdrand;
 use crate::syscall::{self, Call, Effect, Step};
 use crate::tracee::{Status, Stop, signal_bit};
@@ -209,7 +209,7 @@ impl Supervisor {
         }
         match outcome {
             Ok(Step::Park) => {
-                (thread.state, thread.restlessness) = (State::Parked, Restlessness::default());
+                (thread.state, thread.poll_counters) = (State::Parked, PollCounters::default());
                 return Ok(Next::Switch);
             }
             Ok(Step::CatchUp) => {
@@ -233,14 +233,14 @@ impl Supervisor {
 
     /// Charges simulated time for a completed call, and decides whether the turn goes on.
     fn pace(&mut self, kernel: &Kernel, thread: &mut Thread, effect: Effect) -> Next {
-        let Restlessness {
+        let PollCounters {
             fruitless_calls,
             local_calls,
             listings,
             clock_readings,
             timestamps,
             spins,
-        } = &mut thread.restlessness;
+        } = &mut thread.poll_counters;
         *spins = 0;
         let mut delay_ns = std::mem::take(&mut thread.latency_ns);
         if effect == Effect::Shared {
@@ -269,7 +269,7 @@ impl Supervisor {
         }
         let is_preempted = self.schedule.next_u64().is_multiple_of(self.turn_calls_mean)
             || matches!(effect, Effect::Fruitless | Effect::Reading)
-            || effect == Effect::Timestamp && thread.restlessness.timestamps <= EVEN_TIMESTAMPS
+            || effect == Effect::Timestamp && thread.poll_counters.timestamps <= EVEN_TIMESTAMPS
             || self.machine.tasks.next.is_some()
             || self.active_freezes(kernel).len() != self.frozen.len()
             || self.must_return(kernel);
@@ -277,7 +277,7 @@ impl Supervisor {
     }
 
     fn set_aside(&mut self, thread: &mut Thread) -> Next {
-        let spins = &mut thread.restlessness.spins;
+        let spins = &mut thread.poll_counters.spins;
         // Nothing else could end the loop.
         let is_alone = self.machine.tasks.threads.is_empty()
             && self.machine.timers.soonest_ns(&self.machine.clock).is_none();
@@ -300,7 +300,7 @@ impl Supervisor {
             _ => return Ok(false),
         }
         let mut now_ns = self.machine.clock.now_ns();
-        if thread.restlessness.timestamps >= EVEN_TIMESTAMPS {
+        if thread.poll_counters.timestamps >= EVEN_TIMESTAMPS {
             // AWS-LC seeds itself from the jitter of this counter, and aborts if there is none.
             now_ns += self.machine.random.next_u64() % STEP_NS;
         }

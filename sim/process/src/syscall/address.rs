@@ -28,17 +28,8 @@ pub(super) fn write(
     if address == 0 {
         return Ok(());
     }
-    let head =
-        |family: i32, port: u16| [(family as u16).to_ne_bytes(), port.to_be_bytes()].concat();
-    let bytes = match value {
-        Some(Address::Network(SocketAddr::V4(v4))) => {
-            [&head(libc::AF_INET, v4.port())[..], &v4.ip().octets(), &[0; 8]].concat()
-        }
-        Some(Address::Network(SocketAddr::V6(v6))) => {
-            [&head(libc::AF_INET6, v6.port())[..], &[0; 4], &v6.ip().octets(), &[0; 4]].concat()
-        }
-        _ => Vec::new(),
-    };
+    let value = value.filter(|value| matches!(value, Address::Network(_)));
+    let bytes = value.map(Address::to_sockaddr).unwrap_or_default();
     let room = memory.read::<u32>(length_address)? as usize;
     memory.write_array(address, &bytes[..room.min(bytes.len())])?;
     memory.write(length_address, bytes.len() as u32)

@@ -1,6 +1,8 @@
 //! An intercepted system call, and the ways to answer it.
 
+use std::fs;
 use std::os::fd::OwnedFd;
+use std::path::PathBuf;
 
 use holdover_engine::world::guest::Kernel;
 use nix::errno::Errno;
@@ -11,6 +13,7 @@ use crate::failure::Failure;
 use crate::machine::Machine;
 use crate::machine::clock::{Deadline, SCRATCH, SECOND_NS};
 use crate::machine::task::Thread;
+use crate::sandbox::path_of;
 use crate::tracee::{Memory, Status};
 
 pub(crate) struct Call<'a> {
@@ -121,6 +124,14 @@ impl<'a> Call<'a> {
 
     pub(super) fn borrow(&self, descriptor: u64) -> nix::Result<OwnedFd> {
         self.machine.tasks.processes[&self.thread.process].borrow(descriptor)
+    }
+
+    /// The path of an open directory, or the working directory for `AT_FDCWD`.
+    pub(super) fn directory(&self, descriptor: u64) -> Option<PathBuf> {
+        if descriptor as i32 == libc::AT_FDCWD {
+            return fs::read_link(format!("/proc/{}/cwd", self.thread.tracee.id)).ok();
+        }
+        path_of(self.borrow(descriptor).ok()?).ok()
     }
 
     pub(super) fn descriptor(&self, descriptor: u64) -> nix::Result<Descriptor> {

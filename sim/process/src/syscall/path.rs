@@ -17,7 +17,6 @@ use super::user::{copy_owners, record_creator};
 use crate::machine::clock;
 use crate::machine::disk::{bytes, is_durable, stamp, with_file};
 use crate::machine::engine::{ask, errno};
-use crate::sandbox::path_of;
 use crate::tracee::mappings;
 
 const CURRENT: u64 = libc::AT_FDCWD as u64;
@@ -73,13 +72,8 @@ pub(super) fn resolve(
     path: &Path,
     follows: bool,
 ) -> Option<PathBuf> {
-    let absolute = match directory as i32 {
-        _ if path.is_absolute() => path.into(),
-        libc::AT_FDCWD => {
-            fs::read_link(format!("/proc/{}/cwd", call.thread.tracee.id)).ok()?.join(path)
-        }
-        _ => path_of(call.borrow(directory).ok()?).ok()?.join(path),
-    };
+    let absolute =
+        if path.is_absolute() { path.into() } else { call.directory(directory)?.join(path) };
     let (absolute, view): (PathBuf, _) = (absolute.components().collect(), &call.machine.disk.view);
     if follows {
         return view.canonicalize(&absolute).ok();

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Component, Path, PathBuf};
 
 use super::call::{Call, Outcome, Step, has};
-use crate::sandbox::{READING, Reads, path_of};
+use crate::sandbox::{READING, Reads};
 
 const CURRENT: u64 = libc::AT_FDCWD as u64;
 
@@ -77,10 +77,7 @@ pub(super) fn handle(call: &Call<'_>) -> Option<Outcome> {
 }
 
 fn directory(call: &Call<'_>, descriptor: u64) -> Option<PathBuf> {
-    if descriptor as i32 == libc::AT_FDCWD {
-        return fs::read_link(format!("/proc/{}/cwd", call.thread.tracee.id)).ok();
-    }
-    path_of(call.borrow(descriptor).ok()?).ok().filter(|path| path.is_absolute())
+    call.directory(descriptor).filter(|path| path.is_absolute())
 }
 
 /// Records each link on the way and the end, which need not exist. A link may lead into or out of

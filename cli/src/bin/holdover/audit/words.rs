@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use holdover::events::text::{one_line, shell_word};
+use holdover::report::count::counted;
 use holdover_audit::{Finding, RuleResult, RuleStatus, Verdict};
 use holdover_cli::progress::roughly;
 use holdover_model::invariant::InvariantId;
@@ -29,10 +30,6 @@ fn block(heading: &str, lines: impl IntoIterator<Item = String>) -> String {
 fn section(heading: &str, count: u64, lines: impl Iterator<Item = String>) -> String {
     let more = count.saturating_sub(SHOWN_MAX as u64);
     block(heading, lines.take(SHOWN_MAX).chain((more > 0).then(|| format!("and {more} more"))))
-}
-
-fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// Formats a finding with the lines that it rests on.
@@ -190,7 +187,7 @@ fn summary(outcome: &Outcome) -> String {
     let counts = &outcome.report.counts;
     let events = format!(
         "{} from {}",
-        counted(counts.events.values().sum(), "event"),
+        counted(counts.events.values().sum::<u64>(), "event"),
         counted(counts.hosts, "host")
     );
     let skipped = [

@@ -26,6 +26,27 @@ pub enum Address {
     Path(Vec<u8>),
 }
 
+impl Address {
+    /// Encodes the address as Linux's `sockaddr_in`, `sockaddr_in6` or `sockaddr_un`.
+    #[doc(hidden)]
+    pub fn to_sockaddr(&self) -> Vec<u8> {
+        let (family, fields) = match self {
+            Self::Network(SocketAddr::V4(v4)) => {
+                (libc::AF_INET, [&v4.port().to_be_bytes()[..], &v4.ip().octets(), &[0; 8]].concat())
+            }
+            Self::Network(SocketAddr::V6(v6)) => {
+                let port = v6.port().to_be_bytes();
+                (libc::AF_INET6, [&port[..], &[0; 4], &v6.ip().octets(), &[0; 4]].concat())
+            }
+            // An empty or abstract name has no terminator.
+            Self::Path(path) if matches!(path[..], [] | [0, ..]) => (libc::AF_UNIX, path.clone()),
+            Self::Path(path) => (libc::AF_UNIX, [&path[..], &[0]].concat()),
+        };
+        let family = u16::try_from(family).expect("an address family fits in 16 bits");
+        [&family.to_ne_bytes()[..], &fields[..]].concat()
+    }
+}
+
 /// The result of a [`receive`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Arrived {

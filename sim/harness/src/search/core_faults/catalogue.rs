@@ -9,7 +9,7 @@ use crate::plan::role_of;
 use crate::search::census::{Census, Moment};
 use crate::search::sites::OUTSIDE_WORKLOAD;
 use crate::search::targets::Targets;
-use crate::search::ways::Ways;
+use crate::search::ways::{Ways, freeze};
 use crate::system::Environment;
 
 /// A kind of core fault. Ties in rank are broken in this order.
@@ -283,8 +283,4 @@ fn restart_us() -> u64 {
 
 fn kill(host: &str) -> Fault {
     Fault::Kill { host: host.into(), restart_after_us: restart_us() }
-}
-
-fn freeze(host: &str, for_us: u64) -> Fault {
-    Fault::Freeze { host: host.into(), for_us }
 }
