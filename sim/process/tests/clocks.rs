@@ -1,6 +1,6 @@
 //! The cost and the values of clock readings in a loop.
 
-use holdover_process::Program;
+use holdover_process::{Limits, Program};
 
 use crate::support::{Scene, compile_c, require};
 
@@ -31,6 +31,27 @@ fn the_time_stamp_counter_has_seeded_jitter() {
     assert_eq!(one[0], "0 1 20 ms");
     assert_eq!(one, again);
     assert_ne!(one, other);
+}
+
+#[test]
+fn a_thread_that_spins_on_the_time_stamp_counter_makes_few_calls() {
+    require!("cc");
+    // The loop of an idle worker of OpenBLAS.
+    let source = r#"
+        #include <pthread.h>
+        #include <stdio.h>
+        #include <x86intrin.h>
+        void *wait(void *unused) {
+            unsigned start = __rdtsc();
+            __asm__ volatile("1: rdtsc; sub %0, %%eax; cmp $0x10000000, %%eax; jbe 1b" :: "c"(start) : "rax", "rdx");
+            return unused;
+        }
+        int main() { pthread_t worker; pthread_create(&worker, 0, wait, 0); pthread_join(worker, 0); puts("idle"); }"#;
+    let directory = tempfile::tempdir().unwrap();
+    let mut limits = Limits::default();
+    limits.system_calls = 2_000;
+    let program = Program::new(compile_c(directory.path(), source)).limits(limits);
+    assert_eq!(Scene::of(program).lines(), ["0 idle"]);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 //! If registers and memory repeat, the loop cannot end by itself. The thread is then moved to the
 //! least state of the cycle, so the run does not depend on when it was interrupted.
 
-use std::hash::{DefaultHasher, Hasher as _};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use libc::user_regs_struct;
 use nix::sys::ptrace::{self, regset::NT_PRFPREG};
@@ -77,6 +77,15 @@ fn registers(tracee: &Tracee) -> nix::Result<Option<Registers>> {
     Ok(Some([
         rip, rax, rbx, rcx, rdx, rsi, rdi, rbp, rsp, r8, r9, r10, r11, r12, r13, r14, r15, flags,
     ]))
+}
+
+/// Hashes the general registers, apart from the two that `rdtsc` writes.
+pub(super) fn state_beside_counter(registers: &user_regs_struct) -> u64 {
+    #[rustfmt::skip]
+    let user_regs_struct { rip, rbx, rcx, rsi, rdi, rbp, rsp, r8, r9, r10, r11, r12, r13, r14, r15, .. } = *registers;
+    let mut hasher = DefaultHasher::new();
+    [rip, rbx, rcx, rsi, rdi, rbp, rsp, r8, r9, r10, r11, r12, r13, r14, r15].hash(&mut hasher);
+    hasher.finish()
 }
 
 /// Hashes the floating-point registers and every writable page that is in use.

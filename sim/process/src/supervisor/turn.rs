@@ -8,8 +8,8 @@ use nix::errno::Errno;
 use nix::sys::ptrace;
 use rand_core::Rng as _;
 
-use super::Supervisor;
 use super::watchdog::Halt;
+use super::{Supervisor, spin};
 use crate::failure::Failure;
 use crate::machine::Machine;
 use crate::machine::clock::STEP_NS;
@@ -107,7 +107,8 @@ impl Supervisor {
                 }
                 Halt::Stopped(Stop::Signal(libc::SIGSEGV)) if self.emulate_timestamp(thread)? => {
                     // A loop that compares the counter with a clock calibrates it, and would take long.
-                    let effect = if has_read_clock { Effect::Fruitless } else { Effect::Timestamp };
+                    let is_waiting = self.repeats_timestamp(thread)? || has_read_clock;
+                    let effect = if is_waiting { Effect::Fruitless } else { Effect::Timestamp };
                     self.pace(kernel, thread, effect)
                 }
                 Halt::Stopped(Stop::Signal(stop @ libc::SIGSTOP..=libc::SIGTTOU))
@@ -240,6 +241,7 @@ impl Supervisor {
             clock_readings,
             timestamps,
             spins,
+            ..
         } = &mut thread.poll_counters;
         *spins = 0;
         let mut delay_ns = std::mem::take(&mut thread.latency_ns);
@@ -289,6 +291,16 @@ impl Supervisor {
             State::Delayed { until_ns: self.machine.clock.now_ns() + (1_000_000 << (2 * *spins)) };
         *spins += 1;
         Next::Switch
+    }
+
+    /// Whether a thread has done nothing since its previous `rdtsc`, like a worker of `OpenBLAS` that
+    /// waits for another thread.
+    fn repeats_timestamp(&self, thread: &mut Thread) -> nix::Result<bool> {
+        if self.machine.tasks.threads.values().all(|other| other.process != thread.process) {
+            return Ok(false);
+        }
+        let state = spin::state_beside_counter(&ptrace::getregs(thread.tracee.id)?);
+        Ok(std::mem::replace(&mut thread.poll_counters.timestamp_state, state) == state)
     }
 
     /// Answers `rdtsc` or `rdtscp` as a 1 GHz counter. Returns `false` for any other fault.
