@@ -284,6 +284,16 @@ impl Workload {
         self.references.as_ref().map(|_| survey::sequences::race(&self.survey))
     }
 
+    /// The calls of agents whose last call probably takes effect again if it is retried: to a tool
+    /// that promises otherwise, and to one that does not.
+    pub fn unsafe_retries(&self) -> Vec<Vec<Call>> {
+        let has_promise = |name: &str| self.tool(name).and_then(Tool::retry_promise).is_some();
+        let repeated = |promises| {
+            survey::sequences::repeated(&self.survey, |tool| has_promise(tool) == promises)
+        };
+        [true, false].into_iter().filter(|_| self.checks_effects()).filter_map(repeated).collect()
+    }
+
     /// Validates calls that were shrunk, mutated or edited.
     ///
     /// # Errors

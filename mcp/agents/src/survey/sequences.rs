@@ -40,6 +40,16 @@ pub(crate) fn race(survey: &Survey) -> Vec<Vec<Call>> {
     with_sources(survey, &[calls.clone(), calls])
 }
 
+/// A call that changed the state again when it was repeated, after the calls that it needs. Of the
+/// tools that are `wanted`, it prefers one that needs few.
+pub(crate) fn repeated(survey: &Survey, wanted: impl Fn(&str) -> bool) -> Option<Vec<Call>> {
+    let repeats = |usage: &&Usage| {
+        usage.accumulates && !usage.shown_by.is_empty() && wanted(&usage.call.tool)
+    };
+    let all = survey.usages.iter().filter(repeats).map(|usage| survey.with_sources(&usage.call));
+    Some([survey.setup.clone(), all.min_by_key(Vec::len)?].concat())
+}
+
 /// Up to three calls for each of up to `agents` agents. `generated` varies the arguments of a tool.
 pub(crate) fn random(
     survey: &Arc<Survey>,

@@ -40,7 +40,7 @@ pub struct Matrix {
 
 /// The list that a cell is from, and its index there.
 enum Source {
-    Failing(usize),
+    First(usize),
     Core(u64),
     Other(u64),
 }
@@ -147,7 +147,7 @@ impl Matrix {
 
     /// The total number of cells.
     pub fn cells(&self) -> u64 {
-        self.core.failing.len() as u64 + self.core.len() + self.other_cells()
+        self.core.first.len() as u64 + self.core.len() + self.other_cells()
     }
 
     fn other_cells(&self) -> u64 {
@@ -162,7 +162,7 @@ impl Matrix {
     /// programs, until singles or pairs run out.
     pub fn plan(&self, cell: u64) -> Option<Plan> {
         match self.source(cell) {
-            Source::Failing(index) => Some(self.core.failing[index].clone()),
+            Source::First(index) => Some(self.core.first[index].clone()),
             Source::Core(index) => Some(self.core.plan(index, self.first_seed)),
             Source::Other(cell) => {
                 match interleave(
@@ -184,8 +184,8 @@ impl Matrix {
     }
 
     fn source(&self, cell: u64) -> Source {
-        let Some(cell) = cell.checked_sub(self.core.failing.len() as u64) else {
-            return Source::Failing(usize::try_from(cell).expect("it is below a length"));
+        let Some(cell) = cell.checked_sub(self.core.first.len() as u64) else {
+            return Source::First(usize::try_from(cell).expect("it is below a length"));
         };
         interleave(cell, self.core.len(), PER_OTHER_CELL, self.other_cells())
             .map_or_else(Source::Other, Source::Core)

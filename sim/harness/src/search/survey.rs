@@ -91,7 +91,7 @@ impl Survey {
             busy_moments: Vec::new(),
             hung,
         };
-        let needs_timeout = is_healthy && survey.longest_us.is_none();
+        let needs_timeout = is_healthy && survey.longest_us.is_none() && !system.skips_probes();
         let mut recovery_us = None;
         if needs_timeout && (machine::is_interposed() || !survey.baseline.guests.is_empty()) {
             recovery_us = survey.probe(hang_after);
@@ -165,7 +165,9 @@ impl Survey {
             pauses: Pauses::new(waits_us, &leases_us, short_us, long_us),
             grace_us: self.grace_us(),
         };
-        self.core = Arc::new(CoreFaults::new(&catalogue, &all));
+        let mut core = CoreFaults::new(&catalogue, &all);
+        core.first.extend(system.first_plans().map(|plan| Plan { heal_at_us, ..plan.clone() }));
+        self.core = Arc::new(core);
         self.catalogue = Some(catalogue);
     }
 

@@ -3,8 +3,10 @@
 //! An image is used only if a start-up would repeat exactly, so the cache never changes a run. A boot
 //! seed does: it makes start-ups repeat between runs with different seeds.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use crate::plan::Plan;
 use crate::random::{Seed, between};
 use crate::world::World;
 #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
@@ -31,7 +33,7 @@ pub(crate) fn of_random_seed(seed: Seed) -> Option<Seed> {
     is_shared.then(|| block_of(seed))
 }
 
-/// The settings that make runs cheaper. They change no plan.
+/// The settings that make sweeps cheaper. They do not change the run of a plan.
 #[derive(Clone)]
 pub(super) struct RunSettings {
     pub(super) boots: Option<Boots>,
@@ -39,11 +41,20 @@ pub(super) struct RunSettings {
     pub(super) preparation_jobs: usize,
     /// Whether runs end without their final checks, because the caller needs no verdict.
     pub(super) skips_verdict: bool,
+    pub(super) skips_probes: bool,
+    pub(super) first_plans: Arc<[Plan]>,
 }
 
 impl Default for RunSettings {
     fn default() -> Self {
-        Self { boots: None, allows_images: true, preparation_jobs: 1, skips_verdict: false }
+        Self {
+            boots: None,
+            allows_images: true,
+            preparation_jobs: 1,
+            skips_verdict: false,
+            skips_probes: false,
+            first_plans: Arc::default(),
+        }
     }
 }
 

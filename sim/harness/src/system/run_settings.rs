@@ -44,6 +44,31 @@ impl AnySystem {
         self
     }
 
+    /// Makes a sweep of programs start with these plans, which are likely to fail.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_first_plans(mut self, plans: Vec<Plan>) -> Self {
+        self.settings.first_plans = plans.into();
+        self
+    }
+
+    /// Skips the probes for leases, in a system in which no host can take over from another.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_probes(mut self) -> Self {
+        self.settings.skips_probes = true;
+        self
+    }
+
+    /// The plans of [`with_first_plans`](Self::with_first_plans) that the fault model allows.
+    pub(crate) fn first_plans(&self) -> impl Iterator<Item = &Plan> {
+        self.settings.first_plans.iter().filter(|plan| self.admits(plan).is_ok())
+    }
+
+    pub(crate) fn skips_probes(&self) -> bool {
+        self.settings.skips_probes
+    }
+
     /// This system with a cache of boots: its own, or else a new one that lives as long as the result.
     #[doc(hidden)]
     #[must_use]

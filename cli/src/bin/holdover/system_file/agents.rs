@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover::events::text::one_line;
+use holdover::fault::{Fault, PlannedFault, Trigger};
 use holdover::proptest::strategy::{BoxedStrategy, Strategy as _};
 use holdover::rule::Rules;
 use holdover::situation::Situation;
@@ -30,6 +31,8 @@ pub(super) struct Agents {
     pub(super) hosts: Vec<String>,
     pub(super) servers: Vec<String>,
     pub(super) workload: Arc<Workload>,
+    /// Whether the only command is a stdio server. A hold of its host stops all of its processes.
+    pub(super) has_no_takeover: bool,
     variables: Variables,
 }
 
@@ -95,11 +98,15 @@ impl Agents {
         let servers = options.servers.clone();
         let workload = listing
             .and_then(|listing| Workload::with_survey(options, Some(survey), listing, install));
+        let workers = file
+            .host_tables()
+            .filter(|(.., host)| host.service.is_none() && host.mcp.is_none() && !host.prepare);
         Ok(Some(Self {
             hosts,
-            servers,
             workload: workload
                 .map_err(|problem| locate(Invalid::at("mcp", variables.mask(&problem))))?,
+            has_no_takeover: mcp.stdio.is_some() && workers.count() == 1 && servers.len() == 1,
+            servers,
             variables: variables.clone(),
         }))
     }
@@ -119,6 +126,17 @@ impl Agents {
     pub(super) fn concurrent(&self) -> Option<Vec<Vec<Call>>> {
         let calls = self.workload.concurrent().filter(|_| self.hosts.len() > 1)?;
         Some(change_arguments(calls, &|text| self.variables.conceal(text)))
+    }
+
+    /// Workloads that probably fail, each with the lost response that makes the agent retry.
+    pub(super) fn unsafe_retries(&self) -> impl Iterator<Item = (Vec<Vec<Call>>, PlannedFault)> {
+        self.workload.unsafe_retries().into_iter().map(|calls| {
+            let (from, to) = (self.hosts[0].clone(), self.servers[0].clone());
+            let trigger =
+                Trigger::Event { kind: "sent".into(), nth: calls.len() as u64, host: None };
+            let calls = change_arguments(vec![calls], &|text| self.variables.conceal(text));
+            (calls, PlannedFault { trigger, fault: Fault::LoseResponse { from, to } })
+        })
     }
 
     pub(super) fn rules(&self, calls: &[Vec<Call>], is_surveyed: bool) -> Rules {

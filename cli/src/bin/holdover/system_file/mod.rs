@@ -184,14 +184,15 @@ fn sweep_after(
     system.assertions = rules.iter().map(|rule| rule.message.clone()).collect();
     let required = rules.iter().filter(|rule| rule.must_be_reached);
     let of_agents = system.agent_situations();
-    Ok(Sweep::try_after(
-        erase(system).with_calibrations_of(&baseline.system),
-        Some(baseline.first.clone()),
-    )?
-    .situations(required.map(|rule| satisfied(&rule.message)))
-    .require_all()
-    .situations(of_agents)
-    .situations(goals.iter().map(|goal| satisfied(&goal.message))))
+    let suspects = system.suspects(&baseline.first.plan);
+    let has_no_takeover = system.agents.as_ref().is_some_and(|agents| agents.has_no_takeover);
+    let system = erase(system).with_calibrations_of(&baseline.system).with_first_plans(suspects);
+    let system = if has_no_takeover { system.without_probes() } else { system };
+    Ok(Sweep::try_after(system, Some(baseline.first.clone()))?
+        .situations(required.map(|rule| satisfied(&rule.message)))
+        .require_all()
+        .situations(of_agents)
+        .situations(goals.iter().map(|goal| satisfied(&goal.message))))
 }
 
 /// The situation in which a program reaches an assertion and it is true.

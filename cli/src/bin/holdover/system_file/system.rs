@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover::events::design::guarantee::Guarantee;
+use holdover::plan::Plan;
 use holdover::proptest::sample::select;
 use holdover::proptest::strategy::{Just, Strategy};
 use holdover::rule::{Rule, Rules};
@@ -113,6 +114,16 @@ impl ProgramSystem {
     pub(super) fn race(&self) -> Option<(Work, &[String])> {
         let agents = self.agents.as_ref()?;
         Some((Work { calls: agents.concurrent()?, ..self.work.clone() }, &agents.servers))
+    }
+
+    /// Variations of the fault-free plan that probably fail, according to the survey of the tools.
+    pub(super) fn suspects(&self, quiet: &Plan) -> Vec<Plan> {
+        let plan = |(calls, fault)| Plan {
+            work: serde_json::json!(Work { calls, ..self.work.clone() }),
+            faults: vec![fault],
+            ..quiet.clone()
+        };
+        self.agents.iter().flat_map(Agents::unsafe_retries).map(plan).collect()
     }
 
     fn has_own_rules(&self) -> bool {

@@ -38,8 +38,8 @@ pub(crate) struct CoreSize {
 /// The core faults of a system, most promising first.
 #[derive(Default)]
 pub(super) struct CoreFaults {
-    /// The fault-free plans that failed. They run first.
-    pub(super) failing: Vec<Plan>,
+    /// The plans that run first: fault-free ones that failed, and those that the system suspects.
+    pub(super) first: Vec<Plan>,
     scenarios: Vec<Plan>,
     /// Each core fault, in every scenario that suits it, with the index of that scenario.
     cells: Vec<Vec<(usize, Cell)>>,
@@ -55,7 +55,7 @@ impl CoreFaults {
         let mut options = BTreeMap::<(SiteKey, CoreFault), Vec<_>>::new();
         for (plan, census) in scenarios {
             if !census.has_passed {
-                core.failing.push(plan.clone());
+                core.first.push(plan.clone());
                 continue;
             }
             let mut counts = BTreeMap::new();
@@ -113,7 +113,7 @@ impl CoreFaults {
 
     /// The number of matrix cells up to the last core fault.
     pub(super) fn matrix_cells(&self) -> u64 {
-        self.failing.len() as u64 + self.len() + self.len().saturating_sub(1) / PER_OTHER_CELL
+        self.first.len() as u64 + self.len() + self.len().saturating_sub(1) / PER_OTHER_CELL
     }
 
     /// The plan of a core fault. Sweeps with different first seeds choose different scenarios.
@@ -128,7 +128,7 @@ impl CoreFaults {
     /// The number of faults in each plan.
     pub(super) fn fault_counts(&self) -> impl Iterator<Item = usize> {
         let cells = self.cells.iter().map(|options| options[0].1.faults.len());
-        self.failing.iter().map(|_| 0).chain(cells)
+        self.first.iter().map(|plan| plan.faults.len()).chain(cells)
     }
 
     /// Whether `plan` is a fault-free run that has already passed.
