@@ -171,6 +171,15 @@ impl Arguments {
         Self { default_limit: Some(limit), ..self }
     }
 
+    /// Shortens the default limit, to a third at most, after a preparation that took almost as long.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn after_preparation(self, took: Duration) -> Self {
+        let shorten =
+            |limit: Duration| (limit * 3 / 2).saturating_sub(took).clamp(limit / 3, limit);
+        Self { default_limit: self.default_limit.map(shorten), ..self }
+    }
+
     /// Sets the number of runs, unless the user has chosen a length.
     #[doc(hidden)]
     #[must_use]

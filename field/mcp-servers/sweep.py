@@ -47,7 +47,7 @@ def sweep(name: str, holdover: str, options: list[str]) -> bool:
     environment = {**os.environ, "HOME": str(directory / "home")}
     environment.pop("VIRTUAL_ENV", None)
     began, report = time.monotonic(), directory / "report.txt"
-    command = [holdover, "mcp", "--no-shrink", *options, *shlex.split(server["options"])]
+    command = [holdover, "mcp", *options, *shlex.split(server["options"])]
     with report.open("w") as file:
         result = subprocess.run(
             command, cwd=directory, env=environment, stdout=file, stderr=file, check=False

@@ -100,6 +100,41 @@ fn an_acknowledged_write_has_to_survive_a_power_loss() {
 }
 
 #[test]
+fn a_file_that_a_call_names_may_be_lost_in_any_power_loss() {
+    let folder = with_server();
+    fs::create_dir(folder.path().join("notes")).unwrap();
+    let system = "name = 'notes'
+        hosts.server.command = ['/usr/bin/python3', '-S', 'bank.py', 'files', 'notes']
+        clients.agent.mcp.stdio = 'server'";
+    fs::write(folder.path().join("holdover.toml"), system).unwrap();
+    for (kind, keys, expected) in [
+        ("kill", "", "HOLDS"),
+        ("crash", "", "verdict not checked"),
+        ("disk.tear", "kept_bytes = 1,", "verdict not checked"),
+        ("disk.power-loss", "survivors = 0,", "verdict not checked"),
+    ] {
+        let plan = format!(
+            "system = 'notes'
+            [plan.work]
+            system_file = 'holdover.toml'
+            calls = [[{{ tool = 'write_file', arguments = {{ path = 'notes/{{call}}', content = '' }} }}]]
+            [[plan.faults]]
+            trigger.event = {{ kind = 'done', nth = 1 }}
+            fault.{kind} = {{ host = 'server', {keys} restart_after_us = 1000 }}"
+        );
+        fs::write(folder.path().join("plan.toml"), plan).unwrap();
+        expect(folder.path(), "replay plan.toml", i32::from(kind != "kill"), &[expected]);
+    }
+}
+
+#[test]
+fn a_sweep_starts_with_the_retry_that_the_survey_suspects() {
+    // A second `create_account` changes only a time.
+    let parts = ["in cell 0", "add_credit is unsafe to retry", "as the effect. The result of"];
+    sweep("--seeds 1 --no-shrink", "list", 1, &parts);
+}
+
+#[test]
 fn state_in_memory_is_checked_only_until_a_restart() {
     replay("http in-memory", "", &after_success("kill"), 1, &["verdict not checked"]);
     replay("http in-memory", "", LOST_RESPONSE, 1, &["unsafe to retry"]);

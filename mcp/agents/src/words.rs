@@ -38,6 +38,20 @@ pub(crate) fn tokens(text: &str) -> impl Iterator<Item = &str> {
     parts.filter(|part| part.contains(char::is_alphanumeric))
 }
 
+/// The tokens of a text, apart from times of day and Unix times, sorted.
+pub(crate) fn timeless_tokens(text: &str) -> Vec<&str> {
+    let parts = text.split(|letter: char| !letter.is_alphanumeric() && !"-_:.+".contains(letter));
+    let is_time = |part: &&str| {
+        let is_colon =
+            |at: &[u8]| at[1] == b':' && at[0].is_ascii_digit() && at[2].is_ascii_digit();
+        part.as_bytes().windows(3).any(is_colon)
+            || part.trim_matches(':').parse().is_ok_and(|number: f64| number >= 1e9)
+    };
+    let mut kept: Vec<_> = parts.filter(|part| !is_time(part)).flat_map(tokens).collect();
+    kept.sort_unstable();
+    kept
+}
+
 /// Whether two texts have the same tokens, in any order.
 pub(crate) fn are_permuted(one: &str, other: &str) -> bool {
     let [mut one, mut other] = [one, other].map(|text| tokens(text).collect::<Vec<_>>());
@@ -54,5 +68,11 @@ mod tests {
             assert_eq!(super::of_name(name), ["entity", "id"], "{name}");
         }
         assert!(!super::is_id("paid"));
+    }
+
+    #[test]
+    fn times_are_left_out_and_other_numbers_stay() {
+        let text = r#"{"at":"2026-01-01T00:00:01.5+00:00","ms":1767225600123,"n":12} 1767225600.5"#;
+        assert_eq!(super::timeless_tokens(text), ["12", "at", "ms", "n"]);
     }
 }

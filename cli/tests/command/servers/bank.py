@@ -3,6 +3,7 @@
 import fcntl
 import json
 import os
+import pathlib
 import sys
 import time
 
@@ -31,7 +32,12 @@ TOOLS = [
     tool("create_account", owner=STRING),
     tool("send_statement", address=STRING),
 ]
-if "getter" in TRAITS:
+if "files" in TRAITS:
+    TOOLS = [
+        tool("write_file", path=STRING, content=STRING),
+        tool("read_file", path=STRING),
+    ]
+elif "getter" in TRAITS:
     TOOLS.append(tool("account", id=ID))
 elif not TRAITS & {"blind", "resource"}:
     TOOLS.append(tool("list_accounts", cursor=STRING))
@@ -71,6 +77,10 @@ def execute(name, arguments):
         return {"accounts": page, "nextCursor": more, "at": time.time()}
     if name == "account":
         return find(bank, arguments["id"])
+    if name == "read_file":
+        return pathlib.Path(arguments["path"]).read_text()
+    if name == "write_file":
+        return pathlib.Path(arguments["path"]).write_text(arguments["content"])
     if name == "send_statement":
         raise ConnectionError("the mail server is unreachable")
     time.sleep(0.05)
@@ -79,8 +89,9 @@ def execute(name, arguments):
         account = next((one for one in accounts if one["owner"] == owner), None)
         if not account:
             account = {"id": os.urandom(8).hex() if ID is STRING else len(accounts) + 1}
-            account |= {"owner": owner, "balance": 0, "open": True, "at": time.time()}
+            account |= {"owner": owner, "balance": 0, "open": True}
             accounts.append(account)
+        account["at"] = time.time()
         # The `owner` of a response is not that of its request.
         result = {"id": account["id"], "owner": "the bank"}
     else:

@@ -144,7 +144,7 @@ impl StateCheck {
     /// Names the other tools without a promise that repeated their effect in the survey. A report
     /// shows only one failure of each class.
     fn also_unsafe(&self, tool: &str) -> String {
-        let repeating = self.survey.usages.iter().filter(|usage| usage.accumulates);
+        let repeating = self.survey.usages.iter().filter(|usage| usage.accumulates());
         let others: BTreeSet<_> = repeating
             .filter_map(|usage| self.listing.tool(&usage.call.tool))
             .filter(|other| other.name() != tool && other.retry_promise().is_none())

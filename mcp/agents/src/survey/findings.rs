@@ -25,8 +25,24 @@ pub(crate) struct Usage {
     pub(crate) shown_by: BTreeSet<String>,
     /// Whether one of them repeats a unique string of the call, and needs nothing from its response.
     pub(crate) shows_own_string: bool,
-    /// Whether the same call changed them again.
-    pub(crate) accumulates: bool,
+    pub(crate) repeat: Repeat,
+}
+
+/// The effect of sending the same call again, in the order of severity.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Repeat {
+    Harmless,
+    /// It changes a value, such as a balance or a revision.
+    Changes,
+    /// It adds a record or an item.
+    Adds,
+}
+
+impl Usage {
+    /// Whether the same call changes the state again.
+    pub(crate) fn accumulates(&self) -> bool {
+        self.repeat != Repeat::Harmless && !self.shown_by.is_empty()
+    }
 }
 
 #[derive(Default)]

@@ -1,5 +1,6 @@
 //! Workloads from the calls that succeeded in a survey.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use holdover::proptest::collection::vec;
@@ -23,7 +24,7 @@ pub(crate) fn tour(survey: &Survey) -> Vec<Call> {
     let mut usages: Vec<_> = survey.usages.iter().collect();
     usages.retain(|usage| !usage.shown_by.is_empty() || !survey.shows_state());
     if usages.iter().all(|usage| usage.overlay.is_some()) {
-        usages.sort_by_key(|usage| (usage.role != Role::Deleter, usage.accumulates));
+        usages.sort_by_key(|usage| (usage.role != Role::Deleter, usage.repeat));
     }
     let calls = usages.into_iter().flat_map(|usage| survey.with_sources(&usage.call));
     survey.setup.iter().cloned().chain(calls).collect()
@@ -34,20 +35,20 @@ pub(crate) fn race(survey: &Survey) -> Vec<Vec<Call>> {
     let changes = || survey.usages.iter().filter(|usage| !usage.shown_by.is_empty());
     let is_update =
         |usage: &&Usage| usage.role != Role::Deleter && !Link::all_in(&usage.call).is_empty();
-    let update = changes().filter(is_update).min_by_key(|usage| !usage.accumulates);
+    let update = changes().filter(is_update).min_by_key(|usage| !usage.accumulates());
     let calls: Vec<_> =
         update.into_iter().chain(changes().next()).map(|usage| usage.call.clone()).collect();
     with_sources(survey, &[calls.clone(), calls])
 }
 
 /// A call that changed the state again when it was repeated, after the calls that it needs. Of the
-/// tools that are `wanted`, it prefers one that needs few.
+/// tools that are `wanted`, it prefers one that adds a record, and then one that needs few calls.
 pub(crate) fn repeated(survey: &Survey, wanted: impl Fn(&str) -> bool) -> Option<Vec<Call>> {
-    let repeats = |usage: &&Usage| {
-        usage.accumulates && !usage.shown_by.is_empty() && wanted(&usage.call.tool)
-    };
-    let all = survey.usages.iter().filter(repeats).map(|usage| survey.with_sources(&usage.call));
-    Some([survey.setup.clone(), all.min_by_key(Vec::len)?].concat())
+    let usages =
+        survey.usages.iter().filter(|usage| usage.accumulates() && wanted(&usage.call.tool));
+    let all = usages.map(|usage| (Reverse(usage.repeat), survey.with_sources(&usage.call)));
+    let (_, calls) = all.min_by_key(|(repeat, calls)| (*repeat, calls.len()))?;
+    Some([survey.setup.clone(), calls].concat())
 }
 
 /// Up to three calls for each of up to `agents` agents. `generated` varies the arguments of a tool.

@@ -22,6 +22,7 @@ mod start_time;
 mod system;
 
 use std::path::Path;
+use std::time::Instant;
 
 use holdover::process::{Assertion, AssertionKind};
 use holdover::run::watchdog::HANG_AFTER;
@@ -92,7 +93,7 @@ fn sweep_system(
     load: &dyn Fn(&Boots) -> Result<ProgramSystem, String>,
     arguments: holdover_cli::sweep::Arguments,
 ) -> Result<Verdict, Problem> {
-    let hang_after = arguments.hang_after()?;
+    let (began, hang_after) = (Instant::now(), arguments.hang_after()?);
     let (boots, jobs) = (arguments.boots(), arguments.job_count()?);
     let preparation = arguments.prepare(label)?;
     preparation.begin("loading the system and its services");
@@ -138,7 +139,7 @@ fn sweep_system(
             sweep.situations.push(satisfied(name));
         }
     }
-    holdover_cli::sweep::run(&arguments, sweep)
+    holdover_cli::sweep::run(&arguments.after_preparation(began.elapsed()), sweep)
 }
 
 pub(crate) fn accept(

@@ -12,6 +12,7 @@ use crate::placeholder::CallId;
 use crate::response::Response;
 use crate::session::RequestError;
 use crate::snapshot::Snapshot;
+use crate::survey::findings::Repeat;
 use crate::survey::guess::Offer;
 use crate::tool::Role;
 use crate::words;
@@ -24,6 +25,8 @@ const FAILURES_MAX: usize = 6;
 
 /// A reader that has repeated its result this often is taken to be stable.
 const CONFIRMATIONS: usize = 2;
+
+const REPEATS: usize = 2;
 
 /// A read that showed a change.
 pub(super) struct Change {
@@ -194,19 +197,28 @@ impl Explorer {
                 || (0..new.len()).any(|at| new[at] == newer[at] && old[at] != new[at]))
     }
 
-    /// Whether sending the same call again changes the state again.
-    pub(super) async fn accumulates(&mut self, exchange: &Exchange, changes: &[Change]) -> bool {
-        if changes.is_empty() || self.send(exchange.clone()).await.is_err() {
-            return false;
-        }
-        sleep(PAUSE).await;
-        for Change { sent, after, .. } in changes {
-            let later = Snapshot::read(&mut self.agent, sent).await;
-            if self.has_changed(sent, after, &later).await {
-                return true;
+    /// Sends a call again. A read has to change each time, because a single change could be the expiry
+    /// of another record.
+    pub(super) async fn repeat(&mut self, exchange: &Exchange, changes: &[Change]) -> Repeat {
+        let mut reads: Vec<_> = changes
+            .iter()
+            .map(|change| (&change.sent, change.after.clone(), Repeat::Adds))
+            .collect();
+        for _ in 0..REPEATS {
+            if reads.is_empty() || self.send(exchange.clone()).await.is_err() {
+                return Repeat::Harmless;
+            }
+            sleep(PAUSE).await;
+            for (read, earlier, repeat) in std::mem::take(&mut reads) {
+                let later = Snapshot::read(&mut self.agent, read).await;
+                let [old, new] = [&earlier, &later].map(|one| words::timeless_tokens(&one.text));
+                if old != new && self.has_changed(read, &earlier, &later).await {
+                    let repeat = if new.len() > old.len() { repeat } else { Repeat::Changes };
+                    reads.push((read, later, repeat));
+                }
             }
         }
-        false
+        reads.into_iter().map(|(.., repeat)| repeat).max().unwrap_or(Repeat::Harmless)
     }
 }
 

@@ -69,6 +69,10 @@ impl Explorer {
             let is_idle = result.as_ref().is_ok_and(|(_, changes)| changes.is_empty());
             if is_idle && role != Role::Reader && successes < 2 && self.needs_unknown_readers() {
                 result = self.observe(&call, role, Some(Role::Unknown)).await.or(result);
+                if let Ok((_, changes)) = &mut result {
+                    // Some of those tools are writers, which have changed the known reads.
+                    changes.retain(|change| self.role(&change.sent.tool) == Role::Unknown);
+                }
             }
             match result {
                 Ok((exchange, changes)) => {
@@ -106,7 +110,7 @@ impl Explorer {
                 !change.needs_response
                     && CallId::mentioned_in(&change.after.text).contains(&exchange.id)
             }),
-            accumulates: self.accumulates(&exchange, &changes).await,
+            repeat: self.repeat(&exchange, &changes).await,
         };
         if !matches!(role, Role::Reader | Role::Deleter) {
             self.offers.extend(Offer::of_exchange(&exchange));
