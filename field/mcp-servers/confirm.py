@@ -48,6 +48,12 @@ class Setup:
         server.call(call[0], **call[1])
         return re.findall(r"(?:sync\w*|unlink)\(.*", log.read_text()[start:])
 
+    def start_without_unlink(self, executable: str, **env: str) -> Server:
+        """Each unlink succeeds without an effect, which is how a power loss leaves an unsynced one."""
+        injection = ["-e", "trace=unlink", "-e", "inject=unlink:retval=0", "-o", "/dev/null"]
+        command = ["strace", "-Df", *injection, self._find(executable)]
+        return Server(self.stack, command, HOME=str(self.home), **env)
+
     def syncs(self, executable: str, call: Call, **env: str) -> bool:
         return any(line.startswith("sync") for line in self.trace(executable, call, **env))
 
@@ -127,6 +133,14 @@ def memory_libsql(setup: Setup) -> None:
         "memory.db-journal" in last,
         "it commits by unlinking its journal, and acknowledges that without a sync",
     )
+    url = f"file:{setup.home}/memory.db"
+    server.call("create_relations", relations=[{"source": "a", "target": "b", "type": "knows"}])
+    server.kill()
+    unsynced = setup.start_without_unlink("mcp-memory-libsql", LIBSQL_URL=url)
+    unsynced.call(deletion[0], **deletion[1])
+    unsynced.kill()
+    graph = json.loads(setup.start("mcp-memory-libsql", LIBSQL_URL=url).call("read_graph"))
+    check(len(graph["relations"]) == 1, "an acknowledged deletion is undone if that unlink is lost")
 
 
 def agent_toolkit(setup: Setup) -> None:

@@ -487,7 +487,8 @@ impl Workload {
         if !self.is_surveyed() || options.calls.is_some() {
             return self.expected(tool, false).is_some();
         }
-        let Some((role, _)) = survey.refusals.get(tool) else { return survey.changes_state(tool) };
+        // A short sweep may not get to each tool that works, and then lists it as not checked.
+        let Some((role, _)) = survey.refusals.get(tool) else { return false };
         let is_named = !options.tools.is_empty() || !options.survey.script.calls.is_empty();
         *role != Role::Reader
             && (is_named || survey.writers().all(|one| survey.refusals.contains_key(one)))
