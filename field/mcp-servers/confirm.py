@@ -87,12 +87,17 @@ def memory(setup: Setup) -> None:
 def redis(setup: Setup) -> None:
     database = Redis(setup.stack)
     address = ["--host", HOST, "--port", str(database.port)]
-    first = setup.start("redis-mcp-server", *address)
-    first.start_call("rpush", name="jobs", value="a")
-    check(wait_until(lambda: database.query("LLEN", "jobs") == "1", 30), "rpush takes effect")
-    first.kill()
-    setup.start("redis-mcp-server", *address).call("rpush", name="jobs", value="a")
-    check(database.query("LLEN", "jobs") == "2", "a retry after the lost response appends the value again")
+
+    def retry(tool: str) -> None:
+        first = setup.start("redis-mcp-server", *address)
+        first.start_call(tool, name=tool, value="a")
+        check(wait_until(lambda: database.query("LLEN", tool) == "1", 30), f"{tool} takes effect")
+        first.kill()
+        setup.start("redis-mcp-server", *address).call(tool, name=tool, value="a")
+        check(database.query("LLEN", tool) == "2", "a retry after the lost response adds the value again")
+
+    retry("lpush")
+    retry("rpush")
 
 
 def taskmanager(setup: Setup) -> None:
