@@ -71,7 +71,7 @@ fn a_stuck_client_does_not_hide_a_loop() {
                 if fails { Err("locked") } else { pending().await }
             });
             world.restart_policy("server", RestartPolicy::on_failure());
-            world.client("buyer", pending);
+            world.client("buyer", pending::<()>);
         });
         killed(system).finding.unwrap().explanation()
     };

@@ -1,6 +1,6 @@
 //! The cost and the values of clock readings in a loop.
 
-use holdover_process::{Limits, Program};
+use holdover_process::Program;
 
 use crate::support::{Scene, compile_c, require};
 
@@ -34,24 +34,27 @@ fn the_time_stamp_counter_has_seeded_jitter() {
 }
 
 #[test]
-fn a_thread_that_spins_on_the_time_stamp_counter_makes_few_calls() {
+fn time_passes_faster_only_for_a_thread_that_spins_on_the_time_stamp_counter() {
     require!("cc");
-    // The loop of an idle worker of OpenBLAS.
+    // The first loop counts only on the stack, as AWS-LC does. The second is that of OpenBLAS.
     let source = r#"
         #include <pthread.h>
         #include <stdio.h>
         #include <x86intrin.h>
-        void *wait(void *unused) {
+        int spins;
+        void *work(void *unused) {
             unsigned start = __rdtsc();
-            __asm__ volatile("1: rdtsc; sub %0, %%eax; cmp $0x10000000, %%eax; jbe 1b" :: "c"(start) : "rax", "rdx");
+            for (volatile int i = 0; i < 2000; i++) __asm__ volatile("rdtsc" ::: "rax", "rdx");
+            printf("%d ms\n", ((unsigned)__rdtsc() - start + 500000) / 1000000);
+            __asm__ volatile("1: incl %0; rdtsc; sub %1, %%eax; cmp $0x10000000, %%eax; jbe 1b"
+                             : "+m"(spins) : "c"(start) : "rax", "rdx");
+            printf("%d\n", spins < 1000);
             return unused;
         }
-        int main() { pthread_t worker; pthread_create(&worker, 0, wait, 0); pthread_join(worker, 0); puts("idle"); }"#;
+        int main() { pthread_t worker; pthread_create(&worker, 0, work, 0); pthread_join(worker, 0); }"#;
     let directory = tempfile::tempdir().unwrap();
-    let mut limits = Limits::default();
-    limits.system_calls = 2_000;
-    let program = Program::new(compile_c(directory.path(), source)).limits(limits);
-    assert_eq!(Scene::of(program).lines(), ["0 idle"]);
+    let program = Program::new(compile_c(directory.path(), source));
+    assert_eq!(Scene::of(program).lines(), ["0 2 ms", "0 1"]);
 }
 
 #[test]

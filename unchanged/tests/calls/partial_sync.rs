@@ -34,7 +34,7 @@ fn survivors(change: fn(&File)) -> Vec<u8> {
     });
     let fault = Fault::Crash { host: "store".into(), restart_after_us: 1_000 };
     world.plan(PlannedFault { trigger: Trigger::At { at_us: 100_000 }, fault }).unwrap();
-    world.run_until(Duration::from_secs(1));
+    let _ = world.run_until(Duration::from_secs(1));
     found.try_recv().unwrap()
 }
 

@@ -162,7 +162,7 @@ pub(crate) struct PollCounters {
     /// Only those that stopped the thread.
     pub(crate) clock_readings: u64,
     pub(crate) timestamps: u64,
-    /// A hash of the registers at the latest of those.
+    /// A hash of the thread's state at the latest of those.
     pub(crate) timestamp_state: u64,
     pub(crate) spins: u32,
 }

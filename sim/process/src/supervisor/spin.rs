@@ -79,13 +79,20 @@ fn registers(tracee: &Tracee) -> nix::Result<Option<Registers>> {
     ]))
 }
 
-/// Hashes the general registers, apart from the two that `rdtsc` writes.
-pub(super) fn state_beside_counter(registers: &user_regs_struct) -> u64 {
+/// Hashes the general registers, apart from the two that `rdtsc` writes, and the top of the stack,
+/// where unoptimised code such as that of AWS-LC's entropy source keeps its counters.
+pub(super) fn state_beside_counter(tracee: &Tracee) -> nix::Result<u64> {
+    const RED_ZONE_BYTES: u64 = 128;
+    const STACK_BYTES: usize = 1024;
     #[rustfmt::skip]
-    let user_regs_struct { rip, rbx, rcx, rsi, rdi, rbp, rsp, r8, r9, r10, r11, r12, r13, r14, r15, .. } = *registers;
+    let user_regs_struct {
+        rip, rbx, rcx, rsi, rdi, rbp, rsp, r8, r9, r10, r11, r12, r13, r14, r15, ..
+    } = ptrace::getregs(tracee.id)?;
+    let stack = tracee.memory().read_array::<u8>(rsp.wrapping_sub(RED_ZONE_BYTES), STACK_BYTES);
     let mut hasher = DefaultHasher::new();
     [rip, rbx, rcx, rsi, rdi, rbp, rsp, r8, r9, r10, r11, r12, r13, r14, r15].hash(&mut hasher);
-    hasher.finish()
+    hasher.write(&stack.unwrap_or_default());
+    Ok(hasher.finish())
 }
 
 /// Hashes the floating-point registers and every writable page that is in use.

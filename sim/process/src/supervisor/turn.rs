@@ -299,7 +299,7 @@ impl Supervisor {
         if self.machine.tasks.threads.values().all(|other| other.process != thread.process) {
             return Ok(false);
         }
-        let state = spin::state_beside_counter(&ptrace::getregs(thread.tracee.id)?);
+        let state = spin::state_beside_counter(&thread.tracee)?;
         Ok(std::mem::replace(&mut thread.poll_counters.timestamp_state, state) == state)
     }
 
