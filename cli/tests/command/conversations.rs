@@ -105,18 +105,18 @@ const ANSWERED: &str = "[[rules]]\nname = 'answered'\neventually = { event = 'as
 
 #[test]
 fn polls_are_folded_until_their_response_changes() {
-    let [short, long] = ["100s", "1000s"].map(|timeout| {
+    let [short, long] = ["20s", "300s"].map(|timeout| {
         let folder = with_redis(&format!("settle-timeout = '{timeout}'"), POLLER);
         let report = Report::of(folder.path(), &[]);
         holdover(folder.path(), &["replay", "plan.toml", "--html", "run.html"]);
         (report, fs::metadata(folder.path().join("run.html")).unwrap().len())
     });
     long.0.has_in_order(&[
-        "stuck poller has sent `GET` (a value, changed) to redis 10",
+        "stuck poller has sent `GET` (a value, changed) to redis 3",
         " times, every 1 s; it is at lock.py:37 in wait, `time.sleep(1)`.",
         "-> redis: GET => nil (10 times in 9 s)",
         "-> redis: GET => a value (10 times in 9 s)",
-        "-> redis: GET => a value, changed (10",
+        "-> redis: GET => a value, changed (3",
         "verdict everything-settles",
     ]);
     long.0.lacks(&["queued", "running"]);

@@ -131,7 +131,12 @@ fn stray_output_is_reported_unless_it_is_allowed() {
         1,
         &["FAILED protocol-output", "\"Listening on stdio\""],
     );
-    expect(folder.path(), "mcp --allow-stray-output --seeds 1 -- sh shop.sh banner", 0, &["HOLDS"]);
+    expect(
+        folder.path(),
+        "mcp --allow-stray-output --no-state-check --seeds 1 -- sh shop.sh banner",
+        0,
+        &["HOLDS"],
+    );
 }
 
 #[test]

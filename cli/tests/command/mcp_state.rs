@@ -108,7 +108,7 @@ fn a_file_that_a_call_names_may_be_lost_in_any_power_loss() {
         clients.agent.mcp.stdio = 'server'";
     fs::write(folder.path().join("holdover.toml"), system).unwrap();
     for (kind, keys, expected) in [
-        ("kill", "", "HOLDS"),
+        ("kill", "", "everything held"),
         ("crash", "", "verdict not checked"),
         ("disk.tear", "kept_bytes = 1,", "verdict not checked"),
         ("disk.power-loss", "survivors = 0,", "verdict not checked"),

@@ -17,11 +17,12 @@ fn system(safeguards: &str, faults: &str) -> tempfile::TempDir {
         let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/payments").join(name);
         fs::copy(source, folder.path().join(name)).unwrap();
     }
-    let command: Vec<_> = ["python3", "shop.py"].into_iter().chain(safeguards.split(' ')).collect();
+    let command: Vec<_> =
+        ["/usr/bin/python3", "-S", "shop.py"].into_iter().chain(safeguards.split(' ')).collect();
     let text = format!(
         "name = 'shop'
         [hosts.provider]
-        command = ['python3', 'provider.py']
+        command = ['/usr/bin/python3', '-S', 'provider.py']
         ready = {{ port = 8000 }}
         [clients.shop]
         command = {command:?}

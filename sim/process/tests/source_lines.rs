@@ -1,6 +1,8 @@
 //! The source lines at which faults stop programs, and at which programs wait.
 
+use std::hint::black_box;
 use std::path::Path;
+use std::pin::Pin;
 use std::process::Command;
 use std::time::Duration;
 
@@ -443,7 +445,9 @@ fn an_isolated_host_has_the_function_that_sent_a_request() {
     let mut scene = Scene::new(1);
     scene.world.host("b", echo);
     isolate(&mut scene.world, Limits::default());
-    scene.world.host("a", tokio_client);
+    // Without debug information, an inlined function would leave no trace.
+    let outlined = || -> Pin<Box<dyn Future<Output = ()>>> { black_box(Box::pin(tokio_client())) };
+    scene.world.host("a", outlined);
     let mut scene = scene.fault(&request(1), FREEZE);
     // A suspended future is on no stack.
     assert_eq!(locate(&mut scene).1, [""; 0]);
