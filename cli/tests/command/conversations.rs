@@ -143,6 +143,13 @@ fn an_open_rule_is_the_finding_and_a_plan_with_the_old_one_still_reproduces() {
 }
 
 #[test]
+fn an_open_rule_does_not_hide_a_failing_server() {
+    let failing = "[hosts.mailer]\ncommand = ['/bin/false']\n";
+    let folder = with_redis("settle-timeout = '10s'", &[failing, POLLER, ANSWERED].concat());
+    Report::of(folder.path(), &[]).has_in_order(&["verdict answered", "; mailer keeps failing"]);
+}
+
+#[test]
 fn a_half_open_connection_has_its_cause() {
     let folder = with_redis("settle-timeout = '30s'", "[clients.worker]\nROLE 'pop']\n");
     Report::of(folder.path(), &["crash redis, restart after 1s at 5s"]).has_in_order(&[

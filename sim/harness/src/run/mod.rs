@@ -523,7 +523,8 @@ impl Course {
             return None;
         }
         let open = self.runner.rules.borrow_mut().open_goals().into_iter().next()?;
-        Some(Finding::Broken(open.with_stuck_clients(&self.stuck_clients(within))))
+        let stuck = self.stuck_clients(within) + &crash_loop::describe(&self.world);
+        Some(Finding::Broken(open.with_stuck_clients(&stuck)))
     }
 
     fn part(&mut self, run: impl FnOnce(&mut World) -> RunEnd) -> Result<(), Finding> {
