@@ -38,7 +38,9 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
 fn list(call: &mut Call<'_>) -> Outcome {
     let [descriptor, address, room, ..] = call.arguments;
     let (disk, directory) = (&call.machine.disk, call.borrow(descriptor)?);
-    let is_unlisted = path_of(&directory).is_ok_and(|path| call.machine.unlisted.contains(&&*path));
+    let unlisted = &call.machine.unlisted;
+    let is_unlisted =
+        !unlisted.is_empty() && path_of(&directory).is_ok_and(|path| unlisted.contains(&&*path));
     let boot_seed = call.kernel.boot_seed().or(is_unlisted.then_some(Seed(0)));
     if !disk.is_changed && boot_seed.is_none() {
         return Ok(Step::Pass);
