@@ -435,12 +435,4 @@ impl Core {
     pub(super) fn check_hosts(&self, names: &[&str]) -> Result<(), UnknownHost> {
         names.iter().try_for_each(|name| self.find_host(name).map(drop))
     }
-
-    /// The index of a host whose name comes from the user.
-    pub(super) fn find_host(&self, name: &str) -> Result<usize, UnknownHost> {
-        self.hosts.iter().position(|host| *host.name == *name).ok_or_else(|| {
-            let known: Vec<_> = self.hosts.iter().map(|host| &*host.name).collect();
-            UnknownHost { name: name.into(), known: known.join(", ") }
-        })
-    }
 }

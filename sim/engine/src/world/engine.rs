@@ -12,6 +12,7 @@ use rand_core::Rng as _;
 use super::active::Faults;
 use super::deferred::ThreadReports;
 use super::ending::Ending;
+use super::error::UnknownHost;
 use super::host::Host;
 use super::network::{Egress, Network};
 use super::observers::Observers;
@@ -115,12 +116,17 @@ impl Core {
         }
     }
 
-    /// The index of a host that is known to exist.
+    /// The index of a host, for callers whose contract is to panic if it is unknown.
     pub(super) fn host_of(&self, name: &str) -> usize {
-        self.hosts
-            .iter()
-            .position(|host| *host.name == *name)
-            .expect("the host name has been checked")
+        self.find_host(name).unwrap_or_else(|error| panic!("{error}"))
+    }
+
+    /// The index of a host whose name comes from the user.
+    pub(super) fn find_host(&self, name: &str) -> Result<usize, UnknownHost> {
+        self.hosts.iter().position(|host| *host.name == *name).ok_or_else(|| {
+            let known: Vec<_> = self.hosts.iter().map(|host| &*host.name).collect();
+            UnknownHost { name: name.into(), known: known.join(", ") }
+        })
     }
 
     /// Handles the next event of a batch. Returns `false` if there is none.

@@ -21,7 +21,7 @@ impl World {
     /// Panics if host `name` is unknown.
     pub fn start_after(&mut self, name: &str, dependency: &str) {
         let core = &mut *self.core.borrow_mut();
-        let host = core.find_host(name).unwrap_or_else(|unknown| panic!("{unknown}"));
+        let host = core.host_of(name);
         core.hosts[host].lifecycle.awaits.push(dependency.into());
     }
 }

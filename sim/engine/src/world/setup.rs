@@ -126,7 +126,7 @@ impl World {
     /// Panics if the host is unknown.
     pub fn restart_policy(&mut self, name: &str, policy: RestartPolicy) {
         let core = &mut *self.core.borrow_mut();
-        let host = core.find_host(name).unwrap_or_else(|unknown| panic!("{unknown}"));
+        let host = core.host_of(name);
         core.hosts[host].lifecycle.policy = Some(policy);
     }
 

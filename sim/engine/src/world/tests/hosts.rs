@@ -212,3 +212,9 @@ fn step_advances_to_the_next_timer() {
     assert_eq!(world.now(), Duration::from_secs(1));
     assert_eq!(world.records().len(), 1);
 }
+
+#[test]
+#[should_panic(expected = "unknown host `spar`; expected one of: bell")]
+fn switching_on_an_unknown_host_lists_the_known_ones() {
+    world_with_bell().switch_on("spar");
+}
