@@ -100,6 +100,9 @@ pub struct Arguments {
     /// Limits a sweep that has neither `--seeds` nor `--duration`.
     #[arg(skip)]
     default_limit: Option<Duration>,
+    /// Whether the preparation has shortened that limit, which leaves time for only a few runs.
+    #[arg(skip)]
+    is_limit_shortened: bool,
 }
 
 /// The number of runs of a sweep that only `--duration` limits.
@@ -177,7 +180,8 @@ impl Arguments {
     pub fn after_preparation(self, took: Duration) -> Self {
         let shorten =
             |limit: Duration| (limit * 3 / 2).saturating_sub(took).clamp(limit / 3, limit);
-        Self { default_limit: self.default_limit.map(shorten), ..self }
+        let default_limit = self.default_limit.map(shorten);
+        Self { default_limit, is_limit_shortened: default_limit < self.default_limit, ..self }
     }
 
     /// Sets the number of runs, unless the user has chosen a length.
@@ -227,6 +231,14 @@ impl Arguments {
         self.default_limit.filter(|_| !has_length)
     }
 
+    /// With few runs, core faults find most. They also share their fault-free runs, whereas one random
+    /// plan may need more of those than fit into a shortened limit.
+    fn mix(&self) -> Option<&str> {
+        let short =
+            if self.is_limit_shortened { "matrix=1" } else { "matrix=8,swarm=1,mutation=1" };
+        self.mix.as_deref().or(self.time_limit_by_default().map(|_| short))
+    }
+
     fn shard(&self) -> Option<Shard> {
         self.shard.or(self.store.as_ref().map(|_| Shard::WHOLE))
     }
@@ -244,9 +256,7 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
         (None, Some(_)) => sweep.runs(UNLIMITED_RUNS),
         (None, None) => sweep,
     };
-    // With few runs, core faults find most, and they share their fault-free runs.
-    let short_mix = arguments.time_limit_by_default().map(|_| "matrix=8,swarm=1,mutation=1");
-    if let Some(mix) = arguments.mix.as_deref().or(short_mix) {
+    if let Some(mix) = arguments.mix() {
         sweep = sweep.mix(mix.parse().map_err(|error| format!("--mix: {error}"))?);
     }
     if arguments.seeds.is_none() {
