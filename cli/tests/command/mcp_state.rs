@@ -135,6 +135,12 @@ fn a_sweep_starts_with_the_retry_that_the_survey_suspects() {
 }
 
 #[test]
+fn a_tool_that_refuses_the_first_value_of_an_enumeration_is_checked() {
+    let parts = ["\"source\":\"cash\"", "add_credit is unsafe to retry"];
+    sweep("--seeds 1 --no-shrink --agents 1", "choice", 1, &parts);
+}
+
+#[test]
 fn state_in_memory_is_checked_only_until_a_restart() {
     replay("http in-memory", "", &after_success("kill"), 1, &["verdict not checked"]);
     replay("http in-memory", "", LOST_RESPONSE, 1, &["unsafe to retry"]);

@@ -108,6 +108,19 @@ pub(crate) fn example(root: &Value, part: &Value) -> Option<Value> {
     simplest(&Generator::new(root).any(part, "", 0).ok()?)
 }
 
+/// Returns the distinct strings that a part of `root` generates. Only an enumeration has several.
+pub(crate) fn choices(root: &Value, part: &Value) -> Vec<Value> {
+    let mut found = Vec::new();
+    for values in Generator::new(root).any(part, "", 0).iter() {
+        for value in samples(values).take_while(Value::is_string) {
+            if !found.contains(&value) {
+                found.push(value);
+            }
+        }
+    }
+    found
+}
+
 /// Approximates the conjunction of two schemas.
 fn merged(base: Value, other: &Value) -> Value {
     let (Value::Object(mut base), Value::Object(keywords)) = (base, other) else {

@@ -38,26 +38,31 @@ pub(crate) fn tokens(text: &str) -> impl Iterator<Item = &str> {
     parts.filter(|part| part.contains(char::is_alphanumeric))
 }
 
+/// The number of colons between digits, of which a time of day has one or two.
+pub(crate) fn clock_colons(text: &str) -> usize {
+    let is_colon = |at: &&[u8]| at[1] == b':' && at[0].is_ascii_digit() && at[2].is_ascii_digit();
+    text.as_bytes().windows(3).filter(is_colon).count()
+}
+
+fn sorted<'a>(tokens: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
+    let mut all: Vec<_> = tokens.collect();
+    all.sort_unstable();
+    all
+}
+
 /// The tokens of a text, apart from times of day and Unix times, sorted.
 pub(crate) fn timeless_tokens(text: &str) -> Vec<&str> {
     let parts = text.split(|letter: char| !letter.is_alphanumeric() && !"-_:.+".contains(letter));
     let is_time = |part: &&str| {
-        let is_colon =
-            |at: &[u8]| at[1] == b':' && at[0].is_ascii_digit() && at[2].is_ascii_digit();
-        part.as_bytes().windows(3).any(is_colon)
+        clock_colons(part) > 0
             || part.trim_matches(':').parse().is_ok_and(|number: f64| number >= 1e9)
     };
-    let mut kept: Vec<_> = parts.filter(|part| !is_time(part)).flat_map(tokens).collect();
-    kept.sort_unstable();
-    kept
+    sorted(parts.filter(|part| !is_time(part)).flat_map(tokens))
 }
 
 /// Whether two texts have the same tokens, in any order.
 pub(crate) fn are_permuted(one: &str, other: &str) -> bool {
-    let [mut one, mut other] = [one, other].map(|text| tokens(text).collect::<Vec<_>>());
-    one.sort_unstable();
-    other.sort_unstable();
-    one == other
+    sorted(tokens(one)) == sorted(tokens(other))
 }
 
 #[cfg(test)]

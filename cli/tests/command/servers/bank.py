@@ -11,6 +11,7 @@ TRAITS = set(sys.argv[1:])
 STRING, INTEGER = {"type": "string"}, {"type": "integer"}
 ID = STRING if "random-ids" in TRAITS else INTEGER
 KEY = {"idempotency_key": STRING} if TRAITS & {"keyed", "ignores-key"} else {}
+SOURCE = {"source": {"enum": ["cheque", "cash"]}} if "choice" in TRAITS else {}
 memory = {"accounts": [], "keys": []}
 
 
@@ -28,6 +29,7 @@ TOOLS = [
         id=ID,
         amount=INTEGER,
         **KEY,
+        **SOURCE,
     ),
     tool("create_account", owner=STRING),
     tool("send_statement", address=STRING),
@@ -83,6 +85,8 @@ def execute(name, arguments):
         return pathlib.Path(arguments["path"]).write_text(arguments["content"])
     if name == "send_statement":
         raise ConnectionError("the mail server is unreachable")
+    if arguments.get("source") == "cheque":
+        raise PermissionError("cheques are no longer accepted")
     time.sleep(0.05)
     if name == "create_account":
         owner = arguments["owner"]

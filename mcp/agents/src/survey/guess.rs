@@ -26,6 +26,9 @@ const SOURCES_MAX: usize = 8;
 /// The number of ways to name a record that are also tried with examples and optional arguments.
 const LIKELY_BINDINGS: usize = 4;
 
+/// The number of further values of enumerations that one tool is tried with.
+const CHOICES_MAX: usize = 6;
+
 const PAGE_SIZE: u64 = 100;
 
 /// Values for some arguments, by JSON pointer.
@@ -287,6 +290,18 @@ impl Guesser<'_> {
         optional.filter_map(example).collect()
     }
 
+    /// The other values of each required enumeration. The first may be refused, or select a read.
+    fn choices(&self) -> impl Iterator<Item = Overlay> {
+        let others = |(name, schema): (&String, &Value)| {
+            let simplest = self.simplest.arguments.0.get(name)?;
+            let mut values = schema::choices(self.tool.schema(), schema);
+            values.retain(|value| value != simplest);
+            let pointer = format!("/{name}");
+            Some(values.into_iter().map(move |value| vec![(pointer.clone(), value)]))
+        };
+        self.properties().filter_map(others).flatten().take(CHOICES_MAX)
+    }
+
     /// Takes a value for each slot from the offers, preferring those of `source`.
     fn bind(&self, slots: &[&Leaf<'_>], offers: &[Offer], source: &str) -> (usize, Overlay) {
         let (nouns, mut overlay, mut total) = (self.tool.nouns(), Overlay::new(), 0);
@@ -345,13 +360,11 @@ impl Guesser<'_> {
             Overlay::new(),
         );
         let (likely, others) = bindings.split_at(bindings.len().min(LIKELY_BINDINGS));
-        let (none, mut guesses) = (Overlay::new(), Vec::new());
-        let groups = [
-            (&none, likely),
-            (&self.examples(), likely),
-            (&self.optional(), likely),
-            (&none, others),
-        ];
+        let extras = [Overlay::new(), self.examples(), self.optional()];
+        let groups = (extras.into_iter().map(|extra| (extra, likely)))
+            .chain(self.choices().map(|choice| (choice, &likely[..1])))
+            .chain([(Overlay::new(), others)]);
+        let mut guesses = Vec::new();
         for (extra, bindings) in groups {
             for binding in bindings {
                 let guess = [&extra[..], &common, binding].concat();

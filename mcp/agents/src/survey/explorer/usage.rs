@@ -9,6 +9,7 @@ use crate::session::RequestError;
 use crate::survey::findings::Usage;
 use crate::survey::guess::{Offer, Overlay, apply};
 use crate::tool::{Role, Tool};
+use crate::words;
 
 /// The number of guesses for one tool, and of those that may succeed without a visible effect.
 const GUESSES_MAX: usize = 24;
@@ -178,16 +179,9 @@ impl Explorer {
             }
         }
         // File times and the like change in more ways than the contents do.
-        let has_clock = |text: &str| {
-            text.as_bytes()
-                .windows(3)
-                .filter(|at| at[1] == b':' && at[0].is_ascii_digit() && at[2].is_ascii_digit())
-                .count()
-                > 1
-        };
         let rank = |change: &Change| {
             let text = &change.after.text;
-            (change.after.has_failed, !CallId::is_any_in(text) && has_clock(text))
+            (change.after.has_failed, !CallId::is_any_in(text) && words::clock_colons(text) > 1)
         };
         let best = own.iter().map(rank).min();
         own.retain(|change| Some(rank(change)) == best);
