@@ -110,12 +110,11 @@ pub(crate) fn example(root: &Value, part: &Value) -> Option<Value> {
 
 /// Returns the distinct strings that a part of `root` generates. Only an enumeration has several.
 pub(crate) fn choices(root: &Value, part: &Value) -> Vec<Value> {
+    let Ok(values) = Generator::new(root).any(part, "", 0) else { return Vec::new() };
     let mut found = Vec::new();
-    for values in Generator::new(root).any(part, "", 0).iter() {
-        for value in samples(values).take_while(Value::is_string) {
-            if !found.contains(&value) {
-                found.push(value);
-            }
+    for value in samples(&values).take_while(Value::is_string) {
+        if !found.contains(&value) {
+            found.push(value);
         }
     }
     found
