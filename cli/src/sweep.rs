@@ -167,7 +167,7 @@ impl Arguments {
     }
 
     /// Ends a sweep of the default length early if it takes longer than `limit`, and shrinks each
-    /// failure for a quarter of that.
+    /// failure for a quarter of that, unless one run takes longer.
     #[doc(hidden)]
     #[must_use]
     pub fn with_default_limit(self, limit: Duration) -> Self {
@@ -471,10 +471,20 @@ fn examples(arguments: &Arguments, outcome: &Outcome) -> Vec<Example> {
         return Vec::new();
     }
     let default = arguments.time_limit_by_default().map(|limit| limit.as_secs() / 4);
-    let effort = (!arguments.no_shrink).then(|| match arguments.shrink_seconds.or(default) {
-        // The sweep limits the number of runs.
-        None if outcome.sweep.has_programs() => Effort::runs(u64::MAX),
-        seconds => Effort::seconds(seconds.unwrap_or(10)),
+    let is_too_slow = !arguments.no_shrink
+        && arguments.shrink_seconds.is_none()
+        && default.is_some_and(|seconds| outcome.wall.as_secs() > seconds * outcome.runs);
+    if is_too_slow {
+        crate::note(
+            "not shrinking, because the runs are slow; use --shrink-seconds to shrink anyway",
+        );
+    }
+    let effort = (!arguments.no_shrink && !is_too_slow).then(|| {
+        match arguments.shrink_seconds.or(default) {
+            // The sweep limits the number of runs.
+            None if outcome.sweep.has_programs() => Effort::runs(u64::MAX),
+            seconds => Effort::seconds(seconds.unwrap_or(10)),
+        }
     });
     let watch = Watch::telling();
     let examples = outcome.examples(effort, &mut |shrink::Progress { runs, faults, .. }| {
