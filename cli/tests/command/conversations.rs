@@ -144,9 +144,10 @@ fn an_open_rule_is_the_finding_and_a_plan_with_the_old_one_still_reproduces() {
 
 #[test]
 fn an_open_rule_does_not_hide_a_failing_server() {
-    let failing = "[hosts.mailer]\ncommand = ['/bin/false']\n";
+    let failing = "[hosts.mailer]\ncommand = ['/bin/sh', '-c', 'mkdir lock && exec sleep 1000']\n";
     let folder = with_redis("settle-timeout = '10s'", &[failing, POLLER, ANSWERED].concat());
-    Report::of(folder.path(), &[]).has_in_order(&["verdict answered", "; mailer keeps failing"]);
+    Report::of(folder.path(), &["kill mailer, restart after 1s at 1s"])
+        .has_in_order(&["verdict answered", "; mailer keeps failing"]);
 }
 
 #[test]
