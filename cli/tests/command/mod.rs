@@ -48,7 +48,10 @@ use serde_json::Value;
 const ONE_TAKEOVER: [&str; 4] = ["--operations", "1", "--takeovers", "1"];
 
 fn holdover(folder: &Path, arguments: &[&str]) -> Output {
+    // A version manager's `python3` is a shell script, which slows down every boot.
+    let path = format!("/usr/bin:{}", std::env::var("PATH").unwrap_or_default());
     Command::new(env!("CARGO_BIN_EXE_holdover"))
+        .env("PATH", path)
         .args(arguments)
         .current_dir(folder)
         .output()
