@@ -18,6 +18,7 @@
 
 pub mod accept;
 pub mod cases;
+mod default_limit;
 mod draft;
 pub mod duration;
 mod exec;

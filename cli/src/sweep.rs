@@ -16,6 +16,7 @@ use holdover::sweep::{
 };
 use holdover::system::Boots;
 
+use crate::default_limit::DefaultLimit;
 use crate::draft::Draft;
 pub use crate::draft::Preparation;
 use crate::interrupt::Pending;
@@ -99,10 +100,7 @@ pub struct Arguments {
     source: String,
     /// Limits a sweep that has neither `--seeds` nor `--duration`.
     #[arg(skip)]
-    default_limit: Option<Duration>,
-    /// Whether the preparation has shortened that limit, which leaves time for only a few runs.
-    #[arg(skip)]
-    is_limit_shortened: bool,
+    default_limit: Option<DefaultLimit>,
 }
 
 /// The number of runs of a sweep that only `--duration` limits.
@@ -171,17 +169,15 @@ impl Arguments {
     #[doc(hidden)]
     #[must_use]
     pub fn with_default_limit(self, limit: Duration) -> Self {
-        Self { default_limit: Some(limit), ..self }
+        Self { default_limit: Some(DefaultLimit::new(limit)), ..self }
     }
 
-    /// Shortens the default limit, to a third at most, after a preparation that took almost as long.
+    /// Shortens the default limit, to a third at most, after a preparation that took over half as long.
     #[doc(hidden)]
     #[must_use]
     pub fn after_preparation(self, took: Duration) -> Self {
-        let shorten =
-            |limit: Duration| (limit * 3 / 2).saturating_sub(took).clamp(limit / 3, limit);
-        let default_limit = self.default_limit.map(shorten);
-        Self { default_limit, is_limit_shortened: default_limit < self.default_limit, ..self }
+        let default_limit = self.default_limit.map(|limit| limit.after_preparation(took));
+        Self { default_limit, ..self }
     }
 
     /// Sets the number of runs, unless the user has chosen a length.
@@ -226,17 +222,13 @@ impl Arguments {
         Ok(Some(store))
     }
 
-    fn time_limit_by_default(&self) -> Option<Duration> {
+    fn limit_by_default(&self) -> Option<DefaultLimit> {
         let has_length = self.seeds.is_some() || self.duration.is_some() || self.shard().is_some();
         self.default_limit.filter(|_| !has_length)
     }
 
-    /// With few runs, core faults find most. They also share their fault-free runs, whereas one random
-    /// plan may need more of those than fit into a shortened limit.
     fn mix(&self) -> Option<&str> {
-        let short =
-            if self.is_limit_shortened { "matrix=1" } else { "matrix=8,swarm=1,mutation=1" };
-        self.mix.as_deref().or(self.time_limit_by_default().map(|_| short))
+        self.mix.as_deref().or(self.limit_by_default().map(DefaultLimit::mix))
     }
 
     fn shard(&self) -> Option<Shard> {
@@ -428,7 +420,7 @@ fn run_with_progress(
     record(&execution.status(), false);
     let is_out_of_time = execution.run(&mut |status| {
         record(status, false);
-        match arguments.duration.or(arguments.time_limit_by_default()) {
+        match arguments.duration.or(arguments.limit_by_default().map(|limit| limit.search)) {
             Some(budget) if status.elapsed >= budget => ControlFlow::Break(()),
             _ => ControlFlow::Continue(()),
         }
@@ -465,27 +457,34 @@ fn require(sweep: Sweep, name: &str) -> Result<Sweep, Problem> {
     Ok(sweep.require([name]))
 }
 
-/// Returns one example per failure class, shrunk unless `--no-shrink` is set.
+/// Returns the effort with which to shrink each failure, or `None` to leave failures as they are.
+fn shrink_effort(arguments: &Arguments, outcome: &Outcome) -> Option<Effort> {
+    if arguments.no_shrink {
+        return None;
+    }
+    match (arguments.shrink_seconds, arguments.limit_by_default()) {
+        (Some(seconds), _) => Some(Effort::seconds(seconds)),
+        (None, Some(limit)) => {
+            let seconds = limit.shrink_seconds(outcome.runs, outcome.wall);
+            if seconds.is_none() {
+                crate::note(
+                    "not shrinking, because the runs are slow; use --shrink-seconds to shrink anyway",
+                );
+            }
+            seconds.map(Effort::seconds)
+        }
+        // The sweep limits the number of runs.
+        (None, None) if outcome.sweep.has_programs() => Some(Effort::runs(u64::MAX)),
+        (None, None) => Some(Effort::seconds(10)),
+    }
+}
+
+/// Returns one example per failure class.
 fn examples(arguments: &Arguments, outcome: &Outcome) -> Vec<Example> {
     if outcome.failures.is_empty() {
         return Vec::new();
     }
-    let default = arguments.time_limit_by_default().map(|limit| limit.as_secs() / 4);
-    let is_too_slow = !arguments.no_shrink
-        && arguments.shrink_seconds.is_none()
-        && default.is_some_and(|seconds| outcome.wall.as_secs() > seconds * outcome.runs);
-    if is_too_slow {
-        crate::note(
-            "not shrinking, because the runs are slow; use --shrink-seconds to shrink anyway",
-        );
-    }
-    let effort = (!arguments.no_shrink && !is_too_slow).then(|| {
-        match arguments.shrink_seconds.or(default) {
-            // The sweep limits the number of runs.
-            None if outcome.sweep.has_programs() => Effort::runs(u64::MAX),
-            seconds => Effort::seconds(seconds.unwrap_or(10)),
-        }
-    });
+    let effort = shrink_effort(arguments, outcome);
     let watch = Watch::telling();
     let examples = outcome.examples(effort, &mut |shrink::Progress { runs, faults, .. }| {
         watch.tell(format!("shrinking a failure: {runs} runs, {faults} faults left"));
