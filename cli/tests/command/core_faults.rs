@@ -75,6 +75,16 @@ fn the_verdict_counts_core_faults_and_names_the_budget_that_finishes_them() {
 }
 
 #[test]
+fn the_budget_names_a_mix_that_is_not_the_default() {
+    let folder = shop(&BOOKINGS, "only = ['lose-request', 'lose-response']", true);
+    let report = output(folder.path(), "sweep --seeds 2 --mix matrix=1", 0);
+    let budget = "--seeds 7 --mix matrix=1,swarm=0,mutation=0";
+    assert!(report.contains(&format!("{budget} would try them all")), "{report}");
+    let report = output(folder.path(), &format!("sweep {budget}"), 0);
+    assert!(report.contains("HOLDS shop: all 6 core faults"), "{report}");
+}
+
+#[test]
 fn a_pause_between_a_read_and_its_write_finds_a_race() {
     finds_in_last_of(4, &BOOKINGS, "only = ['freeze']");
 }

@@ -1,6 +1,7 @@
 //! The part of a verdict that says which core faults a sweep tried, and which it did not.
 
 use super::count::counted;
+use crate::search::Mix;
 use crate::sweep::Results;
 
 /// The runs by their source, such as `all 212 core faults at 27 sites, 140 follow-ups and 9 random seeds`.
@@ -24,12 +25,16 @@ pub(super) fn remaining(results: &Results) -> Option<String> {
     let (definition, core) = (&results.definition, results.definition.core?);
     let left = core.total.checked_sub(results.tried().0).filter(|left| *left > 0)?;
     let (left, runs) = (counted(left, "core fault"), core.runs);
-    let setting = if definition.is_from_file {
+    let mix = definition.mix;
+    let setting = if !definition.is_from_file {
+        format!("`.runs({runs})` or --seeds {runs}")
+    } else if mix.matrix == 0 || mix == Mix::PROGRAMS {
         format!("--seeds {runs}")
     } else {
-        format!("`.runs({runs})` or --seeds {runs}")
+        // The number is for this mix, which a command may choose only in the absence of `--seeds`.
+        format!("--seeds {runs} --mix {mix}")
     };
-    Some(if definition.mix.matrix == 0 {
+    Some(if mix.matrix == 0 {
         format!("NOT TRIED: {left}. With the default mix, {setting} would try them all")
     } else if results.counts.runs < runs {
         let seconds = results.wall.as_secs_f64() / f64::from(saturated(results.counts.runs.max(1)))
