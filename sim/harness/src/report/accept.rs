@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use holdover_events::text::{one_line, printable};
 use serde::Serialize;
 
+use super::count::counted;
 use super::summary::notes;
 use crate::accept::{Evidence, Judged, Status, Table};
 use crate::sweep::system_caveats;
@@ -75,7 +76,7 @@ pub fn terminal(table: &Table, saved: &Saved) -> String {
         }
     }
     for (class, runs, first) in classes(table) {
-        let _ = writeln!(text, "FOUND {class} in {runs} runs, first in {first}");
+        let _ = writeln!(text, "FOUND {class} in {}, first in {first}", counted(runs, "run"));
     }
     if saved.is_empty() {
         let _ =
@@ -275,7 +276,7 @@ fn findings(text: &mut String, table: &Table) {
         );
     }
     for (class, runs, first) in classes(table) {
-        let _ = writeln!(text, "* `{class}` in {runs} runs, first in {first}");
+        let _ = writeln!(text, "* `{class}` in {}, first in {first}", counted(runs, "run"));
     }
 }
 

@@ -121,10 +121,11 @@ fn shrinking(record: &ClassRecord, failures: usize) -> String {
     };
     format!(
         "class: {class}; {count} of {}\n\
-         shrunk: {} to {}{work}, in {runs} runs, {:.1} s{}\n",
+         shrunk: {} to {}{work}, in {}, {:.1} s{}\n",
         counted(failures, "failure"),
         counted(size_before.faults, "fault"),
         size.faults,
+        counted(runs, "run"),
         wall.as_secs_f64(),
         if is_finished { "" } else { "; stopped at the shrinking budget" },
     )
