@@ -22,6 +22,7 @@ enum Query {
     OthersHaveLeases,
     Jobs,
     AwaitsLease,
+    AwaitsLedger,
     IsInstallingFor,
     IsDoneWith,
     AwaitedFate,
@@ -56,8 +57,8 @@ impl SpaceCache<'_> {
         answer: impl FnOnce(&Space, &Machine) -> u32,
     ) -> u32 {
         let space = self.space;
-        // The key has four bits for the query, so there can be at most 16.
-        let key = (query as u64) << 60 | u64::from(component) << 32 | u64::from(argument);
+        // The key has five bits for the query, so there can be at most 32.
+        let key = (query as u64) << 59 | u64::from(component) << 32 | u64::from(argument);
         *self
             .answers
             .entry(key)
@@ -68,6 +69,13 @@ impl SpaceCache<'_> {
         self.cached(Query::HasJob, component, key, |space, machine| {
             let key = *space.intents.value(key);
             machine.worker().is_some_and(|worker| worker.has_job(key)).into()
+        }) == 1
+    }
+
+    pub(crate) fn awaits_ledger(&mut self, component: u32, key: u32) -> bool {
+        self.cached(Query::AwaitsLedger, component, key, |space, machine| {
+            let key = *space.intents.value(key);
+            machine.worker().is_some_and(|worker| worker.awaits_ledger(key)).into()
         }) == 1
     }
 

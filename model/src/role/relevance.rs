@@ -150,6 +150,13 @@ impl Worker {
         self.jobs.values().any(|job| job.stage == Stage::Acquiring)
     }
 
+    /// Returns whether this job is waiting for a response from the ledger.
+    pub(crate) fn awaits_ledger(&self, key: IntentHash) -> bool {
+        use Stage::{Claiming, Closing, LookingUp, Marking, Settling};
+        let stage = self.jobs.get(&key).map(|job| job.stage);
+        matches!(stage, Some(LookingUp | Claiming | Marking(_) | Closing(_) | Settling(..)))
+    }
+
     /// Classifies the step of job `key` from `self` to `after`. Returns `None` if the job did not
     /// change.
     pub fn reach(&self, after: &Self, key: IntentHash) -> Option<Reach> {

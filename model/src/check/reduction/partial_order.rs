@@ -42,10 +42,13 @@
 //!   successful one is matched by delaying `Inspect` until the moment of the takeover. The match is
 //!   exact only if the suspect holds a single lease, because all of its leases are reassigned
 //!   together.
-//! * **Request, to the ledger**, if no other worker can send one for the same intent, or the
-//!   operation is closed. Entries are independent, and a closed entry never changes.
+//! * **Request, to the ledger**, if no job can send another for the same intent first, or the
+//!   operation is closed. Entries are independent, and a closed entry never changes. The sender's
+//!   own job must be blocked on the ledger with no response in flight, because the request may be
+//!   a duplicate. The sender must also be unable to start a new job, as it could after a crash.
 //! * **`Reconcile`, to the destination**, if the operation has committed or the attempt is closed.
-//!   The response is then the same at any later time.
+//!   The response is then the same at any later time. A later delivery could only make the monitor
+//!   more lenient, because it would count as a reconcile of the next attempt.
 //! * **A worker's `Read`, to the destination**, if the expected version is already gone. Versions
 //!   only increase, so a later read would conclude the same.
 //! * **Ledger response or resource state, to a worker**, if it is the only one that the job can
@@ -91,10 +94,6 @@
 //! settle. The deadlock check therefore discards the supervisor's messages, but it keeps others.
 //!
 //! The reduction is off on ordered links, where an undelivered message blocks later ones.
-//!
-//! One case is not covered, although the reduction stays enabled in it. If a worker can crash while
-//! a second request for the same intent is on its way to it, the new job's ledger requests can
-//! overtake the old job's, which the ledger rule does not consider.
 //!
 //! Eager steps can lengthen a run, so a safety counterexample is searched for again without this
 //! reduction.
@@ -259,17 +258,23 @@ impl SpaceCache<'_> {
                 })
     }
 
-    /// Whether this is the only ledger request in flight for its intent, and no other worker can
-    /// send one.
+    /// Whether this is the only ledger request in flight for its intent, and no job can send another
+    /// before it arrives.
     fn is_sole_writer(&mut self, state: &[u32], remaining: RemainingBudget, index: usize) -> bool {
         let letter = state[index];
         let key = self.facts(letter).key;
         let writer = sender(letter);
+        let has_job = self.has_job(state[writer], key);
+        if has_job && !self.awaits_ledger(state[writer], key) {
+            return false;
+        }
+        let keeps_job = has_job && !remaining.can_restart(Tier::Workers);
         let has_rival = self.any_other(state, index, |facts, other| {
             facts.key == key
                 && match facts.kind {
                     Kind::ToLedger => true,
-                    Kind::Perform => receiver(other) != writer,
+                    Kind::Perform => receiver(other) != writer || !keeps_job,
+                    Kind::View => receiver(other) == writer && has_job,
                     _ => false,
                 }
         });
@@ -478,13 +483,37 @@ mod tests {
         stores: HashSet<u64>,
     }
 
-    fn explore(design: &Design, bounds: &Bounds, partial_order: bool) -> Seen {
+    fn unwatched_space(design: &Design, bounds: &Bounds, partial_order: bool) -> Space {
         let reductions = Reductions { partial_order, symmetry: false, dead_messages: true };
         // Early steps can reach a violation sooner, so runs must continue past violations to be comparable.
         let system = System::new(design, bounds).watching(RuleSet::default());
         let space = Space::new(system, reductions, Assumptions::none());
         assert!(space.reductions.dead_messages, "{} disables dead-message removal", design.name);
-        let mut cache = SpaceCache::new(&space);
+        space
+    }
+
+    /// Calls `visit` with each reachable state and its successors.
+    fn visit_states(
+        space: &Space,
+        mut visit: impl FnMut(&mut SpaceCache<'_>, &[u32], &Successors),
+    ) {
+        let mut cache = SpaceCache::new(space);
+        let initial = cache.initial().unwrap();
+        let mut visited = HashSet::from([fingerprint(&initial)]);
+        let mut open = VecDeque::from([initial]);
+        let mut successors = Successors::default();
+        while let Some(state) = open.pop_front() {
+            cache.expand(&state, &mut successors);
+            visit(&mut cache, &state, &successors);
+            let states = successors.iter().filter_map(|(_, next)| next);
+            open.extend(
+                states.filter(|next| visited.insert(fingerprint(next))).map(<[u32]>::to_vec),
+            );
+        }
+    }
+
+    fn explore(design: &Design, bounds: &Bounds, partial_order: bool) -> Seen {
+        let space = unwatched_space(design, bounds, partial_order);
         let core = |state: &[u32]| {
             let components: Vec<_> =
                 (0..space.slots()).map(|slot| space.components.value(state[slot])).collect();
@@ -495,16 +524,12 @@ mod tests {
                 .iter()
                 .all(|budget| remaining.budgets[*budget] == 0)
         };
-        let initial = cache.initial().unwrap();
-        let mut visited = HashSet::from([fingerprint(&initial)]);
-        let mut open = VecDeque::from([initial]);
-        let (mut successors, mut ahead) = (Successors::default(), Successors::default());
-        let mut seen = Seen::default();
-        while let Some(state) = open.pop_front() {
+        let (mut ahead, mut seen) = (Successors::default(), Seen::default());
+        visit_states(&space, |cache, state, _| {
             seen.states += 1;
-            seen.cores.insert(core(&state));
+            seen.cores.insert(core(state));
             seen.stores.insert(hash(space.components.value(state[space.destination])));
-            let mut current = Some(state.clone());
+            let mut current = Some(state.to_vec());
             while let Some(state) = current.take() {
                 ahead.clear();
                 cache.expand_ample(&state, space.remaining_of(&state), &mut ahead);
@@ -516,15 +541,7 @@ mod tests {
                     Some((_, next)) => current = next.map(<[u32]>::to_vec),
                 }
             }
-            cache.expand(&state, &mut successors);
-            for (_, successor) in successors.iter() {
-                if let Some(successor) = successor
-                    && visited.insert(fingerprint(successor))
-                {
-                    open.push_back(successor.to_vec());
-                }
-            }
-        }
+        });
         seen
     }
 
@@ -539,6 +556,18 @@ mod tests {
         "timeout-means-failed",
     ];
 
+    fn assert_reaches_states_without_eager_steps(name: &str, bounds: &Bounds) {
+        let design = Design::named(name).unwrap();
+        let (all, reduced) = (explore(&design, bounds, false), explore(&design, bounds, true));
+        assert!(reduced.states < all.states, "{name} within {bounds}: no state was pruned");
+        assert!(
+            all.cores_after_eager_steps.is_subset(&reduced.cores),
+            "{name} within {bounds}: {} of {} are never reached",
+            all.cores_after_eager_steps.difference(&reduced.cores).count(),
+            all.cores_after_eager_steps.len(),
+        );
+    }
+
     #[test]
     fn reduction_reaches_every_state_without_eager_steps() {
         let one = Bounds { operations: 1, ..Bounds::default() };
@@ -551,17 +580,53 @@ mod tests {
             two,
         ] {
             for name in REDUCED_DESIGNS {
-                let design = Design::named(name).unwrap();
-                let (all, reduced) =
-                    (explore(&design, &bounds, false), explore(&design, &bounds, true));
-                assert!(reduced.states < all.states, "{name} within {bounds}: no state was pruned");
-                assert!(
-                    all.cores_after_eager_steps.is_subset(&reduced.cores),
-                    "{name} within {bounds}: {} of {} are never reached",
-                    all.cores_after_eager_steps.difference(&reduced.cores).count(),
-                    all.cores_after_eager_steps.len(),
-                );
+                assert_reaches_states_without_eager_steps(name, &bounds);
             }
+        }
+    }
+
+    /// These designs have one ledger entry per intent, so the ledger rule applies to them.
+    #[test]
+    fn reduction_lets_a_repeated_ledger_request_arrive_late() {
+        for repeat in [Budget::Duplications, Budget::Resends] {
+            let bounds = Bounds { operations: 1, ..Bounds::default() }.with(repeat, 1);
+            for name in ["push-before-ready", "co-located-gate", "highest-seen"] {
+                assert_reaches_states_without_eager_steps(name, &bounds);
+            }
+        }
+    }
+
+    /// The ledger rule's persistence: a request stays the only one for its intent until it arrives.
+    #[test]
+    fn no_request_can_overtake_that_of_a_sole_writer() {
+        let one = Bounds { operations: 1, attempts_max: 1, ..Bounds::default() };
+        for repeat in [Budget::Retries, Budget::Duplications] {
+            let bounds = one.clone().with(repeat, 1).with(Budget::WorkerCrashes, 1);
+            let design = Design::named("push-before-ready").unwrap();
+            let space = unwatched_space(&design, &bounds, false);
+            let mut checked = 0;
+            visit_states(&space, |cache, state, successors| {
+                let remaining = space.remaining_of(state);
+                for index in space.head()..state.len() {
+                    let request = state[index];
+                    if !Guards::after(&remaining.budgets).is_reliable
+                        || cache.facts(request).kind != Kind::ToLedger
+                        || !cache.is_sole_writer(state, remaining, index)
+                    {
+                        continue;
+                    }
+                    for next in successors.iter().filter_map(|(_, next)| next) {
+                        if let Some(index) =
+                            (space.head()..next.len()).find(|i| next[*i] == request)
+                        {
+                            let remaining = space.remaining_of(next);
+                            assert!(cache.is_sole_writer(next, remaining, index), "{bounds}");
+                            checked += 1;
+                        }
+                    }
+                }
+            });
+            assert!(checked > 0, "the rule never applies within {bounds}");
         }
     }
 
