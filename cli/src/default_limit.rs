@@ -27,10 +27,9 @@ impl DefaultLimit {
         if self.is_shortened { "matrix=1" } else { "matrix=8,swarm=1,mutation=1" }
     }
 
-    /// Returns the seconds in which to shrink each failure, or `None` if a run takes longer.
-    pub(crate) fn shrink_seconds(self, runs: u64, took: Duration) -> Option<u64> {
-        let seconds = self.search.as_secs() / 4;
-        (took.as_secs() <= seconds.saturating_mul(runs)).then_some(seconds)
+    /// Returns the seconds in which to shrink each failure.
+    pub(crate) fn shrink_seconds(self) -> u64 {
+        self.search.as_secs() / 4
     }
 }
 
@@ -53,12 +52,5 @@ mod tests {
     fn only_a_shortened_search_omits_random_plans() {
         assert!(minute_after(30).mix().contains("swarm"));
         assert_eq!(minute_after(31).mix(), "matrix=1");
-    }
-
-    #[test]
-    fn failures_are_shrunk_only_if_a_run_fits_into_the_time() {
-        let took = Duration::from_secs(60);
-        assert_eq!(minute_after(0).shrink_seconds(4, took), Some(15));
-        assert_eq!(minute_after(0).shrink_seconds(3, took), None);
     }
 }

@@ -165,7 +165,7 @@ impl Arguments {
     }
 
     /// Ends a sweep of the default length early if it takes longer than `limit`, and shrinks each
-    /// failure for a quarter of that, unless one run takes longer.
+    /// failure for a quarter of that.
     #[doc(hidden)]
     #[must_use]
     pub fn with_default_limit(self, limit: Duration) -> Self {
@@ -464,15 +464,7 @@ fn shrink_effort(arguments: &Arguments, outcome: &Outcome) -> Option<Effort> {
     }
     match (arguments.shrink_seconds, arguments.limit_by_default()) {
         (Some(seconds), _) => Some(Effort::seconds(seconds)),
-        (None, Some(limit)) => {
-            let seconds = limit.shrink_seconds(outcome.runs, outcome.wall);
-            if seconds.is_none() {
-                crate::note(
-                    "not shrinking, because the runs are slow; use --shrink-seconds to shrink anyway",
-                );
-            }
-            seconds.map(Effort::seconds)
-        }
+        (None, Some(limit)) => Some(Effort::seconds(limit.shrink_seconds())),
         // The sweep limits the number of runs.
         (None, None) if outcome.sweep.has_programs() => Some(Effort::runs(u64::MAX)),
         (None, None) => Some(Effort::seconds(10)),
