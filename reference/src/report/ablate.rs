@@ -190,7 +190,7 @@ fn summary(ablation: &Ablation) -> String {
     let _ = match ablation.runs {
         0 => writeln!(text, "simulation: skipped"),
         runs => {
-            let runs = if runs == 1 { "1 run".to_owned() } else { format!("{runs} runs") };
+            let runs = counted(runs, "run");
             writeln!(text, "simulation: {runs} for each covered or unneeded value")
         }
     };

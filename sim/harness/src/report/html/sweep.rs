@@ -124,12 +124,12 @@ fn found(page: &mut String, results: &Results) {
         let open = if index == 0 { " open" } else { "" };
         let _ = writeln!(
             page,
-            "<details{open}>\n<summary><strong>{}</strong> {} <span class=\"quiet\">{count} of {} failures; first \
-             after {} runs, in {}</span></summary>",
+            "<details{open}>\n<summary><strong>{}</strong> {} <span class=\"quiet\">{count} of {}; first \
+             after {}, in {}</span></summary>",
             escaped(&class.finding),
             escaped(class.to_string().trim_start_matches(class.finding.as_str())),
-            results.failures.len(),
-            run + 1,
+            counted(results.failures.len(), "failure"),
+            counted(run + 1, "run"),
             escaped(&origin.to_string()),
         );
         let trace = trace.clone().unwrap_or_else(|| Err("no timeline was recorded".into()));
