@@ -24,42 +24,6 @@ const SIMULATED: &[&str] = &[
     "mcp/agents/src",
     "mcp/src",
 ];
-/// The directories that contain code.
-const FOLDERS: &[&str] = &[
-    "audit/src",
-    "audit/tests",
-    "cli/src",
-    "cli/tests",
-    "field/apalis-sqlite",
-    "field/axum-idempotent",
-    "field/door",
-    "field/effectum",
-    "field/futures-timer",
-    "field/outbox-kit",
-    "field/local-redis",
-    "field/rslock",
-    "field/worker-kit",
-    "mcp/agents/src",
-    "mcp/benches",
-    "mcp/src",
-    "mcp/tests",
-    "model/events/src",
-    "model/src",
-    "receipt/src",
-    "receipt/tests",
-    "reference/benches",
-    "reference/src",
-    "sim/benches",
-    "sim/engine/src",
-    "sim/harness/src",
-    "sim/logs/src",
-    "sim/process",
-    "sim/src",
-    "tests/src",
-    "tests/tests",
-    "unchanged/src",
-    "unchanged/tests",
-];
 const PURE: &[&str] = &[
     "model/src/design",
     "model/events/src/design",
@@ -242,20 +206,27 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
-/// Every Rust file below a folder of the repository, as (path from the root, text).
+/// Every Rust file below a directory of the repository, as (path from the root, text).
 fn sources(folder: &str) -> Vec<(String, String)> {
-    fn visit(folder: &Path, files: &mut Vec<PathBuf>) {
-        for entry in fs::read_dir(folder).unwrap() {
-            let path = entry.unwrap().path();
-            if path.is_dir() {
-                visit(&path, files);
-            } else if path.extension().is_some_and(|extension| extension == "rs") {
-                files.push(path);
+    files_ending_in(".rs", folder)
+}
+
+/// Skips hidden directories, build output and installed packages.
+fn files_ending_in(suffix: &str, folder: &str) -> Vec<(String, String)> {
+    let (mut files, mut pending) = (Vec::new(), vec![root().join(folder)]);
+    while let Some(directory) = pending.pop() {
+        for entry in fs::read_dir(directory).unwrap().map(Result::unwrap) {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            let is_skipped = name.starts_with('.')
+                || matches!(&*name, "target" | "node_modules" | "site-packages" | "vendor")
+                || entry.path().join("CACHEDIR.TAG").exists();
+            if entry.file_type().unwrap().is_dir() && !is_skipped {
+                pending.push(entry.path());
+            } else if name.ends_with(suffix) {
+                files.push(entry.path());
             }
         }
     }
-    let mut files = Vec::new();
-    visit(&root().join(folder), &mut files);
     files.sort();
     assert!(!files.is_empty(), "no sources in {folder}");
     files
@@ -300,9 +271,9 @@ fn only_test_items_and_comments_are_skipped() {
 #[test]
 fn comments_name_their_subject() {
     let mut offences = Vec::new();
-    for (file, text) in FOLDERS.iter().flat_map(|folder| sources(folder)) {
-        let comments =
-            (1..).zip(text.lines()).filter(|(_, line)| line.trim_start().starts_with("//"));
+    for (file, text) in [sources(""), files_ending_in("Cargo.toml", "")].concat() {
+        let is_comment = |line: &str| line.starts_with("//") || line.starts_with("# ");
+        let comments = (1..).zip(text.lines()).filter(|(_, line)| is_comment(line.trim_start()));
         for (number, comment) in comments {
             let lower = comment.to_lowercase();
             if ["anybody", "everybody", "nobody", "somebody", "whoever"]
@@ -365,10 +336,10 @@ fn every_select_is_biased() {
 
 #[test]
 fn every_file_has_a_module_comment() {
-    for folder in FOLDERS {
-        for (file, text) in sources(folder) {
-            assert!(text.starts_with("//! "), "{file} does not begin with its purpose");
-        }
+    // That file is a copy of the README's example.
+    for (file, text) in sources("").iter().filter(|(file, _)| file != "tests/user/tests/readme.rs")
+    {
+        assert!(text.starts_with("//! "), "{file} does not begin with its purpose");
     }
 }
 
