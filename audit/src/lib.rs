@@ -15,7 +15,7 @@
 //!     fn next(&mut self) -> Next<'_> {
 //!         let Some(line) = self.0.get(self.1) else { return Next::End };
 //!         self.1 += 1;
-//!         Next::Line(self.1 as u64, serde_json::from_str(line).expect("it is an object"))
+//!         Next::Line(self.1 as u64, serde_json::from_str(line).expect("each line is an object"))
 //!     }
 //! }
 //!

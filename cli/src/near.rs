@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_far_away_is_not_suggested() {
+    fn dissimilar_names_are_not_suggested() {
         let known = ["worker-paused", "answer-lost"];
         assert_eq!(word("worker-pausde", known), " (did you mean worker-paused?)");
         assert_eq!(word("everything", known), "");
@@ -45,8 +45,8 @@ mod tests {
     fn a_file_is_looked_for_where_it_should_be() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("monday.toml"), "").unwrap();
-        let said = file(&folder.path().join("mondy.toml"));
-        assert!(said.ends_with("monday.toml?)"), "{said}");
+        let suggestion = file(&folder.path().join("mondy.toml"));
+        assert!(suggestion.ends_with("monday.toml?)"), "{suggestion}");
         assert_eq!(file(&folder.path().join("monday.toml")), "");
     }
 }

@@ -97,9 +97,9 @@ fn escaped_json(json: &str) -> String {
 
 /// Returns the layout for reports. Its width is `COLUMNS`, or else that of the terminal.
 pub fn page() -> Page {
-    let said = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
-    let seen = || terminal_size::terminal_size().map(|(width, _)| usize::from(width.0));
-    let columns = said.filter(|columns| *columns > 0).or_else(seen);
+    let configured = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
+    let detected = || terminal_size::terminal_size().map(|(width, _)| usize::from(width.0));
+    let columns = configured.filter(|columns| *columns > 0).or_else(detected);
     Page { columns: columns.unwrap_or(Page::default().columns), has_colours: true }
 }
 

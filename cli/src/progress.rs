@@ -175,24 +175,24 @@ mod tests {
 
     #[test]
     fn an_estimate_is_as_rough_as_it_is_long() {
-        let said = |seconds| roughly(Duration::from_secs(seconds));
-        assert_eq!(said(0), "about 1 s");
-        assert_eq!(said(89), "about 89 s");
-        assert_eq!(said(100), "about 2 min");
-        assert_eq!(said(5399), "about 90 min");
-        assert_eq!(said(5401), "about 2 h");
+        let rounded = |seconds| roughly(Duration::from_secs(seconds));
+        assert_eq!(rounded(0), "about 1 s");
+        assert_eq!(rounded(89), "about 89 s");
+        assert_eq!(rounded(100), "about 2 min");
+        assert_eq!(rounded(5399), "about 90 min");
+        assert_eq!(rounded(5401), "about 2 h");
     }
 
     #[test]
-    fn what_is_ahead_is_what_it_took_so_far_for_as_many_pieces() {
-        let said = |done, of| ahead(done, of, Duration::from_secs(60));
-        assert_eq!(said(0, 4), "no estimate yet");
-        assert_eq!(said(3, 4), "about 20 s to go");
-        assert_eq!(said(1, 4), "about 3 min to go");
+    fn the_estimate_extrapolates_from_completed_items() {
+        let rounded = |done, of| ahead(done, of, Duration::from_secs(60));
+        assert_eq!(rounded(0, 4), "no estimate yet");
+        assert_eq!(rounded(3, 4), "about 20 s to go");
+        assert_eq!(rounded(1, 4), "about 3 min to go");
     }
 
     #[test]
-    fn a_line_says_stage_count_and_estimate() {
+    fn a_line_has_the_stage_count_and_estimate() {
         let bar = ProgressBar::hidden();
         let watch = Watch { bar, reporter: None, done_before: AtomicU64::new(0) };
         watch.count("in pairs", 0, 4, String::new());

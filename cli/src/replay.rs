@@ -91,7 +91,7 @@ pub fn run(
         }
         return replay_all(arguments, Path::new(target.unwrap_or("seeds")), system);
     }
-    let target = target.expect("it is required without --all");
+    let target = target.expect("a target is required without --all");
     let (of_run, shown, file) = if let Ok(seed) = target.parse() {
         if arguments.update {
             return Err(

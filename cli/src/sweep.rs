@@ -341,8 +341,9 @@ fn execute(
     let Reports { html, json: prints_json, cases } = &arguments.reports;
     for example in examples(arguments, &outcome) {
         // A report costs further runs, so it is made before the draft is locked.
-        let (with_story, with_trace) = (is_shard || cases.are_wanted(), is_shard || html.is_some());
-        let mut class = ClassRecord::new(sweep, &example, Path::new(""), with_story, with_trace);
+        let (with_details, with_trace) =
+            (is_shard || cases.are_wanted(), is_shard || html.is_some());
+        let mut class = ClassRecord::new(sweep, &example, Path::new(""), with_details, with_trace);
         let report =
             (!prints_json).then(|| terminal::example(&example, &outcome, "", crate::page()));
         draft.update(|draft| {

@@ -152,8 +152,8 @@ fn an_audit_accounts_for_every_line() {
         // Other lines may be parts of a record that spans lines.
         let is_written = |line: &&[u8]| line.windows(8).any(|key| key == b"\"event\":");
         let lines = text.split(|byte| *byte == b'\n').filter(is_written).count() as u64;
-        let told = report.counts.lines + notes.progress().others + notes.trouble_count();
-        assert!(told >= lines, "{told} of {lines} lines are accounted for");
+        let accounted = report.counts.lines + notes.progress().others + notes.trouble_count();
+        assert!(accounted >= lines, "{accounted} of {lines} lines are accounted for");
     });
 }
 

@@ -48,8 +48,8 @@ impl ServerHandler for Adapter {
         context: RequestContext<RoleServer>,
     ) -> Result<CallToolResponse, ErrorData> {
         let envelope = Envelope::read(&context.meta);
-        let told = envelope.clone().map_err(|error: EnvelopeError| error.to_string());
-        emit(Called { request_id: context.id.to_string(), envelope: told });
+        let parsed = envelope.clone().map_err(|error: EnvelopeError| error.to_string());
+        emit(Called { request_id: context.id.to_string(), envelope: parsed });
         envelope?;
         Ok(CallToolResult::success(Vec::new()).into())
     }

@@ -16,7 +16,7 @@ use serde::Serialize;
 use crate::scenario::emitted;
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-enum Said {
+enum Observed {
     Asked,
     Left,
     Cancelled,
@@ -35,9 +35,9 @@ impl ServerHandler for Patient {
         _: CallToolRequestParams,
         context: RequestContext<RoleServer>,
     ) -> Result<CallToolResponse, ErrorData> {
-        emit(Said::Asked);
+        emit(Observed::Asked);
         context.ct.cancelled().await;
-        emit(Said::Cancelled);
+        emit(Observed::Cancelled);
         Err(ErrorData::internal_error("cancelled", None))
     }
 }
@@ -55,7 +55,7 @@ fn closing_a_stream_cancels_its_pending_calls() {
                 // When this task ends, the connection closes without a cancellation.
                 let copied = tokio::io::copy_bidirectional(&mut stream, &mut from_server);
                 let _ = holdover::time::timeout(Duration::from_millis(20), copied).await;
-                emit(Said::Left);
+                emit(Observed::Left);
             });
             let client = client::connect(to_server);
             let call = client::attempt(&client, CallToolRequestParams::new("wait")).await;
@@ -63,6 +63,6 @@ fn closing_a_stream_cancels_its_pending_calls() {
             sleep(Duration::from_millis(20)).await;
         });
     });
-    let said: Vec<Said> = emitted(system, None);
-    assert_eq!(said, [Said::Asked, Said::Left, Said::Cancelled]);
+    let observed: Vec<Observed> = emitted(system, None);
+    assert_eq!(observed, [Observed::Asked, Observed::Left, Observed::Cancelled]);
 }

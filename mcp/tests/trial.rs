@@ -86,7 +86,7 @@ fn receipts_of_a_server_are_held_against_the_rules_that_there_are() {
 
 #[test]
 #[should_panic(expected = "cannot list the tools of till: http://server-1/mcp")]
-fn a_server_that_cannot_be_reached_is_said_to_be_so() {
+fn an_unreachable_server_is_reported() {
     // It answers to `localhost` only.
     let trial = Trial::served("till", "/mcp", |_| process(StreamableHttpServerConfig::default()));
     let _ = trial.tools();

@@ -134,9 +134,9 @@ fn a_locked_or_foreign_file_is_refused() {
 #[cfg(target_os = "linux")]
 #[test]
 fn a_full_disk_is_reported_once_and_fails_every_later_sync() {
-    let (told, failures) = mpsc::channel();
-    let tell = move |error: &std::io::Error| _ = told.send(error.to_string());
-    let receipts = ReceiptFile::of("a").on_error(tell).open("/dev/full").unwrap();
+    let (sender, failures) = mpsc::channel();
+    let on_failure = move |error: &std::io::Error| _ = sender.send(error.to_string());
+    let receipts = ReceiptFile::of("a").on_error(on_failure).open("/dev/full").unwrap();
     receipts.sync().unwrap();
     log(&receipts, [1]);
     assert_eq!(receipts.sync().unwrap_err().kind(), ErrorKind::StorageFull);

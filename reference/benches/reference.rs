@@ -29,7 +29,7 @@ fn run(system: &AnySystem, plan: &Plan, plain_timers: bool) {
 }
 
 fn main() {
-    let design = Design::named("push-before-ready").expect("it is in the zoo");
+    let design = Design::named("push-before-ready").expect("the design is built in");
     let sweep = holdover_reference::sweep(design);
     let variants = [("registered timers", false), ("plain tokio timers", true)];
     let mut runs = [0_u32; 2];

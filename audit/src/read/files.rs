@@ -101,7 +101,7 @@ pub(super) fn grouped(files: &[PathBuf]) -> Vec<Vec<PathBuf>> {
         logs.entry(log).or_default().push((age, file.clone()));
     }
     let in_order = |log| {
-        let mut files = logs.remove(&log).expect("each is there once");
+        let mut files = logs.remove(&log).expect("each log is listed once");
         files.sort();
         files.into_iter().map(|(_, file)| file).collect()
     };

@@ -31,10 +31,11 @@ fn the_logs_of_a_failing_run_fail_the_audit() {
     log(folder.path(), SAVED);
     let audit = ["audit", "logs", "--design", "highest-seen"];
     let output = holdover(folder.path(), &audit);
-    let told = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(1), "{told}{}", text(&output.stderr));
-    assert!(told.starts_with("BROKEN no-stale-effect: "), "{told}");
-    let line = told.lines().find(|line| line.contains("logs/destination.jsonl:")).expect(&told);
+    let printed = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(1), "{printed}{}", text(&output.stderr));
+    assert!(printed.starts_with("BROKEN no-stale-effect: "), "{printed}");
+    let line =
+        printed.lines().find(|line| line.contains("logs/destination.jsonl:")).expect(&printed);
     let number = line.split("jsonl:").nth(1).unwrap().split(' ').next().unwrap();
     let log = fs::read_to_string(folder.path().join("logs/destination.jsonl")).unwrap();
     let said = log.lines().nth(number.parse::<usize>().unwrap() - 1).unwrap();
@@ -93,9 +94,9 @@ fn the_logs_of_a_safe_run_are_clean() {
     let folder = folder();
     log(folder.path(), "3");
     let output = holdover(folder.path(), &["audit", "logs"]);
-    let told = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(0), "{told}{}", text(&output.stderr));
-    assert!(told.contains("the safe default") && told.ends_with("HOLDS\n"), "{told}");
+    let printed = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{printed}{}", text(&output.stderr));
+    assert!(printed.contains("the safe default") && printed.ends_with("HOLDS\n"), "{printed}");
 }
 
 #[test]
@@ -110,15 +111,15 @@ fn skipped_lines_are_reported_and_prevent_a_pass() {
     ];
     fs::write(folder.path().join("log"), lines.join("\n")).unwrap();
     let output = holdover(folder.path(), &["audit", "log"]);
-    let told = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(1), "{told}");
+    let printed = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(1), "{printed}");
     for part in [
         "log:2: invalid JSON",
         "log:4: unknown event `effect-commited`",
         "1 unrelated line",
         "INCOMPLETE",
     ] {
-        assert!(told.contains(part), "no {part:?} in {told}");
+        assert!(printed.contains(part), "no {part:?} in {printed}");
     }
 }
 

@@ -25,32 +25,32 @@ fn interrupted(arguments: &[&str], after: &str) -> (Option<i32>, String, Value) 
         let mut report = Vec::new();
         stdout.read_to_end(&mut report).map(|_| report)
     });
-    let mut said = String::new();
+    let mut printed = String::new();
     loop {
         let mut line = String::new();
         assert_ne!(stderr.read_line(&mut line).unwrap(), 0, "it ended before it said {after:?}");
-        said.push_str(&line);
+        printed.push_str(&line);
         if line.starts_with(after) {
             break;
         }
     }
     let kill = Command::new("kill").args(["-INT", &child.id().to_string()]).status().unwrap();
     assert!(kill.success());
-    stderr.read_to_string(&mut said).unwrap();
+    stderr.read_to_string(&mut printed).unwrap();
     let report = report.join().unwrap().unwrap();
-    (child.wait().unwrap().code(), said, serde_json::from_slice(&report).unwrap())
+    (child.wait().unwrap().code(), printed, serde_json::from_slice(&report).unwrap())
 }
 
 #[test]
 fn an_interrupted_ablation_prints_partial_results() {
     // Progress appears after two seconds, and the whole portfolio takes minutes.
     let arguments = ["ablate", "push-before-ready", "--threads", "1", "--json"];
-    let (code, said, report) = interrupted(&arguments, "one at a time: ");
-    assert_eq!(code, Some(1), "{said}");
-    let progress = said.lines().find(|line| line.starts_with("one at a time: ")).unwrap();
+    let (code, printed, report) = interrupted(&arguments, "one at a time: ");
+    assert_eq!(code, Some(1), "{printed}");
+    let progress = printed.lines().find(|line| line.starts_with("one at a time: ")).unwrap();
     assert!(progress.contains(" of ") && progress.contains(" s, "), "{progress}");
     assert!(progress.contains(" to go") || progress.contains("no estimate yet"), "{progress}");
-    assert!(said.contains("interrupted: printing partial results"), "{said}");
+    assert!(printed.contains("interrupted: printing partial results"), "{printed}");
     assert_eq!(report["is_complete"], false);
     assert_ne!(report["verdict"], "safe");
 }
@@ -58,8 +58,8 @@ fn an_interrupted_ablation_prints_partial_results() {
 #[test]
 fn an_interrupted_repair_prints_partial_results() {
     let arguments = ["repair", "push-before-ready", "--json"];
-    let (code, said, report) = interrupted(&arguments, "holdover ");
-    assert_eq!(code, Some(1), "{said}");
+    let (code, printed, report) = interrupted(&arguments, "holdover ");
+    assert_eq!(code, Some(1), "{printed}");
     assert_eq!(report["is_complete"], false);
     assert_ne!(report["verdict"], "safe");
     assert_eq!(report["impossible"], Value::Null);
@@ -72,12 +72,12 @@ fn an_interrupted_sweep_prints_partial_results() {
     let sweep =
         ["sweep", "--seeds", "1000000", "--design", "highest-seen", "--json", "--save", &save];
     // Progress appears after two seconds.
-    let (code, said, report) = interrupted(&sweep, "runs: ");
-    assert_eq!(code, Some(1), "{said}");
-    let progress = said.lines().find(|line| line.starts_with("runs: ")).unwrap();
+    let (code, printed, report) = interrupted(&sweep, "runs: ");
+    assert_eq!(code, Some(1), "{printed}");
+    let progress = printed.lines().find(|line| line.starts_with("runs: ")).unwrap();
     assert!(progress.contains(" per second, ") && progress.contains(" so far"), "{progress}");
     let runs = report["runs"].as_u64().unwrap();
     assert!((1..1_000_000).contains(&runs), "{runs}");
     let saved = report["failures"].as_array().unwrap().iter().any(|one| one["saved"].is_string());
-    assert!(saved, "what was found is saved");
+    assert!(saved, "the failure is saved");
 }

@@ -25,7 +25,7 @@ fn a_replay_exports_html_perfetto_and_json() {
 
     let json = read(folder.path(), "run.json");
     let trace = Trace::from_json("run.json", &json).unwrap();
-    assert_eq!(trace.to_json(), json, "what is read back is what was written");
+    assert_eq!(trace.to_json(), json, "the trace round-trips");
     let found = trace.found.as_ref().unwrap();
     assert_eq!(found.rule, "no-stale-effect");
     let kinds = found.rests_on.iter().map(|place| trace.events[*place].kind.as_str());

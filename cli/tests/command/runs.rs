@@ -31,14 +31,14 @@ fn a_safe_design_holds() {
 #[test]
 fn the_failure_rate_counts_only_random_seeds() {
     let folder = folder();
-    for (arguments, seeds_drawn, says) in [
+    for (arguments, seeds_drawn, last_line) in [
         (&["--seeds", "0..50"][..], 50, "Over 50 random seeds, the failure rate"),
         (&["--seeds", "50", "--mix", "matrix=1,swarm=1"], 25, "is below 12.000%"),
         (&["--seeds", "50", "--mix", "matrix=1"], 0, "rate is not estimated"),
     ] {
         let arguments = [&["sweep"], arguments].concat();
         let out = text(&holdover(folder.path(), &arguments).stdout);
-        assert!(out.lines().last().unwrap().contains(says), "{out}");
+        assert!(out.lines().last().unwrap().contains(last_line), "{out}");
         let report = json(&holdover(folder.path(), &[&arguments[..], &["--json"]].concat()));
         assert_eq!(report["seeds_drawn"], seeds_drawn);
         assert_eq!(report["failure_rate_below"].is_null(), seeds_drawn == 0);

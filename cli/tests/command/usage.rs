@@ -78,13 +78,13 @@ fn every_parallel_command_states_and_enforces_the_job_limit() {
 
 #[test]
 fn a_version_comes_with_its_commit() {
-    let said = text(&holdover(folder().path(), &["--version"]).stdout);
+    let printed = text(&holdover(folder().path(), &["--version"]).stdout);
     let version = concat!("holdover ", env!("CARGO_PKG_VERSION"));
-    let commit = said.trim_end().strip_prefix(version).expect(&said);
+    let commit = printed.trim_end().strip_prefix(version).expect(&printed);
     // The commit is unknown in a build from neither a checkout nor a package.
     let is_commit = |text: &str| text.len() == 12 && text.chars().all(|c| c.is_ascii_hexdigit());
     let commit = commit.strip_prefix(" (").and_then(|commit| commit.strip_suffix(')'));
-    assert!(commit.is_none_or(is_commit), "{said}");
+    assert!(commit.is_none_or(is_commit), "{printed}");
 }
 
 #[test]

@@ -20,19 +20,19 @@ fn billing(folder: &Path, arguments: &[&str], is_fixed: bool) -> (Option<i32>, S
 fn a_custom_system_gets_its_own_command_line() {
     let folder = tempfile::tempdir().unwrap();
     let run = |arguments: &[&str], is_fixed| billing(folder.path(), arguments, is_fixed);
-    let (code, told) = run(&["sweep", "--seeds", "60"], false);
-    assert_eq!(code, Some(1), "{told}");
-    let again = told.lines().find_map(|line| line.strip_prefix("replay with: billing "));
+    let (code, printed) = run(&["sweep", "--seeds", "60"], false);
+    assert_eq!(code, Some(1), "{printed}");
+    let again = printed.lines().find_map(|line| line.strip_prefix("replay with: billing "));
     let again: Vec<_> = again.expect("the report has a replay command").split(' ').collect();
-    let (code, told) = run(&again, false);
-    assert_eq!(code, Some(1), "{told}");
-    assert!(told.contains("same digest, same verdict"), "{told}");
-    let (code, told) = run(&again, true);
-    assert_eq!(code, Some(0), "the other form holds: {told}");
-    let (code, told) = run(&["sweep", "--seeds", "30", "--require", "update-refused"], true);
-    assert_eq!(code, Some(0), "{told}");
-    assert!(told.contains("1 hold now"), "what failed once was tried first: {told}");
+    let (code, printed) = run(&again, false);
+    assert_eq!(code, Some(1), "{printed}");
+    assert!(printed.contains("same digest, same verdict"), "{printed}");
+    let (code, printed) = run(&again, true);
+    assert_eq!(code, Some(0), "the other form holds: {printed}");
+    let (code, printed) = run(&["sweep", "--seeds", "30", "--require", "update-refused"], true);
+    assert_eq!(code, Some(0), "{printed}");
+    assert!(printed.contains("1 hold now"), "what failed once was tried first: {printed}");
     assert!(run(&["situations"], false).1.contains("answered-again\n"));
-    let (code, told) = run(&["replay", "no-such-file.toml"], false);
-    assert_eq!((code, told.contains("no-such-file.toml")), (Some(2), true), "{told}");
+    let (code, printed) = run(&["replay", "no-such-file.toml"], false);
+    assert_eq!((code, printed.contains("no-such-file.toml")), (Some(2), true), "{printed}");
 }

@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_done_has_one_effect_and_what_is_unknown_may_have_one() {
+    fn a_completed_call_has_one_effect_and_an_unknown_one_at_most_one() {
         let (one, other) = (json!({ "order": "a", "seats": 2 }), json!({ "order": "b" }));
         let calls = [(one.clone(), true), (other.clone(), false)];
         let (seat_a, seat_b) =

@@ -334,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn arguments_are_what_the_schema_allows() {
+    fn arguments_match_the_schema() {
         let schema = json!({
             "type": "object",
             "required": ["card", "by", "lines"],
@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_made_smaller_than_the_schema_allows_is_refused() {
+    fn arguments_shrunk_beyond_the_schema_are_refused() {
         let schema = json!({
             "type": "object",
             "required": ["by"],
@@ -386,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_understood_is_named() {
+    fn an_unsupported_schema_is_named() {
         let with = |order: Value| {
             drawn(&json!({
                 "type": "object",

@@ -24,7 +24,7 @@ enum Moment {
 /// Waits for a moment, and then for the call to be done.
 struct Watching {
     moment: Moment,
-    /// The server of each call that is under way.
+    /// The server of each call in flight.
     open: BTreeMap<String, String>,
     /// The call to which it has happened.
     met: Option<String>,

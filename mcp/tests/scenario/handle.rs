@@ -30,8 +30,8 @@ use rmcp::{ErrorData, RoleServer, ServerHandler, ServiceExt as _};
 use serde_json::json;
 
 use super::{
-    Client, Identity, Till, Told, connect_stream, order_of, pay, pay_within, payments, requests,
-    tell_receipt, told,
+    Client, Identity, ShopEvent, Till, connect_stream, emit_receipt, order_of, pay, pay_within,
+    payments, requests, shop_events,
 };
 
 /// A server that runs each payment as a task and returns the task's handle.
@@ -58,11 +58,11 @@ impl ServerHandler for Office {
             let task = self.tasks.spawn(TaskOptions::new(), move |_| {
                 Box::pin(async move {
                     sleep(Duration::from_millis(50)).await;
-                    emit(Told::Paid { order: order.clone() });
+                    emit(ShopEvent::Paid { order: order.clone() });
                     Ok(CallToolResult::structured(json!({ "paid": order })))
                 })
             });
-            emit(Told::Asked { order: order_of(&request), request: context.id.to_string() });
+            emit(ShopEvent::Asked { order: order_of(&request), request: context.id.to_string() });
             CreateTaskResult::new(task)
         };
         let task = match self.identity {
@@ -110,7 +110,7 @@ async fn wait_for(client: &Client, task: &str) {
     loop {
         let now = client.get_task(GetTaskParams::new(task)).await.unwrap();
         if let TaskPayload::Completed { result } = now.task.payload {
-            return tell_receipt("shoes", &serde_json::from_value(result.into()).unwrap());
+            return emit_receipt("shoes", &serde_json::from_value(result.into()).unwrap());
         }
         sleep(Duration::from_millis(100)).await;
     }
@@ -123,10 +123,12 @@ fn a_lost_task_handle_is_recovered_only_by_operation_id() {
         let fault = Fault::LoseResponse { from: "anna".into(), to: "office".into() };
         [PlannedFault { trigger, fault }]
     };
-    assert_eq!(payments(&told(tasks(Identity::Request), lost())), 2);
-    let found = told(tasks(Identity::Operation), lost());
+    assert_eq!(payments(&shop_events(tasks(Identity::Request), lost())), 2);
+    let found = shop_events(tasks(Identity::Operation), lost());
     assert_eq!(payments(&found), 1, "{found:?}");
-    assert!(found.contains(&Told::Receipt { order: "shoes".into(), says: "shoes".into() }));
+    assert!(
+        found.contains(&ShopEvent::Receipt { order: "shoes".into(), contents: "shoes".into() })
+    );
 }
 
 /// A store of sessions and events that survives server crashes.
@@ -226,14 +228,14 @@ fn a_resumed_session_replays_the_response_without_a_second_call() {
         [PlannedFault { trigger, fault: crash }, PlannedFault { trigger: later, fault: reset }]
     };
     let is_stored = Trigger::Point { host: "till".into(), name: STORED.into(), nth: 1 };
-    let with_store = told(resumed(true), restart(is_stored));
+    let with_store = shop_events(resumed(true), restart(is_stored));
     assert_eq!((requests(&with_store).len(), payments(&with_store)), (1, 1), "{with_store:?}");
     assert_eq!(
         with_store.last(),
-        Some(&Told::Receipt { order: "shoes".into(), says: "shoes".into() })
+        Some(&ShopEvent::Receipt { order: "shoes".into(), contents: "shoes".into() })
     );
     let is_paid = Trigger::Event { kind: "paid".into(), nth: 1, host: None };
-    let without = told(resumed(false), restart(is_paid));
+    let without = shop_events(resumed(false), restart(is_paid));
     assert_eq!((requests(&without).len(), payments(&without)), (1, 1), "{without:?}");
-    assert_eq!(without.last(), Some(&Told::Unknown { order: "shoes".into() }));
+    assert_eq!(without.last(), Some(&ShopEvent::Unknown { order: "shoes".into() }));
 }

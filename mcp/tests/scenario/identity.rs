@@ -14,7 +14,8 @@ use rmcp::transport::StreamableHttpClientTransport;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::{
-    Identity, Till, Told, connect, emitted, pay, pay_within, payments, requests, told, when_paid,
+    Identity, ShopEvent, Till, connect, emitted, pay, pay_within, payments, requests, shop_events,
+    when_paid,
 };
 
 /// One client that pays for one order, retrying until it gets a response.
@@ -37,12 +38,12 @@ fn one_order(identity: Identity) -> Closure {
 #[test]
 fn a_retry_defeats_deduplication_by_request_id() {
     let lost = || when_paid(Fault::LoseResponse { from: "anna".into(), to: "till".into() });
-    let by_request = told(one_order(Identity::Request), lost());
+    let by_request = shop_events(one_order(Identity::Request), lost());
     let [first, second] = requests(&by_request)[..] else { panic!("{by_request:?}") };
     assert_ne!(first, second);
-    assert!(by_request.contains(&Told::Unknown { order: "shoes".into() }));
+    assert!(by_request.contains(&ShopEvent::Unknown { order: "shoes".into() }));
     assert_eq!(payments(&by_request), 2);
-    let by_operation = told(one_order(Identity::Operation), lost());
+    let by_operation = shop_events(one_order(Identity::Operation), lost());
     assert_eq!((requests(&by_operation).len(), payments(&by_operation)), (2, 1));
 }
 
@@ -64,17 +65,16 @@ fn two_orders(identity: Identity) -> Closure {
 
 #[test]
 fn colliding_request_ids_return_another_clients_receipt() {
-    let wrong = |told: &[Told]| {
-        let is_wrong =
-            |told: &&Told| matches!(told, Told::Receipt { order, says } if order != says);
-        told.iter().filter(is_wrong).count()
+    let faults = |shop_events: &[ShopEvent]| {
+        let is_wrong = |shop_events: &&ShopEvent| matches!(shop_events, ShopEvent::Receipt { order, contents } if order != contents);
+        shop_events.iter().filter(is_wrong).count()
     };
-    let by_request = told(two_orders(Identity::Request), None);
+    let by_request = shop_events(two_orders(Identity::Request), None);
     let [anna, ben] = requests(&by_request)[..] else { panic!("{by_request:?}") };
     assert_eq!(anna, ben);
-    assert_eq!((payments(&by_request), wrong(&by_request)), (1, 1));
-    let by_operation = told(two_orders(Identity::Operation), None);
-    assert_eq!((payments(&by_operation), wrong(&by_operation)), (2, 0));
+    assert_eq!((payments(&by_request), faults(&by_request)), (1, 1));
+    let by_operation = shop_events(two_orders(Identity::Operation), None);
+    assert_eq!((payments(&by_operation), faults(&by_operation)), (2, 0));
 }
 
 /// Two servers with separate sessions, behind a balancer that fails over to the second.

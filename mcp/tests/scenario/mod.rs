@@ -2,7 +2,7 @@
 
 mod handle;
 mod identity;
-mod under_way;
+mod in_flight;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -35,7 +35,7 @@ use serde_json::{Map, Value, json};
 
 /// The events of these scenarios.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-enum Told {
+enum ShopEvent {
     /// A server received a payment request with this id.
     Asked { order: String, request: String },
     /// A server observed the call's cancellation.
@@ -43,23 +43,23 @@ enum Told {
     /// The payment took effect.
     Paid { order: String },
     /// A client that paid for `order` received a receipt for the order `says`.
-    Receipt { order: String, says: String },
+    Receipt { order: String, contents: String },
     /// A client does not know the payment's outcome.
     Unknown { order: String },
 }
 
-/// The [`Told`] events of a run with only these faults.
-fn told(system: Closure, wrong: impl IntoIterator<Item = PlannedFault>) -> Vec<Told> {
-    emitted(system, wrong)
+/// The [`ShopEvent`]s of a run with only these faults.
+fn shop_events(system: Closure, faults: impl IntoIterator<Item = PlannedFault>) -> Vec<ShopEvent> {
+    emitted(system, faults)
 }
 
 /// The events of type `E` in a run with only these faults.
 pub(crate) fn emitted<E: Clone + 'static>(
     system: Closure,
-    wrong: impl IntoIterator<Item = PlannedFault>,
+    faults: impl IntoIterator<Item = PlannedFault>,
 ) -> Vec<E> {
     let system = AnySystem::from(system);
-    let faults = wrong.into_iter().collect();
+    let faults = faults.into_iter().collect();
     // Later than the end of any of these workloads.
     let plan = Plan { faults, heal_at_us: 60_000_000, ..quiet(system.simplest()) };
     let run = run(&system, &plan).expect("the plan names its hosts");
@@ -72,14 +72,14 @@ fn when_paid(fault: Fault) -> [PlannedFault; 1] {
     [PlannedFault { trigger: Trigger::Event { kind: "paid".into(), nth: 1, host: None }, fault }]
 }
 
-fn payments(told: &[Told]) -> usize {
-    told.iter().filter(|told| matches!(told, Told::Paid { .. })).count()
+fn payments(shop_events: &[ShopEvent]) -> usize {
+    shop_events.iter().filter(|shop_events| matches!(shop_events, ShopEvent::Paid { .. })).count()
 }
 
 /// The ids of the requests, in order of arrival.
-fn requests(told: &[Told]) -> Vec<&str> {
-    let asked = told.iter().filter_map(|told| match told {
-        Told::Asked { request, .. } => Some(request.as_str()),
+fn requests(shop_events: &[ShopEvent]) -> Vec<&str> {
+    let asked = shop_events.iter().filter_map(|shop_events| match shop_events {
+        ShopEvent::Asked { request, .. } => Some(request.as_str()),
         _ => None,
     });
     asked.collect()
@@ -116,14 +116,14 @@ impl ServerHandler for Till {
         context: RequestContext<RoleServer>,
     ) -> Result<CallToolResponse, ErrorData> {
         let (order, id) = (order_of(&request), context.id.to_string());
-        emit(Told::Asked { order: order.clone(), request: id.clone() });
+        emit(ShopEvent::Asked { order: order.clone(), request: id.clone() });
         let identity = match self.identity {
             Identity::Request => id,
             Identity::Operation => Envelope::read(&context.meta)?.operation_id.as_str().to_owned(),
         };
         let mut paid = self.paid.lock().unwrap();
         let receipt = paid.entry(identity).or_insert_with(|| {
-            emit(Told::Paid { order: order.clone() });
+            emit(ShopEvent::Paid { order: order.clone() });
             order
         });
         Ok(CallToolResult::structured(json!({ "paid": receipt })).into())
@@ -182,9 +182,9 @@ fn payment(order: &str, attempt: u32) -> CallToolRequestParams {
 async fn pay(client: &Client, order: &str, attempt: u32) -> Result<CallToolResponse, AttemptError> {
     let answer = client::attempt(client, payment(order, attempt)).await;
     match &answer {
-        Ok(CallToolResponse::Complete(result)) => tell_receipt(order, result),
+        Ok(CallToolResponse::Complete(result)) => emit_receipt(order, result),
         Ok(_) => {}
-        Err(_) => emit(Told::Unknown { order: order.into() }),
+        Err(_) => emit(ShopEvent::Unknown { order: order.into() }),
     }
     answer
 }
@@ -192,14 +192,14 @@ async fn pay(client: &Client, order: &str, attempt: u32) -> Result<CallToolRespo
 /// Makes one attempt with a timeout.
 async fn pay_within(client: &Client, order: &str, patience: Duration) {
     if timeout(patience, pay(client, order, 1)).await.is_err() {
-        emit(Told::Unknown { order: order.into() });
+        emit(ShopEvent::Unknown { order: order.into() });
     }
 }
 
-fn tell_receipt(order: &str, result: &CallToolResult) {
-    let says = result.structured_content.as_ref().and_then(|content| content["paid"].as_str());
-    emit(Told::Receipt {
+fn emit_receipt(order: &str, result: &CallToolResult) {
+    let contents = result.structured_content.as_ref().and_then(|content| content["paid"].as_str());
+    emit(ShopEvent::Receipt {
         order: order.into(),
-        says: says.expect("the result is a receipt").into(),
+        contents: contents.expect("the result is a receipt").into(),
     });
 }

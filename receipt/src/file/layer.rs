@@ -68,7 +68,7 @@ impl Line {
     }
 
     fn escaped(&mut self, text: &str) {
-        serde_json::to_writer(&mut self.0, text).expect("a text can be written to memory");
+        serde_json::to_writer(&mut self.0, text).expect("writing to memory cannot fail");
     }
 }
 

@@ -279,13 +279,13 @@ impl Sweep {
             replay_with(&self.system, saved, self.hosts, self.hang_after)
         });
         let shown = shown.unwrap_or_else(|error| fail(format!("{REPLAY}: {error}")));
-        let told = terminal::replay(&self.system, &shown, Some(file), Page::default());
-        let told = told + &self.write_timeline(&shown);
+        let report_text = terminal::replay(&self.system, &shown, Some(file), Page::default());
+        let report_text = report_text + &self.write_timeline(&shown);
         assert!(
             shown.run.finding.is_none() && shown.divergence.is_none() && !shown.is_stale(),
-            "{told}"
+            "{report_text}"
         );
-        println!("{told}");
+        println!("{report_text}");
     }
 
     /// Writes the HTML timeline if requested, and returns a line with its path.

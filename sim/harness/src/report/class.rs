@@ -12,14 +12,14 @@ impl ClassRecord {
         sweep: &Sweep,
         example: &Example,
         file: &Path,
-        with_story: bool,
+        with_details: bool,
         with_trace: bool,
     ) -> Self {
         let trace = with_trace.then(|| explanation::trace(sweep, &example.shown));
         Self {
             file: (file != Path::new("")).then(|| file.to_string_lossy().into_owned().into()),
-            story: with_story
-                .then(|| terminal::failure_story(&sweep.system, &example.shown, Page::default())),
+            story: with_details
+                .then(|| terminal::failure_details(&sweep.system, &example.shown, Page::default())),
             trace: trace
                 .map(|trace| trace.map(|trace| trace.to_json()).map_err(|error| error.to_string())),
             ..Self::of(&sweep.system, example)

@@ -134,16 +134,17 @@ impl<'a> Explanation<'a> {
     /// The clients and the resources that they requested, according to built-in events.
     fn wanted(&self) -> Option<String> {
         let (subject, about) = (self.finding.subject()?, self.about());
-        let (mut who, mut what) = (BTreeSet::new(), BTreeSet::new());
+        let (mut clients, mut resources) = (BTreeSet::new(), BTreeSet::new());
         for record in &self.run.records {
             if let Some(event @ Event::IntentRequested { resource, .. }) = record.event.known()
                 && (subject.concerns(event) || about == Some(resource.as_str()))
             {
-                who.insert(&*record.host);
-                what.insert(resource.as_str());
+                clients.insert(&*record.host);
+                resources.insert(resource.as_str());
             }
         }
-        (!who.is_empty()).then(|| format!("{} requested a change to {}.", list(who), list(what)))
+        (!clients.is_empty())
+            .then(|| format!("{} requested a change to {}.", list(clients), list(resources)))
     }
 
     /// The faults, the requests around the nearest one, and the evidence, in order.
@@ -186,11 +187,11 @@ impl<'a> Explanation<'a> {
                 .take_if(|(fault, _)| matches!(step, Step::Fault(index) if index == *fault));
             let what = match step {
                 Step::Event(place, record) => {
-                    let said = past::said(record, self.about());
+                    let narration = past::narration(record, self.about());
                     before = Some(record.sequence);
                     let is_first_of_many = place == 0 && left_out > 0;
                     let more = format!(", and {left_out} more such events followed");
-                    if is_first_of_many { said + &more } else { said }
+                    if is_first_of_many { narration + &more } else { narration }
                 }
                 Step::Fault(index) => {
                     fired[index].fault.past()
@@ -230,7 +231,7 @@ impl<'a> Explanation<'a> {
             return format!(", {position}");
         }
         let planned = fired.plan_index.and_then(|index| self.plan.faults.get(index));
-        let struck = fired.fault.hosts();
+        let targets = fired.fault.hosts();
         match planned.map(|planned| &planned.trigger) {
             // A stall's description already names its point.
             Some(Trigger::Point { .. })
@@ -243,14 +244,14 @@ impl<'a> Explanation<'a> {
             }
             Some(Trigger::Point { host, name, .. }) => {
                 // The trigger is usually on the faulty host.
-                let who = if struck == [host] { "it" } else { host };
-                format!("; {who} had reached `{name}`")
+                let actor = if targets == [host] { "it" } else { host };
+                format!("; {actor} had reached `{name}`")
             }
             Some(Trigger::BeforePacket { from, to, .. }) => {
                 // A fault between two hosts already implies the packet.
-                let is_said = [from, to].iter().all(|host| struck.contains(&host.as_str()));
+                let is_named = [from, to].iter().all(|host| targets.contains(&host.as_str()));
                 let when = format!("; {from} was about to send data to {to}");
-                if is_said { String::new() } else { when }
+                if is_named { String::new() } else { when }
             }
             Some(Trigger::Event { .. } | Trigger::At { .. } | Trigger::After { .. }) | None => {
                 let Some(last) = fired.after_events.checked_sub(1) else {

@@ -43,9 +43,9 @@ impl Page {
     /// Wraps each line of `text`, indenting its continuation lines. Control characters are escaped.
     pub fn lines(&self, text: &str) -> String {
         let fitted = text.lines().map(|line| {
-            let told = line.trim_start();
-            let indent = &line[..line.len() - told.len()];
-            self.hanging(indent, &format!("{indent}    "), told)
+            let content = line.trim_start();
+            let indent = &line[..line.len() - content.len()];
+            self.hanging(indent, &format!("{indent}    "), content)
         });
         fitted.collect()
     }

@@ -10,7 +10,7 @@ use crate::world::Record;
 const COLUMNS_MAX: usize = 160;
 
 /// Describes an event as a clause, omitting the resource that the whole explanation is `about`.
-pub(super) fn said(record: &Record, about: Option<&str>) -> String {
+pub(super) fn narration(record: &Record, about: Option<&str>) -> String {
     let host = &record.host;
     if let Some(event) = record.event.known() {
         return of(host, event, about);
@@ -81,10 +81,12 @@ fn of(host: &str, event: &Event, about: Option<&str>) -> String {
             None => format!("{worker} completed {operation_id} without a receipt"),
         },
         event => {
-            let told = event.to_string();
-            let told =
-                about.map_or_else(|| told.clone(), |about| timeline::shortened(&told, about));
-            format!("{host} emitted: {told}")
+            let description = event.to_string();
+            let description = about.map_or_else(
+                || description.clone(),
+                |about| timeline::shortened(&description, about),
+            );
+            format!("{host} emitted: {description}")
         }
     }
 }

@@ -31,7 +31,7 @@ pub(super) fn clauses(conversation: &Conversation) -> Vec<(Option<u64>, String)>
             format!("{} {verb} {}{remark}{end}", first.client, listed(conversation, indices));
         (Some(effect_ns(first)), clause)
     };
-    let (mut clauses, mut told) = (Vec::new(), Vec::new());
+    let (mut clauses, mut described) = (Vec::new(), Vec::new());
     if let Some(episode) = conversation.episodes.first() {
         let mut by_connection = BTreeMap::<_, Vec<_>>::new();
         for index in &episode.rivals {
@@ -56,7 +56,7 @@ pub(super) fn clauses(conversation: &Conversation) -> Vec<(Option<u64>, String)>
                 "",
             ));
         }
-        told.extend(episode.calls());
+        described.extend(episode.calls());
     }
     // The calls that only read, or only lead up to the fault, are left to the timeline.
     let start_ns = conversation.episodes.iter().map(|episode| *episode.period_ns.start()).min();
@@ -64,7 +64,7 @@ pub(super) fn clauses(conversation: &Conversation) -> Vec<(Option<u64>, String)>
         let transaction = conversation.transaction(*cause);
         if !calls[*cause].request.writes
             || Some(effect_ns(&calls[*cause])) < start_ns
-            || transaction.iter().any(|index| told.contains(index))
+            || transaction.iter().any(|index| described.contains(index))
         {
             continue;
         }
@@ -73,14 +73,14 @@ pub(super) fn clauses(conversation: &Conversation) -> Vec<(Option<u64>, String)>
             .copied()
             .filter(|index| index <= cause && calls[*index].request.is_work());
         let statements: Vec<_> = statements.collect();
-        let is_overlapping = told.iter().any(|other| conversation.interleave(*other, *cause));
+        let is_overlapping = described.iter().any(|other| conversation.interleave(*other, *cause));
         let remark = if is_overlapping { " in an overlapping transaction" } else { "" };
         clauses.push(sent(
             "sent",
             &statements[statements.len().saturating_sub(STATEMENTS_MAX)..],
             remark,
         ));
-        told.push(*cause);
+        described.push(*cause);
     }
     clauses
 }

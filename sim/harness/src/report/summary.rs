@@ -85,19 +85,19 @@ fn wrapped(items: &[impl AsRef<str>]) -> String {
 
 /// The number of runs with each kind of fault.
 fn faults(results: &Results) -> String {
-    let struck: Vec<_> = results
+    let injected: Vec<_> = results
         .counts
         .faults
         .of_names()
         .map(|(kind, tried)| format!("{} {}", kind.name(), tried.runs))
         .collect();
-    if struck.is_empty() {
+    if injected.is_empty() {
         return String::new();
     }
     format!(
         "faults injected in {}; runs per fault:\n{}",
         counted(results.counts.runs_with_faults, "run"),
-        wrapped(&struck)
+        wrapped(&injected)
     )
 }
 

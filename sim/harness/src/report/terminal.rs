@@ -83,7 +83,7 @@ pub fn example(example: &Example, outcome: &Outcome, again: &str, page: Page) ->
     let same =
         outcome.failures.iter().filter(|failure| failure.finding.class() == example.class.finding);
     let remark = shrinking(&ClassRecord::of(system, example), same.count());
-    let story = failure_story(system, &example.shown, page);
+    let story = failure_details(system, &example.shown, page);
     failure_report(&example.shown.saved.expected, example.origin, &remark, &story, again, page)
 }
 
@@ -144,7 +144,7 @@ pub fn failure(
         &shown.saved.expected,
         origin,
         "",
-        &failure_story(system, shown, page),
+        &failure_details(system, shown, page),
         again,
         page,
     )
@@ -166,7 +166,7 @@ fn failure_report(
 }
 
 /// The part of a failure's report that needs the system.
-pub(super) fn failure_story(system: &AnySystem, shown: &Shown, page: Page) -> String {
+pub(super) fn failure_details(system: &AnySystem, shown: &Shown, page: Page) -> String {
     let mut text =
         format!("{}digest {}\n", story(system, shown, page), shown.saved.expected.digest);
     if let Some(divergence) = &shown.divergence {

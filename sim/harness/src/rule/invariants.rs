@@ -130,10 +130,10 @@ impl Judge for Invariants {
     fn heard(&self) -> Vec<(String, bool)> {
         let asked = InvariantId::ALL.iter().filter(|invariant| self.is_asked(**invariant));
         let of_one = |invariant: &InvariantId| {
-            let speaks_of = invariant.speaks_of();
-            let was_heard = speaks_of.iter().any(|kind| self.seen.contains(kind));
-            let names: Vec<_> = speaks_of.iter().map(|kind| kind.as_str()).collect();
-            (format!("{invariant}: {}", names.join(" or ")), was_heard)
+            let needed_kinds = invariant.speaks_of();
+            let was_received = needed_kinds.iter().any(|kind| self.seen.contains(kind));
+            let names: Vec<_> = needed_kinds.iter().map(|kind| kind.as_str()).collect();
+            (format!("{invariant}: {}", names.join(" or ")), was_received)
         };
         asked.map(of_one).collect()
     }

@@ -587,9 +587,9 @@ impl<S: 'static> Rule<S> {
 impl<S: 'static> Judge for Rule<S> {
     fn sees(&mut self, record: &Record) -> Result<(), Broken> {
         let mut found = Ok(());
-        for (_, step, was_heard) in &mut self.steps {
+        for (_, step, was_received) in &mut self.steps {
             if let Some(result) = step(&mut self.state, record) {
-                *was_heard = true;
+                *was_received = true;
                 found = found.and(result);
             }
         }
@@ -598,9 +598,9 @@ impl<S: 'static> Judge for Rule<S> {
 
     fn ends(&mut self) -> Result<(), Broken> {
         let reached = self.goal.as_ref().map_or(Ok(()), |goal| goal(&self.state));
-        let said =
+        let verdict =
             reached.and_then(|()| self.end.as_ref().map_or(Ok(()), |end| end(&mut self.state)));
-        said.map_err(|explanation| self.broken(explanation))
+        verdict.map_err(|explanation| self.broken(explanation))
     }
 
     fn is_settled(&self) -> Option<bool> {
@@ -625,8 +625,8 @@ impl<S: 'static> Judge for Rule<S> {
     }
 
     fn heard(&self) -> Vec<(String, bool)> {
-        let heard = |(event, _, was_heard): &(Cow<'_, str>, Step<S>, bool)| {
-            (format!("{}: {event}", self.name), *was_heard)
+        let heard = |(event, _, was_received): &(Cow<'_, str>, Step<S>, bool)| {
+            (format!("{}: {event}", self.name), *was_received)
         };
         let output = self.compares_results.then(|| (comparable_output(&self.name), false));
         self.steps.iter().map(heard).chain(output).collect()
@@ -637,9 +637,9 @@ impl<S: 'static> Judge for Rule<S> {
     }
 
     fn terms(&self, records: &[Record]) -> Vec<Term> {
-        let term = |(name, _, was_heard): &(Cow<'_, str>, Step<S>, bool)| {
+        let term = |(name, _, was_received): &(Cow<'_, str>, Step<S>, bool)| {
             let mut term = Term::new(&self.name, "event", name, self.allows_absent);
-            if *was_heard {
+            if *was_received {
                 term.occur();
             } else {
                 let kinds: BTreeSet<_> = records.iter().map(|record| record.event.kind()).collect();

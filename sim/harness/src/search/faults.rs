@@ -221,7 +221,7 @@ impl Draw<'_> {
             | FaultKind::GoneFreeze
             | FaultKind::GoneCutOff
             | FaultKind::GoneStall => {
-                unreachable!("it has returned above, with a trigger of its own")
+                unreachable!("kinds with their own trigger return early")
             }
         };
         PlannedFault { trigger, fault }
@@ -230,40 +230,46 @@ impl Draw<'_> {
     /// Samples a process or clock fault.
     fn machine(&mut self, kind: FaultKind, trigger: &Trigger, for_us: u64) -> Fault {
         match kind {
-            FaultKind::Freeze => Fault::Freeze { host: self.whom(trigger), for_us },
-            FaultKind::Crash => Fault::Crash { host: self.whom(trigger), restart_after_us: for_us },
-            FaultKind::Kill => Fault::Kill { host: self.whom(trigger), restart_after_us: for_us },
+            FaultKind::Freeze => Fault::Freeze { host: self.target_host(trigger), for_us },
+            FaultKind::Crash => {
+                Fault::Crash { host: self.target_host(trigger), restart_after_us: for_us }
+            }
+            FaultKind::Kill => {
+                Fault::Kill { host: self.target_host(trigger), restart_after_us: for_us }
+            }
             FaultKind::Terminate => Fault::Terminate {
-                host: self.whom(trigger),
+                host: self.target_host(trigger),
                 grace_us: GRACE_US,
                 restart_after_us: for_us,
             },
             FaultKind::Upgrade => Fault::Upgrade {
-                host: self.whom(trigger),
+                host: self.target_host(trigger),
                 grace_us: GRACE_US,
                 restart_after_us: for_us,
             },
             FaultKind::Rollback => Fault::Rollback {
-                host: self.whom(trigger),
+                host: self.target_host(trigger),
                 grace_us: GRACE_US,
                 restart_after_us: for_us,
             },
-            FaultKind::Suspend => Fault::Suspend { host: self.whom(trigger), for_us },
+            FaultKind::Suspend => Fault::Suspend { host: self.target_host(trigger), for_us },
             FaultKind::FreezeOne => Fault::FreezeOne {
-                host: self.whom(trigger),
+                host: self.target_host(trigger),
                 unit: ExecutionUnit::Thread,
                 nth: None,
                 for_us,
             },
             FaultKind::CrashLoop => Fault::CrashLoop {
-                host: self.whom(trigger),
+                host: self.target_host(trigger),
                 times: u32::try_from(self.within(CRASHES)).unwrap_or(u32::MAX),
                 down_us: self.within(CRASH_DOWN_US),
                 up_us: self.within(CRASH_UP_US),
             },
-            FaultKind::Throttle => {
-                Fault::Throttle { host: self.whom(trigger), by_us: self.within(TURN_US), for_us }
-            }
+            FaultKind::Throttle => Fault::Throttle {
+                host: self.target_host(trigger),
+                by_us: self.within(TURN_US),
+                for_us,
+            },
             FaultKind::Stall => {
                 let (host, point) = match trigger {
                     Trigger::Point { host, name, .. } => (host.clone(), name.clone()),
@@ -273,13 +279,13 @@ impl Draw<'_> {
             }
             FaultKind::ClockStep => {
                 let by_us = self.either_way(STEP_US);
-                Fault::ClockStep { host: self.whom(trigger), by_us }
+                Fault::ClockStep { host: self.target_host(trigger), by_us }
             }
             FaultKind::ClockDrift => {
                 let ppm = i32::try_from(self.either_way(DRIFT_PPM)).unwrap_or(i32::MAX);
-                Fault::ClockDrift { host: self.whom(trigger), ppm, for_us }
+                Fault::ClockDrift { host: self.target_host(trigger), ppm, for_us }
             }
-            _ => unreachable!("it strikes something else"),
+            _ => unreachable!("this kind has another type of target"),
         }
     }
 
@@ -374,7 +380,8 @@ impl Draw<'_> {
             match self.between(0, 6) {
                 6 => {}
                 number => {
-                    let group = usize::try_from(number % 3).expect("it is at most 2");
+                    let group =
+                        usize::try_from(number % 3).expect("a remainder of 3 fits in usize");
                     groups[group].push(host.clone());
                 }
             }
@@ -408,7 +415,7 @@ impl Draw<'_> {
     }
 
     /// The target of a process fault: the trigger's host, or a random one.
-    fn whom(&mut self, trigger: &Trigger) -> String {
+    fn target_host(&mut self, trigger: &Trigger) -> String {
         match trigger {
             Trigger::Point { host, .. } => host.clone(),
             Trigger::BeforePacket { from, .. } => from.clone(),

@@ -185,14 +185,14 @@ impl Matrix {
 
     fn source(&self, cell: u64) -> Source {
         let Some(cell) = cell.checked_sub(self.core.first.len() as u64) else {
-            return Source::First(usize::try_from(cell).expect("it is below a length"));
+            return Source::First(usize::try_from(cell).expect("an index fits in usize"));
         };
         interleave(cell, self.core.len(), PER_OTHER_CELL, self.other_cells())
             .map_or_else(Source::Other, Source::Core)
     }
 
     fn single(&self, number: u64) -> Plan {
-        let number = usize::try_from(number).expect("a list of that many was made");
+        let number = usize::try_from(number).expect("an index fits in usize");
         match &self.singles[number] {
             Single::Quiet(plan) => Plan::clone(plan),
             Single::Fault { block, fault } => self.blocks[*block].single(*fault),
@@ -214,7 +214,7 @@ impl Matrix {
             let middle = low.midpoint(high);
             if within(middle) > number { high = middle } else { low = middle + 1 }
         }
-        let place = usize::try_from(number - within(low - 1)).expect("there are few blocks");
+        let place = usize::try_from(number - within(low - 1)).expect("an index fits in usize");
         self.blocks.iter().filter_map(|block| block.pair_of_turn(low)).nth(place)
     }
 }
@@ -319,6 +319,6 @@ mod tests {
         let sale = Use { plan: quiet("two loaves".into()), pace: 1, faults: vec![short, long] };
         let matrix = Matrix::new(vec![sale], Vec::new());
         assert_eq!(matrix.plan(1).unwrap().faults, [freeze(900_000)], "the lower rank comes first");
-        assert_eq!(matrix.cells_with(2), 0, "they strike at the same moment");
+        assert_eq!(matrix.cells_with(2), 0, "both faults have the same trigger");
     }
 }

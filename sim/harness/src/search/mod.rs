@@ -389,7 +389,7 @@ impl Search {
             0 => self.of_seed(Seed(!seed.0 >> 1)),
             kept => {
                 let place = between(&mut random, from as u64, kept as u64 - 1);
-                self.learned.kept[usize::try_from(place).expect("it is below a length")].clone()
+                self.learned.kept[usize::try_from(place).expect("an index fits in usize")].clone()
             }
         };
         for plan in [&mut parent, &mut other] {

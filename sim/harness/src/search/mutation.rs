@@ -115,7 +115,7 @@ impl Swarm {
             plan.work.clone_from(&other.work);
         } else {
             let (list, _) = choose(random, &lists);
-            let others = entries(list).expect("only such lists are left");
+            let others = entries(list).expect("the other values were filtered out");
             let new = choose(random, others).clone();
             let Some(Value::Array(items)) = plan.work.pointer_mut(list) else { return false };
             if items.len() < others.len() {
@@ -153,7 +153,7 @@ impl Swarm {
 
 fn place(random: &mut ChaCha8Rng, length: usize) -> usize {
     let last = (length as u64).saturating_sub(1);
-    usize::try_from(between(random, 0, last)).expect("it is below a length")
+    usize::try_from(between(random, 0, last)).expect("an index fits in usize")
 }
 
 fn is_heads(random: &mut ChaCha8Rng) -> bool {

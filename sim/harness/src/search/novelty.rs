@@ -145,7 +145,7 @@ impl Following {
     }
 
     fn state(&self) -> State {
-        let few = |count: usize| u8::try_from(count.min(MANY)).expect("it is at most MANY");
+        let few = |count: usize| u8::try_from(count.min(MANY)).expect("MANY fits in u8");
         let in_stage = |stage| self.stages.values().filter(|of_one| **of_one == stage).count();
         State {
             claimed: in_stage(Stage::Claimed) > 0,
@@ -179,7 +179,7 @@ mod tests {
                 .map(|run| features(&run.records, &run.faults_fired))
         };
         assert_ne!(reached(1)?, reached(2)?, "a second sale is new");
-        assert_eq!(reached(2)?, reached(9)?, "one more of many is not");
+        assert_eq!(reached(2)?, reached(9)?, "large counts are equivalent");
         Ok(())
     }
 }

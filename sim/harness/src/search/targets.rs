@@ -384,7 +384,7 @@ mod tests {
         let shop = Targets { disks: vec!["till".into()], ..Targets::default() };
         let kinds = shop.kinds(&Environment::default());
         assert!(kinds.contains(&FaultKind::Tear));
-        assert!(!kinds.contains(&FaultKind::Crash), "no process is to be struck");
+        assert!(!kinds.contains(&FaultKind::Crash), "no host may crash");
     }
 
     #[test]

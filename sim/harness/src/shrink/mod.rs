@@ -19,7 +19,7 @@
 //! let sweep = Sweep::new(shop);
 //! let failure = sweep.clone().runs(40).run().failures.pop().unwrap();
 //! let effort = Effort::runs(100);
-//! let small = sweep.shrink(&failure.plan, &failure.finding, effort, &mut |_| ()).expect("it replays");
+//! let small = sweep.shrink(&failure.plan, &failure.finding, effort, &mut |_| ()).expect("the failure reproduces");
 //! assert!(small.plan.faults.is_empty(), "the failure needs no fault");
 //! ```
 

@@ -257,7 +257,11 @@ mod tests {
             [0, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 110_000, 117_000, 117_700]
         );
         assert_eq!(simpler(1_000, Meaning::Size), [] as [u64; 0], "that is the shortest");
-        assert_eq!(simpler(500, Meaning::Size), [] as [u64; 0], "by hand it may be shorter");
+        assert_eq!(
+            simpler(500, Meaning::Size),
+            [] as [u64; 0],
+            "a handwritten size may be below the minimum"
+        );
         assert_eq!(simpler(4, Meaning::Count), [1, 2, 3]);
         assert_eq!(simpler(37, Meaning::Percent), [100]);
         assert_eq!(simpler(100, Meaning::Percent), [] as [u64; 0]);

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::size::CALM_US;
+use super::size::STEADY_LATENCY_US;
 use super::{Shrinker, numbers};
 use crate::fault::{Trigger, simpler};
 use crate::plan::Plan;
@@ -25,8 +25,11 @@ pub(super) fn all(shrinker: &mut Shrinker<'_>) -> bool {
         simplify_numbers,
     ];
     // These change the timing of a whole run. With programs, that moves a trigger to another request.
-    let cosmetic: &[fn(&mut Shrinker<'_>) -> bool] =
-        if shrinker.has_programs { &[] } else { &[calm_network, involve_fewer, name_fewer_hosts] };
+    let cosmetic: &[fn(&mut Shrinker<'_>) -> bool] = if shrinker.has_programs {
+        &[]
+    } else {
+        &[steady_network, involve_fewer, name_fewer_hosts]
+    };
     let mut helped = false;
     for pass in passes.iter().chain(cosmetic) {
         helped |= pass(shrinker);
@@ -253,16 +256,17 @@ fn simplify_numbers(shrinker: &mut Shrinker<'_>) -> bool {
     helped
 }
 
-fn calm_network(shrinker: &mut Shrinker<'_>) -> bool {
+fn steady_network(shrinker: &mut Shrinker<'_>) -> bool {
     let LinkProfile { latency_us_min, latency_us_max } = shrinker.plan.link;
-    let is_calm = CALM_US.into_iter().chain([latency_us_max, latency_us_min]).any(|us| {
-        let calm = LinkProfile { latency_us_min: us, latency_us_max: us };
-        shrinker.accept_with(|plan| {
-            plan.link = calm;
-            plan.order = Order::Uniform;
-        })
-    });
-    is_calm || shrinker.accept_with(|plan| plan.order = Order::Uniform)
+    let is_steady =
+        STEADY_LATENCY_US.into_iter().chain([latency_us_max, latency_us_min]).any(|us| {
+            let steady = LinkProfile { latency_us_min: us, latency_us_max: us };
+            shrinker.accept_with(|plan| {
+                plan.link = steady;
+                plan.order = Order::Uniform;
+            })
+        });
+    is_steady || shrinker.accept_with(|plan| plan.order = Order::Uniform)
 }
 
 /// Swaps or replaces other hosts with the first host of their role.

@@ -30,11 +30,11 @@ pub(super) struct Size {
 }
 
 /// The constant latencies to try, simplest first.
-pub(super) const CALM_US: [u64; 4] = [1_000, 200, 5_000, 10_000];
+pub(super) const STEADY_LATENCY_US: [u64; 4] = [1_000, 200, 5_000, 10_000];
 
 impl Size {
     pub(super) fn of(plan: &Plan, fixed: &[String], words: &Words) -> Self {
-        let struck = plan.faults.iter().flat_map(|planned| planned.fault.hosts());
+        let targets = plan.faults.iter().flat_map(|planned| planned.fault.hosts());
         let places = places(&plan.work, fixed);
         let lists = places.iter().filter(|(_, kind)| *kind == Kind::List);
         let entries =
@@ -44,7 +44,7 @@ impl Size {
             faults: plan.faults.len(),
             entries: lists.map(|(list, _)| entries(list)).sum(),
             complexity: kinds.sum::<u64>() + places.len() as u64,
-            hosts: struck.count(),
+            hosts: targets.count(),
             others: words.named(plan).into_iter().filter(|host| !words.is_first(host)).count(),
             words: words.weight(&plan.work, &places),
             network: 2 * network(plan.link) + u64::from(!plan.order.is_uniform()),
@@ -58,10 +58,10 @@ impl Size {
 
 fn network(link: LinkProfile) -> u64 {
     let LinkProfile { latency_us_min, latency_us_max } = link;
-    let place = CALM_US.iter().position(|us| *us == latency_us_min);
+    let place = STEADY_LATENCY_US.iter().position(|us| *us == latency_us_min);
     match place {
         Some(place) if latency_us_min == latency_us_max => place as u64,
-        _ => CALM_US.len() as u64 + latency_us_max - latency_us_min,
+        _ => STEADY_LATENCY_US.len() as u64 + latency_us_max - latency_us_min,
     }
 }
 
@@ -86,8 +86,8 @@ mod tests {
                 simplified.insert((fault.kind(), form.kind()));
             }
         }
-        let said =
+        let expected =
             FaultKind::ALL.iter().flat_map(|kind| kinds(*kind).iter().map(|to| (*kind, *to)));
-        assert_eq!(simplified, said.collect());
+        assert_eq!(simplified, expected.collect());
     }
 }

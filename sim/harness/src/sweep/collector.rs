@@ -13,7 +13,7 @@ use super::counts::Counts;
 use super::digests::RunDigests;
 use super::outcome::first_of_each_finding;
 use super::records::DivergenceRecord;
-use super::strikes::Struck;
+use super::strikes::InjectedFaults;
 use super::{Divergence, EndsAt, Failure, Outcome, Progress, Strikes, Sweep, Tally};
 use crate::plan::Plan;
 use crate::run::{Activity, EVERYTHING_SETTLES, Finding, Run};
@@ -28,8 +28,8 @@ pub(super) struct Summary {
     plan: Plan,
     digest: [u8; 32],
     events: u64,
-    was_struck: bool,
-    struck: Struck,
+    has_faults: bool,
+    injected: InjectedFaults,
     finding: Option<Finding>,
     /// The indices of the situations reached.
     reached: Vec<usize>,
@@ -50,16 +50,16 @@ impl Summary {
         (reached, activity): (Vec<usize>, Activity),
         divergence: Option<Divergence>,
     ) -> Self {
-        let struck = Strikes::in_run(&plan, &run);
+        let injected = Strikes::in_run(&plan, &run);
         let Run { finding, digest, records, faults_fired, heard, .. } = run;
-        let was_struck = !faults_fired.is_empty();
+        let has_faults = !faults_fired.is_empty();
         Self {
             origin,
             plan,
             digest,
             events: records.len() as u64,
-            was_struck,
-            struck,
+            has_faults,
+            injected,
             finding,
             reached,
             activity,
@@ -94,7 +94,7 @@ impl Summary {
     /// Whether a fault only made a client fail or wait.
     fn is_client_failure(&self) -> bool {
         let class = self.finding.as_ref().map(Finding::class);
-        self.was_struck
+        self.has_faults
             && self.divergence.is_none()
             && matches!(class, Some(EVERYTHING_SETTLES | CLIENT_SUCCEEDS))
     }
@@ -247,8 +247,8 @@ impl Collector {
         counts.runs += 1;
         counts.random_runs += u64::from(matches!(origin, Origin::Seed(_)));
         counts.events += summary.events;
-        counts.runs_with_faults += u64::from(summary.was_struck);
-        counts.faults.count(summary.struck, finding.is_some());
+        counts.runs_with_faults += u64::from(summary.has_faults);
+        counts.faults.count(summary.injected, finding.is_some());
         counts.situations.count(run, origin, &summary.reached);
         let mut activity = summary.activity;
         activity.core_faults = feedback.is_core.into();

@@ -20,7 +20,7 @@ pub(super) struct Injections {
 #[derive(Default)]
 struct Seen {
     /// The faults that found a target, with their times.
-    struck: BTreeSet<(u64, Fault)>,
+    injected: BTreeSet<(u64, Fault)>,
     /// The last time of each step for which a fault can wait.
     latest_ns: BTreeMap<Step, u64>,
 }
@@ -40,7 +40,7 @@ impl Injections {
         world.watch_only(Watches::of(&kinds), move |sight| {
             let (at_ns, step) = match *sight {
                 Sight::Struck { at_ns, fault } => {
-                    injections.seen().struck.insert((at_ns, fault.clone()));
+                    injections.seen().injected.insert((at_ns, fault.clone()));
                     return;
                 }
                 Sight::Leaves { at_ns, host, to, .. } => {
@@ -85,7 +85,7 @@ impl Injections {
     /// The reason why a fault whose trigger occurred did nothing, if so.
     fn futility(&self, FiredFault { at_ns, fault, .. }: &FiredFault) -> Option<String> {
         let seen = self.seen();
-        if !seen.struck.contains(&(*at_ns, fault.clone())) {
+        if !seen.injected.contains(&(*at_ns, fault.clone())) {
             return Some(format!("its target was not running at {}", Microseconds(at_ns / 1_000)));
         }
         let step = awaited_step(fault)?;

@@ -25,33 +25,33 @@ pub struct Strikes {
 }
 
 /// The distinct triggers and fault kinds of one run.
-pub(super) type Struck = Vec<(String, FaultName)>;
+pub(super) type InjectedFaults = Vec<(String, FaultName)>;
 
 impl Strikes {
     /// The planned faults that were injected in a run.
-    pub(super) fn in_run(plan: &Plan, run: &Run) -> Struck {
+    pub(super) fn in_run(plan: &Plan, run: &Run) -> InjectedFaults {
         let planned = run.faults_fired.iter().filter_map(|fired| {
             let trigger = &plan.faults.get(fired.plan_index?)?.trigger;
             Some((moment(trigger), FaultName::of(&fired.fault)))
         });
-        let mut struck: Struck = planned.collect();
-        struck.sort_unstable();
-        struck.dedup();
-        struck
+        let mut injected: InjectedFaults = planned.collect();
+        injected.sort_unstable();
+        injected.dedup();
+        injected
     }
 
-    pub(super) fn count(&mut self, struck: Struck, has_failed: bool) {
+    pub(super) fn count(&mut self, injected: InjectedFaults, has_failed: bool) {
         let add = |tried: &mut Tried| {
             tried.runs += 1;
             tried.failed += u64::from(has_failed);
         };
-        let mut kinds: Vec<_> = struck.iter().map(|(_, kind)| *kind).collect();
+        let mut kinds: Vec<_> = injected.iter().map(|(_, kind)| *kind).collect();
         kinds.sort_unstable();
         kinds.dedup();
         for kind in kinds {
             add(self.kinds.entry(kind).or_default());
         }
-        for (moment, kind) in struck {
+        for (moment, kind) in injected {
             add(self.moments.entry(moment).or_default().entry(kind).or_default());
         }
     }

@@ -385,32 +385,35 @@ impl AnySystem {
     pub(crate) fn describe(&self, plan: &Plan, labels: &Labels) -> String {
         let Plan { heal_at_us, order, link, work, faults, .. } = plan;
         let (min, max) = (link.latency_us_min, link.latency_us_max);
-        let mut told = format!("network: {}", Microseconds(min));
+        let mut description = format!("network: {}", Microseconds(min));
         if min != max {
-            let _ = write!(told, " to {}", Microseconds(max));
+            let _ = write!(description, " to {}", Microseconds(max));
         }
         if !order.is_uniform() {
-            let _ = write!(told, ", {order}");
+            let _ = write!(description, ", {order}");
         }
-        let _ = writeln!(told, "; everything heals at {}", Microseconds(*heal_at_us));
+        let _ = writeln!(description, "; everything heals at {}", Microseconds(*heal_at_us));
         if let Some(time) = work["start_time"].as_str().filter(|_| self.is_from_file()) {
-            let _ = writeln!(told, "start-time: {time}");
+            let _ = writeln!(description, "start-time: {time}");
         }
         let work = self.erased.tell(work).unwrap_or_else(|| by_fields(work, &self.fixed()));
-        told.push_str(&work);
+        description.push_str(&work);
         if !work.is_empty() && !work.ends_with('\n') {
-            told.push('\n');
+            description.push('\n');
         }
         for planned in faults {
-            let _ = writeln!(told, "fault: {}", labels.describe(planned));
+            let _ = writeln!(description, "fault: {}", labels.describe(planned));
         }
         if faults.is_empty() {
-            told.push_str("no faults\n");
+            description.push_str("no faults\n");
         }
         if let Some(gone) = faults.iter().find_map(|planned| planned.fault.takes_away()) {
-            let _ = writeln!(told, "{gone} fails permanently: the workload must finish without it");
+            let _ = writeln!(
+                description,
+                "{gone} fails permanently: the workload must finish without it"
+            );
         }
-        told
+        description
     }
 }
 

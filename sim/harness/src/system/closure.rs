@@ -193,7 +193,7 @@ mod tests {
         };
         let shop = crate::system("shop", world_with(false)).safeguard("a lock", world_with(true));
         let sweep = shop.sweep();
-        let told = explanation::of(&sweep.system, &Shown::of_seed(&sweep, Seed(0)));
-        assert_eq!(told.last().unwrap(), "With a lock the same run holds.");
+        let sentences = explanation::of(&sweep.system, &Shown::of_seed(&sweep, Seed(0)));
+        assert_eq!(sentences.last().unwrap(), "With a lock the same run holds.");
     }
 }

@@ -509,8 +509,8 @@ impl Promise {
             Self::Only(kinds) => !kinds.contains(&fault.kind()),
             Self::Without(kinds) => excludes(kinds, fault.kind()),
             Self::Never { hosts, kinds, .. } => {
-                let is_struck = |host: &&str| hosts.contains(*host);
-                excludes(kinds, fault.kind()) && fault.hosts().iter().any(is_struck)
+                let is_protected = |host: &&str| hosts.contains(*host);
+                excludes(kinds, fault.kind()) && fault.hosts().iter().any(is_protected)
             }
             Self::NeverApart(one, other) => fault.parts(one, other),
             Self::DriftPpmMax(max) => {
@@ -546,31 +546,32 @@ impl fmt::Display for Promise {
 impl fmt::Display for Environment {
     /// Lists the assumptions on one line.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut said: Vec<_> = self.promises.iter().map(|promise| self.describe(promise)).collect();
-        said.extend(self.proxies.assumptions());
-        said.extend(
+        let mut descriptions: Vec<_> =
+            self.promises.iter().map(|promise| self.describe(promise)).collect();
+        descriptions.extend(self.proxies.assumptions());
+        descriptions.extend(
             self.longest_us.map(|us| format!("a fault lasts at most {}", Microseconds(us))),
         );
-        said.extend(
+        descriptions.extend(
             self.graces_us
                 .iter()
                 .map(|(host, us)| format!("{host} has {} to stop", Microseconds(*us))),
         );
         if self.restorable.is_empty() {
-            said.push("synced data is durable".into());
+            descriptions.push("synced data is durable".into());
         }
         if self.filesystem != Filesystem::Posix {
-            said.push(format!("disks give {}'s guarantees", self.filesystem));
+            descriptions.push(format!("disks give {}'s guarantees", self.filesystem));
         }
         match &self.losable[..] {
-            [] => said.push("every failed host recovers".into()),
-            groups => said.extend(
+            [] => descriptions.push("every failed host recovers".into()),
+            groups => descriptions.extend(
                 groups
                     .iter()
                     .map(|group| format!("at most one of {} fails permanently", listed(group))),
             ),
         }
-        f.write_str(&said.join("; "))
+        f.write_str(&descriptions.join("; "))
     }
 }
 
@@ -640,9 +641,9 @@ mod tests {
             (any().one_may_be_gone(["a"]), gone("b"), gone("a")),
         ];
         for (environment, broken, kept) in cases {
-            let said = environment.to_string();
-            assert!(environment.admits(&[planned(broken)]).is_err(), "{said}");
-            assert_eq!(environment.admits(&[planned(kept)]), Ok(()), "{said}");
+            let descriptions = environment.to_string();
+            assert!(environment.admits(&[planned(broken)]).is_err(), "{descriptions}");
+            assert_eq!(environment.admits(&[planned(kept)]), Ok(()), "{descriptions}");
         }
     }
 

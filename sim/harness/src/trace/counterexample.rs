@@ -36,7 +36,7 @@ impl Trace {
         let all = || steps.iter().flat_map(|step| &step.events);
         let intents = Intents::of(all());
         let mut events = Vec::new();
-        let mut known: Vec<Told<'_>> = Vec::new();
+        let mut known: Vec<PlacedState<'_>> = Vec::new();
         let mut faults = Vec::new();
         for (index, step) in steps.iter().enumerate() {
             let acts = order.place(index + 1, Phase::Acts);
@@ -114,9 +114,9 @@ fn posts(counterexample: &Counterexample) -> Vec<&Post> {
 }
 
 /// An event with its position and its index in the trace's events.
-type Told<'a> = (Place, &'a Known, usize);
+type PlacedState<'a> = (Place, &'a Known, usize);
 
-fn found(design: &Design, violation: &Violation, known: &[Told<'_>], place: Place) -> Found {
+fn found(design: &Design, violation: &Violation, known: &[PlacedState<'_>], place: Place) -> Found {
     let is_enough = |places: &[usize]| {
         let mut monitor = Monitor::new(design.guarantee);
         let seen = places.iter().try_for_each(|place| monitor.observe(known[*place].1));
@@ -189,7 +189,7 @@ impl Order {
     }
 
     fn place(&self, step: usize, phase: Phase) -> Place {
-        let order = self.0.binary_search(&(step, phase)).expect("every step was put in order");
+        let order = self.0.binary_search(&(step, phase)).expect("every step is indexed");
         Place { at: step as u64, order: order as u64 }
     }
 }

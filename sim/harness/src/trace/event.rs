@@ -48,7 +48,7 @@ impl Event {
 fn fields(data: Value) -> Value {
     match data {
         Value::Object(fields) if fields.len() == 1 => {
-            let (name, inner) = fields.into_iter().next().expect("it has one field");
+            let (name, inner) = fields.into_iter().next().expect("the object has one field");
             let is_variant = name.contains('-') || name.starts_with(char::is_uppercase);
             if is_variant && inner.is_object() { inner } else { Value::from_iter([(name, inner)]) }
         }

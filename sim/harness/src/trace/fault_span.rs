@@ -25,14 +25,14 @@ pub struct FaultSpan {
 }
 
 /// A span and its fault; `None` if the host is down because of an earlier fault.
-pub(super) struct Strike {
+pub(super) struct Injection {
     pub(super) fault: Option<Fault>,
     pub(super) span: FaultSpan,
 }
 
-impl Strike {
+impl Injection {
     fn new(fault: &Fault, begins: Place) -> Self {
-        let mut hosts: Vec<_> = whom(fault).into_iter().map(str::to_owned).collect();
+        let mut hosts: Vec<_> = affected_hosts(fault).into_iter().map(str::to_owned).collect();
         hosts.dedup();
         let effect = Effect::of(fault);
         let ends = (effect == Effect::Message).then_some(begins);
@@ -63,7 +63,7 @@ impl Strike {
 }
 
 /// The hosts to mark: the smaller side of a partition, or the blocked sender.
-fn whom(fault: &Fault) -> Vec<&str> {
+fn affected_hosts(fault: &Fault) -> Vec<&str> {
     match fault {
         Fault::Partition { a, b, .. } => {
             (if b.len() < a.len() { b } else { a }).iter().map(String::as_str).collect()
@@ -79,26 +79,30 @@ fn whom(fault: &Fault) -> Vec<&str> {
 }
 
 /// Derives the fault spans from a run's notes.
-pub(super) fn strikes(notes: &[(Place, Note)]) -> Vec<Strike> {
-    let mut strikes: Vec<Strike> = Vec::new();
+pub(super) fn injections(notes: &[(Place, Note)]) -> Vec<Injection> {
+    let mut injections: Vec<Injection> = Vec::new();
     // Stalls whose point no task has reached yet.
     let mut waiting: Vec<&Fault> = Vec::new();
     for (place, note) in notes {
         let place = *place;
-        let mut end = |is_it: &dyn Fn(&Strike) -> bool| {
-            if let Some(over) = strikes.iter_mut().find(|strike| is_it(strike)) {
+        let mut end = |is_match: &dyn Fn(&Injection) -> bool| {
+            if let Some(over) = injections.iter_mut().find(|injection| is_match(injection)) {
                 over.span.ends = Some(place);
             }
         };
         match note {
-            Note::Struck(fault @ (Fault::Stall { .. } | Fault::Gone(GoneFault::Stall { .. }))) => {
+            Note::Injected(
+                fault @ (Fault::Stall { .. } | Fault::Gone(GoneFault::Stall { .. })),
+            ) => {
                 waiting.push(fault);
             }
-            Note::Struck(fault) if Effect::of(fault) == Effect::Down => {
+            Note::Injected(fault) if Effect::of(fault) == Effect::Down => {
                 // The host is observed going down before the fault is reported.
                 let host = fault.hosts()[0];
-                let down =
-                    strikes.iter_mut().rev().find(|strike| strike.is_open(Effect::Down, host));
+                let down = injections
+                    .iter_mut()
+                    .rev()
+                    .find(|injection| injection.is_open(Effect::Down, host));
                 if let Some(down) = down {
                     down.span.text = fault.to_string();
                     down.fault = Some(fault.clone());
@@ -107,29 +111,32 @@ pub(super) fn strikes(notes: &[(Place, Note)]) -> Vec<Strike> {
                 | Fault::Rollback { .. } = fault
                 {
                     // The process handles the signal, and goes down later.
-                    let mut signal = Strike::new(fault, place);
+                    let mut signal = Injection::new(fault, place);
                     (signal.span.effect, signal.span.ends) = (Effect::Message, Some(place));
-                    strikes.push(signal);
+                    injections.push(signal);
                 }
             }
-            Note::Struck(fault) => strikes.push(Strike::new(fault, place)),
+            Note::Injected(fault) => injections.push(Injection::new(fault, place)),
             Note::Ended(fault) if Effect::of(fault) == Effect::Down => {}
             Note::Ended(fault) => {
-                end(&|strike| strike.span.ends.is_none() && strike.fault.as_ref() == Some(fault));
+                end(&|injection| {
+                    injection.span.ends.is_none() && injection.fault.as_ref() == Some(fault)
+                });
             }
             Note::Down { host } => {
-                for strike in &mut strikes {
-                    if strike.is_open(Effect::Frozen, host) || strike.is_open(Effect::Stalled, host)
+                for injection in &mut injections {
+                    if injection.is_open(Effect::Frozen, host)
+                        || injection.is_open(Effect::Stalled, host)
                     {
-                        strike.span.ends = Some(place);
+                        injection.span.ends = Some(place);
                     }
                 }
                 let (effect, hosts, text) =
                     (Effect::Down, vec![host.clone()], format!("{host} is down"));
                 let span = FaultSpan { effect, hosts, text, begins: place, ends: None };
-                strikes.push(Strike { fault: None, span });
+                injections.push(Injection { fault: None, span });
             }
-            Note::Up { host } => end(&|strike| strike.is_open(Effect::Down, host)),
+            Note::Up { host } => end(&|injection| injection.is_open(Effect::Down, host)),
             Note::Stalls { host, point } => {
                 let fault = waiting.iter().position(|fault| match fault {
                     Fault::Stall { host: at, point: by, .. }
@@ -139,13 +146,13 @@ pub(super) fn strikes(notes: &[(Place, Note)]) -> Vec<Strike> {
                     _ => false,
                 });
                 if let Some(fault) = fault {
-                    strikes.push(Strike::new(waiting.remove(fault), place));
+                    injections.push(Injection::new(waiting.remove(fault), place));
                 }
             }
             Note::Event(_) | Note::Leaves { .. } | Note::Sends { .. } | Note::Log { .. } => {}
         }
     }
-    strikes
+    injections
 }
 
 #[cfg(test)]

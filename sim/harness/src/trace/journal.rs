@@ -14,7 +14,7 @@ use crate::world::{Record, Sight, World};
 #[expect(clippy::large_enum_variant, reason = "most are events")]
 pub(super) enum Note {
     Event(Record),
-    Struck(Fault),
+    Injected(Fault),
     Ended(Fault),
     Down {
         host: String,
@@ -104,7 +104,7 @@ fn note(sight: &Sight<'_>) -> Option<(u64, Note)> {
     let owned = str::to_owned;
     Some(match *sight {
         Sight::Event(record) => (record.at_ns, Note::Event(record.clone())),
-        Sight::Struck { at_ns, fault } => (at_ns, Note::Struck(fault.clone())),
+        Sight::Struck { at_ns, fault } => (at_ns, Note::Injected(fault.clone())),
         Sight::Ended { at_ns, fault } => (at_ns, Note::Ended(fault.clone())),
         Sight::Down { at_ns, host } => (at_ns, Note::Down { host: owned(host) }),
         Sight::Up { at_ns, host } => (at_ns, Note::Up { host: owned(host) }),

@@ -112,7 +112,7 @@ impl Subscriber for Listener {
 }
 
 fn place(span: &Id) -> usize {
-    usize::try_from(span.into_u64() - 1).expect("it was the length of a list")
+    usize::try_from(span.into_u64() - 1).expect("span ids come from indices")
 }
 
 /// Formats the message, followed by the other fields as `name=value`.

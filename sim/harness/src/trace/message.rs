@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::Place;
 use super::effect::Effect;
 use super::excerpt::shortened;
-use super::fault_span::Strike;
+use super::fault_span::Injection;
 use super::identity::Finder;
 use super::journal::Note;
 use crate::evidence::Secrets;
@@ -178,7 +178,7 @@ fn name(drafts: &mut Vec<Draft>, notes: &[(u64, Note)]) {
     let mut faults: Vec<&Fault> = Vec::new();
     for (note, (at_ns, what)) in notes.iter().enumerate() {
         match what {
-            Note::Struck(fault) => faults.push(fault),
+            Note::Injected(fault) => faults.push(fault),
             Note::Sends { from, to, kind } => {
                 let leaves = drafts.iter_mut().find(|draft| {
                     let is_next = draft.sent_ns == *at_ns && draft.note > note;
@@ -258,7 +258,7 @@ fn name(drafts: &mut Vec<Draft>, notes: &[(u64, Note)]) {
 
 /// The context needed to determine a message's delivery status.
 pub(super) struct Circumstances<'a> {
-    pub(super) strikes: &'a [Strike],
+    pub(super) injections: &'a [Injection],
     pub(super) latency_ns_max: u64,
     pub(super) ends_ns: u64,
     pub(super) finder: Finder,
@@ -297,65 +297,67 @@ impl Circumstances<'_> {
 
     fn fate(&self, draft: &Draft) -> (Fate, Option<String>) {
         let Draft { sent_ns, from, to, .. } = draft;
-        let text = |strike: &Strike| strike.span.text.clone();
+        let text = |injection: &Injection| injection.span.text.clone();
         if let Some(cause) = &draft.cause {
             let is_lost = matches!(cause, Fault::LoseMessage { .. });
             return (if is_lost { Fate::Lost } else { Fate::Doubled }, Some(cause.to_string()));
         }
-        let held_by = self.strikes.iter().find(|strike| {
+        let held_by = self.injections.iter().find(|injection| {
             let is_frozen =
-                strike.span.effect == Effect::Frozen && strike.span.hosts == [from.as_str()];
-            strike.covers(*sent_ns) && (strike.stops(from, to) || is_frozen)
+                injection.span.effect == Effect::Frozen && injection.span.hosts == [from.as_str()];
+            injection.covers(*sent_ns) && (injection.stops(from, to) || is_frozen)
         });
         let Some(last_ns) = draft.arrives_ns.last().copied() else {
             return match held_by {
-                Some(strike) if !draft.is_datagram => (Fate::Held, Some(text(strike))),
-                Some(strike) => (Fate::Lost, Some(text(strike))),
-                None => (Fate::Lost, self.struck_by(draft, is_loss)),
+                Some(injection) if !draft.is_datagram => (Fate::Held, Some(text(injection))),
+                Some(injection) => (Fate::Lost, Some(text(injection))),
+                None => (Fate::Lost, self.injected_fault(draft, is_loss)),
             };
         };
-        let recipient_down = self.strikes.iter().find(|strike| {
-            let span = &strike.span;
+        let recipient_down = self.injections.iter().find(|injection| {
+            let span = &injection.span;
             let since_ns = if draft.is_datagram { last_ns } else { *sent_ns };
             span.effect == Effect::Down
                 && span.hosts == [to.as_str()]
                 && span.begins.at <= last_ns
                 && span.ends.is_none_or(|up| up.at > since_ns)
         });
-        if let Some(strike) = recipient_down {
-            return (Fate::Lost, Some(text(strike)));
+        if let Some(injection) = recipient_down {
+            return (Fate::Lost, Some(text(injection)));
         }
         if draft.is_datagram && draft.arrives_ns.len() > 1 {
             return (
                 Fate::Doubled,
-                self.struck_by(draft, |fault| matches!(fault, Fault::DuplicateDatagrams { .. })),
+                self.injected_fault(draft, |fault| {
+                    matches!(fault, Fault::DuplicateDatagrams { .. })
+                }),
             );
         }
         if draft.arrives_ns.len() > 1
-            && let Some(cause) = self.struck_by(draft, is_duplicate_request)
+            && let Some(cause) = self.injected_fault(draft, is_duplicate_request)
         {
             return (Fate::Doubled, Some(cause));
         }
-        if let Some(strike) = held_by {
-            return (Fate::Held, Some(text(strike)));
+        if let Some(injection) = held_by {
+            return (Fate::Held, Some(text(injection)));
         }
         if last_ns - sent_ns > self.latency_ns_max {
-            let cause = self.struck_by(draft, is_delay);
+            let cause = self.injected_fault(draft, is_delay);
             return (if last_ns > self.ends_ns { Fate::UnderWay } else { Fate::Late }, cause);
         }
         (if last_ns > self.ends_ns { Fate::UnderWay } else { Fate::Arrived }, None)
     }
 
     /// The last matching fault on the message's route when it was sent.
-    fn struck_by(&self, draft: &Draft, is_it: impl Fn(&Fault) -> bool) -> Option<String> {
-        let is_on_its_way = |strike: &&Strike| {
-            let hosts = &strike.span.hosts;
-            strike.span.begins.at <= draft.sent_ns
+    fn injected_fault(&self, draft: &Draft, is_match: impl Fn(&Fault) -> bool) -> Option<String> {
+        let is_on_route = |injection: &&Injection| {
+            let hosts = &injection.span.hosts;
+            injection.span.begins.at <= draft.sent_ns
                 && hosts.contains(&draft.from)
                 && hosts.contains(&draft.to)
-                && strike.fault.as_ref().is_some_and(&is_it)
+                && injection.fault.as_ref().is_some_and(&is_match)
         };
-        self.strikes.iter().rev().find(is_on_its_way).map(|strike| strike.span.text.clone())
+        self.injections.iter().rev().find(is_on_route).map(|injection| injection.span.text.clone())
     }
 }
 

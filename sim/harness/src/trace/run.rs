@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::annotation::annotate;
 use super::conversation::Conversation;
 use super::event::Event;
-use super::fault_span::strikes;
+use super::fault_span::injections;
 use super::grounds;
 use super::identity::{Finder, Intents};
 
@@ -84,10 +84,10 @@ impl Trace {
         let found = found(system, plan, run, end);
         mark_concerned(&mut events, run, found.as_ref());
 
-        let strikes = strikes(&notes);
+        let injections = injections(&notes);
         let ids = events.iter().flat_map(|event| &event.operations);
         let circumstances = Circumstances {
-            strikes: &strikes,
+            injections: &injections,
             latency_ns_max: plan.link.latency_us_max.saturating_mul(1_000),
             ends_ns,
             finder: Finder::new(ids, &intents),
@@ -114,7 +114,7 @@ impl Trace {
             found,
             told: system.describe(plan, &labels).lines().map(str::to_owned).collect(),
             plan: Some(plan.clone()),
-            faults: strikes.into_iter().map(|strike| strike.span).collect(),
+            faults: injections.into_iter().map(|injection| injection.span).collect(),
         };
         if history.has_content() {
             let grounds = run.grounds(system, &plan.work);
@@ -214,7 +214,7 @@ impl Order {
     }
 
     fn place(&self, key: Key) -> Place {
-        let order = self.0.binary_search(&key).expect("every key was put in order");
+        let order = self.0.binary_search(&key).expect("every key is indexed");
         Place { at: key.0, order: order as u64 }
     }
 }

@@ -2,18 +2,15 @@
 
 /// Each entry has a test name, with the case title if there is one, and a reason.
 pub(crate) const FAILING: &[(&str, &str)] = &[
-    ("net::tcp::accept_front_of_line_dropped", "Linux connects before anybody accepts"),
-    ("net::tcp::loopback_delivery", "there a machine hears itself only in the next step"),
-    ("net::tcp::socket_capacity", "Linux lets wait who finds no room, and turmoil panics"),
+    ("net::tcp::accept_front_of_line_dropped", "Linux completes a connection before `accept`"),
+    ("net::tcp::loopback_delivery", "turmoil delays loopback traffic by one step"),
+    ("net::tcp::socket_capacity", "turmoil panics on a full queue, where Linux blocks"),
     ("net::udp::loopback_localhost_public_v4", UNCONNECTED),
     ("net::udp::loopback_localhost_public_v6", UNCONNECTED),
     ("net::udp::socket_to_nonexistent_node", UNCONNECTED),
-    ("fs::basic::as_raw_fd_isolated_per_host", "no two hosts have the same descriptors here"),
-    ("fs::cache::lru_eviction", "disks have no cache here that could be full"),
-    (
-        "fs::direct_io::misaligned_buffer_pointer_fails",
-        "where memory lies is another place in each run",
-    ),
+    ("fs::basic::as_raw_fd_isolated_per_host", "holdover's hosts never share a descriptor number"),
+    ("fs::cache::lru_eviction", "holdover's page cache has no size limit"),
+    ("fs::direct_io::misaligned_buffer_pointer_fails", "buffer addresses differ between runs"),
     ("fs::durability::corruption_100_percent", CORRUPTION),
     ("fs::durability::corruption_probability_statistical: 50 percent corruption", CORRUPTION),
     ("fs::durability::corruption_probability_statistical: always corruption", CORRUPTION),
@@ -23,6 +20,6 @@ pub(crate) const FAILING: &[(&str, &str)] = &[
     ("fs::durability::short_read_probability_statistical: always short reads", SHORT_READ),
 ];
 
-const UNCONNECTED: &str = "Linux tells only who is connected that nobody hears him";
-const CORRUPTION: &str = "there is no such fault here yet: what was written is what is read";
-const SHORT_READ: &str = "Linux reads from a file all that there is";
+const UNCONNECTED: &str = "Linux reports an unreachable peer only to connected sockets";
+const CORRUPTION: &str = "holdover does not corrupt reads";
+const SHORT_READ: &str = "Linux shortens a read only at the end of the file";

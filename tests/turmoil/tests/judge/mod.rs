@@ -30,10 +30,11 @@ pub fn judge<T: Outcome>(name: &str, panics: Option<&str>, test: impl FnOnce() -
         (Ok(outcome), None) => outcome.problem(),
         (Ok(_), Some(words)) => Some(format!("it does not panic: {words}")),
         (Err(panic), words) => {
-            let said = panic.downcast_ref::<String>().cloned();
-            let said = said.or_else(|| panic.downcast_ref::<&str>().map(|said| (*said).to_owned()));
-            let said = said.unwrap_or_default();
-            (!words.is_some_and(|words| said.contains(words))).then_some(said)
+            let message = panic.downcast_ref::<String>().cloned();
+            let message = message
+                .or_else(|| panic.downcast_ref::<&str>().map(|message| (*message).to_owned()));
+            let message = message.unwrap_or_default();
+            (!words.is_some_and(|words| message.contains(words))).then_some(message)
         }
     };
     let reason = expected::FAILING.iter().find(|(failing, _)| *failing == name);

@@ -18,7 +18,7 @@ use serde::Serialize;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{sleep, timeout};
 
-use super::{runs, struck};
+use super::{events_with_fault_at, runs};
 
 const PAGES: u8 = 20;
 const PAGE: usize = 10_000;
@@ -75,6 +75,6 @@ fn readers() -> Closure {
 fn a_truncated_body_is_an_error() {
     readers().sweep().runs(runs(60)).assert_holds();
     let reset = Fault::Reset { a: "library".into(), b: "reader".into() };
-    let books: Vec<Book> = struck(readers(), Duration::from_millis(100), reset);
+    let books: Vec<Book> = events_with_fault_at(readers(), Duration::from_millis(100), reset);
     assert_eq!(books, [Book::Torn, Book::Whole]);
 }

@@ -50,13 +50,13 @@ fn assert_meets_deadlines(system: Closure) {
 }
 
 /// The events of a run with a single fault at time `at`.
-fn struck<E: Clone + 'static>(system: Closure, at: Duration, fault: Fault) -> Vec<E> {
+fn events_with_fault_at<E: Clone + 'static>(system: Closure, at: Duration, fault: Fault) -> Vec<E> {
     let at_us = at.as_micros().try_into().expect("the time fits in a u64");
-    struck_by(system, PlannedFault { trigger: Trigger::At { at_us }, fault })
+    events_with_fault(system, PlannedFault { trigger: Trigger::At { at_us }, fault })
 }
 
 /// The events of a run with a single planned fault.
-fn struck_by<E: Clone + 'static>(system: Closure, fault: PlannedFault) -> Vec<E> {
+fn events_with_fault<E: Clone + 'static>(system: Closure, fault: PlannedFault) -> Vec<E> {
     let (system, faults) = (AnySystem::from(system), vec![fault]);
     // Later than the end of any of these workloads.
     let heal_at_us = 60_000_000;

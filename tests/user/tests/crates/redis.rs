@@ -11,7 +11,7 @@ use redis::{AsyncCommands, Client, RedisResult};
 use serde::Serialize;
 use tokio::time::sleep;
 
-use super::{runs, struck};
+use super::{events_with_fault_at, runs};
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 enum Counted {
@@ -51,7 +51,7 @@ fn door() -> Closure {
 fn a_lost_command_is_reported_and_not_repeated() {
     door().sweep().runs(runs(30)).assert_holds();
     let reset = Fault::Reset { a: "door".into(), b: "counter".into() };
-    let counted: Vec<Counted> = struck(door(), Duration::from_millis(2_500), reset);
+    let counted: Vec<Counted> = events_with_fault_at(door(), Duration::from_millis(2_500), reset);
     // The fourth command fails on the reset connection.
     let known = |count| Counted::To(count);
     let (before, after) = ((1..=3).map(known), (4..=9).map(known));

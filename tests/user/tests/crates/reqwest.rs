@@ -13,7 +13,7 @@ use serde::Serialize;
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 
-use super::{assert_meets_deadlines, struck};
+use super::{assert_meets_deadlines, events_with_fault_at};
 
 const TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -54,7 +54,7 @@ fn shop(questions: u32, configured: fn(ClientBuilder) -> ClientBuilder) -> Closu
 
 /// The buyer's results when `fault` is injected after the first response.
 fn heard(configured: fn(ClientBuilder) -> ClientBuilder, fault: Fault) -> Vec<Answer> {
-    struck(shop(4, configured), Duration::from_millis(500), fault)
+    events_with_fault_at(shop(4, configured), Duration::from_millis(500), fault)
 }
 
 fn price() -> Answer {
@@ -82,14 +82,11 @@ fn a_dead_connection_is_reused_at_most_once() {
 #[test]
 fn timeouts_fire_on_time_under_faults() {
     let on_time = || {
-        Rule::new("on-time", "Nobody waits for longer than he wanted.", ()).on(
-            |(), answer: &Answer| {
-                let late = Duration::from_millis(2);
-                let is_late =
-                    matches!(answer, Answer::TimedOut { after } if *after > TIMEOUT + late);
-                holds(!is_late, || format!("{answer:?}"))
-            },
-        )
+        Rule::new("on-time", "No request exceeds its timeout.", ()).on(|(), answer: &Answer| {
+            let late = Duration::from_millis(2);
+            let is_late = matches!(answer, Answer::TimedOut { after } if *after > TIMEOUT + late);
+            holds(!is_late, || format!("{answer:?}"))
+        })
     };
     let system = shop(10, |client| client)
         .rule(on_time)

@@ -20,7 +20,7 @@ use serde_json::json;
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
-use super::{runs, struck};
+use super::{events_with_fault_at, runs};
 
 /// A server with one tool, which doubles a number.
 struct Calculator;
@@ -65,7 +65,7 @@ async fn double(client: &Client, number: i64) -> Option<String> {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-enum Said {
+enum Observed {
     Connected,
     Doubled,
     Nothing,
@@ -80,15 +80,19 @@ fn office() -> Closure {
                 loop {
                     let Some(open) = &client else {
                         client = connect().await;
-                        emit(if client.is_some() { Said::Connected } else { Said::Nothing });
+                        emit(if client.is_some() {
+                            Observed::Connected
+                        } else {
+                            Observed::Nothing
+                        });
                         continue;
                     };
                     if let Some(answer) = double(open, number).await {
                         ensure!("doubled", answer == (2 * number).to_string(), "{answer}");
-                        emit(Said::Doubled);
+                        emit(Observed::Doubled);
                         break;
                     }
-                    emit(Said::Nothing);
+                    emit(Observed::Nothing);
                     client = None;
                 }
                 sleep(Duration::from_millis(300)).await;
@@ -106,6 +110,10 @@ fn every_call_gets_its_own_response() {
 #[test]
 fn a_lost_session_is_replaced() {
     let crash = Fault::Crash { host: "server".into(), restart_after_us: 50_000 };
-    let said: Vec<Said> = struck(office(), Duration::from_millis(450), crash);
-    assert_eq!(said.iter().filter(|said| **said == Said::Connected).count(), 1, "{said:?}");
+    let observed: Vec<Observed> = events_with_fault_at(office(), Duration::from_millis(450), crash);
+    assert_eq!(
+        observed.iter().filter(|observed| **observed == Observed::Connected).count(),
+        1,
+        "{observed:?}"
+    );
 }

@@ -92,7 +92,7 @@ fn crashes(journal: &'static str, synchronous: &'static str) -> Vec<String> {
         [(SYNC, &crash), (WRITE, &crash), (SYNC, &tear), (WRITE, &tear)];
     let mut found = Vec::new();
     for (point, fault) in ways {
-        let mut struck = 0;
+        let mut injected = 0;
         for nth in 1.. {
             let trigger = Trigger::Point { host: host(), name: point.into(), nth };
             let faults = vec![PlannedFault { trigger, fault: fault(nth) }];
@@ -100,11 +100,11 @@ fn crashes(journal: &'static str, synchronous: &'static str) -> Vec<String> {
             if run.faults_fired.is_empty() {
                 break;
             }
-            struck += 1;
+            injected += 1;
             let explain = |finding: &holdover::run::Finding| finding.explanation().clone();
             found.extend(run.finding.as_ref().map(explain));
         }
-        assert!(struck > PAYMENTS || point == SYNC, "only {struck} moments at {point}");
+        assert!(injected > PAYMENTS || point == SYNC, "only {injected} moments at {point}");
     }
     found
 }

@@ -21,7 +21,7 @@ use uuid::Uuid;
 
 /// The response or error that a customer received.
 #[derive(Debug, Serialize)]
-struct Told(String);
+struct Reply(String);
 
 /// The service's state. Responses expose the hash map's iteration order.
 #[derive(Clone)]
@@ -72,11 +72,11 @@ async fn customer() {
     let client = reqwest::Client::builder().timeout(Duration::from_millis(300)).build().unwrap();
     for what in ["shoes", "books", "tea"] {
         // Errors are expected under faults, and are emitted so that the digest covers them.
-        let told = match client.post("http://shop/orders").body(what).send().await {
+        let reply = match client.post("http://shop/orders").body(what).send().await {
             Ok(answer) => answer.text().await.unwrap_or_else(|error| format!("{error:?}")),
             Err(error) => format!("{error:?}"),
         };
-        emit(Told(told));
+        emit(Reply(reply));
         sleep(Duration::from_millis(20)).await;
     }
 }

@@ -11,7 +11,7 @@ use serde::Serialize;
 use tokio::time::{sleep, timeout};
 use tokio_postgres::{Client, Error, NoTls};
 
-use super::{runs, struck_by};
+use super::{events_with_fault, runs};
 
 const SCHEMA: &str =
     "CREATE TABLE readers AS SELECT id, 'reader ' || id AS name FROM generate_series(0, 49) id";
@@ -30,7 +30,7 @@ async fn names(client: &Client, ids: impl Iterator<Item = i32>) -> Result<Vec<St
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
-enum Said {
+enum Observed {
     Names,
     Closed,
 }
@@ -56,10 +56,10 @@ fn library() -> Closure {
                         Ok(Ok(names)) => {
                             let own = ids.map(|id| format!("reader {id}"));
                             ensure!("own", names.iter().cloned().eq(own), "{names:?}");
-                            emit(Said::Names);
+                            emit(Observed::Names);
                             break;
                         }
-                        Ok(Err(error)) if error.is_closed() => emit(Said::Closed),
+                        Ok(Err(error)) if error.is_closed() => emit(Observed::Closed),
                         // After a timeout or another error, the connection's state is unknown.
                         _ => client = None,
                     }
@@ -81,6 +81,7 @@ fn a_connection_that_breaks_is_closed() {
     let reset = Fault::Reset { a: "librarian".into(), b: "database".into() };
     // After the startup message and the statement's preparation.
     let trigger = Trigger::BeforePacket { from: "librarian".into(), to: "database".into(), nth: 3 };
-    let said: Vec<Said> = struck_by(library(), PlannedFault { trigger, fault: reset });
-    assert_eq!(said[..2], [Said::Closed, Said::Names]);
+    let observed: Vec<Observed> =
+        events_with_fault(library(), PlannedFault { trigger, fault: reset });
+    assert_eq!(observed[..2], [Observed::Closed, Observed::Names]);
 }

@@ -13,7 +13,7 @@ use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_client::HealthClient;
 use tonic_health::server::health_reporter;
 
-use super::{runs, struck};
+use super::{events_with_fault_at, runs};
 
 const PING_EVERY: Duration = Duration::from_secs(2);
 const PING_TIMEOUT: Duration = Duration::from_secs(1);
@@ -81,7 +81,7 @@ fn keepalive_ends_a_stream_during_a_partition() {
     street().sweep().runs(runs(40)).assert_holds();
     let (a, b) = (vec!["bakery".into()], vec!["neighbour".into()]);
     let apart = Fault::Partition { a, b, for_us: 6_000_000 };
-    let seen: Vec<Seen> = struck(street(), Duration::from_secs(1), apart);
+    let seen: Vec<Seen> = events_with_fault_at(street(), Duration::from_secs(1), apart);
     let gone = seen.iter().find_map(|seen| match seen {
         Seen::Gone { after } => Some(*after),
         Seen::Status(_) => None,

@@ -152,8 +152,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         };
         crate::say(&text);
     } else {
-        let told = if arguments.follow { String::new() } else { words::findings(&outcome) };
-        let text = told + &words::rest(&outcome);
+        let findings_text =
+            if arguments.follow { String::new() } else { words::findings(&outcome) };
+        let text = findings_text + &words::rest(&outcome);
         crate::say(holdover_cli::page().lines(&text).trim_end());
     }
     let first = outcome.report.findings.first();
@@ -231,7 +232,7 @@ fn follow(
     stop: &AtomicBool,
 ) -> Conclusion {
     let (mut troubles, mut pause) = (0, Pause::default());
-    let mut said: BTreeMap<_, u64> = BTreeMap::new();
+    let mut printed_counts: BTreeMap<_, u64> = BTreeMap::new();
     let of = |finding: &Finding| (finding.invariant, finding.verdict == Certainty::Broken);
     let say = |finding: &Finding, citations: &Citations| {
         let cited = Cited { notes, citations };
@@ -249,7 +250,7 @@ fn follow(
         }
         match news {
             Step::Found(finding) => {
-                *said.entry(of(&finding)).or_default() += 1;
+                *printed_counts.entry(of(&finding)).or_default() += 1;
                 say(&finding, audit.citations());
             }
             Step::Refused(place, error) => {
@@ -263,7 +264,7 @@ fn follow(
     let conclusion = audit.conclude();
     // Some findings are only decided at the end.
     for finding in &conclusion.report.findings {
-        match said.get_mut(&of(finding)) {
+        match printed_counts.get_mut(&of(finding)) {
             Some(count @ 1..) => *count -= 1,
             _ => say(finding, &conclusion.citations),
         }

@@ -35,7 +35,7 @@ impl Model {
         }
     }
 
-    fn hear(&mut self, place: Place, fields: &Fields<'_>) {
+    fn record_line(&mut self, place: Place, fields: &Fields<'_>) {
         // Later mismatches would only follow from the first.
         if self.wrong.is_some() {
             return;
@@ -94,7 +94,7 @@ impl<S: Source> Source for Held<S> {
     fn next(&mut self) -> Next<'_> {
         let next = self.log.next();
         if let (Next::Line(line, fields), Some(model)) = (&next, &self.model) {
-            model.borrow_mut().hear(Place { source: self.number, line: *line }, fields);
+            model.borrow_mut().record_line(Place { source: self.number, line: *line }, fields);
         }
         next
     }

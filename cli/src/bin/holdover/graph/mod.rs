@@ -13,7 +13,7 @@ use holdover::report::markup::escaped;
 use holdover_model::check::{Graph, Outlook, State, Step, Verdict};
 
 use layout::Cell;
-use words::{HEADING_WIDTH, heading, label, text, text_width, told};
+use words::{HEADING_WIDTH, describe_step, heading, label, text, text_width};
 
 /// The largest state space that is drawn in full.
 pub(crate) const STATES_MAX: usize = 300;
@@ -188,7 +188,11 @@ impl<'a> Picture<'a> {
         };
         let hue = self.actors.iter().position(|actor| *actor == step.actor).map(hue);
         let hue = hue.filter(|_| !step.is_taken && !breaks).unwrap_or_default();
-        writeln!(out, "<g class=\"{class}\"{hue}><title>{}</title>", escaped(&told(step)))?;
+        writeln!(
+            out,
+            "<g class=\"{class}\"{hue}><title>{}</title>",
+            escaped(&describe_step(step))
+        )?;
         let mut line = curve((from, start), (x, top - 2.0));
         if self.graph.leads_down(step) {
             let bottom = if self.texts[index].is_empty() { top - 2.0 } else { bottom };
@@ -210,11 +214,11 @@ impl<'a> Picture<'a> {
 
     fn state(&self, out: &mut String, index: usize, state: &State) -> fmt::Result {
         let (x, y) = (self.centres[index], self.tops[2 * state.depth] + STATE_HEIGHT / 2.0);
-        let told = match &state.outlook {
+        let describe_step = match &state.outlook {
             Outlook::Broken(violation) | Outlook::Stuck(violation) => violation.to_string(),
             _ => format!("state {index}, depth {}", state.depth),
         };
-        writeln!(out, "<g><title>{}</title>", escaped(&told))?;
+        writeln!(out, "<g><title>{}</title>", escaped(&describe_step))?;
         let label = match &state.outlook {
             Outlook::Broken(_) | Outlook::Stuck(_) => label(state),
             _ => index.to_string(),

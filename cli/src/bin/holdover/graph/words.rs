@@ -27,7 +27,7 @@ pub(super) fn text(graph: &Graph, step: &Step, is_short: bool) -> Vec<String> {
 }
 
 /// A step's tooltip, with the events that it emits.
-pub(super) fn told(step: &Step) -> String {
+pub(super) fn describe_step(step: &Step) -> String {
     let events = step.events.iter().map(|event| format!("\n* {event}"));
     format!("{step}{}", events.collect::<String>())
 }
@@ -74,8 +74,8 @@ pub(super) fn heading(verdict: &Verdict, graph: &Graph, is_crowded: bool) -> Vec
         "Hover over a step to see its events."
     };
     let within = format!("Bounds: {}. {point}", graph.bounds);
-    let says = shows.lines().chain([&*within]).flat_map(|line| wrap(line, HEADING_LETTERS_MAX));
-    [name].into_iter().chain(says).collect()
+    let caption = shows.lines().chain([&*within]).flat_map(|line| wrap(line, HEADING_LETTERS_MAX));
+    [name].into_iter().chain(caption).collect()
 }
 
 /// Estimates the rendered width of a string.

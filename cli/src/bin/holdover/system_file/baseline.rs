@@ -93,7 +93,7 @@ impl Baseline {
 
     /// The `same-result` rules that had nothing to compare.
     pub(super) fn uncompared_rules(&self) -> Vec<&str> {
-        let unheard = self.first.run.heard.iter().filter(|(_, is_heard)| !is_heard);
+        let unheard = self.first.run.heard.iter().filter(|(_, was_received)| !was_received);
         unheard.filter_map(|(entry, _)| entry.strip_suffix(&comparable_output(""))).collect()
     }
 
@@ -106,8 +106,12 @@ impl Baseline {
 
     /// Warns of rules without events, so that a typo does not cost a whole sweep.
     pub(super) fn warning(&self) -> Option<String> {
-        let unheard =
-            self.first.run.heard.iter().filter(|(rule, is_heard)| !is_heard && rule.contains(": "));
+        let unheard = self
+            .first
+            .run
+            .heard
+            .iter()
+            .filter(|(rule, was_received)| !was_received && rule.contains(": "));
         // Comparisons and agents have warnings of their own.
         let unheard = unheard.filter(|(rule, _)| !rule.ends_with(&comparable_output("")));
         let unheard = unheard.filter(|(rule, _)| {

@@ -59,10 +59,10 @@ pub fn of_results(results: &Results) -> String {
 
 fn summary(page: &mut String, results: &Results) {
     let Results { definition: sweep, counts, wall, failures, .. } = results;
-    let (runs, events, struck) = (counts.runs, counts.events, counts.runs_with_faults);
+    let (runs, events, injected) = (counts.runs, counts.events, counts.runs_with_faults);
     let _ = writeln!(
         page,
-        "<p>{} in {:.1} s ({:.0} per second): {struck} with faults, {} failed. {} checked.</p>",
+        "<p>{} in {:.1} s ({:.0} per second): {injected} with faults, {} failed. {} checked.</p>",
         counted(runs, "run"),
         wall.as_secs_f64(),
         results.runs_per_second(),
@@ -229,8 +229,8 @@ fn faults(page: &mut String, results: &Results) {
         }
         page.push_str("</tbody></table>\n");
     }
-    let struck: Vec<_> = results.counts.faults.of_names().map(|(kind, _)| kind).collect();
-    let missed = FaultName::all().filter(|kind| !struck.contains(kind));
+    let injected: Vec<_> = results.counts.faults.of_names().map(|(kind, _)| kind).collect();
+    let missed = FaultName::all().filter(|kind| !injected.contains(kind));
     let (never, promised): (Vec<_>, Vec<_>) =
         missed.partition(|kind| results.definition.allowed_faults.contains(kind));
     listed(page, "Never injected", never.iter().map(|kind| kind.name()));

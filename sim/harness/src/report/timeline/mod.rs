@@ -238,8 +238,8 @@ impl<'a> Lanes<'a> {
             if moment.hosts.contains(host) {
                 return moment.mark;
             }
-            let mut spans = self.spans.iter().filter(|(struck, from_ns, until_ns, _)| {
-                struck == host && (*from_ns..*until_ns).contains(&moment.at_ns)
+            let mut spans = self.spans.iter().filter(|(target, from_ns, until_ns, _)| {
+                target == host && (*from_ns..*until_ns).contains(&moment.at_ns)
             });
             spans.next().map_or('.', |(.., mark)| *mark)
         };
@@ -321,7 +321,7 @@ mod tests {
     struct Sold(u64);
 
     /// The timeline of three sales, with a fault at the second, and one bystander.
-    fn told(fault: Fault, page: Page) -> String {
+    fn timeline_with(fault: Fault, page: Page) -> String {
         let system = AnySystem::from(crate::system("shop", |world| {
             world.client("buyer", || async {
                 for number in 1..=3 {
@@ -344,7 +344,8 @@ mod tests {
 
     #[test]
     fn a_fault_appears_after_its_triggering_event() {
-        let timeline = told(Fault::ClockStep { host: "buyer".into(), by_us: 1 }, Page::default());
+        let timeline =
+            timeline_with(Fault::ClockStep { host: "buyer".into(), by_us: 1 }, Page::default());
         let place = |part| timeline.find(part).unwrap_or_else(|| panic!("{part}: {timeline}"));
         assert!(
             place("Sold(2)") < place("FAULT") && place("FAULT") < place("Sold(3)"),
@@ -355,7 +356,7 @@ mod tests {
     #[test]
     fn lanes_mark_frozen_hosts() {
         let freeze = Fault::Freeze { host: "buyer".into(), for_us: 9_000 };
-        let timeline = told(freeze, Page::default());
+        let timeline = timeline_with(freeze, Page::default());
         let lanes: Vec<_> = timeline.lines().skip(1).map(|line| &line[17..19]).collect();
         assert_eq!(lanes, ["*.", "o.", "x.", "=o", "o."], "{timeline}");
     }
@@ -363,12 +364,12 @@ mod tests {
     #[test]
     fn no_line_is_wider_than_the_page_and_text_stays_in_its_column() {
         let freeze = || Fault::Freeze { host: "buyer".into(), for_us: 9_000 };
-        let plain = told(freeze(), Page { columns: 60, has_colours: false });
+        let plain = timeline_with(freeze(), Page { columns: 60, has_colours: false });
         assert!(plain.lines().all(|line| line.chars().count() <= 60), "{plain}");
         let text = plain.lines().find_map(|line| line.find("\"all")).unwrap();
         let next = plain.lines().skip_while(|line| !line.contains("\"all")).nth(1).unwrap();
         assert_eq!(next.find(|c: char| c != ' '), Some(text), "{plain}");
-        let coloured = told(freeze(), Page { columns: 60, has_colours: true });
+        let coloured = timeline_with(freeze(), Page { columns: 60, has_colours: true });
         assert!(coloured.contains("\u{1b}[33m"), "a fault has its colour: {coloured}");
     }
 
@@ -382,8 +383,8 @@ mod tests {
             world.client("buyer", || async { holdover_engine::emit(Sold { loaves: 2 }) });
         });
         let run = run(&shop.into(), &quiet(().into()))?;
-        let told = timeline::of(&run, &[], Page::default());
-        assert_eq!(told, "       0.000 ms  o  buyer  Sold { loaves: 2 }\n");
+        let timeline_with = timeline::of(&run, &[], Page::default());
+        assert_eq!(timeline_with, "       0.000 ms  o  buyer  Sold { loaves: 2 }\n");
         Ok(())
     }
 

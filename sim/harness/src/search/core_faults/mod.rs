@@ -118,7 +118,7 @@ impl CoreFaults {
 
     /// The plan of a core fault. Sweeps with different first seeds choose different scenarios.
     pub(super) fn plan(&self, index: u64, first_seed: u64) -> Plan {
-        let place = |number: u64| usize::try_from(number).expect("it is below a length");
+        let place = |number: u64| usize::try_from(number).expect("an index fits in usize");
         let options = &self.cells[place(index)];
         let (scenario, cell) =
             &options[place(index.wrapping_add(first_seed) % options.len() as u64)];

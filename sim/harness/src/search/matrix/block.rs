@@ -72,9 +72,9 @@ impl Block {
         let other = self.pairs_up_to.partition_point(|pairs| *pairs <= number);
         let before = other.checked_sub(1).map_or(0, |last| self.pairs_up_to[last]);
         let is_elsewhere = |one: &usize| self.faults[*one].0 != self.faults[other].0;
-        let place = usize::try_from(number - before).expect("it is below a length");
+        let place = usize::try_from(number - before).expect("an index fits in usize");
         let one = (0..other).filter(is_elsewhere).nth(place);
-        [one.expect("so many were counted"), other]
+        [one.expect("the index is below the count"), other]
     }
 
     fn plan_with(&self, faults: &[usize]) -> Plan {

@@ -48,7 +48,7 @@ pub(crate) struct Recorder {
 struct Seen {
     output: Output,
     outages: Vec<Outage>,
-    struck: Vec<(u64, Fault)>,
+    injected: Vec<(u64, Fault)>,
     ended: Vec<(u64, Fault)>,
     /// The host and status of an exit whose outage is about to begin.
     exit: Option<(String, i32)>,
@@ -73,7 +73,7 @@ impl Recorder {
 
     /// Takes the observations so far.
     pub(crate) fn take_history(&self, run: &Run, labels: &Labels) -> History {
-        let Seen { output, outages, struck, mut ended, listeners: mut servers, programs, .. } =
+        let Seen { output, outages, injected, mut ended, listeners: mut servers, programs, .. } =
             std::mem::take(&mut *self.seen.lock().expect("the lock is never poisoned"));
         let mut calls = self.capture.calls(labels);
         // Rust code describes its own protocols better, with events and message kinds.
@@ -90,7 +90,8 @@ impl Recorder {
             if let Some(index) = own {
                 return ended.remove(index).0;
             }
-            if Effect::of(fault) == Effect::Message || !struck.contains(&(*at_ns, fault.clone())) {
+            if Effect::of(fault) == Effect::Message || !injected.contains(&(*at_ns, fault.clone()))
+            {
                 return *at_ns;
             }
             // The engine reports no end for a termination, or for a fault that ends with its process.
@@ -134,7 +135,7 @@ impl Seen {
                     self.exit = Some((host.into(), *status));
                 }
             }
-            Sight::Struck { at_ns, fault } => self.struck.push((at_ns, fault.clone())),
+            Sight::Struck { at_ns, fault } => self.injected.push((at_ns, fault.clone())),
             Sight::Ended { at_ns, fault } => self.ended.push((at_ns, fault.clone())),
             _ => {}
         }

@@ -303,8 +303,9 @@ impl Ranking<'_> {
             }
             *count += 1;
             // A fault's row already says that the host stops.
-            let is_struck = self.run.faults_fired.iter().any(|fired| fired.at_ns == outage.down_ns);
-            if outage.status.is_some() || !is_struck {
+            let is_injected =
+                self.run.faults_fired.iter().any(|fired| fired.at_ns == outage.down_ns);
+            if outage.status.is_some() || !is_injected {
                 self.add(Entry::Exit(index), outage.down_ns..=outage.down_ns, 8);
             }
             if let Some(up_ns) = outage.up_ns {

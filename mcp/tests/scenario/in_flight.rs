@@ -17,7 +17,9 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use super::{Told, connect, connect_stream, emitted, order_of, pay_within, payment, told};
+use super::{
+    ShopEvent, connect, connect_stream, emitted, order_of, pay_within, payment, shop_events,
+};
 
 /// A server that forwards payments to a slow bank.
 struct Cashier;
@@ -41,8 +43,8 @@ impl ServerHandler for Cashier {
         tokio::select! {
             biased;
             () = context.ct.cancelled() => {
-                emit(Told::Cancelled { order });
-                Err(ErrorData::internal_error("nobody waits", None))
+                emit(ShopEvent::Cancelled { order });
+                Err(ErrorData::internal_error("the call was cancelled", None))
             }
             _ = paid => Ok(CallToolResult::structured(json!({ "paid": order })).into()),
         }
@@ -55,7 +57,7 @@ async fn bank() {
         let mut order = [0; 100];
         let length = stream.read(&mut order).await.unwrap();
         sleep(Duration::from_millis(200)).await;
-        emit(Told::Paid { order: String::from_utf8_lossy(&order[..length]).into_owned() });
+        emit(ShopEvent::Paid { order: String::from_utf8_lossy(&order[..length]).into_owned() });
         let _ = stream.write_u8(1).await;
     }
 }
@@ -86,16 +88,16 @@ fn given_up(on_stream: bool) -> Closure {
 #[test]
 fn a_cancelled_call_still_takes_effect() {
     let order = || "shoes".to_owned();
-    let goes = [
-        Told::Unknown { order: order() },
-        Told::Cancelled { order: order() },
-        Told::Paid { order: order() },
+    let expected = [
+        ShopEvent::Unknown { order: order() },
+        ShopEvent::Cancelled { order: order() },
+        ShopEvent::Paid { order: order() },
     ];
-    assert_eq!(told(given_up(true), None), goes, "by a notification");
-    assert_eq!(told(given_up(false), None), goes, "by the end of the response");
+    assert_eq!(shop_events(given_up(true), None), expected, "by a notification");
+    assert_eq!(shop_events(given_up(false), None), expected, "by the end of the response");
 }
 
-/// A tool that takes 2.1 seconds, and reports progress every 300 ms if the order is `told`.
+/// A tool that takes 2.1 seconds, and reports progress every 300 ms if the order is `tracked`.
 struct Slow;
 
 impl ServerHandler for Slow {
@@ -112,7 +114,7 @@ impl ServerHandler for Slow {
         let token = context.meta.get_progress_token().expect("the SDK sends a progress token");
         for step in 1..8_u8 {
             sleep(Duration::from_millis(300)).await;
-            if order == "told" {
+            if order == "tracked" {
                 let progress = ProgressNotificationParam::new(token.clone(), step.into());
                 let _ = context.peer.notify_progress(progress).await;
             }
@@ -156,6 +158,6 @@ fn progress_notifications_extend_the_timeout() {
         assert!(waited[0].ping_ms < 100, "{waited:?}");
         waited[0].is_answered
     };
-    assert!(waited("told"));
+    assert!(waited("tracked"));
     assert!(!waited("silent"));
 }
