@@ -85,6 +85,10 @@ fn office() -> Closure {
                         } else {
                             Observed::Nothing
                         });
+                        if client.is_none() {
+                            // Without a pause, a long outage takes thousands of attempts.
+                            sleep(Duration::from_millis(500)).await;
+                        }
                         continue;
                     };
                     if let Some(answer) = double(open, number).await {
