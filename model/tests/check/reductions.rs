@@ -112,18 +112,18 @@ fn state_counts_for_combined_faults() {
     let one = Bounds { operations: 1, attempts_max: 2, ..Bounds::default() };
     let both = |bounds: &Bounds, a, b| bounds.clone().with(a, 1).with(b, 1);
     let bounds = [
-        (both(&one, Budget::WorkerCrashes, Budget::Duplications), 3656),
+        (both(&one, Budget::WorkerCrashes, Budget::Duplications), 6069),
         (both(&one, Budget::Takeovers, Budget::SupervisorCrashes), 371),
         (both(&one, Budget::Retries, Budget::AgentCrashes), 2045),
         (both(&one, Budget::Retries, Budget::Revocations), 2037),
         (both(&one, Budget::Takeovers, Budget::Revocations), 532),
-        (both(&one, Budget::SupervisorCrashes, Budget::Duplications), 1430),
+        (both(&one, Budget::SupervisorCrashes, Budget::Duplications), 2258),
         (both(&two, Budget::Expiries, Budget::DestinationCrashes), 2703),
         (both(&two, Budget::SupervisorCrashes, Budget::Restores), 3874),
         (both(&free, Budget::WorkerCrashes, Budget::LedgerCrashes), 1901),
         (free.clone().with(Budget::WorkerCrashes, 2), 961),
         (free.with(Budget::Takeovers, 1), 677),
-        (two.clone().with(Budget::Resends, 1), 5879),
+        (two.clone().with(Budget::Resends, 1), 8068),
         (two.clone().with(Budget::Retries, 1), 1332),
         (two.with(Budget::Renewals, 1), 1207),
         (one.clone().with(Budget::Restores, 1), 405),
