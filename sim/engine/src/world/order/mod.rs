@@ -75,3 +75,24 @@ pub(super) trait Strategy {
     /// Samples the latency of a packet.
     fn latency_ns(&mut self, sent: Sent, link: &mut Link, profile: LinkProfile) -> u64;
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_delay_does_not_spread_to_other_links() {
+        let profile = LinkProfile { latency_us_min: 1_000, latency_us_max: 11_000 };
+        for order in [Order::Uniform, Order::Priority { depth: 1 }, Order::Race] {
+            let mut strategy = order.strategy(Seed(1));
+            let (mut delayed, mut healthy) = (Link::default(), Link::default());
+            delayed.extra_ns = 50_000_000_000;
+            for at_ns in (0..100).map(|number| number * 1_000_000) {
+                strategy.latency_ns(Sent { at_ns, from: 0, to: 2 }, &mut delayed, profile);
+                let sent = Sent { at_ns, from: 1, to: 2 };
+                let latency_us = strategy.latency_ns(sent, &mut healthy, profile) / 1_000;
+                assert!((1_000..=11_000).contains(&latency_us), "{order}: {latency_us} us");
+            }
+        }
+    }
+}

@@ -7,7 +7,8 @@
 //!
 //! Two packets race if they are in flight from different hosts to the same one. An in-flight packet
 //! cannot be rescheduled here, so the rank is sampled on sending: uniformly, as far as the link's
-//! order and the latency range allow.
+//! order and the latency range allow. A packet that a fault has delayed beyond that range is no
+//! rival, or the delay would spread to healthy links.
 
 use std::collections::BTreeMap;
 
@@ -16,6 +17,9 @@ use rand_chacha::ChaCha8Rng;
 use super::{LinkProfile, Sent, Strategy};
 use crate::random::{Seed, between};
 use crate::world::link::Link;
+
+/// Ranking can put a packet some nanoseconds past the latency range.
+const OVERSHOOT_NS: u64 = 1_000;
 
 pub(super) struct Race {
     random: ChaCha8Rng,
@@ -34,6 +38,7 @@ impl Race {
 impl Strategy for Race {
     fn latency_ns(&mut self, sent: Sent, link: &mut Link, profile: LinkProfile) -> u64 {
         let earliest_ns = sent.at_ns + profile.latency_us_min.saturating_mul(1_000);
+        let latest_ns = sent.at_ns + profile.latency_us_max.saturating_mul(1_000) + OVERSHOOT_NS;
         let Self { random, in_flight, racing } = self;
         let in_flight = in_flight.entry(sent.to).or_default();
         in_flight.retain(|(at_ns, _)| *at_ns > sent.at_ns);
@@ -41,7 +46,9 @@ impl Strategy for Race {
         racing.extend(
             in_flight
                 .iter()
-                .filter(|(at_ns, from)| *from != sent.from && *at_ns > earliest_ns)
+                .filter(|(at_ns, from)| {
+                    *from != sent.from && earliest_ns < *at_ns && *at_ns < latest_ns
+                })
                 .map(|(at_ns, _)| *at_ns),
         );
         racing.sort_unstable();
