@@ -1,8 +1,8 @@
 //! The merge of all sources, and the routing of each line to its operation and resource.
 //!
 //! The next line is the one with the lowest `order` or the earliest time, so that related lines
-//! meet and few have to be stored. The merge order is not evidence: a wrong clock only costs
-//! memory.
+//! meet and few have to be stored. The merge order is not evidence: a wrong clock costs memory, and
+//! can leave a finding undetermined.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

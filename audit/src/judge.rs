@@ -51,9 +51,15 @@ fn in_all_orders(lines: &[Line], asked: &[InvariantId], claims: Claims) -> Vec<J
     let mut found = check(&orders.lenient);
     let Some(strict) = &orders.strict else { return found };
     let mut strict = check(strict);
-    // A violation that only a missing line causes confirms no other violation, and hides none.
+    // A violation that only a missing line causes confirms no other violation, and hides none. Nor
+    // does a late reconcile confirm a denied effect: an order in between may have neither.
     let class = |one: &Judged| {
-        (one.invariant(), one.support(lines).excuses().first().map(|excuse| excuse.need))
+        let support = one.support(lines);
+        (
+            one.invariant(),
+            support.excuses().first().map(|excuse| excuse.need),
+            support.denies_effect(),
+        )
     };
     let strict_classes: Vec<_> = strict.iter().map(class).collect();
     let lenient_classes: Vec<_> = found.iter().map(class).collect();

@@ -85,6 +85,19 @@ impl Support<'_> {
         }
     }
 
+    /// Returns whether the violation is a reported failure of an operation that took effect.
+    pub(crate) fn denies_effect(&self) -> bool {
+        use OperationStatus::{FailedBeforeEffect, NeverSent};
+        self.invariant == InvariantId::UnknownStaysUnknown
+            && match &self.line.event {
+                Event::StatusChanged { to: FailedBeforeEffect | NeverSent, .. } => {
+                    self.earlier().any(|line| self.is_own(&line.event, EventKind::EffectCommitted))
+                }
+                Event::EffectCommitted { .. } | Event::IntentAnswered { .. } => true,
+                _ => false,
+            }
+    }
+
     /// Returns the kind of line whose absence is the whole violation.
     pub(crate) fn missing_line(&self) -> Option<EventKind> {
         let has_own = |kind| self.has(|event| self.is_own(event, kind));
@@ -117,15 +130,8 @@ impl Support<'_> {
             }
             (
                 InvariantId::UnknownStaysUnknown,
-                Event::StatusChanged { from: OperationStatus::Unknown, to, .. },
-            ) => {
-                let denies_effect =
-                    matches!(to, OperationStatus::FailedBeforeEffect | OperationStatus::NeverSent)
-                        && self
-                            .earlier()
-                            .any(|line| self.is_own(&line.event, EventKind::EffectCommitted));
-                (denies_effect || has_own(EventKind::Reconciled), EventKind::Reconciled)
-            }
+                Event::StatusChanged { from: OperationStatus::Unknown, .. },
+            ) => (self.denies_effect() || has_own(EventKind::Reconciled), EventKind::Reconciled),
             _ => return None,
         };
         (!is_there).then_some(kind)

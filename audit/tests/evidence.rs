@@ -78,6 +78,24 @@ fn writes_logged_by_different_hosts_are_ordered_by_their_versions() {
     assert_eq!(verdict(log("", "")), "undetermined");
 }
 
+/// No line says which attempt the effect belongs to.
+#[test]
+fn an_effect_may_belong_to_the_attempt_after_a_failure() {
+    let ledger = |statuses: &[&str]| {
+        let change = |pair: &[&str]| {
+            let (from, to) = (pair[0], pair[1]);
+            format!("event=status-changed host=ledger operation_id=op-1 from={from} to={to}\n")
+        };
+        statuses.windows(2).map(change).collect::<Vec<_>>().concat()
+    };
+    let destination = "event=reconciled host=store operation_id=op-1 committed=false\n".to_owned()
+        + &effect(1, 41, "host=store");
+    let failed = ["prepared", "dispatched", "unknown", "failed_before_effect"];
+    let retried = [&failed[..], &["dispatched", "committed"]].concat();
+    assert_eq!(verdict(ledger(&failed) + &destination), "unknown-stays-unknown");
+    assert_eq!(verdict(ledger(&retried) + &destination), "undetermined");
+}
+
 #[test]
 fn two_workers_cannot_share_an_epoch() {
     let log = effect(1, 41, "") + &effect(2, 41, "");

@@ -45,8 +45,16 @@ enum Layout {
     Concatenated,
 }
 
-/// The logs of a run, with or without a global order.
-fn log(run: &Run, has_order: bool, layout: Layout) -> Vec<File> {
+/// The field that relates the lines of different hosts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Stamp {
+    Order,
+    Time,
+    None,
+}
+
+/// The logs of a run.
+fn log(run: &Run, stamp: Stamp, layout: Layout) -> Vec<File> {
     let mut hosts: BTreeMap<&str, File> = BTreeMap::new();
     let mut all = File::default();
     for (number, record) in run.records.iter().enumerate() {
@@ -54,8 +62,10 @@ fn log(run: &Run, has_order: bool, layout: Layout) -> Vec<File> {
         let mut fields = Fields::from(event);
         fields.set(Field::Host, &*record.host);
         fields.set(Field::Number, number as u64);
-        if has_order {
-            fields.set(Field::Order, number as u64);
+        match stamp {
+            Stamp::Order => fields.set(Field::Order, number as u64),
+            Stamp::Time => fields.set(Field::AtNs, record.at_ns),
+            Stamp::None => {}
         }
         let line = serde_json::to_string(&fields).expect("fields can be written");
         all.lines.push(line.clone());
@@ -140,38 +150,43 @@ fn a_violation_in_a_run_is_found_in_its_log() {
         let design = &truth.design;
         // A run that breaks another rule ends there.
         let is_at_rest = truth.finding == InvariantId::EveryOperationSettles.as_str();
-        let mut verdict = |has_order, layout, has_waits: bool| {
-            let audited = Audit::new(design, log(&run, has_order, layout));
+        let mut verdict = |stamp, layout, has_waits: bool| {
+            let audited = Audit::new(design, log(&run, stamp, layout));
             let audited = if is_at_rest { audited.ending_at_rest() } else { audited };
             let audited = if has_waits { audited.waiting_as_in(design) } else { audited };
             let report = audit(audited);
             let detection = detection(&truth, &report);
-            *counts.entry((has_order, has_waits, detection)).or_default() += 1;
+            *counts.entry((stamp, has_waits, detection)).or_default() += 1;
             (detection, report.broken, report.undetermined)
         };
-        let (ordered, ..) = verdict(true, Layout::ByHost, false);
+        let (ordered, ..) = verdict(Stamp::Order, Layout::ByHost, false);
         if ordered == Detection::Undetermined {
             undetermined.push(design.name.clone());
         }
-        let unordered = verdict(false, Layout::ByHost, false);
+        let unordered = verdict(Stamp::None, Layout::ByHost, false);
         for layout in [Layout::Together, Layout::Concatenated] {
-            assert_eq!(verdict(false, layout, false), unordered, "{}: {layout:?}", design.name);
+            assert_eq!(
+                verdict(Stamp::None, layout, false),
+                unordered,
+                "{}: {layout:?}",
+                design.name
+            );
         }
-        verdict(false, Layout::ByHost, true);
+        verdict(Stamp::None, Layout::ByHost, true);
     }
-    println!("by (has order, has waits, result): {counts:#?}");
+    println!("by (stamp, has waits, result): {counts:#?}");
     // These runs end before any event of the kind that could clear them, so their logs look like
     // those of a safe system that does not log that kind.
     assert_eq!(undetermined, ["renewal-thread", "timeout-means-done"]);
     let count = |key| counts.get(&key).copied().unwrap_or_default();
     assert_eq!(
-        count((true, false, Detection::NotLogged)),
+        count((Stamp::Order, false, Detection::NotLogged)),
         2,
         "key-after-effect, before its first claim, and orphan-without-heartbeat, before its first answer"
     );
-    let certain = count((false, true, Detection::Broken));
+    let certain = count((Stamp::None, true, Detection::Broken));
     assert!(
-        certain > 2 * count((false, true, Detection::Undetermined)),
+        certain > 2 * count((Stamp::None, true, Detection::Undetermined)),
         "most are certain: {counts:?}"
     );
 }
@@ -185,14 +200,22 @@ fn the_log_of_a_safe_run_has_no_violation() {
         for seed in 0..seeds {
             let run = sweep.run_seed(Seed(seed));
             assert_eq!(run.finding, None, "{}, seed {seed}", design.name);
-            let files = |has_order| log(&run, has_order, Layout::ByHost);
+            let files = |stamp| log(&run, stamp, Layout::ByHost);
             let about = format!("{}, seed {seed}", design.name);
-            let ordered = audit(Audit::new(&design, files(true)).ending_at_rest());
+            let ordered = audit(Audit::new(&design, files(Stamp::Order)).ending_at_rest());
             assert!(ordered.is_clean(), "{about}: {ordered:?}");
-            let unordered = audit(Audit::new(&design, files(false)));
+            let unordered = audit(Audit::new(&design, files(Stamp::None)));
             assert!(unordered.broken.is_empty(), "{about}: {unordered:?}");
-            let waiting = audit(Audit::new(&design, files(false)).waiting_as_in(&design));
-            assert!(waiting.is_clean(), "{about}: {waiting:?}");
+            let waiting = |stamp| audit(Audit::new(&design, files(stamp)).waiting_as_in(&design));
+            let (timed, untimed) = (waiting(Stamp::Time), waiting(Stamp::None));
+            assert!(timed.is_clean(), "{about}: {timed:?}");
+            // Files without times are read one after another, so a write may leave its resource's
+            // window before the fence that orders it is read.
+            assert!(untimed.broken.is_empty(), "{about}: {untimed:?}");
+            assert!(
+                untimed.undetermined.keys().all(|rule| *rule == InvariantId::NoStaleEffect),
+                "{about}: {untimed:?}"
+            );
         }
     }
 }
