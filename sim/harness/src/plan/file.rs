@@ -3,6 +3,8 @@
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
+use std::process;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::PlanError;
 
@@ -33,23 +35,83 @@ pub(super) fn overwrite(path: &Path, text: &str) -> Result<(), PlanError> {
     check_size(text.len()).and_then(|()| fs::write(path, text)).map_err(at(path))
 }
 
-/// Writes `text` to the first of `STEM.toml`, `STEM-2.toml` and so on that is free or identical.
+/// The path `STEM.toml` for number 1, `STEM-2.toml` for number 2, and so on.
+fn numbered(folder: &Path, stem: &str, number: u64) -> PathBuf {
+    folder.join(if number == 1 { format!("{stem}.toml") } else { format!("{stem}-{number}.toml") })
+}
+
+fn contains(path: &Path, text: &str) -> bool {
+    read(path).is_ok_and(|existing| existing == text)
+}
+
+/// Writes `text` to the first numbered path that is free or identical.
 pub(super) fn create(folder: &Path, stem: &str, text: &str) -> Result<PathBuf, PlanError> {
-    let mut path = folder.join(format!("{stem}.toml"));
-    // A file that cannot be loaded would block every later sweep of this corpus.
-    check_size(text.len()).map_err(at(&path))?;
-    fs::create_dir_all(folder).map_err(at(folder))?;
     let mut number = 1;
+    // A file that cannot be loaded would block every later sweep of this corpus.
+    check_size(text.len()).map_err(at(&numbered(folder, stem, number)))?;
+    fs::create_dir_all(folder).map_err(at(folder))?;
     loop {
+        let path = numbered(folder, stem, number);
         match File::create_new(&path).and_then(|mut file| file.write_all(text.as_bytes())) {
             Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(at(&path)(error)),
-            Err(_) if !read(&path).is_ok_and(|existing| existing == text) => number += 1,
+            Err(_) if !contains(&path, text) => number += 1,
             _ => return Ok(path),
         }
-        path = folder.join(format!("{stem}-{number}.toml"));
     }
+}
+
+/// Like [`create`], but takes the place of the file `old` if that still contains `old_text`.
+///
+/// Other sweeps may share the folder and print its paths, so no other file is moved or removed.
+pub(super) fn supersede(
+    (old, old_text): (&Path, &str),
+    folder: &Path,
+    stem: &str,
+    text: &str,
+) -> Result<PathBuf, PlanError> {
+    static WRITES: AtomicU64 = AtomicU64::new(0);
+    if !contains(old, old_text) {
+        return create(folder, stem, text);
+    }
+    let paths = (1..).map(|number| numbered(folder, stem, number));
+    if let Some(same) = paths.take_while(|path| path.exists()).find(|path| contains(path, text)) {
+        if same != old {
+            // A leftover plan does no harm.
+            let _ = fs::remove_file(old);
+        }
+        return Ok(same);
+    }
+    // The rename keeps the old plan intact if the write fails.
+    let write = WRITES.fetch_add(1, Ordering::Relaxed);
+    let partial = old.with_extension(format!("partial-{}-{write}", process::id()));
+    overwrite(&partial, text)
+        .and_then(|()| fs::rename(&partial, old).map_err(at(old)))
+        .inspect_err(|_| drop(fs::remove_file(&partial)))?;
+    Ok(old.into())
 }
 
 fn at(path: &Path) -> impl Fn(io::Error) -> PlanError {
     |error| PlanError::File { file: path.display().to_string(), error }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Three sweeps save the same unshrunk plan, and then replace it one after another.
+    #[test]
+    fn sweeps_that_share_a_folder_keep_each_others_plans() {
+        let folder = tempfile::tempdir().unwrap();
+        let folder = folder.path();
+        let unshrunk = create(folder, "shop", "long").unwrap();
+        let finals = ["short", "short", "other"];
+        let paths =
+            finals.map(|text| supersede((&unshrunk, "long"), folder, "shop", text).unwrap());
+        assert_eq!(paths.each_ref().map(|path| read(path).unwrap()), finals);
+        assert_eq!((&paths[0], &paths[1]), (&unshrunk, &unshrunk));
+
+        let repeated = create(folder, "shop", "long").unwrap();
+        assert_eq!(supersede((&repeated, "long"), folder, "shop", "short").unwrap(), unshrunk);
+        assert_eq!(fs::read_dir(folder).unwrap().count(), 2);
+    }
 }

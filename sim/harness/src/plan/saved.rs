@@ -162,9 +162,21 @@ impl SavedPlan {
     ///
     /// Fails if the file cannot be written or would be too large to load.
     pub fn save(&self, folder: &Path) -> Result<PathBuf, PlanError> {
+        file::create(folder, &self.stem(), &self.to_toml())
+    }
+
+    /// Like [`save`](Self::save), but takes the place of an `old` file if it still has its text.
+    pub(crate) fn supersede(
+        &self,
+        old: (&Path, &str),
+        folder: &Path,
+    ) -> Result<PathBuf, PlanError> {
+        file::supersede(old, folder, &self.stem(), &self.to_toml())
+    }
+
+    fn stem(&self) -> String {
         let Self { system, plan, expected, .. } = self;
-        let stem = format!("{}-{}-{}", file_stem(system), file_stem(&expected.finding), plan.seed);
-        file::create(folder, &stem, &self.to_toml())
+        format!("{}-{}-{}", file_stem(system), file_stem(&expected.finding), plan.seed)
     }
 
     /// Returns whether the plan was read from a file without an `[expected]` table.

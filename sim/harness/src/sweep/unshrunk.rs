@@ -58,19 +58,17 @@ impl UnshrunkPlans {
     ///
     /// Fails if the plan cannot be written. The unshrunk one then remains.
     pub fn replace(&mut self, saved: &SavedPlan) -> Result<PathBuf, PlanError> {
-        let file = saved.save(&self.folder)?;
-        let mut same =
-            self.remaining.extract_if(.., |one| one.class.finding == saved.expected.finding);
-        let Some(unshrunk) = same.next().and_then(|record| record.file) else { return Ok(file) };
-        if unshrunk == file || self.earlier_files.contains(&unshrunk) {
-            return Ok(file);
-        }
-        // The path that was printed stays valid, unless an earlier sweep has saved the same plan.
-        if !self.earlier_files.contains(&file) && fs::rename(&file, &unshrunk).is_ok() {
-            return Ok(unshrunk);
-        }
-        // A leftover plan does no harm.
-        let _ = fs::remove_file(unshrunk);
+        let is_same = |one: &ClassRecord| one.class.finding == saved.expected.finding;
+        let Some(index) = self.remaining.iter().position(is_same) else {
+            return saved.save(&self.folder);
+        };
+        let ClassRecord { file, plan, .. } = &self.remaining[index];
+        let file = match file.as_ref().filter(|file| !self.earlier_files.contains(*file)) {
+            // The path that was printed stays valid, unless another sweep has saved the same plan.
+            Some(unshrunk) => saved.supersede((unshrunk, plan), &self.folder)?,
+            None => saved.save(&self.folder)?,
+        };
+        self.remaining.remove(index);
         Ok(file)
     }
 
