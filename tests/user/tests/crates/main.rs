@@ -2,15 +2,13 @@
 //!
 //! The tests share one binary, because linking takes longer than running them.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use holdover::fault::{Fault, FaultKind, PlannedFault, Trigger};
 use holdover::plan::Plan;
 use holdover::run::run;
-use holdover::search::{Observed, quiet};
-use holdover::sweep::Sweep;
-use holdover::system::{AnySystem, Closure, System};
+use holdover::search::quiet;
+use holdover::system::{AnySystem, Closure, Environment};
 use holdover_unchanged as _;
 
 mod axum;
@@ -31,22 +29,11 @@ fn runs(runs: u64) -> u64 {
 }
 
 /// Sweeps a system whose client `buyer` has deadlines.
-///
-/// A client that is throttled just as its timeout fires does miss its deadline. The default search
-/// reaches that case, so it exempts the client. The first sweep allows throttling, with fewer kinds
-/// of fault and unadapted durations; it always has 60 runs, because a longer one reaches the case.
 fn assert_meets_deadlines(system: Closure) {
-    use FaultKind::{
-        DnsDelay, DnsFailure, Kill, ShortReads, ShortWrites, Suspend, Terminate, Throttle,
-    };
-
-    let assumed = System::environment(&system);
-    let omitted = [Kill, Terminate, Suspend, ShortReads, ShortWrites, DnsFailure, DnsDelay];
-    let basic = AnySystem::from(system.clone().environment(assumed.clone().without(omitted)));
-    let observed = Observed::new(&basic).unwrap();
-    let profile = observed.profile();
-    Sweep::guided(basic, Arc::new(observed), profile).runs(60).assert_holds();
-    system.environment(assumed.never("buyer", [Throttle])).sweep().runs(runs(60)).assert_holds();
+    // A client that is not running when its timeout fires cannot meet its deadline.
+    let environment =
+        Environment::default().never("buyer", [FaultKind::Freeze, FaultKind::Throttle]);
+    system.environment(environment).sweep().runs(runs(120)).assert_holds();
 }
 
 /// The events of a run with a single fault at time `at`.

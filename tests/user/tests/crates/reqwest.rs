@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use axum::Router;
 use axum::routing::get;
 use holdover::emit;
-use holdover::fault::{Fault, FaultKind};
+use holdover::fault::Fault;
 use holdover::prelude::*;
 use holdover::system::Closure;
 use reqwest::{Client, ClientBuilder};
@@ -88,9 +88,5 @@ fn timeouts_fire_on_time_under_faults() {
             holds(!is_late, || format!("{answer:?}"))
         })
     };
-    let system = shop(10, |client| client)
-        .rule(on_time)
-        // A frozen client cannot meet its deadline.
-        .environment(Environment::default().never("buyer", [FaultKind::Freeze]));
-    assert_meets_deadlines(system);
+    assert_meets_deadlines(shop(10, |client| client).rule(on_time));
 }

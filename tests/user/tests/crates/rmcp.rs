@@ -80,12 +80,10 @@ fn office() -> Closure {
                 loop {
                     let Some(open) = &client else {
                         client = connect().await;
-                        emit(if client.is_some() {
-                            Observed::Connected
+                        if client.is_some() {
+                            emit(Observed::Connected);
                         } else {
-                            Observed::Nothing
-                        });
-                        if client.is_none() {
+                            emit(Observed::Nothing);
                             // Without a pause, a long outage takes thousands of attempts.
                             sleep(Duration::from_millis(500)).await;
                         }

@@ -5,7 +5,6 @@ use std::time::Duration;
 use axum::Router;
 use axum::extract::Path;
 use axum::routing::post;
-use holdover::fault::FaultKind;
 use holdover::prelude::*;
 use holdover::system::Closure;
 use reqwest::{Client, Method, Request, Response};
@@ -66,8 +65,6 @@ fn shop() -> Closure {
             }
         });
     })
-    // A frozen client cannot meet its deadline.
-    .environment(Environment::default().never("buyer", [FaultKind::Freeze]))
 }
 
 /// The rule that each order is paid at most `times` times.
