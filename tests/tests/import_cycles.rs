@@ -32,7 +32,7 @@ const CRATES: &[(&str, Parents)] = &[
     ("unchanged/src", Parents::Ignore),
 ];
 
-/// The code of every module, by its path: `crate::check::lens`.
+/// The code of every module, by its path: `crate::check::cache`.
 type Modules = BTreeMap<String, String>;
 
 /// The target of every name that a `use` introduces; `None` if it is in another crate.

@@ -217,10 +217,11 @@ fn files_ending_in(suffix: &str, folder: &str) -> Vec<(String, String)> {
     while let Some(directory) = pending.pop() {
         for entry in fs::read_dir(directory).unwrap().map(Result::unwrap) {
             let name = entry.file_name().to_string_lossy().into_owned();
-            let is_skipped = name.starts_with('.')
-                || matches!(&*name, "target" | "node_modules" | "site-packages" | "vendor")
-                || entry.path().join("CACHEDIR.TAG").exists();
-            if entry.file_type().unwrap().is_dir() && !is_skipped {
+            if entry.file_type().unwrap().is_dir()
+                && !name.starts_with('.')
+                && !matches!(&*name, "target" | "node_modules" | "site-packages" | "vendor")
+                && !entry.path().join("CACHEDIR.TAG").exists()
+            {
                 pending.push(entry.path());
             } else if name.ends_with(suffix) {
                 files.push(entry.path());

@@ -65,16 +65,16 @@ fn two_orders(identity: Identity) -> Closure {
 
 #[test]
 fn colliding_request_ids_return_another_clients_receipt() {
-    let faults = |shop_events: &[ShopEvent]| {
-        let is_wrong = |shop_events: &&ShopEvent| matches!(shop_events, ShopEvent::Receipt { order, contents } if order != contents);
-        shop_events.iter().filter(is_wrong).count()
+    let wrong_receipts = |events: &[ShopEvent]| {
+        let is_wrong = |event: &&ShopEvent| matches!(event, ShopEvent::Receipt { order, contents } if order != contents);
+        events.iter().filter(is_wrong).count()
     };
     let by_request = shop_events(two_orders(Identity::Request), None);
     let [anna, ben] = requests(&by_request)[..] else { panic!("{by_request:?}") };
     assert_eq!(anna, ben);
-    assert_eq!((payments(&by_request), faults(&by_request)), (1, 1));
+    assert_eq!((payments(&by_request), wrong_receipts(&by_request)), (1, 1));
     let by_operation = shop_events(two_orders(Identity::Operation), None);
-    assert_eq!((payments(&by_operation), faults(&by_operation)), (2, 0));
+    assert_eq!((payments(&by_operation), wrong_receipts(&by_operation)), (2, 0));
 }
 
 /// Two servers with separate sessions, behind a balancer that fails over to the second.

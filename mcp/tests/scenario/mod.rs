@@ -72,13 +72,13 @@ fn when_paid(fault: Fault) -> [PlannedFault; 1] {
     [PlannedFault { trigger: Trigger::Event { kind: "paid".into(), nth: 1, host: None }, fault }]
 }
 
-fn payments(shop_events: &[ShopEvent]) -> usize {
-    shop_events.iter().filter(|shop_events| matches!(shop_events, ShopEvent::Paid { .. })).count()
+fn payments(events: &[ShopEvent]) -> usize {
+    events.iter().filter(|event| matches!(event, ShopEvent::Paid { .. })).count()
 }
 
 /// The ids of the requests, in order of arrival.
-fn requests(shop_events: &[ShopEvent]) -> Vec<&str> {
-    let asked = shop_events.iter().filter_map(|shop_events| match shop_events {
+fn requests(events: &[ShopEvent]) -> Vec<&str> {
+    let asked = events.iter().filter_map(|event| match event {
         ShopEvent::Asked { request, .. } => Some(request.as_str()),
         _ => None,
     });

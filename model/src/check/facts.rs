@@ -57,7 +57,8 @@ impl SpaceCache<'_> {
         answer: impl FnOnce(&Space, &Machine) -> u32,
     ) -> u32 {
         let space = self.space;
-        // The key has five bits for the query, so there can be at most 32.
+        // The key has 5 bits for the query, 27 for the component and 32 for the argument.
+        assert!((query as u32) < 1 << 5 && component < 1 << 27, "too many different role states");
         let key = (query as u64) << 59 | u64::from(component) << 32 | u64::from(argument);
         *self
             .answers

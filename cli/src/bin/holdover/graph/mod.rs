@@ -214,11 +214,11 @@ impl<'a> Picture<'a> {
 
     fn state(&self, out: &mut String, index: usize, state: &State) -> fmt::Result {
         let (x, y) = (self.centres[index], self.tops[2 * state.depth] + STATE_HEIGHT / 2.0);
-        let describe_step = match &state.outlook {
+        let tooltip = match &state.outlook {
             Outlook::Broken(violation) | Outlook::Stuck(violation) => violation.to_string(),
             _ => format!("state {index}, depth {}", state.depth),
         };
-        writeln!(out, "<g><title>{}</title>", escaped(&describe_step))?;
+        writeln!(out, "<g><title>{}</title>", escaped(&tooltip))?;
         let label = match &state.outlook {
             Outlook::Broken(_) | Outlook::Stuck(_) => label(state),
             _ => index.to_string(),

@@ -383,8 +383,8 @@ mod tests {
             world.client("buyer", || async { holdover_engine::emit(Sold { loaves: 2 }) });
         });
         let run = run(&shop.into(), &quiet(().into()))?;
-        let timeline_with = timeline::of(&run, &[], Page::default());
-        assert_eq!(timeline_with, "       0.000 ms  o  buyer  Sold { loaves: 2 }\n");
+        let text = timeline::of(&run, &[], Page::default());
+        assert_eq!(text, "       0.000 ms  o  buyer  Sold { loaves: 2 }\n");
         Ok(())
     }
 
