@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use holdover::report::count::counted;
 use holdover::report::terminal;
 use holdover::search::Shard;
 use holdover::shrink::{self, Effort};
@@ -397,7 +398,7 @@ fn run_with_progress(
                 "seconds",
                 status.elapsed.min(budget).as_secs(),
                 budget.as_secs(),
-                format!("{runs} runs, {}", found(failures)),
+                format!("{}, {}", counted(runs, "run"), found(failures)),
             ),
             None => watch.count("runs", runs, total, found(failures)),
         }
@@ -480,7 +481,8 @@ fn examples(arguments: &Arguments, outcome: &Outcome) -> Vec<Example> {
     let effort = shrink_effort(arguments, outcome);
     let watch = Watch::telling();
     let examples = outcome.examples(effort, &mut |shrink::Progress { runs, faults, .. }| {
-        watch.tell(format!("shrinking a failure: {runs} runs, {faults} faults left"));
+        let (runs, faults) = (counted(runs, "run"), counted(faults, "fault"));
+        watch.tell(format!("shrinking a failure: {runs}, {faults} left"));
     });
     watch.finish();
     examples

@@ -78,7 +78,7 @@ mod host {
             let handler = handler();
             tokio::spawn(async move {
                 if let Ok(service) = super::serve(handler, stream).await {
-                    // How a conversation ends is the client's business.
+                    // A client may end its session in any way.
                     let _ = service.waiting().await;
                 }
             });

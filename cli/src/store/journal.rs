@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use holdover::events::text::file_stem;
 use holdover::plan::SavedPlan;
+use holdover::report::count::counted;
 use holdover::search::Shard;
 use holdover::sweep::shard::{Identity, ShardFile, ShardState};
 use holdover::sweep::{Checkpoint, Execution, Status, Sweep};
@@ -54,7 +55,8 @@ impl Journal {
         if let Some(latest) =
             checkpoints.into_iter().flatten().max_by_key(|one| one.progress().runs)
         {
-            output::note(&format!("resuming shard {shard} after {} runs", latest.progress().runs));
+            let runs = counted(latest.progress().runs, "run");
+            output::note(&format!("resuming shard {shard} after {runs}"));
             execution.resume(latest);
         }
         let first = unfinished(&identity, shard, execution.status().checkpoint());

@@ -188,7 +188,7 @@ fn a_killed_shard_leaves_a_checkpoint_and_its_failing_plans() {
     assert!(!holdover::sweep::Corpus::load(&path.join("store/plans")).unwrap().plans().is_empty());
 
     let resumed = run(path, &format!("{sweep} 1ms"), 1);
-    assert!(text(&resumed.stderr).contains(&format!("resuming shard 1/1 after {runs} runs")));
+    assert!(text(&resumed.stderr).contains(&format!("resuming shard 1/1 after {runs} run")));
     assert!(json(&run(path, "merge --store store --json", 1))["runs"].as_u64().unwrap() >= runs);
 }
 

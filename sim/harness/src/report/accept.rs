@@ -84,7 +84,8 @@ pub fn terminal(table: &Table, saved: &Saved) -> String {
     }
     text += &notes(&system_caveats(&table.acceptance.sweep.system));
     if table.left_out > 0 {
-        let _ = writeln!(text, "INCOMPLETE: stopped early; {} runs were skipped", table.left_out);
+        let _ =
+            writeln!(text, "INCOMPLETE: stopped early; {} skipped", counted(table.left_out, "run"));
     }
     let count = |status| table.rows.iter().filter(|row| row.status == status).count();
     let verdict = if table.is_accepted() { "ACCEPTED" } else { "NOT ACCEPTED" };
