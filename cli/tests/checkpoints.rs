@@ -33,6 +33,7 @@ fn in_attempts(sweep: &Sweep, shard: Shard, runs: u64) -> Value {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn resuming_within_and_between_rounds_changes_nothing() {
     let sweep = holdover_reference::sweep(Design::named("highest-seen").unwrap());
     let sweep = sweep.runs(2 * (ROUND + 40)).mix(Mix { matrix: 0, swarm: 1, mutation: 1 });

@@ -82,6 +82,7 @@ fn core_faults_vary_the_latency_and_repeat_no_plan() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_held_request_is_released_between_the_events_of_another_host() {
     let outcome = Sweep { ends_at: EndsAt::Failure, ..compacting_store().runs(72) }.run();
     let examples = outcome.examples(Some(Effort::runs(1_000)), &mut |_| ());

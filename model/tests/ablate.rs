@@ -140,7 +140,7 @@ fn a_broken_design_is_not_ablated() {
 }
 
 #[test]
-#[ignore = "slow: `.ci/run` runs it with `--ignored`"]
+#[ignore = "slow: run by `.ci/slow`"]
 fn all_pairs_include_those_that_are_found_first() {
     let design = Design::named("push-before-ready").unwrap();
     let all = ablate(&design, &Options { scope: scope(), pairs: true, ..Options::default() });

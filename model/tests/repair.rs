@@ -97,7 +97,7 @@ fn the_smallest_repair_is_found() {
 }
 
 #[test]
-#[ignore = "slow: `.ci/run` runs it with `--ignored`"]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_demand_is_repaired_like_a_claim() {
     let text = "name = \"ours\"\n[guarantee]\nfenced-from = \"first-write\"\nexpiry = false\n\
         revocation = false\nrejects-invented-epochs = false\n\
@@ -128,7 +128,7 @@ fn custom_costs_apply() {
 }
 
 #[test]
-#[ignore = "slow: `.ci/run` runs it with `--ignored`"]
+#[ignore = "slow: run by `.ci/slow`"]
 fn without_a_fence_the_fallback_is_manual_takeover() {
     let design = named("kubernetes-lease");
     let repairs = found(&design, 1);

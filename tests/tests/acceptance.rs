@@ -55,6 +55,7 @@ fn the_table_has_three_sections_of_unique_rows() {
 
 /// The planned runs suffice, without random seeds.
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_broken_design_fails_in_the_right_row() {
     for (design, row) in [
         ("highest-seen", "resume-before-the-first-write"),

@@ -175,6 +175,7 @@ fn every_generated_plan_round_trips() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_truncated_plan_is_refused() {
     let text = saved().to_toml();
     let whole = text.trim_end().len();

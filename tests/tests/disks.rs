@@ -548,6 +548,7 @@ fn a_large_file_takes_thousands_of_small_synced_writes() {
 
 /// In each plan, a packet that was sent just before a slow sync triggers a kill or a crash.
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_packet_trigger_does_not_separate_a_slow_sync_from_its_events() {
     let plans = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/disks/slow-sync");
     let corpus = holdover::sweep::Corpus::load(plans.as_ref()).unwrap();

@@ -182,6 +182,7 @@ fn a_fix_is_called_fixed() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_plan_without_its_site_or_rule_is_stale() {
     let fixed = Shop { deduplicates: true, ..BROKEN };
     for (edited, reason) in [

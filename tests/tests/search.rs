@@ -28,6 +28,7 @@ fn safe() -> Sweep {
 const FOUND_WITHIN: u64 = 300;
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn broken_designs_are_found_and_safe_ones_pass() {
     let survives = match std::env::var("HOLDOVER_SEEDS") {
         Ok(text) => Asked::parse("HOLDOVER_SEEDS", &text).unwrap().runs(),
@@ -52,6 +53,7 @@ fn broken_designs_are_found_and_safe_ones_pass() {
 /// A crash at an event must not lose the evidence of durable state. Tries every twentieth event of every other safe
 /// design.
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn safe_designs_survive_a_crash_at_each_event() {
     let safe = NAMED.iter().map(|(name, _)| Design::named(name).unwrap());
     let safe: Vec<_> = safe.filter(|design| design.expect.is_empty()).step_by(2).collect();
@@ -79,6 +81,7 @@ fn safe_designs_survive_a_crash_at_each_event() {
 
 /// A mutation depends on all earlier runs, but not on the order in which they finished.
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_guided_search_does_not_depend_on_the_number_of_threads() {
     let digests = [1, 4].map(|jobs| {
         // More than one round, so that later runs use coverage feedback.

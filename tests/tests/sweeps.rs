@@ -19,6 +19,7 @@ fn named(name: &str) -> Design {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_safe_design_survives() {
     sweep_of(named("push-before-ready")).seeds(0..400).assert_holds();
 }

@@ -12,6 +12,7 @@ fn of<'a>(out: &'a str, setting: &str) -> Vec<&'a str> {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn each_safeguard_is_listed_with_the_invariant_that_needs_it() {
     let arguments =
         [&["ablate", "no-automatic-takeover", "--pairs", "--simulate", "1"][..], &ONE_TAKEOVER]

@@ -241,6 +241,7 @@ fn no_file_is_replaced() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn bad_projects_are_refused_with_the_place() {
     let level = |n| format!("x-{n}: &n{n} [{}]\n", format!("*n{}, ", n - 1).repeat(9));
     let bomb = format!("x-0: &n0 a\n{}", (1..12).map(level).collect::<String>());

@@ -104,6 +104,7 @@ const POLLER: &str = "[clients.poller]\nROLE 'wait']\n[clients.worker]\nROLE 'pr
 const ANSWERED: &str = "[[rules]]\nname = 'answered'\neventually = { event = 'asked', then = 'answered', by = ['job'] }\n";
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn polls_are_folded_until_their_response_changes() {
     let [short, long] = ["20s", "300s"].map(|timeout| {
         let folder = with_redis(&format!("settle-timeout = '{timeout}'"), POLLER);
@@ -125,6 +126,7 @@ fn polls_are_folded_until_their_response_changes() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_open_rule_is_the_finding_and_a_plan_with_the_old_one_still_reproduces() {
     let folder = with_redis("settle-timeout = '30s'", &[POLLER, ANSWERED].concat());
     Report::of(folder.path(), &[]).has_in_order(&[
@@ -143,6 +145,7 @@ fn an_open_rule_is_the_finding_and_a_plan_with_the_old_one_still_reproduces() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_open_rule_does_not_hide_a_failing_server() {
     let failing = "[hosts.mailer]\ncommand = ['/bin/sh', '-c', 'mkdir lock && exec sleep 1000']\n";
     let folder = with_redis("settle-timeout = '10s'", &[failing, POLLER, ANSWERED].concat());
@@ -151,6 +154,7 @@ fn an_open_rule_does_not_hide_a_failing_server() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_half_open_connection_has_its_cause() {
     let folder = with_redis("settle-timeout = '30s'", "[clients.worker]\nROLE 'pop']\n");
     Report::of(folder.path(), &["crash redis, restart after 1s at 5s"]).has_in_order(&[
@@ -184,6 +188,7 @@ fn with_lock(settings: &str) -> TempDir {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_blocked_statement_names_the_holder_of_its_lock() {
     let report = Report::of(with_lock("").path(), &[]);
     report.has_in_order(&[

@@ -51,6 +51,7 @@ const BOOKINGS: [(&str, &str); 2] =
     [("[clients.anna]", "'book', 'anna', '0'"), ("[clients.bert]", "'book', 'bert', '0.1'")];
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_verdict_counts_core_faults_and_names_the_budget_that_finishes_them() {
     let folder = shop(&BOOKINGS, "only = ['lose-request', 'lose-response']", true);
     let path = folder.path();
@@ -85,11 +86,13 @@ fn the_budget_names_a_mix_that_is_not_the_default() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_pause_between_a_read_and_its_write_finds_a_race() {
     finds_in_last_of(4, &BOOKINGS, "only = ['freeze']");
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_request_that_only_a_fault_causes_gets_its_core_faults() {
     let faults = "only = ['lose-response']\nlongest = '1s'";
     let verdict = finds_in_last_of(FIRST_FOLLOW_UP + 1, &[("[clients.payer]", "'pay'")], faults);
@@ -97,6 +100,7 @@ fn a_request_that_only_a_fault_causes_gets_its_core_faults() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_replica_restarts_during_a_pause() {
     let hosts = [("[hosts.worker]\nreplicas = 2", "'work'"), ("[clients.idle]", "'emit', 'idle'")];
     let faults = "only = ['freeze', 'kill']\nnever-crash = ['store']\nlongest = '10s'";
@@ -104,6 +108,7 @@ fn a_replica_restarts_during_a_pause() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_failing_client_does_not_end_the_sweep_before_a_rule_is_broken() {
     let faults = "only = ['freeze', 'lose-request', 'lose-response']";
     let report = sweep(shop(&[("[clients.guest]", "'give_up'")], faults, false).path(), "");

@@ -96,6 +96,7 @@ fn session(folder: &Path, name: &str, command: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_state_is_that_of_the_moment_and_does_not_move() {
     let later = ("at = { at_us = 4000000 }", "kill = { host = 'api', restart_after_us = 9000000 }");
     let office = office(&[(BEFORE_DONE, FREEZE_WORKER), later]);

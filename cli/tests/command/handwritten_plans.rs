@@ -17,6 +17,7 @@ fn write(folder: &Path, plan: &str) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_plan_in_words_is_the_run_of_the_same_words() {
     let folder = shop();
     let path = folder.path();

@@ -55,6 +55,7 @@ fn a_host_has_its_directory_mounts_volumes_and_aliases() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_power_loss_keeps_a_volume_but_not_a_new_directory() {
     // It syncs the file and its directory, but not that directory's parent.
     let server = "import os, socket
@@ -124,6 +125,7 @@ fn secrets_of_an_env_file_stay_out_of_reports_and_plans() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_termination_uses_the_signal_and_the_grace_period() {
     for (grace, code) in [("3s", 1), ("3m", 0)] {
         let system = format!(

@@ -61,6 +61,7 @@ fn expect(folder: &Path, command: &str, code: i32, parts: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_failure_replays_without_a_system_file() {
     let folder = with_server();
     expect(
@@ -81,6 +82,7 @@ fn a_failure_replays_without_a_system_file() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_lost_response_needs_deduplication() {
     let folder = with_server();
     for (flaw, code, verdict) in [("twice", 1, "took effect more than once"), ("once", 0, "HOLDS")]
@@ -96,6 +98,7 @@ fn a_lost_response_needs_deduplication() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_pass_needs_a_successful_call_and_a_comparison() {
     let folder = with_server();
     let command = |flaw| format!("mcp --tool pay --seeds 1 -- sh shop.sh {flaw}");
@@ -123,6 +126,7 @@ fn a_pass_needs_a_successful_call_and_a_comparison() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn stray_output_is_reported_unless_it_is_allowed() {
     let folder = with_server();
     expect(
@@ -198,6 +202,7 @@ fn assert_no_secret_in(directory: &Path) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_secret_is_in_no_output_and_replay_takes_it_again() {
     let folder = with_server();
     let folder = folder.path();
@@ -221,6 +226,7 @@ fn a_secret_is_in_no_output_and_replay_takes_it_again() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn errors_and_printed_systems_have_no_secret() {
     let folder = with_server();
     for (flags, code, expected) in [

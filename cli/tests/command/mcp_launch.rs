@@ -67,6 +67,7 @@ fn refusal(folder: &Path, options: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_plan_replays_with_the_secrets_of_the_configuration() {
     let config = r#"{"mcpServers": {"shop": {"command": "sh", "args": ["shop.sh"], "cwd": "server",
         "env": {"API_KEY": "sk-sample-key"}}}}"#;

@@ -55,6 +55,7 @@ fn expect(server: &str, code: i32, part: &str) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_effect_can_follow_its_cancellation() {
     for transport in ["stdio", "session"] {
         expect(&format!("{transport} cancel buggy"), 1, "done-once");
@@ -79,18 +80,21 @@ fn an_unknown_method_is_a_final_error() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_agent_ends_its_session() {
     expect("session end buggy", 1, "done-once");
     expect("session end", 0, "Done {");
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_response_names_the_task_of_its_request() {
     expect("stdio task", 0, "Done {");
     expect_with(RELEASED, "stdio task", 0, "unknown task");
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn progress_extends_the_timeout_up_to_a_bound() {
     expect("stdio progress", 0, "Done {");
     expect("session progress", 0, "Done {");
@@ -99,6 +103,7 @@ fn progress_extends_the_timeout_up_to_a_bound() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn agents_of_released_plans_send_nothing_new() {
     for server in ["stdio cancel buggy", "stateless ids buggy", "session end buggy"] {
         expect_with(RELEASED, server, 0, "Done {");

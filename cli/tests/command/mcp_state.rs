@@ -71,6 +71,7 @@ fn sweep(flags: &str, traits: &str, code: i32, parts: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_double_credit_is_found_through_any_kind_of_read() {
     for traits in ["list", "random-ids", "prose", "getter", "resource"] {
         let parts = ["safe-to-retry", "add_credit is unsafe to retry"];
@@ -80,12 +81,14 @@ fn a_double_credit_is_found_through_any_kind_of_read() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_repeat_breaks_done_once_if_the_tool_has_promised_otherwise() {
     replay("hinted", "", LOST_RESPONSE, 1, &["done-once", "declares `idempotentHint`"]);
     replay("ignores-key", "", LOST_RESPONSE, 1, &["done-once", "key `idempotency_key`"]);
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_list_of_effects_may_have_updates_and_a_path() {
     let keys = ", effects = 'list_accounts:accounts'";
     replay("list", keys, LOST_RESPONSE, 1, &["unsafe to retry"]);
@@ -94,12 +97,14 @@ fn a_list_of_effects_may_have_updates_and_a_path() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_acknowledged_write_has_to_survive_a_power_loss() {
     replay("unsynced", "", &after_success("crash"), 1, &["done-once", "write was lost"]);
     replay("synced", "", &after_success("crash"), 0, &["crash"]);
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_file_that_a_call_names_may_be_lost_in_any_power_loss() {
     let folder = with_server();
     fs::create_dir(folder.path().join("notes")).unwrap();
@@ -128,6 +133,7 @@ fn a_file_that_a_call_names_may_be_lost_in_any_power_loss() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_sweep_starts_with_the_retry_that_the_survey_suspects() {
     // A second `create_account` changes only a time.
     let parts = ["in cell 0", "add_credit is unsafe to retry", "as the effect. The result of"];
@@ -135,18 +141,21 @@ fn a_sweep_starts_with_the_retry_that_the_survey_suspects() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_tool_that_refuses_the_first_value_of_an_enumeration_is_checked() {
     let parts = ["\"source\":\"cash\"", "add_credit is unsafe to retry"];
     sweep("--seeds 1 --no-shrink --agents 1", "choice", 1, &parts);
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn state_in_memory_is_checked_only_until_a_restart() {
     replay("http in-memory", "", &after_success("kill"), 1, &["verdict not checked"]);
     replay("http in-memory", "", LOST_RESPONSE, 1, &["unsafe to retry"]);
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_lost_update_between_processes_is_found() {
     sweep("--seeds 1", "keyed unlocked", 1, &["Two agents", "done-once"]);
     let parts = [
@@ -159,6 +168,7 @@ fn a_lost_update_between_processes_is_found() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_sweep_that_compares_nothing_says_what_to_supply() {
     sweep("", "blind prose", 1, &["nothing can be checked", "--calls FILE"]);
     let parts = ["a new connection does not see the same state", "done-once is not checked"];
@@ -166,6 +176,7 @@ fn a_sweep_that_compares_nothing_says_what_to_supply() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn calls_can_be_given_in_a_file() {
     let folder = with_server();
     let calls = format!(

@@ -47,6 +47,7 @@ fn entries(cache: &Path) -> Vec<(PathBuf, u64)> {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_cache_notices_every_kind_of_changed_input() {
     let script = "cat seed /etc/app/a link; [ -e flag ] && echo f; ls parts; true";
     let files = [("seed", "1"), ("config/a", "2"), ("x", "x"), ("y", "y"), ("parts/p", "")];
@@ -145,6 +146,7 @@ sys.exit(sys.argv[1] == 'order')
 ";
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn preparing_clients_run_once_in_order_and_again_after_a_change() {
     let system = "
         [hosts.db]

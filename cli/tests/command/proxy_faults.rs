@@ -67,6 +67,7 @@ fn replay(safeguards: &str, faults: &str, kind: &str, code: i32) -> String {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn each_fault_breaks_a_program_and_spares_its_correct_twin() {
     for (kind, buggy, rule, description) in [
         ("http-error-before 429", "key timeout", "gets-paid", "reject a request shop -> provider"),
@@ -101,6 +102,7 @@ fn an_excluded_or_invalid_fault_is_refused() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_sweep_names_shrinks_and_saves_a_proxy_fault() {
     let folder = system("status timeout", "only = ['duplicate-request']");
     let arguments = ["sweep", "holdover.toml", "--seeds", "4", "-j1", "--json"];

@@ -46,6 +46,7 @@ fn system(ready: &str) -> TempDir {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn dependents_wait_for_a_probe_which_is_no_site_and_prints_no_events() {
     assert_has(&output(system("{ port = 80 }").path(), "sweep --seeds 1", 1), "FAILED healthy");
     for ready in [
@@ -69,6 +70,7 @@ fn a_probe_that_never_passes_reports_its_last_result() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn presets_become_ready_without_their_log() {
     for (is_installed, service, setting, query) in [
         (

@@ -40,6 +40,7 @@ fn assert_replays(directory: &str, plan: &str, finding: Option<&str>) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn plans_with_each_trigger_still_fail() {
     for plan in ["time", "packet", "point", "event", "swarm"] {
         assert_replays("programs", plan, Some("one-charge-per-order"));
@@ -52,6 +53,7 @@ fn a_harmless_plan_still_passes() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn plans_of_mcp_trials_still_fail() {
     // The server of `env` exits unless it receives the value that the plan contains.
     for plan in ["stdio", "http", "env"] {
@@ -76,6 +78,7 @@ fn system_files_keep_their_services() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn json_keys_of_programs_shards_and_analyses_are_printed() {
     assert_prints_keys(copy_of(&["mcp", "mapping"]).path(), "81bfbd7/json-keys.txt");
 }

@@ -87,6 +87,7 @@ fn a_run_shows_output_faults_exits_and_restarts() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_failure_is_reported_and_saved_and_its_fault_line_can_be_pasted() {
     let folder = shop();
     let path = folder.path();

@@ -29,6 +29,7 @@ fn books(is_fixed: bool) -> tempfile::TempDir {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_duplicate_among_generated_values_is_found_and_replayed() {
     let folder = books(false);
     let report = output(folder.path(), SWEEP, 1);
@@ -39,6 +40,7 @@ fn a_duplicate_among_generated_values_is_found_and_replayed() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn the_correct_twin_passes_in_shards_and_says_what_was_ignored() {
     let folder = books(true);
     for shard in [1, 2] {
@@ -52,6 +54,7 @@ fn the_correct_twin_passes_in_shards_and_says_what_was_ignored() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_output_that_cannot_be_compared_does_not_pass() {
     for (script, reason) in [
         ("echo noise >&2", "prints nothing without faults"),
@@ -143,6 +146,7 @@ fn a_time_that_only_a_delay_moves_is_ignored() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_workload_is_calibrated_once_without_tripping_the_watchdog() {
     // Each run is well within the limit, but nine in a row are not.
     let (system, runs) = slow_job(0, 400);

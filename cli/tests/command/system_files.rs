@@ -38,6 +38,7 @@ pub(super) fn rule(form: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn each_rule_form_passes_and_fails() {
     for (form, right, wrong, explanation) in [
         (
@@ -147,6 +148,7 @@ only = ['kill', 'freeze']
 ";
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_failure_replays_in_another_checkout() {
     let (first, second) = (system(WORKERS, "paid"), folder());
     assert!(output(first.path(), "sweep --seeds 10", 1).contains("FAILS shop: starts-once"));
@@ -163,6 +165,7 @@ fn a_failure_replays_in_another_checkout() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn assumptions_cover_every_replica() {
     let safe = system(&format!("{WORKERS}never-crash = ['worker']"), "paid");
     let report = output(safe.path(), "sweep --seeds 10", 0);

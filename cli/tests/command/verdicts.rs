@@ -144,6 +144,7 @@ fn restarting(script: &str) -> tempfile::TempDir {
 const WORKER: &str = "echo event=started; exec sleep 9999";
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_default_sweep_ends_a_fixed_number_of_runs_after_its_first_failure() {
     for jobs in ["1", "3"] {
         let folder = restarting(WORKER);
@@ -166,6 +167,7 @@ fn fail_fast_stops_at_a_new_or_a_saved_failure() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_saved_plan_is_fixed_stale_or_of_another_system() {
     let folder = restarting(WORKER);
     let path = folder.path();
@@ -222,6 +224,7 @@ fn a_failure_survives_any_signal() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_signal_does_not_wait_for_a_run() {
     // Without the signal, the fault-free run would last until its limit of an hour.
     let folder = system("limits.computation = '1h'", "paid");

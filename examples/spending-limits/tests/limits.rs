@@ -107,6 +107,7 @@ fn only_the_fenced_adapter_passes_the_checklist() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn saved_plans_break_only_the_buggy_versions() {
     let saved = || Corpus::load(Path::new("seeds")).unwrap();
     let broken = |saved: &SavedPlan| {

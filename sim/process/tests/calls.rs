@@ -28,6 +28,7 @@ const DIFFERENCES: &[(&str, &str, &str)] = &[
 ];
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn each_case_agrees_with_the_real_kernel_or_is_listed() {
     require!(PYTHON);
     let directory = tempfile::tempdir().unwrap();

@@ -94,6 +94,7 @@ print(server.fileno(), server.accept()[0].recv(5))",
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_program_that_cannot_be_imaged_boots_and_the_reason_is_known() {
     require!(PYTHON);
     for (script, reason) in [
@@ -197,6 +198,7 @@ print(*early, os.urandom(8).hex(), time.time() - early[2] < 0.01); time.sleep(1.
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn nothing_of_one_run_is_visible_in_the_next() {
     require!(PYTHON);
     let directory = tempfile::tempdir().unwrap();
@@ -282,6 +284,7 @@ fn images_stay_within_their_memory_limit() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn an_image_that_is_no_longer_used_is_dropped() {
     require!(PYTHON);
     let cache = BootCache::default();

@@ -56,6 +56,7 @@ fn a_cheap_parent_is_reported_only_if_it_costs_a_long_boot_its_image() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_program_that_runs_subprocesses_is_no_launcher() {
     require!(PYTHON);
     let run = "import os, subprocess; [os.stat('/') for _ in range(1000)]; subprocess.run";

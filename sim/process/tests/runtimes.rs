@@ -106,6 +106,7 @@ fn assert_pair_repeats(program: Program) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn cpython() {
     require!(PYTHON);
     let program = Program::new(PYTHON).args(["-S", "tests/runtimes/pair.py"]);
@@ -114,12 +115,14 @@ fn cpython() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn node() {
     require!("node");
     assert_eq!(assert_pair_repeats(Program::new("node").arg("tests/runtimes/pair.mjs")), BOTH);
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn go() {
     require!("go");
     let program = concat!(env!("CARGO_TARGET_TMPDIR"), "/go-pair");
@@ -132,6 +135,7 @@ fn go() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn jvm() {
     require!("javac", "java");
     let classes = env!("CARGO_TARGET_TMPDIR");
@@ -194,6 +198,7 @@ fn multi_thread_tokio() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn redis() {
     require!("redis-server", "redis-cli");
     let server = Program::new("redis-server")
@@ -204,6 +209,7 @@ fn redis() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn postgresql() {
     let server = Postgres::new()
         .init_sql("CREATE TABLE t (id uuid PRIMARY KEY, at timestamptz, backend int)");

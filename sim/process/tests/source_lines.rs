@@ -382,6 +382,7 @@ fn source_that_has_changed_since_the_build_is_not_quoted() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn rust_has_lines_with_debug_information_and_functions_with_symbols() {
     require!("rustc");
     let source = r#"use std::io::{Read, Write};

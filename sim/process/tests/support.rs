@@ -54,7 +54,12 @@ pub(crate) fn python(script: &str) -> Program {
 pub(crate) fn this_test(role: &str) -> Command {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command
-        .args(["--exact", std::thread::current().name().unwrap(), "--nocapture"])
+        .args([
+            "--exact",
+            std::thread::current().name().unwrap(),
+            "--include-ignored",
+            "--nocapture",
+        ])
         .env("ROLE", role);
     command
 }

@@ -56,6 +56,7 @@ fn a_task_that_wakes_itself_for_ever_is_stuck() {
 
 #[cfg(tokio_unstable)]
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_loop_of_zero_sleeps_is_stuck() {
     assert_stuck(|| async {
         until_five().await;
@@ -299,7 +300,7 @@ fn code_that_never_awaits_is_found_with_seed_plan_and_host() {
 /// The hung thread must not keep the process alive.
 #[test]
 fn a_hung_sweep_fails_its_process_with_a_report() {
-    let arguments = ["--exact", "a_sweep_that_hangs", "--ignored", "--nocapture"];
+    let arguments = ["--exact", "fixture_that_hangs", "--ignored", "--nocapture"];
     let output = Command::new(std::env::current_exe().unwrap())
         .args(arguments)
         .stdin(Stdio::null())
@@ -314,7 +315,7 @@ fn a_hung_sweep_fails_its_process_with_a_report() {
 
 #[test]
 #[ignore = "hangs on purpose: another test runs it in a process of its own"]
-fn a_sweep_that_hangs() {
+fn fixture_that_hangs() {
     sweep(100, never_awaits).hang_after(Duration::from_secs(1)).assert_holds();
 }
 

@@ -150,6 +150,7 @@ fn violations<'a>(design: &Design, run: &'a Run) -> Vec<(InvariantId, Vec<(&'a s
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_violated_rule_never_holds() {
     let mut failures = Vec::new();
     for ((truth, run), seed) in broken_runs().zip(0..) {
@@ -172,6 +173,7 @@ fn a_violated_rule_never_holds() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_safe_run_is_never_broken() {
     let mut failures = Vec::new();
     let designs = NAMED.iter().map(|(name, _)| Design::named(name).unwrap());

@@ -14,7 +14,12 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 fn two_processes_agree_about_every_run_of_a_closure() {
     let digest = |value: &str| {
         let output = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", "system::processes::a_digest_is_printed", "--ignored", "--nocapture"])
+            .args([
+                "--exact",
+                "system::processes::fixture_that_prints_a_digest",
+                "--ignored",
+                "--nocapture",
+            ])
             .envs([("TZ", value), ("HOLDOVER_TEST", value)])
             .stdin(Stdio::null())
             .output()
@@ -33,7 +38,7 @@ fn two_processes_agree_about_every_run_of_a_closure() {
 
 #[test]
 #[ignore = "another test runs it in processes of their own"]
-fn a_digest_is_printed() {
+fn fixture_that_prints_a_digest() {
     async fn request() -> std::io::Result<u8> {
         let mut stream = TcpStream::connect("server:80").await?;
         stream.write_u8(7).await?;

@@ -207,6 +207,7 @@ fn the_timeline_matches_its_trace_and_responds_to_keys() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_timeline_of_2000_events_opens_and_has_less_than_2_mib() {
     let Some(browser) = browser() else { return };
     // The run passes, so no entries are omitted.
@@ -286,7 +287,7 @@ fn a_missing_browser_fails_in_ci_and_is_reported_elsewhere() {
 
 #[test]
 #[ignore = "fails on purpose; the next test runs it"]
-fn a_test_that_fails() {
+fn fixture_that_fails() {
     let closed = holdover::system("closed", |world| {
         world.client("anna", || async { Err("it is closed on Sundays") });
     });
@@ -297,7 +298,7 @@ fn a_test_that_fails() {
 fn a_failing_test_writes_its_timeline_to_holdover_html() {
     let directory = tempfile::tempdir().unwrap();
     let output = Command::new(env::current_exe().unwrap())
-        .args(["--ignored", "--exact", "a_test_that_fails"])
+        .args(["--ignored", "--exact", "fixture_that_fails"])
         .env("HOLDOVER_HTML", directory.path().join("pages"))
         .output()
         .unwrap();
@@ -341,6 +342,7 @@ fn lease_holder() -> Closure {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_conversation_folds_its_polls_and_shows_a_statement_on_selection() {
     let Some(browser) = browser() else { return };
     let page = html::timeline(&Trace::of(&lease_holder().into(), &fault_free()).unwrap());

@@ -29,6 +29,7 @@ fn digests() -> String {
 
 /// If the test runs as root, two of its three processes do not.
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn concurrent_processes_and_other_users_prepare_the_same_data() {
     if is_skipped() {
         return;

@@ -34,6 +34,7 @@ fn bank() -> Postgres {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn pgbench_balances_agree_after_power_losses() {
     if is_skipped() {
         return;
@@ -51,6 +52,7 @@ fn pgbench_balances_agree_after_power_losses() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn only_an_asynchronous_commit_is_lost() {
     if is_skipped() {
         return;

@@ -26,6 +26,7 @@ fn check_out(directory: &Path) {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_plan_replays_in_another_checkout_and_reports_changed_files() {
     if is_skipped() {
         return;

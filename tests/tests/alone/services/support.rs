@@ -88,7 +88,12 @@ pub(crate) fn this_test() -> Command {
     // Unlike the real path, this one is accessible to any user.
     let mut command = Command::new("/proc/self/exe");
     command
-        .args(["--exact", std::thread::current().name().unwrap(), "--nocapture"])
+        .args([
+            "--exact",
+            std::thread::current().name().unwrap(),
+            "--include-ignored",
+            "--nocapture",
+        ])
         .env("CHILD", "1");
     command
 }
