@@ -43,6 +43,14 @@ pub fn flag() -> Result<Arc<AtomicBool>, Problem> {
     Ok(flag)
 }
 
+/// Makes the handlers set the [`flag`] themselves, so that it is not [`POLL_INTERVAL`] late.
+pub(crate) fn raise_without_delay() -> Result<(), Problem> {
+    for signal in [SIGINT, SIGTERM] {
+        signal_hook::flag::register(signal, flag()?)?;
+    }
+    Ok(())
+}
+
 fn watch(received: &AtomicUsize, flag: &AtomicBool) -> ! {
     let mut first_signal = None::<Instant>;
     loop {

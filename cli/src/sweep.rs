@@ -326,12 +326,17 @@ fn execute(
     regressions: &Regressions,
     draft: Pending<Draft>,
 ) -> Result<Verdict, Problem> {
+    if sweep.has_programs() {
+        interrupt::raise_without_delay()?;
+    }
     let watch = Watch::telling();
     watch.tell("preparing: building the fault matrix".into());
     let mut execution = Execution::new(sweep, arguments.shard());
     watch.finish();
     let part = arguments.shard().map(|shard| (Identity::of(&execution, &arguments.source), shard));
     let open = |(store, (identity, shard))| Journal::open(store, identity, shard, &mut execution);
+    // A disturbed preparation may describe another sweep, whose checkpoint would block this one's.
+    let store = store.filter(|_| !sweep.may_be_disturbed());
     let journal = store.zip(part.clone()).map(open).transpose()?;
     let is_shard = part.is_some();
     draft.update(|draft| (draft.part, draft.journal) = (part, journal));

@@ -236,6 +236,47 @@ fn a_signal_does_not_wait_for_a_run() {
     assert!(report.contains("the sweep was interrupted"), "{report}");
 }
 
+/// A process and all its descendants, parents first.
+fn process_tree(root: u32) -> Vec<String> {
+    let processes: Vec<_> = fs::read_dir("/proc")
+        .unwrap()
+        .filter_map(|entry| {
+            let stat = fs::read_to_string(entry.ok()?.path().join("stat")).ok()?;
+            let parent = stat.rsplit_once(") ")?.1.split(' ').nth(1)?;
+            Some((stat.split(' ').next()?.to_owned(), parent.to_owned()))
+        })
+        .collect();
+    let (mut tree, mut next) = (vec![root.to_string()], 0);
+    while let Some(id) = tree.get(next).cloned() {
+        let children = processes.iter().filter(|(_, parent)| *parent == id);
+        tree.extend(children.map(|(child, _)| child.clone()));
+        next += 1;
+    }
+    tree
+}
+
+/// Slurm and systemd stop a job in this way.
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_signal_to_every_process_is_no_failure() {
+    let busy = "[clients.busy]\ncommand = ['awk', 'BEGIN { while (i < 5e6) i++ }']";
+    let folder = system(busy, "paid");
+    let mut sweep = Command::new(env!("CARGO_BIN_EXE_holdover"))
+        .args(["sweep", "--seeds", "9999", "--no-boot-images", "--json"])
+        .current_dir(folder.path())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut lines = BufReader::new(sweep.stderr.take().unwrap()).lines().map(Result::unwrap);
+    assert!(lines.any(|line| line.starts_with("runs: ")));
+    // Some of them may have ended already.
+    Command::new("kill").arg("-TERM").args(process_tree(sweep.id())).output().unwrap();
+    lines.for_each(drop);
+    let report = json(&sweep.wait_with_output().unwrap());
+    assert_eq!(report["failures"], serde_json::json!([]), "{report:#}");
+}
+
 #[test]
 fn the_cpu_time_of_programs_is_reported() {
     let busy = "[clients.busy]\ncommand = ['awk', 'BEGIN { while (i < 5e6) i++ }']";

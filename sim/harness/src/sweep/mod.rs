@@ -389,6 +389,13 @@ impl Sweep {
         self.stop.as_ref().is_some_and(|stop| stop.load(Ordering::Relaxed))
     }
 
+    /// Whether the signal that stopped the sweep may also have reached its programs. Slurm and systemd
+    /// signal every process of a job, so work that ends after that cannot be trusted.
+    #[doc(hidden)]
+    pub fn may_be_disturbed(&self) -> bool {
+        self.is_stopped() && self.has_programs()
+    }
+
     /// Replays the corpus against the current system.
     ///
     /// # Errors

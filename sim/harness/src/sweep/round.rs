@@ -112,6 +112,9 @@ impl Shared {
             busy.begin(run, Arc::default());
             let summary = self.run(run, origin, plan, busy);
             busy.end();
+            if self.sweep.may_be_disturbed() {
+                return;
+            }
             if summary.is_enough(&self.sweep.ends_at) {
                 self.is_enough.store(true, Ordering::Relaxed);
                 self.next.store(self.end, Ordering::Relaxed);
