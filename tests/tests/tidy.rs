@@ -356,6 +356,7 @@ const LAYERS: [&str; 24] = [
     "net",
     "point",
     "message",
+    "count",
     "wire",
     "situation",
     "rule",

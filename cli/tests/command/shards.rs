@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Output};
 
+use holdover::report::count::counted;
 use holdover::sweep::shard::{ShardFile, ShardState};
 use serde_json::Value;
 
@@ -184,7 +185,8 @@ fn a_killed_shard_leaves_a_checkpoint_and_its_failing_plans() {
     child.kill().unwrap();
     child.wait().unwrap();
     let runs = progress().unwrap().runs;
-    is_refused(path, &["merge", "store"], &[&format!("unfinished after {runs} runs")]);
+    let problem = format!("unfinished after {},", counted(runs, "run"));
+    is_refused(path, &["merge", "store"], &[&problem]);
     assert!(!holdover::sweep::Corpus::load(&path.join("store/plans")).unwrap().plans().is_empty());
 
     let resumed = run(path, &format!("{sweep} 1ms"), 1);

@@ -6,6 +6,7 @@
 
 pub mod accept;
 mod assert;
+mod count;
 pub mod plan;
 pub mod report;
 pub mod row;

@@ -7,9 +7,9 @@ use std::path::PathBuf;
 use holdover_events::text::{one_line, printable};
 use serde::Serialize;
 
-use super::count::counted;
 use super::summary::notes;
 use crate::accept::{Evidence, Judged, Status, Table};
+use crate::count::counted;
 use crate::sweep::system_caveats;
 
 /// The paths of saved example plans, by row name.

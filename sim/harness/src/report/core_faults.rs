@@ -1,6 +1,6 @@
 //! The part of a verdict that says which core faults a sweep tried, and which it did not.
 
-use super::count::counted;
+use crate::count::counted;
 use crate::search::Mix;
 use crate::sweep::Results;
 

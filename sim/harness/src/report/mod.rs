@@ -17,7 +17,9 @@ pub mod case;
 mod class;
 mod core_faults;
 #[doc(hidden)]
-pub mod count;
+pub mod count {
+    pub use crate::count::counted;
+}
 pub mod explanation;
 mod filesystem;
 pub mod html;

@@ -2,10 +2,10 @@
 
 use holdover_events::text::one_line;
 
-use super::count::counted;
 use super::page::Page;
 use super::summary::notes;
 use super::terminal;
+use crate::count::counted;
 use crate::fault::{FOR_EVER_US, Fault, Microseconds};
 use crate::plan::Plan;
 use crate::search::Origin;

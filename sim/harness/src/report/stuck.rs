@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::count::counted;
 use super::locks::{self, Session};
 use super::race::{call_with_outcome, code, list};
+use crate::count::counted;
 use crate::rule::Broken;
 use crate::run::Run;
 use crate::trace::conversation::{Conversation, POLLS_MIN, duration, effect_ns};

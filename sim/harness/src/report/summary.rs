@@ -5,7 +5,7 @@ use std::fmt::Write;
 use holdover_events::text::{one_line, printable};
 
 use super::core_faults;
-use super::count::counted;
+use crate::count::counted;
 use crate::sweep::results::{Ending, Results};
 
 impl Results {

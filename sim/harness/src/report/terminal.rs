@@ -7,8 +7,8 @@ use std::path::Path;
 
 use holdover_events::text::{one_line, printable};
 
+use crate::count::counted;
 use crate::plan::{Expected, Plan};
-use crate::report::count::counted;
 use crate::report::page::Ink;
 use crate::report::summary::notes;
 use crate::report::transcript::Transcript;

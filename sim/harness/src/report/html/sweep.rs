@@ -4,9 +4,9 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use super::timeline;
+use crate::count::counted;
 use crate::fault::FaultName;
 use crate::report::core_faults;
-use crate::report::count::counted;
 use crate::report::markup::escaped;
 use crate::search::Origin;
 use crate::sweep::{ClassRecord, Example, Outcome, Results, Tried};

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::file::{ShardFile, ShardState};
 use super::identity::Identity;
+use crate::count::counted;
 use crate::search::Shard;
 use crate::sweep::digests::RunDigests;
 use crate::sweep::records::ClassRecord;
@@ -85,8 +86,9 @@ fn finished(
             ShardState::Unfinished(checkpoint) => {
                 let progress = checkpoint.progress();
                 let problem = format!(
-                    "{name}: shard {shard} is unfinished after {} runs, of which {} failed",
-                    progress.runs, progress.failures
+                    "{name}: shard {shard} is unfinished after {}, of which {} failed",
+                    counted(progress.runs, "run"),
+                    progress.failures
                 );
                 unfinished.push((progress.failures, problem));
             }
@@ -105,8 +107,8 @@ fn finished(
     let (name, result) = selected?;
     if result.was_interrupted() {
         problems.push(format!(
-            "{name}: shard {shard} was interrupted after {} runs",
-            result.counts.runs
+            "{name}: shard {shard} was interrupted after {}",
+            counted(result.counts.runs, "run")
         ));
     }
     Some(result)
