@@ -44,10 +44,9 @@ impl Slot {
     }
 }
 
-/// A source, with the lines that were read from it but not yet checked.
+/// The lines that were read from a source but not yet checked.
 #[derive(Debug)]
-pub(crate) struct ReadAhead<S> {
-    source: S,
+pub(crate) struct ReadAhead {
     /// The index of the source.
     place: usize,
     slots: Vec<Slot>,
@@ -63,11 +62,10 @@ pub(crate) struct ReadAhead<S> {
     pub(crate) is_ordered: bool,
 }
 
-impl<S: Source> ReadAhead<S> {
-    pub(crate) fn new(source: S, place: usize, file: Host) -> Self {
+impl ReadAhead {
+    pub(crate) fn new(place: usize, file: Host) -> Self {
         let slots = std::iter::repeat_with(Slot::empty).take(BATCH_LINES).collect();
         Self {
-            source,
             place,
             slots,
             filled: 0,
@@ -97,13 +95,18 @@ impl<S: Source> ReadAhead<S> {
     }
 
     /// Reads a batch if no line is left. Returns whether the source is idle but has not ended.
-    pub(crate) fn read_on(&mut self, findings: &mut Findings, repeats: &mut Repeats) -> bool {
+    pub(crate) fn read_on(
+        &mut self,
+        source: &mut dyn Source,
+        findings: &mut Findings,
+        repeats: &mut Repeats,
+    ) -> bool {
         if self.taken < self.filled {
             return false;
         }
         (self.filled, self.taken) = (0, 0);
         for Slot { turn, is_valid, line } in &mut self.slots {
-            let next = self.source.next();
+            let next = source.next();
             let (number, fields) = match &next {
                 Next::Line(number, fields) => (*number, fields),
                 Next::Later => break,

@@ -38,6 +38,7 @@ mod citations;
 mod findings;
 mod judge;
 mod line;
+mod merge;
 mod needs;
 mod operation;
 mod order;
@@ -51,10 +52,11 @@ mod support;
 #[cfg(test)]
 mod tests;
 
-pub use audit::{Audit, Conclusion};
+pub use audit::Audit;
 pub use citations::Citations;
 #[doc(inline)]
 pub use holdover_logs::{self as decode, read_event};
+pub use merge::Conclusion;
 pub use report::{Counts, Finding, Report, Step, Unfinished, Unjudged, Unknown, Verdict, Witness};
 pub use rules::{Gap, RuleResult, RuleStatus};
 pub use source::{Next, Place, Source};
