@@ -29,12 +29,9 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
 use given::design;
+use holdover_allocator as _;
 use holdover_cli::output::Loudness;
 use holdover_cli::{EXIT_CODES, Problem, VERSION, Verdict, interrupt, manual, progress, say};
-
-/// Simulation, model checking and audits are allocation-heavy; see `docs/speed.md`.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Deterministic simulation testing and model checking for leases and idempotency.
 ///
