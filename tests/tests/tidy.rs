@@ -345,7 +345,7 @@ fn every_file_has_a_module_comment() {
 }
 
 /// The modules of the engine and the harness, lowest first. Each may import earlier ones.
-const LAYERS: [&str; 24] = [
+const LAYERS: &[&str] = &[
     "random",
     "kernel",
     "evidence",
