@@ -174,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_estimate_is_as_rough_as_it_is_long() {
+    fn longer_estimates_are_rounded_more() {
         let rounded = |seconds| roughly(Duration::from_secs(seconds));
         assert_eq!(rounded(0), "about 1 s");
         assert_eq!(rounded(89), "about 89 s");

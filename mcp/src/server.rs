@@ -22,18 +22,18 @@ pub async fn serve<H: ServerHandler>(
     handler: H,
     stream: impl AsyncRead + AsyncWrite + Send + 'static,
 ) -> Result<RunningService<RoleServer, H>, ServerInitializeError> {
-    let is_over = CancellationToken::new();
-    let transport = UntilItsEnd { transport: stream.into_transport(), is_over: is_over.clone() };
-    handler.serve_with_ct(transport, is_over).await
+    let closed = CancellationToken::new();
+    let transport = CancelOnClose { transport: stream.into_transport(), closed: closed.clone() };
+    handler.serve_with_ct(transport, closed).await
 }
 
-/// A transport whose end cancels everything that came over it.
-struct UntilItsEnd<T> {
+/// A transport that cancels its pending requests when it closes.
+struct CancelOnClose<T> {
     transport: T,
-    is_over: CancellationToken,
+    closed: CancellationToken,
 }
 
-impl<T: Transport<RoleServer, Error = io::Error>> Transport<RoleServer> for UntilItsEnd<T> {
+impl<T: Transport<RoleServer, Error = io::Error>> Transport<RoleServer> for CancelOnClose<T> {
     type Error = io::Error;
 
     fn send(
@@ -46,7 +46,7 @@ impl<T: Transport<RoleServer, Error = io::Error>> Transport<RoleServer> for Unti
     async fn receive(&mut self) -> Option<RxJsonRpcMessage<RoleServer>> {
         let received = self.transport.receive().await;
         if received.is_none() {
-            self.is_over.cancel();
+            self.closed.cancel();
         }
         received
     }

@@ -1,4 +1,4 @@
-//! MCP as it is spoken, on simulated hosts.
+//! Tests of MCP clients, servers and gateways on simulated hosts.
 
 use holdover_unchanged as _;
 

@@ -24,11 +24,11 @@ use rmcp::transport::streamable_http_server::{StreamableHttpServerConfig, Stream
 use rmcp::{ErrorData, RoleServer, ServerHandler};
 use serde_json::json;
 
-/// Pays whatever it is asked to, as often as it is asked, and writes a receipt each time.
+/// Pays and emits a receipt for every call, without deduplication.
 #[derive(Clone)]
-struct Till;
+struct PaymentServer;
 
-impl ServerHandler for Till {
+impl ServerHandler for PaymentServer {
     fn get_info(&self) -> ServerConfig {
         ServerConfig::new(ServerCapabilities::builder().enable_tools().build())
     }
@@ -68,17 +68,18 @@ impl ServerHandler for Till {
     }
 }
 
-/// The whole process of a till, as it is in production.
+/// Runs the server with its own transport, as in production.
 async fn process(config: StreamableHttpServerConfig) {
     let sessions = Arc::new(LocalSessionManager::default());
-    server::on_http_as(80, StreamableHttpService::new(|| Ok(Till), sessions, config)).await;
+    server::on_http_as(80, StreamableHttpService::new(|| Ok(PaymentServer), sessions, config))
+        .await;
 }
 
 #[test]
-fn receipts_of_a_server_are_held_against_the_rules_that_there_are() {
+fn built_in_invariants_check_a_servers_receipts() {
     let all_hosts = || StreamableHttpServerConfig::default().disable_allowed_hosts();
     let trial = Trial::served("till", "/mcp", move |_| process(all_hosts()));
-    assert!(trial.clone().sweep().runs(20).run().holds(), "its answers are its own");
+    assert!(trial.clone().sweep().runs(20).run().holds(), "each call gets its own response");
     let once = || Invariants::claiming(Guarantee::default()).only(&[InvariantId::AtMostOneEffect]);
     let failure = trial.rule(once).sweep().runs(50).first_failure().unwrap();
     assert_eq!(failure.finding.class(), "at-most-one-effect");
@@ -87,7 +88,7 @@ fn receipts_of_a_server_are_held_against_the_rules_that_there_are() {
 #[test]
 #[should_panic(expected = "cannot list the tools of till: http://server-1/mcp")]
 fn an_unreachable_server_is_reported() {
-    // It answers to `localhost` only.
+    // The default configuration accepts only loopback host names.
     let trial = Trial::served("till", "/mcp", |_| process(StreamableHttpServerConfig::default()));
     let _ = trial.tools();
 }

@@ -27,7 +27,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 /// Computes a tool's result from its name, its arguments and the effects so far.
 type Behavior = fn(&str, Value, &mut Vec<Value>) -> Value;
 
-/// The tools named `confirm`, `elicit` and `defer` take a detour before their behavior runs.
+/// The tools named `confirm`, `elicit` and `defer` request input or start a task before their behavior runs.
 struct Server {
     tools: Value,
     behavior: Behavior,

@@ -10,7 +10,7 @@ struct Ban {
     word: &'static str,
     reason: &'static str,
     /// The directories to which the ban applies.
-    folders: &'static [&'static str],
+    directories: &'static [&'static str],
     exceptions: &'static [(&'static str, &'static str)],
 }
 
@@ -37,85 +37,85 @@ const BANS: &[Ban] = &[
     Ban {
         word: "HashMap",
         reason: "its order differs from process to process; use BTreeMap or IndexMap",
-        folders: SIMULATED,
+        directories: SIMULATED,
         exceptions: EXCEPTIONS_HASH,
     },
     Ban {
         word: "HashSet",
         reason: "its order differs from process to process; use BTreeSet or IndexSet",
-        folders: SIMULATED,
+        directories: SIMULATED,
         exceptions: EXCEPTIONS_HASH,
     },
     Ban {
         word: "SystemTime",
-        reason: "the wall clock is not the world's; use holdover::time::unix_now",
-        folders: SIMULATED,
+        reason: "the wall clock is not simulated; use holdover::time::unix_now",
+        directories: SIMULATED,
         exceptions: &[
             ("sim/engine/src/time.rs", "unix_now outside of a simulation"),
             ("sim/engine/src/world/setup.rs", "the type of a start time"),
-            ("sim/engine/src/fs/file.rs", "the type in which files have their times"),
-            ("sim/engine/src/fs/metadata.rs", "the type in which files have their times"),
-            ("sim/engine/src/fs/mod.rs", "the type in which files have their times"),
+            ("sim/engine/src/fs/file.rs", "the type of file timestamps"),
+            ("sim/engine/src/fs/metadata.rs", "the type of file timestamps"),
+            ("sim/engine/src/fs/mod.rs", "the type of file timestamps"),
         ],
     },
     Ban {
         word: "std::time::Instant",
-        reason: "the machine's clock is not the world's; use holdover::time::Instant",
-        folders: SIMULATED,
+        reason: "the machine's clock is not simulated; use holdover::time::Instant",
+        directories: SIMULATED,
         exceptions: EXCEPTIONS_CLOCK,
     },
     Ban {
         word: "time::{Duration, Instant}",
-        reason: "the machine's clock is not the world's; use holdover::time::Instant",
-        folders: SIMULATED,
+        reason: "the machine's clock is not simulated; use holdover::time::Instant",
+        directories: SIMULATED,
         exceptions: EXCEPTIONS_CLOCK,
     },
     Ban {
         word: "thread_rng",
         reason: "all randomness comes from labelled streams of the seed",
-        folders: SIMULATED,
+        directories: SIMULATED,
         exceptions: &[],
     },
     Ban {
         word: "rand::random",
         reason: "all randomness comes from labelled streams of the seed",
-        folders: SIMULATED,
+        directories: SIMULATED,
         exceptions: &[],
     },
     Ban {
         word: "getrandom",
         reason: "all randomness comes from labelled streams of the seed",
-        folders: SIMULATED,
+        directories: SIMULATED,
         exceptions: &[],
     },
     Ban {
         word: "from_os_rng",
         reason: "all randomness comes from labelled streams of the seed",
-        folders: SIMULATED,
+        directories: SIMULATED,
         exceptions: &[],
     },
     Ban {
         word: "spawn_blocking",
-        reason: "a real thread is outside of the world",
-        folders: SIMULATED,
-        exceptions: &[("sim/engine/src/world/process.rs", "says that it is refused")],
+        reason: "a real thread is not simulated",
+        directories: SIMULATED,
+        exceptions: &[("sim/engine/src/world/process.rs", "names it in an error message")],
     },
     Ban {
         word: "thread::",
-        reason: "a real thread is outside of the world",
-        folders: SIMULATED,
+        reason: "a real thread is not simulated",
+        directories: SIMULATED,
         exceptions: EXCEPTIONS_THREADS,
     },
     Ban {
         word: "static mut",
         reason: "process-wide state outlives a run",
-        folders: SIMULATED,
+        directories: SIMULATED,
         exceptions: &[],
     },
     Ban {
         word: "OnceLock",
         reason: "process-wide state outlives a run",
-        folders: SIMULATED,
+        directories: SIMULATED,
         exceptions: &[
             ("sim/engine/src/world/channel.rs", "set only in the process of an isolated host"),
             ("sim/engine/src/world/listener.rs", "the shared subscriber has no state"),
@@ -124,49 +124,49 @@ const BANS: &[Ban] = &[
                 "the interposer's hooks are set once, before any run",
             ),
             ("sim/engine/src/world/orphans.rs", "reports threads that outlive a run"),
-            ("mcp/src/trial/mod.rs", "the tools that a server has are asked for once"),
+            ("mcp/src/trial/mod.rs", "caches the server's tool list"),
         ],
     },
     Ban {
         word: "LazyLock",
         reason: "process-wide state outlives a run",
-        folders: SIMULATED,
+        directories: SIMULATED,
         exceptions: &[("sim/src/compat/accept.rs", "a constant table that no run changes")],
     },
     Ban {
         word: "todo!",
         reason: "unfinished code must not be merged",
-        folders: SIMULATED,
+        directories: SIMULATED,
         exceptions: &[],
     },
     Ban {
         word: "tokio",
-        reason: "roles know nothing of sockets, files, clocks or threads",
-        folders: PURE,
+        reason: "roles must not use sockets, files, clocks or threads",
+        directories: PURE,
         exceptions: &[],
     },
     Ban {
         word: "std::net",
-        reason: "roles know nothing of sockets, files, clocks or threads",
-        folders: PURE,
+        reason: "roles must not use sockets, files, clocks or threads",
+        directories: PURE,
         exceptions: &[],
     },
     Ban {
         word: "std::fs",
-        reason: "roles know nothing of sockets, files, clocks or threads",
-        folders: PURE,
+        reason: "roles must not use sockets, files, clocks or threads",
+        directories: PURE,
         exceptions: &[],
     },
     Ban {
         word: "std::thread",
-        reason: "roles know nothing of sockets, files, clocks or threads",
-        folders: PURE,
+        reason: "roles must not use sockets, files, clocks or threads",
+        directories: PURE,
         exceptions: &[],
     },
     Ban {
         word: "Instant",
-        reason: "roles are told what time it is",
-        folders: PURE,
+        reason: "roles receive the time as an input",
+        directories: PURE,
         exceptions: &[],
     },
 ];
@@ -180,25 +180,19 @@ const EXCEPTIONS_CLOCK: &[(&str, &str)] = &[
     ("model/src/repair/mod.rs", "measures how long a repair takes"),
     ("model/src/check/rollout/mod.rs", "measures how long a rollout check takes"),
     ("sim/harness/src/sweep/execution.rs", "measures how long a sweep takes, outside of any world"),
-    (
-        "sim/harness/src/run/watchdog.rs",
-        "measures how long a world gives no sign of life, from outside",
-    ),
+    ("sim/harness/src/run/watchdog.rs", "detects a hung run in real time"),
 ];
 const EXCEPTIONS_THREADS: &[(&str, &str)] = &[
-    ("model/src/check/search.rs", "searches in parallel; what it reports does not depend on it"),
-    (
-        "model/events/src/parallel.rs",
-        "one piece of work per thread; results are in the order of the work",
-    ),
-    ("sim/harness/src/assert.rs", "asks for the name of a test"),
+    ("model/src/check/search.rs", "results do not depend on the number of threads"),
+    ("model/events/src/parallel.rs", "returns results in input order"),
+    ("sim/harness/src/assert.rs", "reads the test's name"),
     ("sim/harness/src/sweep/round.rs", "runs one world per thread; worlds share nothing"),
     ("sim/harness/src/run/watchdog.rs", "watches a world from another thread"),
     ("sim/engine/src/world/channel.rs", "the threads of an isolated host are simulated"),
-    ("sim/engine/src/world/context.rs", "asks whether its thread panics"),
+    ("sim/engine/src/world/context.rs", "checks whether the thread is panicking"),
     (
         "sim/engine/src/world/machine.rs",
-        "gives a run a thread of its own, where hash maps depend on it",
+        "starts each run on a new thread, to reset the keys of hash maps",
     ),
 ];
 
@@ -207,13 +201,13 @@ fn root() -> PathBuf {
 }
 
 /// Every Rust file below a directory of the repository, as (path from the root, text).
-fn sources(folder: &str) -> Vec<(String, String)> {
-    files_ending_in(".rs", folder)
+fn sources(directory: &str) -> Vec<(String, String)> {
+    files_ending_in(".rs", directory)
 }
 
 /// Skips hidden directories, build output and installed packages.
-fn files_ending_in(suffix: &str, folder: &str) -> Vec<(String, String)> {
-    let (mut files, mut pending) = (Vec::new(), vec![root().join(folder)]);
+fn files_ending_in(suffix: &str, directory: &str) -> Vec<(String, String)> {
+    let (mut files, mut pending) = (Vec::new(), vec![root().join(directory)]);
     while let Some(directory) = pending.pop() {
         for entry in fs::read_dir(directory).unwrap().map(Result::unwrap) {
             let name = entry.file_name().to_string_lossy().into_owned();
@@ -229,7 +223,7 @@ fn files_ending_in(suffix: &str, folder: &str) -> Vec<(String, String)> {
         }
     }
     files.sort();
-    assert!(!files.is_empty(), "no sources in {folder}");
+    assert!(!files.is_empty(), "no sources in {directory}");
     files
         .into_iter()
         .map(|path| {
@@ -291,8 +285,8 @@ fn comments_name_their_subject() {
 #[test]
 fn banned_words_are_absent() {
     let mut offences = Vec::new();
-    for Ban { word, reason, folders, exceptions } in BANS {
-        for (file, text) in folders.iter().flat_map(|folder| sources(folder)) {
+    for Ban { word, reason, directories, exceptions } in BANS {
+        for (file, text) in directories.iter().flat_map(|directory| sources(directory)) {
             if exceptions.iter().any(|(excepted, _)| *excepted == file) {
                 continue;
             }
@@ -321,7 +315,7 @@ fn every_exception_is_still_needed() {
 
 #[test]
 fn every_select_is_biased() {
-    for (file, text) in SIMULATED.iter().flat_map(|folder| sources(folder)) {
+    for (file, text) in SIMULATED.iter().flat_map(|directory| sources(directory)) {
         let lines: Vec<_> = code(&text).collect();
         for (index, (number, line)) in lines.iter().enumerate() {
             if line.contains("select! {") {
@@ -380,12 +374,12 @@ fn modules_import_only_lower_layers() {
         if module == "lib" || is_test_code(&file) {
             continue;
         }
-        let place = |name| LAYERS.iter().position(|layer| *layer == name);
-        let own = place(module).unwrap_or_else(|| panic!("{module} has no place in the layers"));
+        let layer_index = |name| LAYERS.iter().position(|layer| *layer == name);
+        let own = layer_index(module).unwrap_or_else(|| panic!("{module} is missing from LAYERS"));
         for (number, line) in code(&text) {
             for named in line.split("crate::").skip(1) {
                 let name = named.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap();
-                let is_above = place(name).is_some_and(|named| named > own);
+                let is_above = layer_index(name).is_some_and(|named| named > own);
                 assert!(!is_above, "{file}:{number}: {module} must not import {name}");
             }
         }
@@ -423,7 +417,7 @@ fn crates_require_only_lower_layers() {
 
 #[test]
 fn roles_and_events_import_only_lower_layers() {
-    for (file, text) in PURE.iter().flat_map(|folder| sources(folder)) {
+    for (file, text) in PURE.iter().flat_map(|directory| sources(directory)) {
         assert!(!text.contains("crate::check"), "{file}: roles must not import the checker");
     }
     for (file, text) in

@@ -207,7 +207,7 @@ fn at_point(nth: u64) -> Trigger {
 }
 
 #[test]
-fn at_a_point_a_freeze_stops_the_task_right_there() {
+fn a_freeze_stops_the_task_at_its_failpoint() {
     let (mut world, diary) = (new_world(), Diary::default());
     add(&mut world, "worker", &diary, rounds);
     plan(&mut world, at_point(2), freeze("worker"));

@@ -444,19 +444,19 @@ fn a_panic_on_a_thread_is_a_finding() {
 
 #[test]
 fn thread_names_and_thread_local_destructors_work() {
-    struct Farewell(&'static str);
-    impl Drop for Farewell {
+    struct EmitOnDrop(&'static str);
+    impl Drop for EmitOnDrop {
         fn drop(&mut self) {
             emit_text(self.0);
         }
     }
     thread_local! {
-        static FAREWELL: RefCell<Option<Farewell>> = const { RefCell::new(None) };
+        static GUARD: RefCell<Option<EmitOnDrop>> = const { RefCell::new(None) };
     }
     let code = || async {
         let clerk = thread::Builder::new().name("clerk".into());
         let clerk = clerk.spawn(|| {
-            FAREWELL.set(Some(Farewell("goodbye")));
+            GUARD.set(Some(EmitOnDrop("goodbye")));
             emit_text(thread::current().name().unwrap());
             thread::available_parallelism().unwrap().get()
         });

@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn calls_that_look_the_same_have_as_many_effects_as_there_are_calls() {
+    fn identical_calls_need_one_effect_each() {
         let seats = |seats: u32| json!({ "seats": seats });
         let calls = [(seats(2), true), (seats(2), true), (seats(3), true)];
         assert_eq!(judged(&calls, &[seats(2), seats(3), seats(2)]), Ok(()));

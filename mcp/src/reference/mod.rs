@@ -16,10 +16,10 @@
 //! it.
 
 mod address;
-mod answering;
-mod asking;
-mod between;
-mod words;
+mod client;
+mod codec;
+mod gateway;
+mod server;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
@@ -35,8 +35,8 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use crate::gateway::Habits;
 use address::{GATEWAY, PORT, SERVERS, port_at_gateway};
-use answering::Desk;
-pub use answering::EnvelopeArrived;
+pub use server::EnvelopeArrived;
+use server::RoleHandler;
 
 /// The MCP transport for the reference system.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -62,9 +62,9 @@ impl Carrier for Mcp {
         if self.gateway.is_some() { "mcp-gateway" } else { "mcp" }.into()
     }
 
-    fn carries(&self, asks: &Actor, answers: &Actor) -> bool {
+    fn carries(&self, client: &Actor, server: &Actor) -> bool {
         matches!(
-            (asks, answers),
+            (client, server),
             (Actor::Agent(_), Actor::Worker(_) | Actor::Destination)
                 | (Actor::Worker(_), Actor::Destination)
         )
@@ -77,7 +77,7 @@ impl Carrier for Mcp {
     fn install(&self, world: &mut World, design: &Design) {
         if let Some(habits) = self.gateway {
             let drops = design.identity.carried == Carried::DroppedAtProxy;
-            between::install(
+            gateway::install(
                 world,
                 Habits { carries_envelope: habits.carries_envelope && !drops, ..habits },
             );
@@ -96,15 +96,15 @@ impl Carrier for Mcp {
             "Every mutation reaches the destination with the envelope that the ledger assigned.";
         Rules::none().with(
             Rule::new("envelope-arrives", meaning, BTreeSet::new())
-                .on(|given, event: &Event| {
+                .on(|dispatched, event: &Event| {
                     if let Event::Dispatched { envelope, .. } = event {
-                        given.insert(envelope.clone());
+                        dispatched.insert(envelope.clone());
                     }
                     Ok(())
                 })
-                .on(|given, EnvelopeArrived { envelope }: &EnvelopeArrived| match envelope {
+                .on(|dispatched, EnvelopeArrived { envelope }: &EnvelopeArrived| match envelope {
                     None => Err("a mutation arrived without its envelope".into()),
-                    Some(envelope) => holds(given.contains(envelope), || {
+                    Some(envelope) => holds(dispatched.contains(envelope), || {
                         format!(
                             "{} arrived with an envelope that was never sent",
                             envelope.operation_id
@@ -118,25 +118,25 @@ impl Carrier for Mcp {
 /// Transports one host's messages: requests as a client, and responses as a server.
 async fn carry(mcp: Mcp, post: Post) {
     let Post { me, mut outgoing, incoming } = post;
-    let desk = Desk::new(incoming.clone());
+    let handler = RoleHandler::new(incoming.clone());
     if SERVERS.contains(&me.name()) {
-        desk.open();
+        handler.listen();
     }
-    let mut servers: BTreeMap<Actor, UnboundedSender<_>> = BTreeMap::new();
+    let mut connections: BTreeMap<Actor, UnboundedSender<_>> = BTreeMap::new();
     while let Some((to, message)) = outgoing.recv().await {
         if !mcp.carries(&me, &to) {
-            desk.answer(&to, &message);
+            handler.respond(&to, &message);
             continue;
         }
-        let unsent = match servers.get(&to) {
+        let unsent = match connections.get(&to) {
             None => message,
-            Some(server) => match server.send(message) {
+            Some(connection) => match connection.send(message) {
                 Ok(()) => continue,
                 Err(unsent) => unsent.0,
             },
         };
-        let server = asking::open(mcp.address(to.name()), &me, &to, &incoming);
-        let _ = server.send(unsent);
-        servers.insert(to, server);
+        let connection = client::open(mcp.address(to.name()), &me, &to, &incoming);
+        let _ = connection.send(unsent);
+        connections.insert(to, connection);
     }
 }

@@ -57,7 +57,7 @@ pub use holdover_mcp_agents::{
 use connector::RmcpConnector;
 
 /// The default response timeout.
-const PATIENCE: Duration = Duration::from_secs(1);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The default number of server instances.
 const INSTANCES: usize = 2;
@@ -71,7 +71,7 @@ const AGENTS: usize = 3;
 type Install = Arc<dyn Fn(&mut World) + Send + Sync>;
 type MakeRules = Arc<dyn Fn() -> Rules + Send + Sync>;
 
-/// Puts one instance of the server into a world, under a name.
+/// Adds a named instance of the server to a world.
 type Instance = Arc<dyn Fn(&mut World, &str) + Send + Sync>;
 
 /// An MCP server under test. See the [module documentation](self) for an example.
@@ -83,7 +83,7 @@ pub struct Trial {
     survey: Option<SurveyOptions>,
     instance: Instance,
     /// The server's dependencies, by host name.
-    others: Vec<(String, Install)>,
+    dependencies: Vec<(String, Install)>,
     rules: Vec<MakeRules>,
     safeguards: Vec<(String, Instance)>,
     environment: Environment,
@@ -153,11 +153,11 @@ impl Trial {
             options: Options::new(
                 RmcpConnector { path: path.into() },
                 server_names(INSTANCES),
-                PATIENCE,
+                RESPONSE_TIMEOUT,
             ),
             survey: None,
             instance,
-            others: Vec::new(),
+            dependencies: Vec::new(),
             rules: Vec::new(),
             safeguards: Vec::new(),
             environment: Environment::default(),
@@ -175,7 +175,7 @@ impl Trial {
     ) -> Self {
         let of = name.to_owned();
         let install = move |world: &mut World| host(world, &of, serve.clone());
-        self.others.push((name.into(), Arc::new(install)));
+        self.dependencies.push((name.into(), Arc::new(install)));
         self
     }
 
@@ -300,7 +300,7 @@ impl Trial {
     }
 
     fn install(&self, world: &mut World) {
-        self.others.iter().for_each(|(_, install)| install(world));
+        self.dependencies.iter().for_each(|(_, install)| install(world));
         self.options.servers.iter().for_each(|name| (self.instance)(world, name));
     }
 
@@ -400,12 +400,12 @@ impl System for Trial {
     }
 
     fn acceptance(&self) -> Vec<Row> {
-        let others: Vec<_> = self.others.iter().map(|(name, _)| name.clone()).collect();
+        let dependencies: Vec<_> = self.dependencies.iter().map(|(name, _)| name.clone()).collect();
         let pause = (PAUSES * self.options.timeout).as_micros();
-        rows::rows(&rows::Stage {
+        rows::rows(&rows::RowSetup {
             servers: &self.options.servers,
             lists_effects: self.options.effects.is_some(),
-            others: &others,
+            dependencies: &dependencies,
             pause_us: pause.try_into().expect("the timeout fits in 64 bits of microseconds"),
             call: self.draw(Seed(0)).swap_remove(0).swap_remove(0),
             environment: &self.environment,

@@ -8,43 +8,43 @@ use holdover::system::Environment;
 use holdover::world::Sight;
 use holdover_mcp_agents::{Attempt, Call, DONE_ONCE, OWN_ANSWER};
 
-/// A disturbance of a call in flight.
+/// An event that affects a call in flight.
 #[derive(Clone, Copy, PartialEq, Debug)]
-enum Moment {
+enum Disturbance {
     /// The agent times out.
-    Silence,
+    Timeout,
     /// The server pauses.
     Pause,
     /// The server crashes.
     Crash,
     /// Another agent calls the same server.
-    Another,
+    ConcurrentCall,
 }
 
-/// Waits for a moment, and then for the call to be done.
-struct Watching {
-    moment: Moment,
+/// Passes a row once the first disturbed call has completed.
+struct CompletionJudge {
+    disturbance: Disturbance,
     /// The server of each call in flight.
-    open: BTreeMap<String, String>,
-    /// The call to which it has happened.
-    met: Option<String>,
+    in_flight: BTreeMap<String, String>,
+    /// The first disturbed call.
+    disturbed: Option<String>,
     verdict: Verdict,
 }
 
-impl Watching {
-    /// The call to which the moment comes with this sight, if it does.
-    fn meets(&self, sight: &Sight<'_>) -> Option<String> {
+impl CompletionJudge {
+    /// Returns the call that this observation disturbs, if any.
+    fn disturbed_call(&self, sight: &Sight<'_>) -> Option<String> {
         let at = |server: &str| {
-            self.open.iter().find(|(_, to)| *to == server).map(|(call, _)| call.clone())
+            self.in_flight.iter().find(|(_, to)| *to == server).map(|(call, _)| call.clone())
         };
-        match (self.moment, sight) {
-            (Moment::Pause, Sight::Frozen { host, .. })
-            | (Moment::Crash, Sight::Down { host, .. }) => at(host),
-            (Moment::Silence, Sight::Event(record)) => match record.event.get()? {
+        match (self.disturbance, sight) {
+            (Disturbance::Pause, Sight::Frozen { host, .. })
+            | (Disturbance::Crash, Sight::Down { host, .. }) => at(host),
+            (Disturbance::Timeout, Sight::Event(record)) => match record.event.get()? {
                 Attempt::Unanswered { call } => Some(call.clone()),
                 _ => None,
             },
-            (Moment::Another, Sight::Event(record)) => match record.event.get()? {
+            (Disturbance::ConcurrentCall, Sight::Event(record)) => match record.event.get()? {
                 Attempt::Sent { to, .. } => at(to),
                 _ => None,
             },
@@ -53,27 +53,27 @@ impl Watching {
     }
 }
 
-impl Judge for Watching {
+impl Judge for CompletionJudge {
     fn sees(&mut self, sight: &Sight<'_>) {
-        if self.met.is_none() {
-            self.met = self.meets(sight);
-            if self.met.is_some() {
+        if self.disturbed.is_none() {
+            self.disturbed = self.disturbed_call(sight);
+            if self.disturbed.is_some() {
                 self.verdict = Verdict::Open;
             }
         }
         let Sight::Event(record) = sight else { return };
         match record.event.get() {
             Some(Attempt::Sent { call, to, .. }) => {
-                self.open.insert(call.clone(), to.clone());
+                self.in_flight.insert(call.clone(), to.clone());
             }
             Some(Attempt::Done { call, .. }) => {
-                self.open.remove(call);
-                if self.met.as_ref() == Some(call) {
+                self.in_flight.remove(call);
+                if self.disturbed.as_ref() == Some(call) {
                     self.verdict = Verdict::Right;
                 }
             }
             Some(Attempt::Refused { call, .. } | Attempt::Unanswered { call }) => {
-                self.open.remove(call);
+                self.in_flight.remove(call);
             }
             None => {}
         }
@@ -85,14 +85,13 @@ impl Judge for Watching {
 }
 
 /// The setup of the rows' planned runs.
-pub(super) struct Stage<'a> {
+pub(super) struct RowSetup<'a> {
     /// The instances of the server.
     pub(super) servers: &'a [String],
-    /// The server's dependencies.
-    pub(super) others: &'a [String],
+    pub(super) dependencies: &'a [String],
     /// A pause longer than the agents' timeout.
     pub(super) pause_us: u64,
-    /// Some call.
+    /// The call that every agent makes.
     pub(super) call: Call,
     /// Whether `done-once` is checked.
     pub(super) lists_effects: bool,
@@ -100,8 +99,8 @@ pub(super) struct Stage<'a> {
     pub(super) environment: &'a Environment,
 }
 
-pub(super) fn rows(stage: &Stage<'_>) -> Vec<Row> {
-    let Stage { servers, others, pause_us, call, lists_effects, environment } = stage;
+pub(super) fn rows(setup: &RowSetup<'_>) -> Vec<Row> {
+    let RowSetup { servers, dependencies, pause_us, call, lists_effects, environment } = setup;
     let evidence = if *lists_effects {
         "The call completes exactly once"
     } else {
@@ -114,34 +113,47 @@ pub(super) fn rows(stage: &Stage<'_>) -> Vec<Row> {
     let freeze = Fault::Freeze { host: server.clone(), for_us: *pause_us };
     let crash = Fault::Crash { host: server.clone(), restart_after_us: 500_000 };
     let sent = Trigger::Event { kind: "sent".into(), nth: 1, host: None };
-    let mut moments = vec![sent];
+    let mut triggers = vec![sent];
     // A server that contacts a dependency is in the middle of the call.
-    for to in *others {
-        let asks = |nth| Trigger::BeforePacket { from: server.clone(), to: to.clone(), nth };
-        moments.extend([asks(1), asks(2)]);
+    for to in *dependencies {
+        let before_packet =
+            |nth| Trigger::BeforePacket { from: server.clone(), to: to.clone(), nth };
+        triggers.extend([before_packet(1), before_packet(2)]);
     }
-    let row = |name, step, moment, work: &Vec<Vec<Call>>, fault: Option<&Fault>| {
-        let watching = move || -> Box<dyn Judge> {
-            let (open, met, verdict) = (BTreeMap::new(), None, Verdict::NotExercised);
-            Box::new(Watching { moment, open, met, verdict })
+    let row = |name, step, disturbance, workload: &Vec<Vec<Call>>, fault: Option<&Fault>| {
+        let make_judge = move || -> Box<dyn Judge> {
+            let (in_flight, disturbed, verdict) = (BTreeMap::new(), None, Verdict::NotExercised);
+            Box::new(CompletionJudge { disturbance, in_flight, disturbed, verdict })
         };
-        let row = Row::judged(name, step, evidence, watching);
+        let row = Row::judged(name, step, evidence, make_judge);
         let row = row.unless_broken([OWN_ANSWER, DONE_ONCE]);
-        let Some(fault) = fault else { return row.happens_in(work, Vec::new()) };
-        moments.iter().fold(row, |row, trigger| {
+        let Some(fault) = fault else { return row.happens_in(workload, Vec::new()) };
+        triggers.iter().fold(row, |row, trigger| {
             let planned = PlannedFault { trigger: trigger.clone(), fault: fault.clone() };
             let is_admitted = environment.admits(std::slice::from_ref(&planned)).is_ok();
-            if is_admitted { row.happens_in(work, vec![planned]) } else { row }
+            if is_admitted { row.happens_in(workload, vec![planned]) } else { row }
         })
     };
     vec![
-        row("no-answer", "An agent's call times out", Moment::Silence, &one, Some(&freeze)),
-        row("pause-in-a-call", "A server pauses during a call", Moment::Pause, &one, Some(&freeze)),
-        row("crash-in-a-call", "A server crashes during a call", Moment::Crash, &one, Some(&crash)),
+        row("no-answer", "An agent's call times out", Disturbance::Timeout, &one, Some(&freeze)),
+        row(
+            "pause-in-a-call",
+            "A server pauses during a call",
+            Disturbance::Pause,
+            &one,
+            Some(&freeze),
+        ),
+        row(
+            "crash-in-a-call",
+            "A server crashes during a call",
+            Disturbance::Crash,
+            &one,
+            Some(&crash),
+        ),
         row(
             "two-calls-at-once",
             "Two agents call the same server",
-            Moment::Another,
+            Disturbance::ConcurrentCall,
             &several,
             None,
         ),

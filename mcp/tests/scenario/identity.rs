@@ -112,20 +112,20 @@ async fn carry(mut client: TcpStream, is_second: Arc<AtomicBool>) {
         let mut server = TcpStream::connect((till, 80)).await.unwrap();
         server.write_all(&unanswered).await.unwrap();
         loop {
-            let (mut question, mut answer) = ([0; 4096], [0; 4096]);
+            let (mut request, mut response) = ([0; 4096], [0; 4096]);
             tokio::select! {
                 biased;
-                read = server.read(&mut answer) => {
+                read = server.read(&mut response) => {
                     let Ok(length @ 1..) = read else { break };
                     unanswered.clear();
-                    if client.write_all(&answer[..length]).await.is_err() {
+                    if client.write_all(&response[..length]).await.is_err() {
                         return;
                     }
                 },
-                read = client.read(&mut question) => {
+                read = client.read(&mut request) => {
                     let Ok(length @ 1..) = read else { return };
-                    unanswered.extend_from_slice(&question[..length]);
-                    if server.write_all(&question[..length]).await.is_err() {
+                    unanswered.extend_from_slice(&request[..length]);
+                    if server.write_all(&request[..length]).await.is_err() {
                         break;
                     }
                 }

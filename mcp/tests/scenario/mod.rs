@@ -42,7 +42,7 @@ enum ShopEvent {
     Cancelled { order: String },
     /// The payment took effect.
     Paid { order: String },
-    /// A client that paid for `order` received a receipt for the order `says`.
+    /// A client that paid for `order` received a receipt for the order `contents`.
     Receipt { order: String, contents: String },
     /// A client does not know the payment's outcome.
     Unknown { order: String },

@@ -6,8 +6,8 @@
 //! There are many pairs, so by default they are checked only within the [small
 //! bounds](crate::check::small_portfolio) in which the original design has few states.
 
-use crate::ablate::alone::Alone;
 use crate::ablate::options::{Focus, Stage};
+use crate::ablate::single::SingleResult;
 use crate::ablate::{Cover, Finding, Options, Pair};
 use crate::check::{Bounds, Counterexample, Judge, Judged, Scope, small_portfolio};
 use crate::design::Design;
@@ -21,7 +21,7 @@ const STATES_MAX: u64 = 25_000;
 pub(super) fn explain(
     design: &Design,
     all: &[Change],
-    singly: &[(Change, Alone)],
+    singly: &[(Change, SingleResult)],
     judge: &Judge<'_>,
     options: &Options<'_>,
     focus: &Focus<'_>,
@@ -29,26 +29,27 @@ pub(super) fn explain(
     let mut unexplained = 0;
     for (change, result) in singly {
         match result {
-            Alone::Found(Finding::LoadBearing { .. } | Finding::NotLookedAt) => {}
-            Alone::Found(finding) => focus.report(*change, finding),
-            Alone::Holds | Alone::MakesNoDifference => unexplained += 1,
+            SingleResult::Found(Finding::LoadBearing { .. } | Finding::NotLookedAt) => {}
+            SingleResult::Found(finding) => focus.report(*change, finding),
+            SingleResult::Holds | SingleResult::MakesNoDifference => unexplained += 1,
         }
     }
-    let alone = if unexplained > 0 { alone(design, all, judge, options) } else { Vec::new() };
+    let safe_bounds =
+        if unexplained > 0 { safe_bounds(design, all, judge, options) } else { Vec::new() };
     let stage = Stage::new("in pairs", unexplained, options);
     let found = parallel::map(options.threads, singly, |(change, result)| {
-        if let Alone::Found(finding) = result {
+        if let SingleResult::Found(finding) = result {
             return (finding.clone(), Vec::new());
         }
         let index =
             all.iter().position(|other| other == change).expect("`all` contains every change");
-        let pairs = pairs(design, index, all, &alone, judge, options.pairs);
+        let pairs = pairs(design, index, all, &safe_bounds, judge, options.pairs);
         let cover =
             |pair: &Pair| Cover { change: pair.changes[1], invariant: pair.violation.invariant };
         let finding = match result {
             _ if !pairs.is_empty() => Finding::Covered { by: pairs.iter().map(cover).collect() },
             _ if judge.is_stopped() => Finding::Unexplained,
-            Alone::MakesNoDifference => Finding::NotExercised,
+            SingleResult::MakesNoDifference => Finding::NotExercised,
             _ => Finding::NotNeeded,
         };
         focus.report(*change, &finding);
@@ -68,7 +69,7 @@ pub(super) fn explain(
 }
 
 /// For each change, the bounds for pairs within which it is safe alone.
-fn alone(
+fn safe_bounds(
     design: &Design,
     all: &[Change],
     judge: &Judge<'_>,
@@ -91,9 +92,9 @@ fn alone(
     parallel::map(options.threads, &each, |(change, neighbour)| {
         let holds =
             |bounds: &&Bounds| matches!(judge.within(neighbour, bounds), Judged::Holds { .. });
-        let alone = bounds.iter().filter(holds).cloned().collect();
+        let safe_bounds = bounds.iter().filter(holds).cloned().collect();
         stage.done(*change);
-        alone
+        safe_bounds
     })
 }
 
@@ -102,20 +103,21 @@ fn pairs(
     design: &Design,
     index: usize,
     all: &[Change],
-    alone: &[Vec<Bounds>],
+    safe_bounds: &[Vec<Bounds>],
     judge: &Judge<'_>,
     wants_all: bool,
 ) -> Vec<Pair> {
     let changed = design.with(all[index]);
     let partners = partners(index, all);
-    for bounds in &alone[index] {
-        let holds = |partner: &&usize| alone[**partner].contains(bounds);
+    for bounds in &safe_bounds[index] {
+        let holds = |partner: &&usize| safe_bounds[**partner].contains(bounds);
         let both = partners.iter().filter(holds).map(|partner| changed.with(all[*partner]));
         judge.extend_proof(&changed, bounds, &both.collect::<Vec<_>>());
     }
     let mut found = Vec::new();
     for partner in partners {
-        let within = alone[index].iter().filter(|bounds| alone[partner].contains(bounds));
+        let within =
+            safe_bounds[index].iter().filter(|bounds| safe_bounds[partner].contains(bounds));
         found.extend(together(design, [all[index], all[partner]], within, judge));
         if judge.is_stopped() || !found.is_empty() && !wants_all {
             break;

@@ -36,10 +36,10 @@
 //! # Ok::<(), holdover_model::design::DesignError>(())
 //! ```
 
-mod alone;
 mod cover;
 mod finding;
 mod options;
+mod single;
 
 use std::time::Instant;
 
@@ -82,7 +82,7 @@ pub fn ablate_with(design: &Design, options: &Options<'_>, focus: &Focus<'_>) ->
         SettingId::safeguards().flat_map(|setting| design.alternatives(setting)).collect();
     let mut changes = all.clone();
     changes.retain(|change| focus.settings.is_empty() || focus.settings.contains(change.setting));
-    let judged = alone::check_each(design, &changes, &judge, options, focus);
+    let judged = single::check_each(design, &changes, &judge, options, focus);
     let trial = options.trial.filter(|_| judged.is_ok() && !judge.is_stopped());
     match (judged, trial.and_then(|trial| (trial.objection)(design))) {
         (Ok(_), Some(objection)) => {
@@ -91,7 +91,7 @@ pub fn ablate_with(design: &Design, options: &Options<'_>, focus: &Focus<'_>) ->
             ablation.replay = Some(objection.replay);
             ablation.is_complete = true;
         }
-        (Ok((alone, safe_within)), None) => {
+        (Ok((results, safe_within)), None) => {
             if !ablation.bounds.iter().all(|bounds| safe_within.contains(bounds)) {
                 if judge.is_stopped() {
                     ablation.verdict = Judgement::NotExhausted;
@@ -99,7 +99,7 @@ pub fn ablate_with(design: &Design, options: &Options<'_>, focus: &Focus<'_>) ->
                     ablation.bounds = safe_within;
                 }
             }
-            let singly: Vec<_> = changes.iter().copied().zip(alone).collect();
+            let singly: Vec<_> = changes.iter().copied().zip(results).collect();
             let (findings, pairs) = cover::explain(design, &all, &singly, &judge, options, focus);
             let findings = simulate(design, &changes, findings, &judge, options, focus);
             let row = |(change, finding): (Change, _)| Ablated {

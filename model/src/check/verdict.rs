@@ -159,7 +159,7 @@ impl Verdict {
 
 /// The serialized form of a verdict.
 #[derive(Serialize)]
-struct AsData<'a> {
+struct SerializedFields<'a> {
     design: &'a str,
     verdict: Judgement,
     invariant: Option<InvariantId>,
@@ -180,7 +180,7 @@ struct AsData<'a> {
 impl Serialize for Verdict {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let found = self.counterexample.as_ref();
-        AsData {
+        SerializedFields {
             design: &self.design,
             verdict: self.verdict,
             invariant: self.invariant(),

@@ -35,7 +35,7 @@ use crate::design::{DesignError, SECTIONS};
 /// The `[cost]` table. An entry for a setting overrides the entry for its section.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Costs {
-    said: BTreeMap<Part, Cost>,
+    entries: BTreeMap<Part, Cost>,
     pub(super) extension: Extension,
 }
 
@@ -47,9 +47,9 @@ impl Costs {
     ///
     /// Panics if `setting` is a claim.
     pub(super) fn of(&self, setting: SettingId) -> Cost {
-        let of_section = || self.said.get(&Part::Section(setting.section().name));
-        let said = self.said.get(&Part::Setting(setting)).or_else(of_section);
-        said.copied().unwrap_or_else(|| {
+        let of_section = || self.entries.get(&Part::Section(setting.section().name));
+        let declared = self.entries.get(&Part::Setting(setting)).or_else(of_section);
+        declared.copied().unwrap_or_else(|| {
             let (effort, _) = effort(setting).expect("a claim has no cost");
             effort.cost()
         })
@@ -62,7 +62,7 @@ impl Costs {
     /// Returns an error if the name is unknown, is a claim, or already has a cost.
     pub(super) fn insert(&mut self, name: &str, cost: Cost) -> Result<(), DesignError> {
         let part = Part::named(name)?;
-        match self.said.insert(part, cost) {
+        match self.entries.insert(part, cost) {
             None => Ok(()),
             Some(_) => Err(unknown(format!("the cost of {part} is given twice"))),
         }
@@ -146,7 +146,7 @@ pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 impl Serialize for Costs {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_map(self.said.iter().map(|(part, cost)| (part.to_string(), cost)))
+        serializer.collect_map(self.entries.iter().map(|(part, cost)| (part.to_string(), cost)))
     }
 }
 

@@ -70,7 +70,7 @@ struct Mutation {
 
 /// The stage of a pending mutation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-enum Inside {
+enum MutationStage {
     /// The destination is asking the authority whether the holder is current.
     Consulting,
     /// The mutation is admitted and waiting to commit.
@@ -84,7 +84,7 @@ pub struct Destination {
     traces: BTreeMap<OperationId, Trace>,
     is_misconfigured: bool,
     /// The pending mutations. They are not durable, so a crash aborts them.
-    inside: BTreeMap<(OperationId, AttemptId), (Inside, Mutation)>,
+    inside: BTreeMap<(OperationId, AttemptId), (MutationStage, Mutation)>,
 }
 
 type Out = Output<Record>;
@@ -227,7 +227,7 @@ impl Destination {
         if context.design.fence().is_consulted() {
             let (resource, holder) = (mutation.resource.clone(), mutation.holder.clone());
             out.send(Actor::Authority, Message::Confirm { resource, holder });
-            self.inside.insert(key, (Inside::Consulting, mutation));
+            self.inside.insert(key, (MutationStage::Consulting, mutation));
             return;
         }
         match context.design.admit(&self.cell(&mutation.resource).fence, &mutation.holder) {
@@ -239,7 +239,7 @@ impl Destination {
     fn schedule_commit(&mut self, mutation: Mutation, out: &mut Out) {
         let Envelope { operation_id, attempt_id, .. } = mutation.envelope.clone();
         out.arm(Delay::Effect, Signal::Effect(operation_id.clone(), attempt_id));
-        self.inside.insert((operation_id, attempt_id), (Inside::Admitted, mutation));
+        self.inside.insert((operation_id, attempt_id), (MutationStage::Admitted, mutation));
     }
 
     /// Commits an admitted mutation, without checking its holder again.
@@ -412,7 +412,7 @@ impl Destination {
             .inside
             .iter()
             .filter(|(_, (stage, mutation))| {
-                *stage == Inside::Consulting
+                *stage == MutationStage::Consulting
                     && mutation.resource == *resource
                     && mutation.holder == *holder
             })
@@ -546,7 +546,7 @@ impl Role for Destination {
         match signal {
             Signal::Effect(operation_id, attempt_id) => {
                 let key = (operation_id, attempt_id);
-                if self.inside.get(&key).is_some_and(|(stage, _)| *stage == Inside::Admitted)
+                if self.inside.get(&key).is_some_and(|(stage, _)| *stage == MutationStage::Admitted)
                     && let Some((_, mutation)) = self.inside.remove(&key)
                 {
                     self.commit(context, mutation, out);

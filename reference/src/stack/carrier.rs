@@ -16,8 +16,8 @@ pub trait Carrier: fmt::Debug + Send + Sync {
     /// The suffix for the names of the system and its saved plans.
     fn name(&self) -> String;
 
-    /// Whether this transport connects the client `asks` with the server `answers`.
-    fn carries(&self, asks: &Actor, answers: &Actor) -> bool;
+    /// Whether this transport connects `client` with `server`.
+    fn carries(&self, client: &Actor, server: &Actor) -> bool;
 
     /// Carries the messages of one host, until it stops.
     fn carry(&self, post: Post) -> Pin<Box<dyn Future<Output = ()>>>;

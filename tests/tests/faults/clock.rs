@@ -100,7 +100,7 @@ fn a_clock_offset_survives_a_crash() {
 }
 
 #[test]
-fn timers_that_come_due_in_a_freeze_by_a_drifting_clock_fire_at_the_thaw() {
+fn timers_of_a_drifting_clock_fire_when_a_freeze_ends() {
     let mut scene = Scene::new();
     scene.host("worker", |diary| async move {
         for _ in 0..2 {
@@ -220,7 +220,7 @@ fn a_forward_step_on_the_authority_ends_a_pending_grant() {
 
 /// The clock steps back to before the expiry of a sealed lease. The next lease must not overlap it.
 #[test]
-fn a_clock_that_goes_back_after_an_expiry_does_not_bring_the_lease_back() {
+fn a_backward_clock_step_does_not_revive_an_expired_lease() {
     let mut plan = expiring_plan();
     let trigger = Trigger::Event { kind: EventKind::LeaseEnded.into(), nth: 1, host: None };
     plan.faults.push(PlannedFault { trigger, fault: step("authority", -3_000_000) });

@@ -90,11 +90,11 @@ fn a_system_without_a_client() {
 }
 
 /// A system that admits only large workloads, and optionally cannot generate any.
-struct Picky {
+struct LargeWorkloads {
     draws_nothing: bool,
 }
 
-impl System for Picky {
+impl System for LargeWorkloads {
     type Work = u32;
 
     fn name(&self) -> String {
@@ -117,18 +117,18 @@ impl System for Picky {
 
 #[test]
 fn a_workload_that_cannot_be_generated_or_admitted() {
-    let nothing = || drop(AnySystem::from(Picky { draws_nothing: true }).draw(Seed(1)));
+    let nothing = || drop(AnySystem::from(LargeWorkloads { draws_nothing: true }).draw(Seed(1)));
     assert_contains(
         &panic_message(nothing),
         &["`picky` generates no workload", "instead of filtering"],
     );
-    let picky = AnySystem::from(Picky { draws_nothing: false });
-    let error = run(&picky, &quiet(7.into())).unwrap_err().to_string();
+    let system = AnySystem::from(LargeWorkloads { draws_nothing: false });
+    let error = run(&system, &quiet(7.into())).unwrap_err().to_string();
     assert_contains(&error, &["invalid workload for `picky`", "7 is below 1000"]);
 }
 
 fn saved() -> SavedPlan {
-    let system = AnySystem::from(Picky { draws_nothing: false });
+    let system = AnySystem::from(LargeWorkloads { draws_nothing: false });
     save(&system, &quiet(1_234.into()), None, [0; 32])
 }
 
@@ -140,10 +140,10 @@ fn a_saved_plan_of_another_system_or_of_another_version_of_its_work() {
     // The workload is a number, but this plan stores a list.
     let mut old = saved();
     old.plan.work = vec![1_234].into();
-    let picky = AnySystem::from(Picky { draws_nothing: false });
-    assert!(matches!(replay(&picky, old.clone()), Err(PlanError::Work { .. })));
+    let system = AnySystem::from(LargeWorkloads { draws_nothing: false });
+    assert!(matches!(replay(&system, old.clone()), Err(PlanError::Work { .. })));
     assert_contains(
-        &replay(&picky, old).unwrap_err().to_string(),
+        &replay(&system, old).unwrap_err().to_string(),
         &["invalid workload for `picky`", "u32"],
     );
 }

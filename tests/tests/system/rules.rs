@@ -54,7 +54,7 @@ fn a_rule_folds_over_the_events_of_its_type() {
 #[test]
 fn a_rule_can_be_checked_at_the_end() {
     let all_paid = || {
-        Rule::new("all-paid", "In the end all is paid.", 0)
+        Rule::new("all-paid", "Every order is eventually paid.", 0)
             .on(|sum, paid: &Paid| {
                 *sum += paid.cents;
                 Ok(())
@@ -125,7 +125,7 @@ async fn add(more: u8) -> std::io::Result<u8> {
 #[test]
 fn a_rule_can_inspect_the_system_afterwards() {
     let nothing_lost = || {
-        Rule::new("nothing-lost", "What was acknowledged is there in the end.", 0)
+        Rule::new("nothing-lost", "Acknowledged writes are in the final state.", 0)
             .on(|acknowledged, _: &Paid| {
                 *acknowledged += 1;
                 Ok(())

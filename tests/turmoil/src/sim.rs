@@ -23,7 +23,7 @@ pub enum IpVersion {
 }
 
 /// Added to the time limit, because TCP retries for minutes where turmoil refuses immediately.
-const PATIENCE: Duration = Duration::from_secs(180);
+const RETRY_MARGIN: Duration = Duration::from_secs(180);
 
 /// The simulation settings that sockets and files read from a thread-local.
 #[derive(Clone, Copy)]
@@ -166,7 +166,7 @@ impl Builder {
             world: World::new(self.seed, config),
             seed: self.seed,
             disk: self.disk.clone(),
-            lasts: self.lasts + PATIENCE,
+            lasts: self.lasts + RETRY_MARGIN,
             tick: self.tick,
             error: Rc::default(),
             boots: BTreeMap::new(),

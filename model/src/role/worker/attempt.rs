@@ -52,11 +52,11 @@ impl Worker {
         let is_waiting =
             |job: &&Shared<Job>| matches!(job.stage, Stage::InFlight(_) | Stage::Reconciling(_));
         match (context.design.has_ambiguous_numbers(), self.jobs.get(&asked_for)) {
-            (true, Some(asking)) => self
+            (true, Some(sender)) => self
                 .jobs
                 .values()
                 .filter(is_waiting)
-                .find(|job| job.request_number == asking.request_number)
+                .find(|job| job.request_number == sender.request_number)
                 .map_or(asked_for, |job| job.intent.hash()),
             _ => asked_for,
         }

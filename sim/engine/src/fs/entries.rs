@@ -29,19 +29,19 @@ impl Iterator for ReadDir {
 /// An entry returned by [`ReadDir`].
 #[derive(Debug)]
 pub struct DirEntry {
-    folder: PathBuf,
+    directory: PathBuf,
     name: OsString,
     what: FileType,
 }
 
 impl DirEntry {
-    pub(super) fn new(folder: &Path, name: OsString, what: FileType) -> Self {
-        Self { folder: folder.to_owned(), name, what }
+    pub(super) fn new(directory: &Path, name: OsString, what: FileType) -> Self {
+        Self { directory: directory.to_owned(), name, what }
     }
 
     /// Returns the path given to `read_dir`, joined with this entry's name.
     pub fn path(&self) -> PathBuf {
-        self.folder.join(&self.name)
+        self.directory.join(&self.name)
     }
 
     /// Returns the entry's name.

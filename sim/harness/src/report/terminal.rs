@@ -83,8 +83,8 @@ pub fn example(example: &Example, outcome: &Outcome, again: &str, page: Page) ->
     let same =
         outcome.failures.iter().filter(|failure| failure.finding.class() == example.class.finding);
     let remark = shrinking(&ClassRecord::of(system, example), same.count());
-    let story = failure_details(system, &example.shown, page);
-    failure_report(&example.shown.saved.expected, example.origin, &remark, &story, again, page)
+    let details = failure_details(system, &example.shown, page);
+    failure_report(&example.shown.saved.expected, example.origin, &remark, &details, again, page)
 }
 
 impl Results {
@@ -154,7 +154,7 @@ fn failure_report(
     expected: &Expected,
     origin: Origin,
     remark: &str,
-    story: &str,
+    details: &str,
     again: &str,
     page: Page,
 ) -> String {
@@ -162,13 +162,13 @@ fn failure_report(
     let failed = page.ink(Ink::Finding, "FAILED");
     // Colour after wrapping, because wrapping escapes control characters.
     let head = page.paragraph("", &format!("FAILED {head}")).replacen("FAILED", &failed, 1);
-    format!("{head}{}\n{story}{}\n", page.lines(remark), printable(again))
+    format!("{head}{}\n{details}{}\n", page.lines(remark), printable(again))
 }
 
 /// The part of a failure's report that needs the system.
 pub(super) fn failure_details(system: &AnySystem, shown: &Shown, page: Page) -> String {
     let mut text =
-        format!("{}digest {}\n", story(system, shown, page), shown.saved.expected.digest);
+        format!("{}digest {}\n", run_details(system, shown, page), shown.saved.expected.digest);
     if let Some(divergence) = &shown.divergence {
         text.push_str(&page.paragraph("", &divergence_of(system, divergence)));
     }
@@ -176,7 +176,7 @@ pub(super) fn failure_details(system: &AnySystem, shown: &Shown, page: Page) -> 
 }
 
 /// The plan, explanation and timeline of a run.
-fn story(system: &AnySystem, shown: &Shown, page: Page) -> String {
+fn run_details(system: &AnySystem, shown: &Shown, page: Page) -> String {
     let grounds = explanation::grounds(system, shown);
     let transcript = Transcript::of(system, shown, &grounds);
     let mut text =
@@ -251,7 +251,7 @@ pub fn summary(outcome: &Outcome) -> String {
 /// Reports a replay. If the plan came from a `file`, compares the result with the saved one.
 pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page) -> String {
     let Shown { saved, run, divergence } = shown;
-    let mut text = story(system, shown, page);
+    let mut text = run_details(system, shown, page);
     text += &page.lines(&notes(&system_caveats(system)));
     let is_unchecked = shown.is_stale() || divergence.is_some();
     let held = if is_unchecked { "not checked" } else { "everything held" };

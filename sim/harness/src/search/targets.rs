@@ -266,10 +266,10 @@ fn note<T: PartialEq>(known: &mut Vec<T>, one: T) {
 }
 
 fn note_message(known: &mut Vec<Messages>, from: &str, to: &str, kind: &str, opens: bool) {
-    let (asks, answers) = if opens { (from, to) } else { (to, from) };
-    let place = known.iter().position(|one| (&*one.from, &*one.to) == (asks, answers));
+    let (client, server) = if opens { (from, to) } else { (to, from) };
+    let place = known.iter().position(|one| (&*one.from, &*one.to) == (client, server));
     let place = place.unwrap_or_else(|| {
-        let (from, to) = (asks.to_owned(), answers.to_owned());
+        let (from, to) = (client.to_owned(), server.to_owned());
         known.push(Messages { from, to, there: Vec::new(), back: Vec::new() });
         known.len() - 1
     });

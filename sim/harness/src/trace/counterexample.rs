@@ -23,7 +23,7 @@ const CLOCK: &str = "clock";
 enum Phase {
     Arrives,
     Acts,
-    Tells(usize),
+    Emits(usize),
     Sends(usize),
 }
 
@@ -63,7 +63,7 @@ impl Trace {
                 }),
             }
             for (nth, event) in step.events.iter().enumerate() {
-                let place = order.place(index + 1, Phase::Tells(nth));
+                let place = order.place(index + 1, Phase::Emits(nth));
                 let evidence = Evidence::Known(event.clone());
                 known.push((place, event, events.len()));
                 let is_concerned = violation.subject.concerns(event);
@@ -179,8 +179,8 @@ impl Order {
             .enumerate()
             .map(|(nth, post)| (post.sent_at.map_or(0, |step| step + 1), Phase::Sends(nth)));
         let steps = counterexample.steps.iter().enumerate().flat_map(|(index, step)| {
-            let tells = (0..step.events.len()).map(Phase::Tells);
-            let phases = [Phase::Arrives, Phase::Acts].into_iter().chain(tells);
+            let emits = (0..step.events.len()).map(Phase::Emits);
+            let phases = [Phase::Arrives, Phase::Acts].into_iter().chain(emits);
             phases.map(move |phase| (index + 1, phase))
         });
         let mut order: Vec<_> = sent.chain(steps).collect();

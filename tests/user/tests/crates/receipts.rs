@@ -42,7 +42,7 @@ fn service(syncs: bool) -> Closure {
         world.client("caller", || holdover::time::sleep(Duration::from_millis(500)));
     })
     .rule(|| {
-        let rule = Rule::new("synced-is-synced", "What was synced is there after a crash.", 0);
+        let rule = Rule::new("synced-is-synced", "Synced receipts survive a crash.", 0);
         let rule = rule.on(|known: &mut u64, synced: &Synced| {
             *known = synced.0;
             Ok(())

@@ -35,7 +35,7 @@ async fn ask(client: &Client) -> Answer {
 }
 
 /// A shop, and a buyer that requests a price with a one-second pause between requests.
-fn shop(questions: u32, configured: fn(ClientBuilder) -> ClientBuilder) -> Closure {
+fn shop(requests: u32, configured: fn(ClientBuilder) -> ClientBuilder) -> Closure {
     holdover::system("reqwest", move |world| {
         world.host("shop", || async {
             let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
@@ -44,7 +44,7 @@ fn shop(questions: u32, configured: fn(ClientBuilder) -> ClientBuilder) -> Closu
         });
         world.client("buyer", move || async move {
             let client = configured(Client::builder().timeout(TIMEOUT)).build().unwrap();
-            for _ in 0..questions {
+            for _ in 0..requests {
                 emit(ask(&client).await);
                 sleep(Duration::from_secs(1)).await;
             }
@@ -53,7 +53,7 @@ fn shop(questions: u32, configured: fn(ClientBuilder) -> ClientBuilder) -> Closu
 }
 
 /// The buyer's results when `fault` is injected after the first response.
-fn heard(configured: fn(ClientBuilder) -> ClientBuilder, fault: Fault) -> Vec<Answer> {
+fn outcomes(configured: fn(ClientBuilder) -> ClientBuilder, fault: Fault) -> Vec<Answer> {
     events_with_fault_at(shop(4, configured), Duration::from_millis(500), fault)
 }
 
@@ -65,7 +65,7 @@ fn price() -> Answer {
 fn a_request_to_a_frozen_server_times_out() {
     let frozen = Fault::Freeze { host: "shop".into(), for_us: 2_000_000 };
     let late = Answer::TimedOut { after: TIMEOUT };
-    assert_eq!(heard(|client| client, frozen), [price(), late, price(), price()]);
+    assert_eq!(outcomes(|client| client, frozen), [price(), late, price(), price()]);
 }
 
 /// A crashed host does not close its connections, so the next request fails unless the pooled
@@ -73,9 +73,9 @@ fn a_request_to_a_frozen_server_times_out() {
 #[test]
 fn a_dead_connection_is_reused_at_most_once() {
     let crash = Fault::Crash { host: "shop".into(), restart_after_us: 100_000 };
-    let patient = heard(|client| client, crash.clone());
+    let patient = outcomes(|client| client, crash.clone());
     assert_eq!(patient, [price(), Answer::Broken, price(), price()]);
-    let careful = heard(|client| client.pool_idle_timeout(Duration::from_millis(900)), crash);
+    let careful = outcomes(|client| client.pool_idle_timeout(Duration::from_millis(900)), crash);
     assert_eq!(careful, [price(), price(), price(), price()]);
 }
 

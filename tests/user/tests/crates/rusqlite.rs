@@ -43,7 +43,7 @@ fn shop(journal: &'static str, synchronous: &'static str) -> Closure {
         world.client("customer", || holdover::time::sleep(Duration::from_millis(500)));
     })
     .rule(|| {
-        let rule = Rule::new("paid-is-paid", "What was committed is there after a crash.", 0);
+        let rule = Rule::new("paid-is-paid", "Committed payments survive a crash.", 0);
         let rule = rule.on(|known: &mut u32, committed: &Committed| {
             *known = committed.0;
             holds(true, String::new)

@@ -24,8 +24,8 @@ async fn connect() -> Result<Client, Error> {
 }
 
 async fn names(client: &Client, ids: impl Iterator<Item = i32>) -> Result<Vec<String>, Error> {
-    let question = &client.prepare("SELECT name FROM readers WHERE id = $1").await?;
-    try_join_all(ids.map(async |id| client.query_one(question, &[&id]).await?.try_get("name")))
+    let statement = &client.prepare("SELECT name FROM readers WHERE id = $1").await?;
+    try_join_all(ids.map(async |id| client.query_one(statement, &[&id]).await?.try_get("name")))
         .await
 }
 

@@ -45,11 +45,11 @@ enum Seen {
 /// Watches, reconnecting after errors, until the status is `Unknown`.
 async fn watch(mut bakery: HealthClient<Channel>) {
     loop {
-        let question = HealthCheckRequest { service: "bread".into() };
+        let request = HealthCheckRequest { service: "bread".into() };
         let mut last = Instant::now();
-        if let Ok(answer) = bakery.watch(question).await {
-            let mut answer = answer.into_inner();
-            while let Ok(Some(status)) = answer.message().await {
+        if let Ok(response) = bakery.watch(request).await {
+            let mut response = response.into_inner();
+            while let Ok(Some(status)) = response.message().await {
                 emit(Seen::Status(status.status));
                 if status.status == ServingStatus::Unknown as i32 {
                     return;

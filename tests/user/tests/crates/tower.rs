@@ -16,7 +16,7 @@ use tower::{BoxError, Service, ServiceBuilder, ServiceExt};
 
 use super::assert_meets_deadlines;
 
-const TRIES: u32 = 3;
+const ATTEMPTS: u32 = 3;
 const TIMEOUT: Duration = Duration::from_millis(200);
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -25,16 +25,16 @@ struct Paid(u32);
 
 /// Retries errors until the attempts run out.
 #[derive(Clone)]
-struct Again {
-    tries: u32,
+struct RetryPolicy {
+    attempts: u32,
 }
 
-impl Policy<Request, Response, BoxError> for Again {
+impl Policy<Request, Response, BoxError> for RetryPolicy {
     type Future = Sleep;
 
     fn retry(&mut self, _: &mut Request, result: &mut Result<Response, BoxError>) -> Option<Sleep> {
-        self.tries -= 1;
-        (result.is_err() && self.tries > 0).then(|| sleep(PAUSE))
+        self.attempts -= 1;
+        (result.is_err() && self.attempts > 0).then(|| sleep(PAUSE))
     }
 
     fn clone_request(&mut self, request: &Request) -> Option<Request> {
@@ -52,7 +52,7 @@ fn shop() -> Closure {
         });
         world.client("buyer", || async {
             let mut bank = ServiceBuilder::new()
-                .retry(Again { tries: TRIES })
+                .retry(RetryPolicy { attempts: ATTEMPTS })
                 .timeout(TIMEOUT)
                 .service(Client::new());
             for order in 0..10 {
@@ -60,7 +60,8 @@ fn shop() -> Closure {
                 let began = Instant::now();
                 let request = Request::new(Method::POST, url);
                 let _ = bank.ready().await.unwrap().call(request).await;
-                let longest = TIMEOUT * TRIES + PAUSE * (TRIES - 1) + Duration::from_millis(10);
+                let longest =
+                    TIMEOUT * ATTEMPTS + PAUSE * (ATTEMPTS - 1) + Duration::from_millis(10);
                 ensure!("in-time", began.elapsed() <= longest, "it took {:?}", began.elapsed());
             }
         });
@@ -82,7 +83,7 @@ fn at_most(times: u32) -> impl Fn() -> Rule<[u32; 10]> {
 
 #[test]
 fn attempts_and_time_stay_within_their_limits() {
-    assert_meets_deadlines(shop().rule(at_most(TRIES)));
+    assert_meets_deadlines(shop().rule(at_most(ATTEMPTS)));
 }
 
 /// The retry layer ignores idempotency, so a lost response causes a second payment.

@@ -103,21 +103,21 @@ fn club(config: fn() -> Config, calls: Calls) -> Closure {
         world.client("evening", || sleep(Duration::from_secs(3)));
     })
     .rule(|| {
-        let meaning = "When all is well again, everybody knows everybody.";
+        let meaning = "After healing, every member lists all the others.";
         Rule::new("converges", meaning, BTreeMap::new())
-            .on(|knows, event: &Knows| {
-                knows.insert(event.number, event.others.clone());
+            .on(|views, event: &Knows| {
+                views.insert(event.number, event.others.clone());
                 Ok(())
             })
-            .eventually(|knows| {
+            .eventually(|views| {
                 let all = (1..=MEMBERS).collect::<BTreeSet<_>>();
                 let is_complete = |(number, others): (&u8, &BTreeSet<u8>)| {
                     others.len() == usize::from(MEMBERS) - 1
                         && others.is_subset(&all)
                         && !others.contains(number)
                 };
-                holds(knows.len() == all.len() && knows.iter().all(is_complete), || {
-                    format!("they know {knows:?}")
+                holds(views.len() == all.len() && views.iter().all(is_complete), || {
+                    format!("the membership views are {views:?}")
                 })
             })
     })

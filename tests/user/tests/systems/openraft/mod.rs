@@ -112,7 +112,7 @@ fn cluster(file: Option<Sync>, apart_ms: u64) -> Closure {
     })
     .rule(|| {
         let log = BTreeMap::new();
-        Rule::new("one-log", "What is committed stays.", log).on(|log, event: &Event| {
+        Rule::new("one-log", "Committed entries never change.", log).on(|log, event: &Event| {
             let Event::Committed { index, term, entry } = event else { return Ok(()) };
             let new = (*term, entry.clone());
             let known = log.entry(*index).or_insert_with(|| new.clone());

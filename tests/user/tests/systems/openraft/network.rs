@@ -39,17 +39,17 @@ impl Peers {
         Self { node, ..Self::default() }
     }
 
-    pub async fn ask<A: DeserializeOwned, E: Error + DeserializeOwned>(
+    pub async fn call<A: DeserializeOwned, E: Error + DeserializeOwned>(
         &self,
         path: &str,
-        question: impl Serialize,
+        request: impl Serialize,
         within: Duration,
     ) -> Result<A, RPCError<u64, (), E>> {
         let url = format!("http://node-{}/{path}", self.node);
-        let question = self.client.post(url).timeout(within).json(&question);
-        let answer = async { question.send().await?.json::<Result<A, E>>().await };
-        match answer.await {
-            Ok(answer) => answer.map_err(|error| RemoteError::new(self.node, error).into()),
+        let request = self.client.post(url).timeout(within).json(&request);
+        let response = async { request.send().await?.json::<Result<A, E>>().await };
+        match response.await {
+            Ok(response) => response.map_err(|error| RemoteError::new(self.node, error).into()),
             Err(error) if error.is_connect() => Err(Unreachable::new(&error).into()),
             Err(error) => Err(NetworkError::new(&error).into()),
         }
@@ -58,10 +58,10 @@ impl Peers {
     /// Retries, following leader hints, until the leader returns the entry's log id.
     pub async fn write(&mut self, entry: &ClientRequest) -> LogId<u64> {
         loop {
-            let answer: Result<ClientWriteResponse<TypeConfig>, WriteError> =
-                self.ask("write", entry, Duration::from_secs(1)).await;
-            match answer {
-                Ok(answer) => return answer.log_id,
+            let response: Result<ClientWriteResponse<TypeConfig>, WriteError> =
+                self.call("write", entry, Duration::from_secs(1)).await;
+            match response {
+                Ok(response) => return response.log_id,
                 Err(error) => {
                     let known = error.forward_to_leader().and_then(|leader| leader.leader_id);
                     self.node = known.unwrap_or(self.node % 3 + 1);
@@ -83,27 +83,27 @@ impl RaftNetworkFactory<TypeConfig> for Peers {
 impl RaftNetwork<TypeConfig> for Peers {
     async fn append_entries(
         &mut self,
-        question: AppendEntriesRequest<TypeConfig>,
+        request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<u64>, RPCError<u64, (), RaftError<u64>>> {
-        self.ask("append", question, option.hard_ttl()).await
+        self.call("append", request, option.hard_ttl()).await
     }
 
     async fn install_snapshot(
         &mut self,
-        question: InstallSnapshotRequest<TypeConfig>,
+        request: InstallSnapshotRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<InstallSnapshotResponse<u64>, RPCError<u64, (), RaftError<u64, InstallSnapshotError>>>
     {
-        self.ask("snapshot", question, option.hard_ttl()).await
+        self.call("snapshot", request, option.hard_ttl()).await
     }
 
     async fn vote(
         &mut self,
-        question: VoteRequest<u64>,
+        request: VoteRequest<u64>,
         option: RPCOption,
     ) -> Result<VoteResponse<u64>, RPCError<u64, (), RaftError<u64>>> {
-        self.ask("vote", question, option.hard_ttl()).await
+        self.call("vote", request, option.hard_ttl()).await
     }
 }
 
@@ -112,18 +112,18 @@ pub async fn serve(raft: Raft) {
     let service = Router::new()
         .route(
             "/append",
-            post(async |State(raft): State<Raft>, Json(question)| {
-                Json(raft.append_entries(question).await)
+            post(async |State(raft): State<Raft>, Json(request)| {
+                Json(raft.append_entries(request).await)
             }),
         )
         .route(
             "/vote",
-            post(async |State(raft): State<Raft>, Json(question)| Json(raft.vote(question).await)),
+            post(async |State(raft): State<Raft>, Json(request)| Json(raft.vote(request).await)),
         )
         .route(
             "/snapshot",
-            post(async |State(raft): State<Raft>, Json(question)| {
-                Json(raft.install_snapshot(question).await)
+            post(async |State(raft): State<Raft>, Json(request)| {
+                Json(raft.install_snapshot(request).await)
             }),
         )
         .route(

@@ -19,7 +19,7 @@ use crate::world::{RunEnd, World};
 use state::{At, Need, Stance};
 
 /// The longest real wait between two polls of the command.
-const PATIENCE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL_MAX: Duration = Duration::from_millis(50);
 
 /// A guest that can run a command beside its program. Each error is a sentence for the user.
 #[allow(clippy::missing_errors_doc, reason = "they are described above")]
@@ -107,13 +107,20 @@ impl World {
                     (Duration::ZERO, Duration::ZERO)
                 }
                 Need::Time => (until_next, Duration::ZERO),
-                Need::Input if until_quiet.is_zero() => (Duration::ZERO, PATIENCE),
+                Need::Input if until_quiet.is_zero() => (Duration::ZERO, POLL_INTERVAL_MAX),
                 Need::Input => (until_next.min(until_quiet), Duration::ZERO),
                 // The wait may never end, as for a lock of a paused host. So time must not race.
                 Need::Response => {
-                    let step = until_next.min(PATIENCE);
+                    let step = until_next.min(POLL_INTERVAL_MAX);
                     unpaid += step;
-                    (step, if unpaid < PATIENCE { Duration::ZERO } else { mem::take(&mut unpaid) })
+                    (
+                        step,
+                        if unpaid < POLL_INTERVAL_MAX {
+                            Duration::ZERO
+                        } else {
+                            mem::take(&mut unpaid)
+                        },
+                    )
                 }
             };
             self.pass_time(step);
@@ -126,7 +133,7 @@ impl World {
         let core = self.core.borrow();
         let until = |at_ns: u64| Duration::from_nanos(at_ns.saturating_sub(core.now_ns));
         let quiet_ns = core.visit.as_ref().map_or(0, |visit| visit.exchanges_until_ns);
-        (core.queue.next().map_or(PATIENCE, |batch| until(batch.at_ns)), until(quiet_ns))
+        (core.queue.next().map_or(POLL_INTERVAL_MAX, |batch| until(batch.at_ns)), until(quiet_ns))
     }
 
     /// Advances the world. Rules no longer apply, so a server that fails is merely down.

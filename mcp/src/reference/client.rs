@@ -12,7 +12,7 @@ use rmcp::service::Peer;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::spawn_local;
 
-use super::words;
+use super::codec;
 use crate::client;
 
 /// The connection timeout.
@@ -25,50 +25,54 @@ pub(super) fn open(
     server: &Actor,
     incoming: &UnboundedSender<Letter>,
 ) -> UnboundedSender<Message> {
-    let (questions, mail) = unbounded_channel();
+    let (sender, requests) = unbounded_channel();
     let address = (address.0.to_owned(), address.1);
-    spawn_local(ask(
+    spawn_local(send_requests(
         address,
-        mail,
-        Asker { me: me.clone(), server: server.clone(), incoming: incoming.clone() },
+        requests,
+        Connection { me: me.clone(), server: server.clone(), incoming: incoming.clone() },
     ));
-    questions
+    sender
 }
 
 /// The two ends of a connection, and the destination of its responses.
 #[derive(Clone)]
-struct Asker {
+struct Connection {
     me: Actor,
     server: Actor,
     incoming: UnboundedSender<Letter>,
 }
 
-async fn ask(address: (String, u16), mut mail: UnboundedReceiver<Message>, asker: Asker) {
+async fn send_requests(
+    address: (String, u16),
+    mut requests: UnboundedReceiver<Message>,
+    connection: Connection,
+) {
     let dialled = timeout(DIAL_TIMEOUT, TcpStream::connect(address)).await;
     let Ok(Ok(stream)) = dialled else { return };
     let client = client::connect(stream);
     let server = client.peer().clone();
-    let mut over = std::pin::pin!(client.waiting());
+    let mut closed = std::pin::pin!(client.waiting());
     loop {
         tokio::select! {
             biased;
-            _ = &mut over => return,
-            question = mail.recv() => {
-                let Some(question) = question else { return };
-                spawn_local(asker.clone().attempt(server.clone(), question));
+            _ = &mut closed => return,
+            request = requests.recv() => {
+                let Some(request) = request else { return };
+                spawn_local(connection.clone().attempt(server.clone(), request));
             }
         }
     }
 }
 
-impl Asker {
+impl Connection {
     /// Sends one request. An unknown outcome is not reported; the role detects it by timeout.
-    async fn attempt(self, server: Peer<RoleClient>, question: Message) {
-        let answer = client::attempt(&server, words::ask(&self.me, &question)).await;
-        if let Ok(CallToolResponse::Complete(answer)) = answer
-            && let Some(answer) = words::decode_result(&question, &answer)
+    async fn attempt(self, server: Peer<RoleClient>, request: Message) {
+        let outcome = client::attempt(&server, codec::encode_call(&self.me, &request)).await;
+        if let Ok(CallToolResponse::Complete(result)) = outcome
+            && let Some(response) = codec::decode_result(&request, &result)
         {
-            let _ = self.incoming.send((self.server, answer));
+            let _ = self.incoming.send((self.server, response));
         }
     }
 }

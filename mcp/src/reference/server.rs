@@ -16,7 +16,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::oneshot;
 
 use super::address::PORT;
-use super::words::{self, Asked};
+use super::codec::{self, DecodedCall};
 use crate::envelope::Envelope;
 use crate::server;
 
@@ -28,69 +28,71 @@ pub struct EnvelopeArrived {
 }
 
 /// A request that awaits its response.
-struct Waiting {
+struct PendingRequest {
     from: Actor,
-    question: Message,
-    answer: oneshot::Sender<CallToolResult>,
+    request: Message,
+    responder: oneshot::Sender<CallToolResult>,
 }
 
 /// State shared by all connections of a server.
 #[derive(Clone)]
-pub(super) struct Desk {
-    waiting: Arc<Mutex<Vec<Waiting>>>,
-    questions: UnboundedSender<Letter>,
+pub(super) struct RoleHandler {
+    pending: Arc<Mutex<Vec<PendingRequest>>>,
+    requests: UnboundedSender<Letter>,
 }
 
-impl Desk {
-    pub(super) fn new(questions: UnboundedSender<Letter>) -> Self {
-        Self { waiting: Arc::default(), questions }
+impl RoleHandler {
+    pub(super) fn new(requests: UnboundedSender<Letter>) -> Self {
+        Self { pending: Arc::default(), requests }
     }
 
     /// Starts accepting clients.
-    pub(super) fn open(&self) {
-        let desk = self.clone();
-        tokio::spawn(async move { server::on_streams(PORT, || desk.clone()).await });
+    pub(super) fn listen(&self) {
+        let handler = self.clone();
+        tokio::spawn(async move { server::on_streams(PORT, || handler.clone()).await });
     }
 
     /// Completes each of the client's pending requests that `message` answers. If there is none,
     /// the stream has closed and the client will retry.
-    pub(super) fn answer(&self, to: &Actor, message: &Message) {
-        let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_for = |one: &mut Waiting| one.from == *to && words::answers(&one.question, message);
-        for one in waiting.extract_if(.., is_for) {
+    pub(super) fn respond(&self, to: &Actor, message: &Message) {
+        let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_for = |entry: &mut PendingRequest| {
+            entry.from == *to && codec::is_response_to(&entry.request, message)
+        };
+        for entry in pending.extract_if(.., is_for) {
             // The receiver is gone if the client cancelled.
-            let _ = one.answer.send(words::encode_result(message));
+            let _ = entry.responder.send(codec::encode_result(message));
         }
     }
 }
 
-impl ServerHandler for Desk {
+impl ServerHandler for RoleHandler {
     fn get_info(&self) -> ServerConfig {
         ServerConfig::new(ServerCapabilities::builder().enable_tools().build())
     }
 
     async fn call_tool(
         &self,
-        request: CallToolRequestParams,
+        call: CallToolRequestParams,
         context: RequestContext<RoleServer>,
     ) -> Result<CallToolResponse, ErrorData> {
-        let Asked { from, question, has_envelope } = words::asked(request, &context.meta)?;
-        if let Message::Apply { envelope, .. } = &question {
+        let DecodedCall { from, request, has_envelope } = codec::decode_call(call, &context.meta)?;
+        if let Message::Apply { envelope, .. } = &request {
             emit(EnvelopeArrived { envelope: has_envelope.then(|| envelope.clone()) });
         }
-        let (answer, answered) = oneshot::channel();
-        let waiting = Waiting { from: from.clone(), question: question.clone(), answer };
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner).push(waiting);
-        let _ = self.questions.send((from, question));
+        let (responder, response) = oneshot::channel();
+        let pending = PendingRequest { from: from.clone(), request: request.clone(), responder };
+        self.pending.lock().unwrap_or_else(PoisonError::into_inner).push(pending);
+        let _ = self.requests.send((from, request));
         // Cancellation does not stop the operation, which may already have committed.
         tokio::select! {
             biased;
-            answer = answered => answer.map(Into::into).map_err(|_| gone()),
-            () = context.ct.cancelled() => Err(gone()),
+            result = response => result.map(Into::into).map_err(|_| stopped_error()),
+            () = context.ct.cancelled() => Err(stopped_error()),
         }
     }
 }
 
-fn gone() -> ErrorData {
+fn stopped_error() -> ErrorData {
     ErrorData::internal_error("the worker has stopped", None)
 }

@@ -17,7 +17,7 @@ const ROUND_BOUNDS: usize = 4;
 const QUICK_WEIGHT_MAX: u32 = 7;
 
 /// The result of one change.
-pub(super) enum Alone {
+pub(super) enum SingleResult {
     /// The finding is final.
     Found(Finding),
     /// The change affects some steps, and breaks nothing.
@@ -60,13 +60,13 @@ impl Variant {
         }
     }
 
-    fn result(self) -> Alone {
+    fn result(self) -> SingleResult {
         match self.finding {
-            Some(finding) => Alone::Found(finding),
-            None if !self.is_exhausted => Alone::Found(Finding::NotExhausted),
-            None if !self.is_asked => Alone::Found(Finding::NotExercised),
-            None if self.differs => Alone::Holds,
-            None => Alone::MakesNoDifference,
+            Some(finding) => SingleResult::Found(finding),
+            None if !self.is_exhausted => SingleResult::Found(Finding::NotExhausted),
+            None if !self.is_asked => SingleResult::Found(Finding::NotExercised),
+            None if self.differs => SingleResult::Holds,
+            None => SingleResult::MakesNoDifference,
         }
     }
 }
@@ -92,7 +92,7 @@ pub(super) fn check_each(
     judge: &Judge<'_>,
     options: &Options<'_>,
     focus: &Focus<'_>,
-) -> Result<(Vec<Alone>, Vec<Bounds>), Judged> {
+) -> Result<(Vec<SingleResult>, Vec<Bounds>), Judged> {
     let variant = |change: &Change| {
         let design = design.with(*change);
         let bounds = bounds_of(&design, &options.scope);

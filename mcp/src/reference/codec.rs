@@ -48,17 +48,17 @@ struct ResultFields {
 }
 
 /// Encodes a request as a tool call.
-pub(super) fn ask(me: &Actor, question: &Message) -> CallToolRequestParams {
-    let data = serde_json::to_value(question).expect("messages are plain data");
+pub(super) fn encode_call(me: &Actor, request: &Message) -> CallToolRequestParams {
+    let data = serde_json::to_value(request).expect("messages are plain data");
     let Value::Object(data) = data else { unreachable!("a message has fields") };
     let (_, arguments) = data.into_iter().next().expect("a message has one variant tag");
     let Value::Object(mut arguments) = arguments else { unreachable!("a message has fields") };
     arguments.insert(FROM.into(), json!(me));
     arguments.remove("envelope");
-    let mut request = CallToolRequestParams::new(question.kind()).with_arguments(arguments);
-    match question {
+    let mut call = CallToolRequestParams::new(request.kind()).with_arguments(arguments);
+    match request {
         Message::Apply { envelope, .. } => {
-            let meta = request.meta_or_default();
+            let meta = call.meta_or_default();
             envelope.write(meta);
             let baggage = baggage(meta);
             meta.set_baggage(baggage);
@@ -70,11 +70,11 @@ pub(super) fn ask(me: &Actor, question: &Message) -> CallToolRequestParams {
                 call_id: call_id.clone(),
                 approval_id: consent.approval_id.clone(),
             };
-            origin.write(request.meta_or_default());
+            origin.write(call.meta_or_default());
         }
         _ => {}
     }
-    request
+    call
 }
 
 /// Encodes the envelope as trace baggage. Hops that drop unknown keys still forward baggage, so
@@ -93,24 +93,24 @@ fn from_baggage(baggage: &str) -> Result<Envelope, EnvelopeError> {
 }
 
 /// A decoded tool call.
-pub(super) struct Asked {
+pub(super) struct DecodedCall {
     pub(super) from: Actor,
-    pub(super) question: Message,
+    pub(super) request: Message,
     /// Whether the envelope arrived in its own `_meta` keys rather than only as baggage.
     pub(super) has_envelope: bool,
 }
 
 /// Decodes a call, or returns an error for the caller.
-pub(super) fn asked(request: CallToolRequestParams, meta: &MetaObject) -> Result<Asked, ErrorData> {
+pub(super) fn decode_call(
+    call: CallToolRequestParams,
+    meta: &MetaObject,
+) -> Result<DecodedCall, ErrorData> {
     let invalid = |error: serde_json::Error| ErrorData::invalid_params(error.to_string(), None);
-    let named = TOOLS.iter().find(|(tool, _)| *tool == request.name);
+    let named = TOOLS.iter().find(|(tool, _)| *tool == call.name);
     let Some((tool, kind)) = named else {
-        return Err(ErrorData::invalid_params(
-            format!("no tool is called `{}`", request.name),
-            None,
-        ));
+        return Err(ErrorData::invalid_params(format!("no tool is called `{}`", call.name), None));
     };
-    let mut arguments = request.arguments.unwrap_or_default();
+    let mut arguments = call.arguments.unwrap_or_default();
     let from = arguments.remove(FROM).unwrap_or_default();
     let from = serde_json::from_value(from).map_err(invalid)?;
     let mut has_envelope = false;
@@ -128,20 +128,20 @@ pub(super) fn asked(request: CallToolRequestParams, meta: &MetaObject) -> Result
         _ => {}
     }
     let data = JsonObject::from_iter([((*kind).to_owned(), Value::Object(arguments))]);
-    let question = serde_json::from_value(Value::Object(data)).map_err(invalid)?;
-    Ok(Asked { from, question, has_envelope })
+    let request = serde_json::from_value(Value::Object(data)).map_err(invalid)?;
+    Ok(DecodedCall { from, request, has_envelope })
 }
 
-/// Whether `answer` is the response to `question`.
-pub(super) fn answers(question: &Message, answer: &Message) -> bool {
-    match (question, answer) {
+/// Whether `response` belongs to `request`.
+pub(super) fn is_response_to(request: &Message, response: &Message) -> bool {
+    match (request, response) {
         (Message::Perform { intent, .. }, Message::Answered { intent_hash, .. }) => {
             intent.hash() == *intent_hash
         }
         (
             Message::Read { resource, intent_hash },
-            Message::State { resource: of, intent_hash: asked_for, .. },
-        ) => resource == of && intent_hash == asked_for,
+            Message::State { resource: echoed_id, intent_hash: echoed_hash, .. },
+        ) => resource == echoed_id && intent_hash == echoed_hash,
         (
             Message::Apply { envelope, .. },
             Message::Applied { intent_hash, attempt_id, .. }
@@ -149,53 +149,51 @@ pub(super) fn answers(question: &Message, answer: &Message) -> bool {
         ) => envelope.intent_hash == *intent_hash && envelope.attempt_id == *attempt_id,
         (
             Message::Reconcile { operation_id, intent_hash, .. },
-            Message::Reconciled { operation_id: of, intent_hash: asked_for, .. },
-        ) => operation_id == of && intent_hash == asked_for,
+            Message::Reconciled { operation_id: echoed_id, intent_hash: echoed_hash, .. },
+        ) => operation_id == echoed_id && intent_hash == echoed_hash,
         _ => false,
     }
 }
 
 /// Encodes a response as a tool result.
-pub(super) fn encode_result(answer: &Message) -> CallToolResult {
-    let nothing = ResultFields::default();
-    let (fields, receipt) = match answer {
+pub(super) fn encode_result(response: &Message) -> CallToolResult {
+    let empty = ResultFields::default();
+    let (fields, receipt) = match response {
         Message::Answered { answer, .. } => match answer {
-            Answer::Committed(receipt) => (nothing, receipt.as_ref()),
-            Answer::Failed => (ResultFields { is_blocked: Some(false), ..nothing }, None),
-            Answer::Blocked => (ResultFields { is_blocked: Some(true), ..nothing }, None),
+            Answer::Committed(receipt) => (empty, receipt.as_ref()),
+            Answer::Failed => (ResultFields { is_blocked: Some(false), ..empty }, None),
+            Answer::Blocked => (ResultFields { is_blocked: Some(true), ..empty }, None),
         },
-        Message::Applied { receipt, .. } => (nothing, Some(receipt)),
-        Message::Rejected { reason, .. } => {
-            (ResultFields { reason: Some(*reason), ..nothing }, None)
-        }
+        Message::Applied { receipt, .. } => (empty, Some(receipt)),
+        Message::Rejected { reason, .. } => (ResultFields { reason: Some(*reason), ..empty }, None),
         Message::Reconciled { attempt_id, receipt, .. } => {
-            (ResultFields { closed: Some(*attempt_id), ..nothing }, receipt.as_ref())
+            (ResultFields { closed: Some(*attempt_id), ..empty }, receipt.as_ref())
         }
         Message::State { version, value, .. } => {
-            (ResultFields { version: Some(*version), value: *value, ..nothing }, None)
+            (ResultFields { version: Some(*version), value: *value, ..empty }, None)
         }
-        _ => unreachable!("`answers` has found it to be one"),
+        _ => unreachable!("`is_response_to` accepts only the variants above"),
     };
     let has_failed = fields.is_blocked.is_some() || fields.reason.is_some();
     let mut content = serde_json::to_value(fields).expect("the fields are plain data");
     if let Some(receipt) = receipt {
         content[receipt::KEY] = receipt::write(receipt);
     }
-    let mut answer = if has_failed {
+    let mut result = if has_failed {
         CallToolResult::structured_error(content)
     } else {
         CallToolResult::structured(content)
     };
     // Drop the text copy of the structured content, which only people and older clients need.
-    answer.content.clear();
-    answer
+    result.content.clear();
+    result
 }
 
 /// Decodes a result. A malformed result is treated as no response.
-pub(super) fn decode_result(question: &Message, answer: &CallToolResult) -> Option<Message> {
-    let fields = ResultFields::deserialize(answer.structured_content.as_ref()?).ok()?;
-    let receipt: Option<Receipt> = receipt::read(answer).ok();
-    Some(match question.clone() {
+pub(super) fn decode_result(request: &Message, result: &CallToolResult) -> Option<Message> {
+    let fields = ResultFields::deserialize(result.structured_content.as_ref()?).ok()?;
+    let receipt: Option<Receipt> = receipt::read(result).ok();
+    Some(match request.clone() {
         Message::Perform { intent, .. } => Message::Answered {
             intent_hash: intent.hash(),
             answer: match fields.is_blocked {
