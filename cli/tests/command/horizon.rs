@@ -1,0 +1,1 @@
+//! Effects that follow long after their fault.

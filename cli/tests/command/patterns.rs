@@ -1,0 +1,1 @@
+//! Events from patterns in ordinary log lines.
