@@ -19,6 +19,7 @@ mod horizon;
 mod host_keys;
 mod interrupts;
 mod launchers;
+mod may_fail;
 mod mcp;
 mod mcp_launch;
 mod mcp_protocol;

@@ -152,6 +152,12 @@ impl World {
         self.start_switched_off();
     }
 
+    /// Lets the run continue after the failure of each assertion whose name `accepts` selects.
+    #[doc(hidden)]
+    pub fn accept_assertions(&mut self, accepts: impl Fn(&str) -> bool + 'static) {
+        self.core.borrow_mut().ending.accepts = Some(Box::new(accepts));
+    }
+
     /// Returns the names of the clients that have not finished.
     pub fn busy_clients(&self) -> Vec<String> {
         let core = self.core.borrow();
@@ -186,7 +192,7 @@ impl World {
 }
 
 impl Host {
-    fn is_busy_client(&self) -> bool {
+    pub(super) fn is_busy_client(&self) -> bool {
         self.client == Some(Workload::Busy) && !self.is_off
     }
 }
@@ -222,7 +228,9 @@ impl Core {
         if self.hosts[host].is_down() {
             return; // The rest of a poll in which the host crashed.
         }
-        if let Some(error) = error {
+        if self.tolerates(host) {
+            self.hosts[host].lifecycle.has_failed |= error.is_some();
+        } else if let Some(error) = error {
             return self.task_fails(
                 host,
                 CLIENT_SUCCEEDS,
@@ -246,6 +254,12 @@ impl Core {
 
     pub(super) fn has_busy_client(&self) -> bool {
         self.hosts.iter().any(Host::is_busy_client)
+    }
+
+    pub(super) fn fail_assertion(&mut self, host: usize, name: &str, explanation: String) {
+        if self.accepts_violation(host) && !self.ending.is_accepted(name) {
+            self.report_violation(host, name, explanation);
+        }
     }
 
     /// Records a violation. Only the first one is kept.

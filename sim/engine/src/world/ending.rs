@@ -13,11 +13,19 @@ pub(super) struct Ending {
     pub(super) with_clients: bool,
     /// The moment at which the run halts for a visit.
     pub(super) halt: Option<At>,
+    /// Selects the assertions, by name, whose failure does not end the run.
+    pub(super) accepts: Option<AssertionFilter>,
 }
+
+type AssertionFilter = Box<dyn Fn(&str) -> bool>;
 
 impl Ending {
     pub(super) fn is_due(&self) -> bool {
         self.stopped || self.broken.is_some()
+    }
+
+    pub(super) fn is_accepted(&self, assertion: &str) -> bool {
+        self.accepts.as_ref().is_some_and(|accepts| accepts(assertion))
     }
 
     /// Records a failure, unless there is an earlier one.

@@ -197,6 +197,9 @@ pub(super) struct Lifecycle {
     pub(super) is_program: bool,
     /// The host runs only holdover's own code.
     pub(super) is_built_in: bool,
+    /// The host is a client whose failure after a fault does not end the run.
+    pub(super) may_fail: bool,
+    pub(super) has_failed: bool,
     /// The reason that such a host gives for not having finished.
     pub(super) status: Option<String>,
     /// Whether a start runs the program's next version.

@@ -110,6 +110,7 @@ mod listener;
 mod logged;
 pub mod machine;
 mod masking;
+mod may_fail;
 mod names;
 mod network;
 mod observers;

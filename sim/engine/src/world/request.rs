@@ -45,7 +45,7 @@ requests! { |core, host|
     fn delivery(to: &str, kind: &str) -> Delivery { core.delivery(host, to, kind) }
     fn reach_point(name: &str) -> Option<StallId> { core.reach_point(host, name) }
     fn fail_stop(restart_after_us: u64) -> () { core.fail_stop(host, restart_after_us) }
-    fn broken(rule: &str, message: String) -> () { core.report_violation(host, rule, message) }
+    fn broken(rule: &str, message: String) -> () { core.fail_assertion(host, rule, message) }
     fn note_assertion() -> () { core.history.has_assertion = true }
     fn host_fails(error: &str) -> () { core.host_fails(host, error) }
     fn client_returns(error: Option<String>) -> () { core.client_returns(host, error) }

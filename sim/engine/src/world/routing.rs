@@ -5,11 +5,12 @@ mod retransmission;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::engine::{Core, ScheduledEvent};
+use super::guest::LocalRequest;
 use super::network::{Fate, NO_ANSWER_NS, NO_ROUTE_NS};
 use super::sight::{SightKind, Watches, see};
 use super::tap::{SentPacket, Tapped};
 use crate::fault::Fault;
-use crate::kernel::packet::{Packet, Signal};
+use crate::kernel::packet::{Packet, Payload, Signal};
 use crate::kernel::socket::Sockets;
 
 impl Core {
@@ -140,6 +141,12 @@ impl Core {
             for plan_index in due {
                 self.inject_unflushed(plan_index);
             }
+        } else if from == to
+            && self.hosts[from].lifecycle.is_program
+            && packet.has_data()
+            && matches!(&packet.payload, Payload::Segment(segment) if segment.is_from_opener)
+        {
+            self.show(from, &LocalRequest(packet.target.port()));
         }
         self.dispatch((from, to), packet);
     }

@@ -12,7 +12,7 @@ use crate::accept::{Status, Table};
 use crate::rule::Demand;
 use crate::run::Finding;
 use crate::sweep::records::ReplayRecord;
-use crate::sweep::verdict::INACTIVE;
+use crate::sweep::verdict::{INACTIVE, ONLY_FALLIBLE_CLIENTS};
 use crate::sweep::{ClassRecord, Example, Outcome, PlanStatus, Replayed, Results};
 
 /// The result of one check.
@@ -158,6 +158,10 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
         "Some run has an event, traffic or an assertion.",
         came,
     ));
+    if results.checks_nothing() {
+        let came = Came::failed(ONLY_FALLIBLE_CLIENTS);
+        cases.push(Case::new(group, "something-is-checked", "A run with a fault can fail.", came));
+    }
     let mut gaps = results.shard_problems.clone();
     gaps.extend(results.was_interrupted().then(|| "the sweep was interrupted".into()));
     if !gaps.is_empty() {

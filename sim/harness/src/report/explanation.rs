@@ -9,7 +9,7 @@ use holdover_events::resource::ResourceId;
 
 use super::race::{self, list};
 use super::transcript::Transcript;
-use super::{filesystem, past};
+use super::{clients, filesystem, past};
 use crate::fault::{Fault, GoneFault, Trigger};
 use crate::plan::{Plan, PlanError};
 use crate::run::{Finding, Run, watchdog};
@@ -126,6 +126,7 @@ impl<'a> Explanation<'a> {
         let mut sentences: Vec<_> = self.wanted().into_iter().collect();
         sentences.extend(self.course());
         sentences.push(self.demanded());
+        sentences.extend(clients::advice(self.system, self.run));
         sentences.extend(filesystem::needed(self.system, self.plan, self.run, HANG_AFTER));
         sentences.extend(self.would_help());
         sentences

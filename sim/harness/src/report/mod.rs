@@ -15,6 +15,7 @@ pub mod accept;
 pub mod annotation;
 pub mod case;
 mod class;
+mod clients;
 mod core_faults;
 #[doc(hidden)]
 pub mod count {

@@ -4,7 +4,7 @@ use holdover_events::text::one_line;
 
 use super::page::Page;
 use super::summary::notes;
-use super::terminal;
+use super::{clients, terminal};
 use crate::count::counted;
 use crate::fault::{FOR_EVER_US, Fault, Microseconds};
 use crate::plan::Plan;
@@ -57,6 +57,7 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
     lines.extend(missed.iter().map(|fault| format!("NOT INJECTED: {fault}")));
     // A failure ends the run, so the other rules have no verdict.
     if run.finding.is_none() {
+        lines.extend(clients::counts(results));
         lines.extend(results.warnings().iter().map(|warning| format!("warning: {warning}")));
         lines.extend(results.own_rules().into_iter().map(
             |rule| match results.unchecked_reason(rule) {

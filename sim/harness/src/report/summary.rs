@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use holdover_events::text::{one_line, printable};
 
-use super::core_faults;
+use super::{clients, core_faults};
 use crate::count::counted;
 use crate::sweep::results::{Ending, Results};
 
@@ -12,7 +12,9 @@ impl Results {
     /// Summarises the injected faults, the coverage, the caveats and the verdict.
     pub fn summary(&self) -> String {
         let (notes, warnings) = (notes(&self.caveats), warnings(self));
-        let parts = [faults(self), situations(self), notes, warnings, problems(self), rules(self)];
+        let clients = clients::counts(self).iter().map(|line| one_line(line) + "\n").collect();
+        let parts =
+            [faults(self), situations(self), clients, notes, warnings, problems(self), rules(self)];
         printable(&(parts.concat() + &verdict(self)))
     }
 }

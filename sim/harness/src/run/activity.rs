@@ -27,6 +27,17 @@ pub(crate) struct Activity {
     pub(crate) core_faults: u64,
     #[serde(default)]
     pub(crate) follow_ups: u64,
+    /// The number of runs in which a client that may fail did so, or hung.
+    #[serde(default)]
+    pub(crate) tolerated_runs: u64,
+    /// The number of runs that a client's failure ended before the rules could decide.
+    #[serde(default)]
+    pub(crate) aborted_runs: u64,
+    /// Whether no client's result can fail a run with a fault.
+    #[serde(default)]
+    pub(crate) relies_on_rules: bool,
+    #[serde(default)]
+    pub(crate) has_assertion: bool,
 }
 
 impl Activity {
@@ -40,6 +51,8 @@ impl Activity {
         let mut activity = Self {
             has_acted: world.packets() > 0 || world.has_assertion() || writes_files(),
             has_printed: world.printing_hosts().into_iter().collect(),
+            tolerated_runs: world.has_failed_client().into(),
+            has_assertion: world.has_assertion(),
             ..Self::default()
         };
         for term in rules.terms(&world.records()) {
@@ -65,6 +78,10 @@ impl Activity {
         self.runs_with_boot_seed += other.runs_with_boot_seed;
         self.core_faults += other.core_faults;
         self.follow_ups += other.follow_ups;
+        self.tolerated_runs += other.tolerated_runs;
+        self.aborted_runs += other.aborted_runs;
+        self.relies_on_rules |= other.relies_on_rules;
+        self.has_assertion |= other.has_assertion;
         self.has_acted |= other.has_acted;
         for (host, has_printed) in other.has_printed {
             *self.has_printed.entry(host).or_default() |= has_printed;

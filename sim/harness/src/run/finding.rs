@@ -101,6 +101,11 @@ impl Finding {
         }
     }
 
+    /// Whether a client's failure has ended the run, which is then no evidence for any rule.
+    pub(crate) fn aborts_run(&self) -> bool {
+        self.class() == CLIENT_SUCCEEDS
+    }
+
     /// Whether this is the finding that a saved plan names. Earlier releases reported a stuck client in place
     /// of the rule that it waits for.
     pub(crate) fn is_saved_as(&self, class: &str) -> bool {

@@ -217,12 +217,14 @@ fn execute(
     let settles_within = settle_time(system, plan, &world);
     system.prepare_boots(&mut world, plan, settles_within);
     let certificates = CertificateWatch::new(&mut world);
+    let ignores_client_results = world.ignores_client_results();
     let mut course = Course::new(world, rules);
     let finding =
         own_panic::catch(|| course.take(system, plan, settles_within, &inspections, purpose)).err();
     let finding = finding.map(|finding| certificates.advise(finding, system.is_from_file()));
     let Course { mut world, runner, settled_at, activity, compared, .. } = course;
-    let activity = activity.unwrap_or_else(|| Activity::of(&world, &runner.rules.borrow()));
+    let mut activity = activity.unwrap_or_else(|| Activity::of(&world, &runner.rules.borrow()));
+    activity.relies_on_rules = ignores_client_results;
     let mut heard = runner.rules.borrow().heard();
     for (subscription, was_received) in &mut heard {
         *was_received |= compared.contains(subscription);
@@ -480,6 +482,11 @@ impl Course {
         let within = deadline.saturating_sub(self.world.now());
         if self.has_clients {
             self.part(|world| world.run_until_clients_end(deadline))?;
+            // Other clients may have waited for those that are stopped.
+            while self.world.stop_hung_clients() {
+                let deadline = self.world.now().saturating_add(within);
+                self.part(|world| world.run_until_clients_end(deadline))?;
+            }
             self.has_ended(within).map_err(|stuck| self.open_rule(within).unwrap_or(stuck))?;
             self.settled_at = self.world.now();
         }

@@ -74,6 +74,18 @@ impl Course {
         if commands.is_empty() || system.skips_verdict() {
             return Ok(());
         }
+        // Only a part of the workload was submitted, so a correct system has another result.
+        if self.world.has_failed_client() {
+            return match purpose {
+                Purpose::Compare => Ok(()),
+                Purpose::Collect { .. } => Err(Finding::Broken(Broken {
+                    rule: crate::world::CLIENT_SUCCEEDS.into(),
+                    host: None,
+                    explanation: "a client failed".into(),
+                    subject: Box::default(),
+                })),
+            };
+        }
         if let Purpose::Collect { wait, outputs } = purpose {
             self.part(|world| world.wait_for(wait))?;
             for (rule, command) in commands {

@@ -251,7 +251,9 @@ impl Collector {
         counts.faults.count(summary.injected, finding.is_some());
         counts.situations.count(run, origin, &summary.reached);
         let mut activity = summary.activity;
-        activity.core_faults = feedback.is_core.into();
+        let is_aborted = finding.as_ref().is_some_and(Finding::aborts_run);
+        activity.aborted_runs = is_aborted.into();
+        activity.core_faults = (feedback.is_core && !is_aborted).into();
         activity.follow_ups = feedback.is_follow_up.into();
         counts.situations.add_activity(activity);
         self.digests.update(digest);

@@ -78,6 +78,7 @@ impl Once {
         }
         let mut counts = Counts {
             runs: 1,
+            runs_with_faults: (!run.faults_fired.is_empty()).into(),
             events: run.records.len() as u64,
             situations: Tally::new(&[]),
             ..Counts::default()

@@ -14,6 +14,9 @@ const BOUND_SEEDS_MIN: u64 = 4;
 pub(crate) const INACTIVE: &str =
     "no host sent a packet, emitted an event or evaluated an assertion";
 
+pub(crate) const ONLY_FALLIBLE_CLIENTS: &str =
+    "the clients may fail under faults, and no rule or assertion decides instead. Add a rule";
+
 impl Outcome {
     /// Whether the sweep passed: no run failed, every required situation was reached, and the sweep
     /// was not [idle](Self::is_idle), [silent](Self::is_silent) or [stopped](Self::was_stopped).
@@ -64,6 +67,8 @@ impl Results {
             format!("not checked, because {INACTIVE}")
         } else if self.is_idle() {
             format!("not checked, because no fault was injected in any run. {}", self.idle_advice())
+        } else if self.checks_nothing() {
+            format!("not checked, because {ONLY_FALLIBLE_CLIENTS}")
         } else if !self.missing().is_empty() {
             "a required situation was never reached".into()
         } else {
@@ -99,6 +104,26 @@ impl Results {
     pub(crate) fn is_inactive(&self) -> bool {
         let has_acted = self.counts.situations.activity().is_none_or(|activity| activity.has_acted);
         self.decides_coverage() && self.counts.events == 0 && !has_acted
+    }
+
+    /// Whether the clients may fail, and nothing else could have.
+    pub(crate) fn checks_nothing(&self) -> bool {
+        let activity = self.counts.situations.activity();
+        self.decides_coverage()
+            && self.counts.runs_with_faults > 0
+            && activity.is_some_and(|activity| activity.relies_on_rules && !activity.has_assertion)
+            && self.held_rules().is_empty()
+    }
+
+    /// The numbers of runs in which a client's failure was tolerated, and which such a failure ended.
+    pub(crate) fn client_failures(&self) -> (u64, u64) {
+        let activity = self.counts.situations.activity();
+        activity.map_or((0, 0), |activity| (activity.tolerated_runs, activity.aborted_runs))
+    }
+
+    /// Whether a rule compares a command's output with that of a fault-free run.
+    pub(crate) fn compares_results(&self, rule: &str) -> bool {
+        self.counts.subscriptions.contains_key(&comparable_output(rule))
     }
 
     /// The required situations that no run reached.
@@ -139,7 +164,13 @@ impl Results {
         let subscriptions = self.counts.subscriptions.iter();
         let own = subscriptions.filter(|(event, _)| is_subscription_of(event, rule));
         let has_event = own.map(|(_, was_received)| *was_received).max();
-        if self.counts.subscriptions.get(&comparable_output(rule)) == Some(&false) {
+        let (tolerated, aborted) = self.client_failures();
+        let covers_every_fault = |runs: u64| runs >= self.counts.runs_with_faults.max(1);
+        if covers_every_fault(aborted) {
+            Some("a client's failure ended its runs early".into())
+        } else if self.compares_results(rule) && covers_every_fault(tolerated + aborted) {
+            Some("a client failed in every run with a fault, so no result was comparable".into())
+        } else if self.counts.subscriptions.get(&comparable_output(rule)) == Some(&false) {
             Some("its command had no stable output to compare".into())
         } else if has_event == Some(false) {
             Some("it never received its event".into())

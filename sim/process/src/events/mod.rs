@@ -90,7 +90,7 @@ impl Batch {
                 kernel.note_assertion();
             }
             if let Some(explanation) = assertion.violation() {
-                kernel.fail(&assertion.message, explanation);
+                kernel.fail_assertion(&assertion.message, explanation);
             }
         }
         if let Some(problem) = self.problem {

@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use holdover_engine::world::guest::Kernel;
+use holdover_engine::world::guest::{Kernel, ThreadTurn};
 use holdover_engine::world::syscall::file::take_delay;
 use nix::errno::Errno;
 use nix::sys::ptrace;
@@ -55,6 +55,7 @@ impl Supervisor {
             self.machine.tasks.threads.remove(&serial).expect("the scheduler chose it");
         self.last = (serial, thread.process);
         kernel.beat();
+        kernel.show(&ThreadTurn(serial));
         let next = self.drive(kernel, &mut thread);
         if let Err(errno) = next
             && errno != Errno::ESRCH

@@ -219,6 +219,7 @@ fn reject_program_keys(host: &Host) -> Result<(), Invalid> {
         ("volumes", !host.volumes.is_empty()),
         ("setup", host.setup.is_some()),
         ("prepare", host.prepare),
+        ("may-fail", host.may_fail),
         ("aliases", !host.aliases.is_empty()),
         ("stop-signal", host.stop_signal.is_some()),
         ("stop-grace", host.stop_grace.is_some()),

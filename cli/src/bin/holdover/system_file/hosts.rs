@@ -29,6 +29,7 @@ pub(super) struct Group {
     replicas: Vec<String>,
     aliases: Vec<String>,
     is_client: bool,
+    may_fail: bool,
     pub(super) program: Program,
     restart: Option<Restart>,
 }
@@ -56,6 +57,10 @@ impl Group {
                 "a client has to finish; expected \"on-failure\" or \"never\"",
             ));
         }
+        if host.may_fail && (!is_client || host.prepare) {
+            let message = "`may-fail` applies to clients without `prepare`, which run under faults";
+            return Err(Invalid::at("may-fail", message));
+        }
         let program = context.program(host)?;
         check_references(&program, name, host)?;
         Ok(Self {
@@ -63,6 +68,7 @@ impl Group {
             replicas: context.names.replicas(name).into(),
             aliases: host.aliases.to_vec(),
             is_client,
+            may_fail: host.may_fail,
             program,
             restart: host.restart,
         })
@@ -74,6 +80,9 @@ impl Group {
                 world.program_client(name, self.program.clone());
             } else {
                 world.program(name, self.program.clone());
+            }
+            if self.may_fail {
+                world.may_fail(name);
             }
             match self.restart {
                 Some(Restart::OnFailure) => world.restart_policy(name, RestartPolicy::on_failure()),

@@ -29,7 +29,7 @@ pub(super) struct SystemFile {
     /// Servers and workers, by host name.
     #[serde(default)]
     pub(super) hosts: BTreeMap<String, Host>,
-    /// The workload, by host name. Each client must exit with 0 once faults have stopped.
+    /// The workload, by host name. Each client must exit with 0 once faults have stopped, unless it has `may-fail`.
     #[serde(default)]
     pub(super) clients: BTreeMap<String, Host>,
     #[serde(default)]
@@ -92,6 +92,9 @@ pub(super) struct Host {
     /// Runs this client once without faults, before all runs. Its effect on the hosts' volumes is cached.
     #[serde(default)]
     pub(super) prepare: bool,
+    /// Lets this client fail or hang in a run with a fault, so that the rules decide. Without faults, it must pass.
+    #[serde(default)]
+    pub(super) may_fail: bool,
     /// Further DNS names, which resolve to all replicas.
     #[serde(default)]
     pub(super) aliases: Names,

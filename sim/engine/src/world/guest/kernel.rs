@@ -227,6 +227,13 @@ impl Kernel {
         }
     }
 
+    /// Ends the run with a failed assertion, unless the world accepts that one.
+    pub fn fail_assertion(&self, name: &str, explanation: String) {
+        if !self.core.borrow().ending.is_accepted(name) {
+            self.fail(name, explanation);
+        }
+    }
+
     /// Ends the run with a violation of `rule`.
     pub fn fail(&self, rule: &str, explanation: String) {
         let core = &mut *self.core.borrow_mut();

@@ -107,6 +107,16 @@ pub enum SeveralTasks {
     Processes,
 }
 
+/// Shown to watchers when a thread of a program takes its turn. The number identifies it on its host.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct ThreadTurn(pub u64);
+
+/// Shown to watchers when a program sends data on a connection to this port of its own host.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct LocalRequest(pub u16);
+
 /// Shown to watchers for each line that a program prints.
 #[derive(Debug)]
 #[non_exhaustive]

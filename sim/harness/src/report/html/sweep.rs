@@ -6,8 +6,8 @@ use std::path::Path;
 use super::timeline;
 use crate::count::counted;
 use crate::fault::FaultName;
-use crate::report::core_faults;
 use crate::report::markup::escaped;
+use crate::report::{clients, core_faults};
 use crate::search::Origin;
 use crate::sweep::{ClassRecord, Example, Outcome, Results, Tried};
 use crate::trace::Trace;
@@ -84,6 +84,9 @@ fn summary(page: &mut String, results: &Results) {
         for line in tried.into_iter().chain(core_faults::remaining(results)) {
             let _ = writeln!(page, "<p>{}.</p>", escaped(&line));
         }
+    }
+    for line in clients::counts(results) {
+        let _ = writeln!(page, "<p>{}</p>", escaped(&line));
     }
     for problem in &results.shard_problems {
         let _ = writeln!(page, "<p><strong>Incomplete:</strong> {}</p>", escaped(problem));

@@ -24,6 +24,8 @@ struct Report<'a> {
     /// The reason why a sweep without failures did not pass.
     shortfall: Option<String>,
     rules: Vec<RuleReport<'a>>,
+    /// The number of runs in which a client that may fail did so, or hung.
+    tolerated_client_failures: u64,
     warnings: Vec<String>,
     caveats: &'a [String],
     /// The status of each entry of `corpus`.
@@ -102,6 +104,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
         holds: Some(results.holds()).filter(|holds| !holds || results.part().is_none()),
         shortfall: results.shortfall(),
         rules: results.own_rules().into_iter().map(|name| rule(results, name)).collect(),
+        tolerated_client_failures: results.client_failures().0,
         warnings: results.warnings(),
         caveats: &results.caveats,
         saved_plans: saved_plans.collect(),

@@ -1,0 +1,84 @@
+//! Ordinary tests as the workload: clients that may fail or hang under faults.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+
+use std::fs;
+
+use tempfile::TempDir;
+
+use super::system_files::output;
+use super::{folder, holdover, is_refused, json};
+
+const RULE: &str = "[[rules]]\nname = 'once'\nunique = { event = 'charged' }\n";
+const LOSS: &str = "lose a response web -> tests after POST /order";
+
+/// A web server, and a test that reacts to an error as `on_error` says.
+fn shop(on_error: &str, rest: &str, is_fixed: bool) -> TempDir {
+    let python = "'/usr/bin/python3', '-S', 'web.py'";
+    let text = format!(
+        "name = 'shop'\nfaults.only = ['lose-response']\n\
+         [hosts.web]\ncommand = [{python}, 'serve', '{is_fixed}']\nready.port = 80\n\
+         [clients.tests]\ncommand = [{python}, 'test', '{on_error}']\nafter = 'web'\n{rest}"
+    );
+    let folder = folder();
+    fs::write(folder.path().join("holdover.toml"), text).unwrap();
+    fs::write(folder.path().join("web.py"), include_str!("may_fail/web.py")).unwrap();
+    folder
+}
+
+fn unwrapped(report: &str) -> String {
+    report.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn the_rules_decide_after_a_test_fails_or_hangs() {
+    for (on_error, restart) in [("exit", "never"), ("hang", "never"), ("exit", "on-failure")] {
+        let rest = format!("may-fail = true\nrestart = '{restart}'\n{RULE}");
+        for (is_fixed, verdict) in [(false, "once is broken"), (true, "hung in 1 of 1 run")] {
+            let run = holdover(shop(on_error, &rest, is_fixed).path(), &["run", "--fault", LOSS]);
+            let report = super::text(&run.stdout) + &super::text(&run.stderr);
+            assert_eq!(run.status.success(), is_fixed, "{report}");
+            assert!(report.contains(verdict), "{report}");
+        }
+    }
+}
+
+#[test]
+fn a_test_must_pass_without_faults() {
+    let folder = shop("always", &format!("may-fail = true\n{RULE}"), true);
+    assert!(output(folder.path(), "sweep", 1).contains("FAILS shop: client-succeeds"));
+}
+
+#[test]
+fn a_run_that_a_client_ends_is_no_evidence() {
+    let report = output(shop("exit", RULE, false).path(), "sweep --seeds 1 --no-shrink", 1);
+    assert!(unwrapped(&report).contains("use `may-fail = true`"), "{report}");
+    assert!(report.contains("ended 1 of 1 run early"), "{report}");
+    assert!(!report.contains("rules checked") && report.contains("tried 0 of "), "{report}");
+}
+
+#[test]
+fn a_sweep_with_nothing_else_to_check_does_not_pass() {
+    let folder = shop("exit", "may-fail = true", true);
+    let report = json(&holdover(folder.path(), &["sweep", "--seeds", "1", "--json"]));
+    assert_eq!(report["holds"], false);
+    assert_eq!(report["tolerated_client_failures"], 1);
+    assert!(report["shortfall"].as_str().unwrap().ends_with("Add a rule"), "{report:#}");
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn the_result_of_half_a_workload_is_not_compared() {
+    let rest = "may-fail = true\n[[rules]]\nname = 'same'\n\
+                same-result = ['/usr/bin/python3', '-S', 'web.py', 'dump']";
+    let report = output(shop("exit", rest, true).path(), "sweep --seeds 2", 1);
+    assert!(report.contains("the rule same was not checked, because a client failed"), "{report}");
+}
+
+#[test]
+fn only_a_client_under_faults_may_fail() {
+    for table in ["[hosts.other]", "[clients.other]\nprepare = true"] {
+        let folder = shop("exit", &format!("{table}\ncommand = ['true']\nmay-fail = true"), true);
+        is_refused(folder.path(), &["run"], &["holdover.toml:1", "applies to clients without"]);
+    }
+}

@@ -1,0 +1,78 @@
+//! Clients that may fail or hang once a fault has been injected, such as ordinary tests.
+
+use super::World;
+use super::engine::Core;
+use super::host::{Host, Workload};
+
+impl World {
+    /// Lets the client `name` return an error, exit with any status or hang in a run with a fault.
+    /// The run then continues, and its rules decide. Without a fault, the client must still succeed.
+    ///
+    /// Use this for existing tests, which rarely retry. A panic still fails the run.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `name` is not a client.
+    pub fn may_fail(&mut self, name: &str) {
+        let core = &mut *self.core.borrow_mut();
+        let host = core.host_of(name);
+        assert!(core.hosts[host].client.is_some(), "`may_fail`: `{name}` is not a client");
+        core.hosts[host].lifecycle.may_fail = true;
+    }
+
+    /// The clients that [may fail](Self::may_fail).
+    #[doc(hidden)]
+    pub fn fallible_clients(&self) -> Vec<String> {
+        let core = self.core.borrow();
+        let fallible = core.hosts.iter().filter(|host| host.lifecycle.may_fail);
+        fallible.map(|host| host.name.to_string()).collect()
+    }
+
+    /// Whether such a client has failed, or has been stopped.
+    #[doc(hidden)]
+    pub fn has_failed_client(&self) -> bool {
+        self.core.borrow().hosts.iter().any(|host| host.lifecycle.has_failed)
+    }
+
+    /// Whether each client may fail or only prepares for another host. Call this before the run.
+    #[doc(hidden)]
+    pub fn ignores_client_results(&self) -> bool {
+        let hosts = &self.core.borrow().hosts;
+        let is_awaited = |host: &Host| {
+            hosts.iter().flat_map(|other| &other.lifecycle.awaits).any(|name| **name == *host.name)
+        };
+        let mut clients = hosts.iter().filter(|host| host.is_busy_client());
+        hosts.iter().any(|host| host.lifecycle.may_fail)
+            && clients.all(|host| host.lifecycle.may_fail || is_awaited(host))
+    }
+
+    /// Kills the running clients that may fail, as a CI job's timeout would. Returns whether there
+    /// were any.
+    #[doc(hidden)]
+    pub fn stop_hung_clients(&mut self) -> bool {
+        let mut core = self.core.borrow_mut();
+        let is_hung = |host: &usize| {
+            let state = &core.hosts[*host];
+            // A client that has never started waits for another host, which is the failure.
+            state.is_busy_client() && state.lifecycle.awaits.is_empty() && core.tolerates(*host)
+        };
+        let hung: Vec<_> = (0..core.hosts.len()).filter(is_hung).collect();
+        for &host in &hung {
+            core.kill(host);
+            let state = &mut core.hosts[host];
+            (state.lifecycle.has_failed, state.lifecycle.restart_ns) = (true, None);
+            state.client = Some(Workload::Done);
+            core.set_ready(host);
+        }
+        drop(core);
+        self.drop_crashed();
+        !hung.is_empty()
+    }
+}
+
+impl Core {
+    /// Whether the run continues if this client fails now.
+    pub(super) fn tolerates(&self, host: usize) -> bool {
+        self.hosts[host].lifecycle.may_fail && !self.history.fired.is_empty()
+    }
+}
