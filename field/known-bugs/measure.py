@@ -44,6 +44,7 @@ class Case:
     rules: list[str]
     causes: set[str]
     node: int
+    setup: list[str]
 
 
 @dataclass(frozen=True)
@@ -74,6 +75,7 @@ def read_cases() -> dict[str, Case]:
             rules=case["rules"],
             causes={kind for cause in case["causes"] for kind in groups.get(cause, [cause])},
             node=case.get("node", 0),
+            setup=case.get("setup", []),
         )
         for name, case in manifest["cases"].items()
     }
@@ -101,18 +103,20 @@ class Subject:
         else:
             self.command = [holdover, "sweep", variant]
             self.system_file = self.directory / variant
-            self.environment["PYTHONPATH"] = str(self.directory / "packages")
-            self.install(case.directory)
+            packages = self.directory / "packages"
+            self.environment["PYTHONPATH"] = str(packages)
+            self.environment["PATH"] = f"{packages / 'bin'}:{os.environ['PATH']}"
+            self.install(case.directory, case.setup)
 
     def prepare(self, *command: str) -> None:
         subprocess.run(
             command, cwd=self.directory, env=self.environment, stdout=subprocess.DEVNULL, check=True
         )
 
-    def install(self, source: Path) -> None:
-        for file in source.iterdir():
-            if file.is_file():
-                shutil.copy(file, self.directory)
+    def install(self, source: Path, setup: list[str]) -> None:
+        # A sweep of an example in its own directory leaves these behind.
+        generated = shutil.ignore_patterns(".*", "__pycache__", "node_modules", "seeds")
+        shutil.copytree(source, self.directory, ignore=generated, dirs_exist_ok=True)
         installed = self.directory / "installed"
         if (source / "requirements.txt").exists() and not installed.exists():
             pip = ["python3", "-m", "pip", "install", "--quiet", "--upgrade"]
@@ -121,6 +125,8 @@ class Subject:
             if not installed.exists():
                 self.prepare("npm", "install", "--no-audit", "--no-fund")
             self.prepare("npm", "run", "--if-present", "build")
+        if setup and not installed.exists():
+            self.prepare(*setup)
         installed.touch()
 
     def sweep(self, flags: list[str], stop_at: list[str], plans: str) -> Sweep:

@@ -1,0 +1,1 @@
+"""Invoices that a worker sends by email."""
