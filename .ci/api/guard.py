@@ -5,7 +5,7 @@ import argparse
 import sys
 from pathlib import Path
 
-from listing import Lister, breaks, parse, render
+from listing import Lister, breaks, next_baseline, parse, render
 from workspace import Workspace, WorkspaceError
 
 HERE = Path(__file__).resolve().parent
@@ -15,11 +15,12 @@ BASELINE = HERE / "released.txt"
 def main() -> int:
     """Returns 1 for a break, and 2 if the API cannot be listed."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--release", metavar="NAME", help="if nothing is broken, make the current API the baseline")
+    parser.add_argument("--release", metavar="NAME", help="if nothing is broken, add the current stable API to the baseline")
     release = parser.parse_args().release
     released = parse(BASELINE.read_text())
     try:
-        current = Lister(Workspace(HERE.parent.parent), released).facts()
+        workspace = Workspace(HERE.parent.parent, facade="holdover")
+        current = Lister(workspace, released).facts()
     except WorkspaceError as error:
         print(f"error: {error}", file=sys.stderr)
         return 2
@@ -28,8 +29,9 @@ def main() -> int:
         print('error: these changes break the released API; see "Release guard" in CONTRIBUTING.md', file=sys.stderr)
         return 1
     if release:
-        BASELINE.write_text(f"# The public API of release {release}, from `guard.py --release`.\n{render(current)}")
-    print(f"the released API is intact: {len(released)} facts checked, {len(current - released)} added")
+        baseline = render(next_baseline(workspace, released))
+        BASELINE.write_text(f"# The public API of release {release}, from `guard.py --release`.\n{baseline}")
+    print(f"the released API is intact: {len(released)} facts checked, {len(current - released)} new or exempt")
     return 0
 
 

@@ -48,15 +48,28 @@ def breaks(released: set[Fact], current: set[Fact]) -> list[str]:
     return found
 
 
+def next_baseline(workspace: Workspace, released: set[Fact]) -> set[Fact]:
+    """Returns what a release promises: the earlier promises, and its API without the exempt items."""
+    kept = released & Lister(workspace, released).facts()
+    return kept | Lister(workspace, released, omit_exempt=True).facts()
+
+
 class Lister:
     """Lists a workspace. An item with several paths keeps the one under which `released` describes it."""
 
-    def __init__(self, workspace: Workspace, released: set[Fact]) -> None:
+    def __init__(self, workspace: Workspace, released: set[Fact], omit_exempt: bool = False) -> None:
         self.workspace = workspace
+        self.omit_exempt = omit_exempt
         self.described = {subject for subject, fact in released if fact != "mod" and not fact.startswith(ALIAS)}
         self.paths: dict[Item, list[str]] = defaultdict(list)
-        for path, item in workspace.public_paths():
-            self.paths[item].append(path)
+        # An omitted path still names its item if `released` uses it.
+        self.names: dict[Item, list[str]] = defaultdict(list)
+        for path, export in workspace.public_paths():
+            is_listed = not (omit_exempt and export.is_exempt)
+            if is_listed:
+                self.paths[export.item].append(path)
+            if is_listed or path in self.described:
+                self.names[export.item].append(path)
         self.mentioned: set[Item] = set()
 
     def facts(self) -> set[Fact]:
@@ -66,7 +79,7 @@ class Lister:
             (crate, item["inner"]["impl"])
             for crate, contents in self.workspace.crates.items()
             for item in contents["index"].values()
-            if "impl" in item["inner"] and item["crate_id"] == 0
+            if "impl" in item["inner"] and item["crate_id"] == 0 and not self._omits(crate, item)
         ]
         # A type without a public path is part of the API once a signature mentions it.
         listed: set[Item] = set()
@@ -78,6 +91,9 @@ class Lister:
             pending = self.mentioned - listed
         return {(subject, number_parameters(fact)) for subject, fact in facts}
 
+    def _omits(self, crate: str, data: Json) -> bool:
+        return self.omit_exempt and self.workspace.is_exempt(Item(crate, data["id"]))
+
     def _name(self, item: Item) -> str:
         if not self.workspace.is_published(item):
             # Deeper modules are usually private, and change between versions of a dependency.
@@ -85,7 +101,7 @@ class Lister:
             return "::".join(["std" if crate in ("core", "alloc") else crate, *modules[:-1][:1], *modules[-1:]])
         self.mentioned.add(item)
         unnameable = f"{item.crate}::(private)::{self.workspace.data(item)['name']}"
-        paths = sorted(self.paths.get(item, []), key=lambda path: (path.split("::")[0] != item.crate, len(path), path))
+        paths = sorted(self.names[item], key=lambda path: (path.split("::")[0] != item.crate, len(path), path))
         return min([*paths, unnameable], key=lambda path: path not in self.described)
 
     def _printer(self, crate: str, self_type: str = "Self") -> Printer:
@@ -131,6 +147,8 @@ class Lister:
             # Casts and derived comparisons depend on the order.
             yield name, f"exactly the variants {', '.join(names)}"
         for variant, variant_name in zip(variants, names, strict=True):
+            if "non_exhaustive" in data["attrs"] and self._omits(enum.crate, self.workspace.data(variant)):
+                continue
             discriminant = self.workspace.data(variant)["inner"]["variant"]["discriminant"]
             yield f"{name}::{variant_name}", "variant" + (f" = {discriminant['value']}" if discriminant else "")
             yield from self._fields(variant, f"{name}::{variant_name}")
@@ -149,6 +167,8 @@ class Lister:
         fields = [field for field in fields if field["visibility"] in ("public", "default")]
         if len(fields) == len(ids) and "non_exhaustive" not in data["attrs"]:
             yield name, "exactly " + form.format(", ".join(sorted(field["name"] for field in fields)))
+        else:
+            fields = [field for field in fields if not self._omits(owner.crate, field)]
         printer = self._printer(owner.crate)
         # The prefix ties the parameters in a field's type to their positions.
         generics = data["inner"].get("struct", {}).get("generics")
@@ -164,8 +184,10 @@ class Lister:
             yield name, "dyn compatible"
         for member in (self.workspace.data(Item(item.crate, one)) for one in trait["items"]):
             subject, [inner] = f"{name}::{member['name']}", member["inner"].values()
-            yield from ((subject, fact) for fact in declaration(printer, member, []))
             default = next(inner[key] for key in ("has_body", "value", "type") if key in inner)
+            if default and self._omits(item.crate, member):
+                continue
+            yield from ((subject, fact) for fact in declaration(printer, member, []))
             if not default:
                 yield subject, REQUIRED
 
@@ -189,7 +211,7 @@ class Lister:
             return
         scope = "" if self_type == subject else f" in {self_type}"
         for member in members:
-            if member["visibility"] == "public":
+            if member["visibility"] == "public" and not self._omits(crate, member):
                 yield from ((f"{subject}::{member['name']}", fact + scope) for fact in declaration(printer, member, [generics]))
 
 

@@ -8,28 +8,31 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from listing import Lister, breaks, parse, render
+from listing import Lister, breaks, next_baseline, parse, render
 from workspace import Workspace
 
 FIXTURE = Path(__file__).with_name("fixture")
 
+# An earlier baseline, which has hidden items.
+EARLIER = parse("engine::breaks_hidden_item::f | fn()\nengine::hidden_earlier::S | struct")
 
-def listing(version, released):
-    """Lists the fixture without the lines that end in the other version's marker."""
+
+def workspace(version):
+    """Documents the fixture without the lines that end in the other version's marker."""
     other = {"old": "new", "new": "old"}[version]
     with tempfile.TemporaryDirectory() as directory:
         root = Path(shutil.copytree(FIXTURE, Path(directory, "fixture")))
         for file in [*root.glob("*/*.rs"), *root.glob("*/*.toml")]:
             file.write_text(re.sub(rf"(?m)^.*(//|#) {other}\n", "", file.read_text()))
         os.environ["CARGO_TARGET_DIR"] = str(root / "target")
-        return parse(render(Lister(Workspace(root), released).facts()))
+        return Workspace(root, facade="facade")
 
 
 class Guard(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.old = listing("old", set())
-        cls.new = listing("new", cls.old)
+        cls.old = parse(render(next_baseline(workspace("old"), EARLIER)))
+        cls.new = Lister(workspace("new"), cls.old).facts()
         cls.found = breaks(cls.old, cls.new)
         cls.subjects = [one.partition("\n")[0] for one in cls.found]
 

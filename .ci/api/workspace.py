@@ -19,6 +19,8 @@ FEATURES_WITHOUT_API = {"azure", "gcs", "s3"}
 # Without private items, rustdoc omits the impls of a public type that has no public path.
 RUSTDOC_FLAGS = "-Z unstable-options --output-format json --document-hidden-items --document-private-items --cap-lints allow"
 
+HIDDEN = {"other": "#[doc(hidden)]"}
+
 NAMESPACES = {"function": "value", "constant": "value", "static": "value", "macro": "macro"}
 
 
@@ -34,10 +36,19 @@ class Item:
     id: int
 
 
+@dataclass(frozen=True)
+class Export:
+    """What a public path leads to, and whether any of its segments is exempt from the compatibility policy."""
+
+    item: Item
+    is_exempt: bool
+
+
 class Workspace:
     """The rustdoc output and the Cargo features of each published library."""
 
-    def __init__(self, root: Path) -> None:
+    def __init__(self, root: Path, facade: str) -> None:
+        self.facade = facade
         metadata = json.loads(cargo(root, ["metadata", "--no-deps", "--format-version=1"]))
         self.features: dict[str, dict[str, list[str]]] = {
             target["name"]: package["features"]
@@ -94,21 +105,26 @@ class Workspace:
             return str(next(iter(self.data(item)["inner"])))
         return str(self.summary(item)["kind"])
 
-    def public_paths(self) -> Iterator[tuple[str, Item]]:
+    def is_exempt(self, item: Item) -> bool:
+        """Returns whether an item or a re-export only connects the crates. What the facade hides is stable."""
+        return item.crate != self.facade and self.is_published(item) and HIDDEN in self.data(item)["attrs"]
+
+    def public_paths(self) -> Iterator[tuple[str, Export]]:
         """Yields every path that a user can import, including those of hidden items."""
         for name, crate in self.crates.items():
-            yield from self._paths_below(name, [Item(name, crate["root"])])
+            yield from self._paths_below(name, [Item(name, crate["root"])], False)
 
-    def _paths_below(self, path: str, ancestors: list[Item]) -> Iterator[tuple[str, Item]]:
-        for (name, _), item in self._exports(ancestors[-1], []).items():
-            yield f"{path}::{name}", item
+    def _paths_below(self, path: str, ancestors: list[Item], all_exempt: bool) -> Iterator[tuple[str, Export]]:
+        for (name, _), export in self._exports(ancestors[-1], [], all_exempt).items():
+            yield f"{path}::{name}", export
+            item = export.item
             if self.is_published(item) and self.kind(item) == "module" and item not in ancestors:
-                yield from self._paths_below(f"{path}::{name}", [*ancestors, item])
+                yield from self._paths_below(f"{path}::{name}", [*ancestors, item], export.is_exempt)
 
-    def _exports(self, module: Item, importers: list[Item]) -> dict[tuple[str, str], Item]:
+    def _exports(self, module: Item, importers: list[Item], all_exempt: bool) -> dict[tuple[str, str], Export]:
         """Returns the public items of a module, or the variants of an enum, by name and namespace."""
-        named: dict[tuple[str, str], Item] = {}
-        globbed: dict[tuple[str, str], Item] = {}
+        named: dict[tuple[str, str], Export] = {}
+        globbed: dict[tuple[str, str], Export] = {}
         contents = self.data(module)["inner"][self.kind(module)]
         for child in contents.get("items") or contents.get("variants", []):
             item = Item(module.crate, child)
@@ -116,14 +132,15 @@ class Workspace:
             name, use = data["name"], data["inner"].get("use")
             if "items" in contents and data["visibility"] != "public":
                 continue
+            is_exempt = all_exempt or self.is_exempt(item)
             if use:
                 name, item = use["name"], self.resolve(module.crate, use["id"])
             if not (use and use["is_glob"]):
-                named[name, NAMESPACES.get(self.kind(item), "type")] = item
+                named[name, NAMESPACES.get(self.kind(item), "type")] = Export(item, is_exempt or self.is_exempt(item))
             elif not self.is_published(item):
-                named["*", use["source"]] = item
+                named["*", use["source"]] = Export(item, is_exempt)
             elif item not in importers:
-                globbed |= self._exports(item, [*importers, module])
+                globbed |= self._exports(item, [*importers, module], is_exempt)
         return globbed | named
 
 
