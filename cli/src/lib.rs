@@ -1,7 +1,7 @@
 //! A command-line interface for any system under test.
 //!
 //! [`main`] gives your binary the subcommands `run`, `sweep`, `merge`, `replay`, `accept`,
-//! `situations`, `completions` and `man`:
+//! `sites`, `situations`, `completions` and `man`:
 //!
 //! ```no_run
 //! # fn shop() -> holdover::system::Closure { holdover::system("shop", |_| ()) }
@@ -33,6 +33,7 @@ pub mod progress;
 pub mod replay;
 mod reports;
 pub mod run;
+pub mod sites;
 pub mod situations;
 mod store;
 pub mod sweep;
@@ -79,6 +80,7 @@ pub const EXIT_CODES: &str = "Exit codes: 0 passed, 1 failed or incomplete, 2 in
 enum Command {
     Run(run::Arguments),
     Sweep(sweep::Arguments),
+    Sites(sites::Arguments),
     Merge(merge::Arguments),
     Replay(replay::Arguments),
     Accept(accept::Arguments),
@@ -102,6 +104,7 @@ pub fn main(system: impl Into<AnySystem>) -> ExitCode {
                 sweep()
             })
             .and_then(|sweep| sweep::run(arguments, sweep)),
+        Command::Sites(arguments) => sweep().and_then(|sweep| sites::run(arguments, sweep)),
         Command::Merge(arguments) => merge::run(arguments),
         Command::Replay(arguments) => {
             let of_plan = |file: &str, saved: &SavedPlan| {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use holdover::report::count::counted;
-use holdover::report::terminal;
+use holdover::report::{sites, terminal};
 use holdover::search::Shard;
 use holdover::shrink::{self, Effort};
 use holdover::situation::Situation;
@@ -24,6 +24,7 @@ use crate::interrupt::Pending;
 use crate::jobs::Jobs;
 use crate::progress::{Watch, found};
 use crate::reports::{self, Reports};
+use crate::sites::SiteChoice;
 use crate::store::Store;
 use crate::store::journal::Journal;
 use crate::{Problem, Verdict, duration, interrupt, near};
@@ -53,8 +54,10 @@ pub struct Arguments {
     /// Relative weights of the plan generators: `matrix` systematically injects each fault at each
     /// moment, `swarm` samples random seeds, and `mutation` varies plans that reached new coverage.
     /// The default is matrix=3,swarm=2,mutation=1, or 5, 1 and 2 for programs, or swarm=1 for a range of seeds.
-    #[arg(long, value_name = "MIX")]
+    #[arg(long, value_name = "MIX", conflicts_with_all = ["depth", "focus"])]
     mix: Option<String>,
+    #[command(flatten)]
+    choice: SiteChoice,
     #[command(flatten)]
     jobs: Jobs,
     /// Directory for failing plans. Plans already saved there under this system's name are replayed
@@ -225,7 +228,7 @@ impl Arguments {
 
     fn limit_by_default(&self) -> Option<DefaultLimit> {
         let has_length = self.seeds.is_some() || self.duration.is_some() || self.shard().is_some();
-        self.default_limit.filter(|_| !has_length)
+        self.default_limit.filter(|_| !has_length && !self.choice.is_given())
     }
 
     fn mix(&self) -> Option<&str> {
@@ -243,6 +246,11 @@ impl Arguments {
 ///
 /// Returns an error if an argument is invalid, or a plan cannot be read or saved.
 pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
+    let is_range = arguments.seeds.as_ref().is_some_and(|seeds| seeds.contains(".."));
+    if is_range && arguments.choice.is_given() {
+        return Err("--depth and --focus run no random seeds; use --seeds N, not a range".into());
+    }
+    let sweep = arguments.choice.apply(sweep)?;
     let mut sweep = match (&arguments.seeds, arguments.duration) {
         (_, Some(Duration::ZERO)) => return Err("--duration: must be more than zero".into()),
         (Some(seeds), _) => sweep.asked(Asked::parse("--seeds", seeds)?),
@@ -256,7 +264,7 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
         sweep = sweep.all_core_faults();
     }
     if let Some(first) = arguments.first_seed {
-        if arguments.seeds.as_ref().is_some_and(|seeds| seeds.contains("..")) {
+        if is_range {
             return Err(
                 "--first-seed: a range of seeds already has a first one; use --seeds N".into()
             );
@@ -297,6 +305,9 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
         crate::note(&headline);
     } else {
         crate::say(&headline);
+    }
+    if sweep.mix.matrix > 0 {
+        sites::estimates(&sweep).iter().for_each(|line| crate::note(line));
     }
     let watch = Watch::telling();
     watch.tell("replaying saved plans".into());

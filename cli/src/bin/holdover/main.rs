@@ -56,6 +56,7 @@ Examples:
   holdover init                           write a system file to start from
   holdover run holdover.toml              run your own programs once, and show their output
   holdover sweep holdover.toml            test your own programs under faults
+  holdover sites holdover.toml            list where a sweep injects faults, and its cost
   holdover mcp -- python3 server.py       test an MCP server under faults
   holdover check highest-seen             find a design's shortest counterexample
   holdover repair ours.toml               find the smallest change that makes a design safe
@@ -75,6 +76,7 @@ enum Command {
     Init(init::Arguments),
     Run(simulate::Run),
     Sweep(simulate::Sweep),
+    Sites(simulate::Sites),
     Merge(holdover_cli::merge::Arguments),
     Replay(simulate::Replay),
     Accept(simulate::Accept),
@@ -111,6 +113,7 @@ fn main() -> ExitCode {
         Command::Init(arguments) => init::run(&arguments),
         Command::Run(arguments) => arguments.run(),
         Command::Sweep(arguments) => arguments.run(),
+        Command::Sites(arguments) => arguments.run(),
         Command::Merge(arguments) => holdover_cli::merge::run(&arguments),
         Command::Replay(arguments) => arguments.run(),
         Command::Accept(arguments) => arguments.run(),

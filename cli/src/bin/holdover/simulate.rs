@@ -1,10 +1,10 @@
-//! `run`, `sweep`, `replay` and `accept`, for a system file or for the reference system.
+//! `run`, `sweep`, `sites`, `replay` and `accept`, for a system file or for the reference system.
 
 use std::path::{Path, PathBuf};
 
 use holdover::plan::{PlanError, SavedPlan};
 use holdover::system::AnySystem;
-use holdover_cli::{accept, replay, run, sweep};
+use holdover_cli::{accept, replay, run, sites, sweep};
 use holdover_reference::Reference;
 
 use crate::{Problem, Verdict, init, system_file};
@@ -57,12 +57,37 @@ pub(crate) struct Run {
 
 impl Run {
     pub(crate) fn run(&self) -> Result<Verdict, Problem> {
-        if self.file == Path::new(init::DEFAULT_FILE) && !self.file.exists() {
-            return Err("holdover.toml was not found; name a system file, or write one with \
-                        `holdover init`"
-                .into());
-        }
-        run::run(&self.arguments, system_file::load(&self.file, &self.env)?)
+        run::run(&self.arguments, system_file::load(existing(&self.file)?, &self.env)?)
+    }
+}
+
+fn existing(file: &Path) -> Result<&Path, Problem> {
+    if file == Path::new(init::DEFAULT_FILE) && !file.exists() {
+        return Err("holdover.toml was not found; name a system file, or write one with \
+                    `holdover init`"
+            .into());
+    }
+    Ok(file)
+}
+
+/// List the requests and events at which a sweep injects faults, with their depth and estimated cost.
+#[derive(clap::Args)]
+#[command(after_help = "\
+Examples:
+  holdover sites holdover.toml    list every site
+  holdover sites --depth effects  list those next to the effects that rules watch
+  holdover sites --focus orders   list those whose label or host contains the text")]
+pub(crate) struct Sites {
+    /// A system file.
+    #[arg(value_name = "FILE", default_value = init::DEFAULT_FILE)]
+    file: PathBuf,
+    #[command(flatten)]
+    arguments: sites::Arguments,
+}
+
+impl Sites {
+    pub(crate) fn run(&self) -> Result<Verdict, Problem> {
+        system_file::sites(existing(&self.file)?, &self.arguments)
     }
 }
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-use super::Page;
+use super::{Page, core_faults};
 use crate::accept::{Status, Table};
 use crate::rule::Demand;
 use crate::run::Finding;
@@ -158,6 +158,15 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
         "Some run has an event, traffic or an assertion.",
         came,
     ));
+    if let Some(tried) = core_faults::core_faults(results) {
+        let why = format!("the search is partial: it tried {tried}");
+        let came = match results.untried() {
+            0 => Came::Passed,
+            _ if results.found_nothing() && results.misses_depth() => Came::failed(why),
+            _ => Came::Skipped { why },
+        };
+        cases.push(Case::new(group, "core-faults-are-tried", "Every core fault is tried.", came));
+    }
     if results.checks_nothing() {
         let came = Came::failed(ONLY_FALLIBLE_CLIENTS);
         cases.push(Case::new(group, "something-is-checked", "A run with a fault can fail.", came));

@@ -37,6 +37,8 @@ pub mod perfetto;
 mod race;
 pub mod receipts;
 #[doc(hidden)]
+pub mod sites;
+#[doc(hidden)]
 pub mod stream;
 mod stuck;
 mod summary;

@@ -173,7 +173,7 @@ fn verdict(results: &Results) -> String {
         counted(events, "event"),
         wall.as_secs_f64()
     );
-    if let Some(reason) = results.shortfall() {
+    if let Some(reason) = results.missing_evidence() {
         let verdict = if results.was_interrupted() { "STOPPED" } else { "FAILS" };
         return format!("{verdict} {name}: {}\n{effort}; no failure", one_line(&reason));
     }
@@ -182,14 +182,20 @@ fn verdict(results: &Results) -> String {
             "PARTIAL {name}: shard {shard} is complete; `holdover merge` gives the verdict\n{effort}; no failure"
         );
     }
-    if results.holds() {
+    if results.found_nothing() {
         let bound = bound(results);
         let assumptions = one_line(&definition.assumptions);
-        let tried =
-            core_faults::tried(results).map(|tried| format!(": {tried}")).unwrap_or_default();
+        let claim = match core_faults::core_faults(results) {
+            Some(tried) if results.untried() > 0 => {
+                let others = core_faults::other_runs(results);
+                format!("PARTIAL {name}: no failure in {tried}\nalso tried {others}")
+            }
+            Some(tried) => format!("HOLDS {name}: {tried}, {}", core_faults::other_runs(results)),
+            None => format!("HOLDS {name}"),
+        };
         let remaining = core_faults::remaining(results).map(|line| line + "\n").unwrap_or_default();
         return format!(
-            "HOLDS {name}{tried}, assuming {assumptions}\n{remaining}{effort}; no failure. {bound}"
+            "{claim}, assuming {assumptions}\n{remaining}{effort}; no failure. {bound}"
         );
     }
     let mut text = String::new();

@@ -24,12 +24,12 @@ impl Rules {
         let suffices = |places: &[usize]| {
             asked += places.len() + 1;
             asked <= ASKED_MAX
-                && quietly(|| rules().only(&broken.rule).check_subset(records, places)).is_some_and(
-                    |found| {
+                && quietly(|| rules().only(&broken.rule).check_subset(records, places))
+                    .flatten()
+                    .is_some_and(|found| {
                         found.own_explanation() == broken.own_explanation()
                             && found.rule == broken.rule
-                    },
-                )
+                    })
         };
         minimize(records.len(), suffices).unwrap_or_default()
     }
@@ -83,7 +83,7 @@ thread_local! {
 }
 
 /// Runs a check and suppresses its panic: a rule may depend on an event that was left out.
-fn quietly(ask: impl FnOnce() -> Option<Broken>) -> Option<Broken> {
+pub(super) fn quietly<T>(ask: impl FnOnce() -> T) -> Option<T> {
     static INSTALLED: Once = Once::new();
     INSTALLED.call_once(|| {
         let previous = panic::take_hook();
@@ -96,7 +96,7 @@ fn quietly(ask: impl FnOnce() -> Option<Broken>) -> Option<Broken> {
     IS_ASKED.set(true);
     let found = panic::catch_unwind(AssertUnwindSafe(ask));
     IS_ASKED.set(false);
-    found.unwrap_or_default()
+    found.ok()
 }
 
 #[cfg(test)]

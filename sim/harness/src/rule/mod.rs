@@ -272,6 +272,15 @@ impl Rules {
         self.0.iter().flat_map(|judge| judge.terms(records)).collect()
     }
 
+    /// Whether a rule selects this event. The rules must not have seen any other.
+    pub(crate) fn watch(mut self, record: &Record) -> bool {
+        let is_named = self.terms(std::slice::from_ref(record)).iter().any(Term::has_occurred);
+        let before = self.heard();
+        // A rule may panic at an event that lacks its predecessors, which shows that it reads it.
+        let reacts = || self.sees(record).is_err() || self.heard() != before;
+        is_named || record.event.known().is_some() || ground::quietly(reacts).unwrap_or(true)
+    }
+
     /// Groups of rules. A sweep must check at least one rule of each.
     pub(crate) fn required(&self) -> Vec<Vec<String>> {
         let mut groups = Vec::new();

@@ -47,6 +47,10 @@ impl Term {
         self.closest = Closest::Same;
     }
 
+    pub(super) fn has_occurred(&self) -> bool {
+        self.closest == Closest::Same
+    }
+
     /// Records a value of the term's field.
     pub fn observe(&mut self, value: &str) {
         if self.closest == Closest::Same || value == self.expected {

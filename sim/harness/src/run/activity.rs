@@ -27,6 +27,9 @@ pub(crate) struct Activity {
     pub(crate) core_faults: u64,
     #[serde(default)]
     pub(crate) follow_ups: u64,
+    /// Whether the run of each of those core faults failed, by its index.
+    #[serde(default)]
+    pub(crate) core_results: BTreeMap<u64, bool>,
     /// The number of runs in which a client that may fail did so, or hung.
     #[serde(default)]
     pub(crate) tolerated_runs: u64,
@@ -78,6 +81,7 @@ impl Activity {
         self.runs_with_boot_seed += other.runs_with_boot_seed;
         self.core_faults += other.core_faults;
         self.follow_ups += other.follow_ups;
+        self.core_results.extend(other.core_results);
         self.tolerated_runs += other.tolerated_runs;
         self.aborted_runs += other.aborted_runs;
         self.relies_on_rules |= other.relies_on_rules;

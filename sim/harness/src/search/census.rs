@@ -12,9 +12,10 @@ use crate::fs::SYNC;
 use crate::plan::{Plan, PlanError, role_of};
 use crate::run::{Run, is_inspector, watchdog};
 use crate::system::AnySystem;
+use crate::time::Instant;
 use crate::wire::{Capture, Exchange, Label, Labels};
-use crate::world::guest::{OutputLine, Ready, SeveralTasks, Upgradable};
-use crate::world::{Sight, SigtermHandled, Tapped, World, nanoseconds};
+use crate::world::guest::{LocalRequest, OutputLine, Ready, SeveralTasks, ThreadTurn, Upgradable};
+use crate::world::{Record, Sight, SigtermHandled, Tapped, World, nanoseconds};
 
 /// tokio parks until the slot of its earliest timer starts. Slots for timers of seconds are this wide.
 const TOKIO_SLOT: Duration = Duration::from_millis(4_096);
@@ -183,6 +184,19 @@ pub struct Census {
     /// The programs that have had several processes.
     pub(super) forking: BTreeSet<String>,
     senders: BTreeSet<String>,
+    /// The clients that may fail.
+    pub(super) fallible: BTreeSet<String>,
+    /// The thread of a program that acted at each moment, and the one that each is running.
+    pub(super) threads: BTreeMap<Moment, u64>,
+    running_threads: BTreeMap<String, u64>,
+    /// The events of a run with programs.
+    pub(super) records: BTreeMap<Moment, Record>,
+    /// The roles that sent requests to their own host once they were ready, with the ports.
+    pub(super) local_ports: BTreeSet<(String, u16)>,
+    /// The time at which the rules began to query the final state.
+    inspected_at_us: Option<u64>,
+    /// The real duration of the run. Only estimates for the user may depend on it.
+    pub(super) wall: Duration,
     pub(super) first_fault_us: Option<u64>,
     /// The time of the workload's end or last event.
     pub(super) busy_until_us: u64,
@@ -233,12 +247,13 @@ pub(super) fn prepared(
     hang_after: Duration,
     prepare: impl FnOnce(&mut World) + Send + 'static,
 ) -> Result<(Run, Census), PlanError> {
+    let began = Instant::now();
     let (run, census) = watchdog::observe(system, plan, hang_after, move |world| {
         prepare(world);
         let recorder = Recorder::attach(world);
         move |_: &mut World, _: &Run| recorder.finish()
     })?;
-    let census = census.unwrap_or_default().after(&run);
+    let census = Census { wall: began.elapsed(), ..census.unwrap_or_default().after(&run) };
     Ok((run, census))
 }
 
@@ -261,7 +276,9 @@ impl Recorder {
         let clients = BTreeSet::from_iter(world.busy_clients());
         // A client counts as ready only when it has finished.
         let (threaded, unready) = (&guests - &programs, &programs - &clients);
-        let census = Census { clients, guests, programs, threaded, unready, ..Census::default() };
+        let fallible = BTreeSet::from_iter(world.fallible_clients());
+        let census =
+            Census { clients, guests, programs, threaded, fallible, unready, ..Census::default() };
         let recorder = Self { census: Arc::new(Mutex::new(census)), capture: Capture::default() };
         recorder.capture.attach(world);
         let (watcher, tap) = (recorder.clone(), recorder.clone());
@@ -278,7 +295,10 @@ impl Recorder {
         let mut census =
             Census { labels: self.capture.labels(), ..std::mem::take(&mut self.census()) };
         // The inspector is not part of the system.
-        census.moments.retain(|moment| !moment.hosts().into_iter().any(is_inspector));
+        let is_inspection = |moment: &Moment| moment.hosts().into_iter().any(is_inspector);
+        let first = census.moments.iter().find(|moment| is_inspection(moment));
+        census.inspected_at_us = first.map(|moment| census.times_us[moment]);
+        census.moments.retain(|moment| !is_inspection(moment));
         census.native_waits_us.retain(|(host, _)| !is_inspector(host));
         census
     }
@@ -294,8 +314,11 @@ impl Census {
         self.simulated_us = nanoseconds(run.simulated) / 1_000;
         let heals_with_clients =
             !self.clients.is_empty() && self.programs.is_disjoint(&self.clients);
-        self.injectable_until_us =
-            if heals_with_clients { settled_at_us } else { self.simulated_us };
+        self.injectable_until_us = if heals_with_clients {
+            settled_at_us
+        } else {
+            self.inspected_at_us.unwrap_or(self.simulated_us)
+        };
         (self.steps, self.has_passed) = (run.steps, run.finding.is_none());
         self
     }
@@ -340,6 +363,11 @@ impl Census {
             self.booting.insert(moment.clone());
         }
         self.times_us.insert(moment.clone(), at_ns / 1_000);
+        if self.has_programs()
+            && let Some(thread) = self.running_threads.get(moment.host())
+        {
+            self.threads.insert(moment.clone(), *thread);
+        }
         self.moments.push(moment);
     }
 
@@ -405,7 +433,11 @@ impl Census {
             Sight::Event(record) => {
                 let (host, kind) = (record.host.to_string(), record.event.kind());
                 let nth = self.count(&host, kind.as_str());
-                self.add(record.at_ns, Moment::Event { host, kind, nth });
+                let moment = Moment::Event { host, kind, nth };
+                if self.has_programs() {
+                    self.records.insert(moment.clone(), record.clone());
+                }
+                self.add(record.at_ns, moment);
             }
             Sight::Leaves { at_ns, host, to, is_datagram, .. } if host != to => {
                 let nth = self.count(host, &format!("-> {to}"));
@@ -431,6 +463,13 @@ impl Census {
                     }
                 } else if let Some(line) = what.downcast_ref::<OutputLine>() {
                     self.note_line(host, &line.text);
+                } else if let Some(ThreadTurn(thread)) = what.downcast_ref() {
+                    self.running_threads.insert(host.to_owned(), *thread);
+                } else if let Some(LocalRequest(port)) = what.downcast_ref()
+                    && !self.unready.contains(host)
+                    && !is_inspector(host)
+                {
+                    self.local_ports.insert((role_of(host).to_owned(), *port));
                 }
             }
             Sight::Struck { at_ns, .. } => {

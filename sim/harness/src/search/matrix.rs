@@ -10,7 +10,7 @@
 //! Pairs of early cells also come early. Scenarios share most triggers, so one leads and the others
 //! advance more slowly.
 //!
-//! In a sweep of programs, the [core faults](super::core_faults) take most of the first cells.
+//! In a sweep of programs, the [core faults](super::core_faults) come first.
 
 mod block;
 mod observed;
@@ -19,9 +19,10 @@ mod unmodified;
 
 use std::sync::Arc;
 
-use super::core_faults::{CoreFaults, PER_OTHER_CELL};
+use super::core_faults::{CoreFaults, PER_OTHER_CELL, listing};
 use crate::fault::PlannedFault;
 use crate::plan::Plan;
+use crate::system::Scope;
 use block::Block;
 
 /// An ordered enumeration of plans, called cells.
@@ -32,6 +33,8 @@ pub struct Matrix {
     singles: Vec<Single>,
     singles_per_pair: u64,
     core: Arc<CoreFaults>,
+    /// The indices of the core faults that the sweep tries.
+    selected: Vec<u64>,
     /// Selects the scenarios of the core faults.
     first_seed: u64,
     /// The number of runs with a fault that were made to build it.
@@ -105,13 +108,15 @@ impl Matrix {
             singles: ranked.into_iter().map(|(_, single)| single).collect(),
             singles_per_pair: 2,
             core: Arc::default(),
+            selected: Vec::new(),
             first_seed: 0,
             probes: 0,
         }
     }
 
     /// Puts the core faults first, and removes the cells that repeat them or a fault-free run.
-    pub(super) fn add_core(&mut self, core: &Arc<CoreFaults>, first_seed: u64) {
+    pub(super) fn add_core(&mut self, core: &Arc<CoreFaults>, scope: &Scope, first_seed: u64) {
+        self.selected = listing::faults_in(&core.listed, scope);
         if core.len() > 0 {
             let covered: Vec<_> =
                 self.blocks.iter().map(|block| core.faults_in(block.plan())).collect();
@@ -147,7 +152,7 @@ impl Matrix {
 
     /// The total number of cells.
     pub fn cells(&self) -> u64 {
-        self.core.first.len() as u64 + self.core.len() + self.other_cells()
+        self.core.first.len() as u64 + self.selected.len() as u64 + self.other_cells()
     }
 
     fn other_cells(&self) -> u64 {
@@ -178,17 +183,27 @@ impl Matrix {
         }
     }
 
-    /// Whether a cell is a core fault.
-    pub(super) fn is_core(&self, cell: u64) -> bool {
-        matches!(self.source(cell), Source::Core(_))
+    /// The index of a cell among the core faults, if it is one.
+    pub(super) fn core_fault(&self, cell: u64) -> Option<u64> {
+        match self.source(cell) {
+            Source::Core(index) => Some(index),
+            Source::First(_) | Source::Other(_) => None,
+        }
     }
 
     fn source(&self, cell: u64) -> Source {
         let Some(cell) = cell.checked_sub(self.core.first.len() as u64) else {
             return Source::First(usize::try_from(cell).expect("an index fits in usize"));
         };
-        interleave(cell, self.core.len(), PER_OTHER_CELL, self.other_cells())
-            .map_or_else(Source::Other, Source::Core)
+        let count = self.selected.len() as u64;
+        let leading = self.core.uninterrupted.min(count);
+        let place = cell.checked_sub(leading).map_or(Ok(cell), |cell| {
+            interleave(cell, count - leading, PER_OTHER_CELL, self.other_cells())
+                .map(|place| leading + place)
+        });
+        place.map_or_else(Source::Other, |place| {
+            Source::Core(self.selected[usize::try_from(place).expect("an index fits in usize")])
+        })
     }
 
     fn single(&self, number: u64) -> Plan {

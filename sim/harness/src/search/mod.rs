@@ -8,8 +8,8 @@
 //! * Mutation changes plans that reached new [coverage](novelty). It works in rounds, so the plans
 //!   do not depend on the number of jobs.
 //!
-//! With programs, the matrix starts with the core faults of every request, and most mutations are
-//! follow-ups that repeat an earlier run up to a second fault.
+//! With programs, the matrix starts with the core faults, nearest to the effects first, and most
+//! mutations are follow-ups that repeat an earlier run up to a second fault.
 //!
 //! Fault targets are [`Observed`] in a few fault-free runs. Implement [`Guide`] to supply them
 //! yourself.
@@ -40,6 +40,7 @@ pub mod novelty;
 mod probe;
 mod profile;
 mod proxy_faults;
+mod schedule;
 mod scheduler;
 mod shard;
 mod sites;
@@ -67,8 +68,10 @@ use census::Recorder;
 use follow_ups::{Parent, Queue};
 use mix::Slot;
 use novelty::Feature;
+use schedule::{PROGRAM_ROUND, Schedule};
 
 pub(crate) use core_faults::CoreSize;
+pub(crate) use core_faults::listing::{ListedSite, faults_in};
 #[doc(hidden)]
 pub use first_run::FirstRun;
 pub(crate) use first_run::PROGRAM_WORKLOAD_US;
@@ -86,9 +89,6 @@ pub use ways::Ways;
 
 /// The number of runs between updates of the coverage feedback.
 pub const ROUND: u64 = 256;
-
-/// The length of the first rounds with programs, whose whole sweep is hardly longer than a [`ROUND`].
-const PROGRAM_ROUND: u64 = 24;
 
 /// The number of recent plans with new coverage that are kept for mutation.
 const KEPT_MAX: usize = 512;
@@ -258,6 +258,11 @@ pub struct Search {
     matrix: Matrix,
     first_seed: u64,
     shard: Shard,
+    /// The sources of the whole sweep's runs, and of this shard's.
+    schedule: Schedule,
+    own_schedule: Schedule,
+    /// In a sweep of chosen sites, the number of this shard's matrix cells. Only follow-ups come later.
+    scoped_runs: Option<u64>,
     pub(crate) learned: Learned,
 }
 
@@ -281,8 +286,8 @@ pub(crate) struct Feedback {
     pub(crate) features: Vec<Feature>,
     pub(crate) follow_ups: Vec<FollowUp>,
     pub(crate) new_sites: Vec<NewSite>,
-    /// Whether the run injected a core fault.
-    pub(crate) is_core: bool,
+    /// The index of the core fault that the run injected.
+    pub(crate) core_fault: Option<u64>,
     pub(crate) is_follow_up: bool,
 }
 
@@ -310,7 +315,10 @@ impl Search {
         hang_after: Duration,
     ) -> (Self, Option<HungPlan>) {
         let (targets, environment) = (guide.targets(), guide.environment());
-        let (mut matrix, hung) = if mix.matrix > 0 {
+        let scope = &system.scope;
+        let is_scoped =
+            scope.is_limited() && guide.survey().is_some_and(|one| one.catalogue.is_some());
+        let (mut matrix, hung) = if mix.matrix > 0 && !is_scoped {
             guide.matrix_within(hang_after)
         } else {
             (Matrix::default(), None)
@@ -321,17 +329,23 @@ impl Search {
         }
         let mut follow_ups = Queue::default();
         if let Some(survey) = guide.survey() {
-            if mix.matrix > 0 && survey.hung.is_none() {
-                matrix.add_core(&survey.core, first_seed);
+            if (mix.matrix > 0 || is_scoped) && survey.hung.is_none() {
+                matrix.add_core(&survey.core, scope, first_seed);
             }
             for index in 0..survey.core.len() {
                 follow_ups.note(follow_ups::of_plan(&survey.core.plan(index, first_seed)));
             }
             let ranks = (0..).map(|place| place * follow_ups::SPACING_RUNS);
-            let releases = ranks.zip(shard.part_of(&survey.releases).cloned());
+            // A probe may have paused a host at any site.
+            let releases = shard.part_of(&survey.releases).filter(|_| scope.focus.is_none());
+            let releases = ranks.zip(releases.cloned());
             follow_ups.end_round(0, releases.collect(), Vec::new());
         }
+        let schedule = guide.survey().map_or(Schedule::plain(mix), |survey| survey.schedule(mix));
         let search = Self {
+            scoped_runs: is_scoped.then(|| shard.runs(mix, matrix.cells())),
+            own_schedule: schedule.of_shard(shard),
+            schedule,
             swarm: Swarm { system: system.clone(), targets, environment },
             profile,
             mix,
@@ -353,7 +367,10 @@ impl Search {
     /// [`learn`](Self::learn).
     pub fn plan(&self, run: u64) -> (Origin, Plan) {
         let in_sweep = self.shard.run_in_sweep(self.mix, run);
-        let (slot, number) = self.mix.slot(in_sweep);
+        let (slot, number) = match self.scoped_runs {
+            Some(cells) => (if run < cells { Slot::Matrix } else { Slot::Mutation }, in_sweep),
+            None => self.schedule.slot(in_sweep),
+        };
         let seed = Seed(self.first_seed + number);
         match slot {
             Slot::Matrix => match self.matrix.plan(number) {
@@ -370,8 +387,16 @@ impl Search {
     }
 
     fn follow_up(&self, run: u64) -> Option<&Plan> {
-        let (slot, number) = self.mix.slot(run);
-        self.learned.follow_ups.get(number).filter(|_| slot == Slot::Mutation)
+        self.learned.follow_ups.get(self.mutation_slot(run)?)
+    }
+
+    /// The number of a run among this shard's mutations, if it is one.
+    fn mutation_slot(&self, run: u64) -> Option<u64> {
+        if let Some(cells) = self.scoped_runs {
+            return run.checked_sub(cells).map(Queue::slot_of);
+        }
+        let (slot, number) = self.own_schedule.slot(run);
+        (slot == Slot::Mutation).then_some(number)
     }
 
     fn of_seed(&self, seed: Seed) -> Plan {
@@ -418,9 +443,14 @@ impl Search {
         self.guide.survey().filter(|survey| survey.has_programs() && self.is_learning())
     }
 
-    /// The number of runs in the round that starts at this run.
+    /// The number of runs in the round that starts at this run. It is 0 once no plan is left.
     pub(crate) fn round_length(&self, first_run: u64) -> u64 {
-        self.programs().map_or(ROUND, |_| (first_run / 2).clamp(PROGRAM_ROUND, ROUND))
+        let usual = self.programs().map_or(ROUND, |_| (first_run / 2).clamp(PROGRAM_ROUND, ROUND));
+        match self.scoped_runs {
+            Some(cells) if first_run < cells => usual.min(cells - first_run),
+            Some(_) => usual.min(self.learned.follow_ups.len()),
+            None => usual,
+        }
     }
 
     /// Records a run's traffic, if [`feedback`](Self::feedback) uses it.
@@ -438,8 +468,12 @@ impl Search {
     ) -> Feedback {
         let mut feedback = Feedback {
             features: if self.is_learning() { features(run) } else { Vec::new() },
-            is_core: matches!(origin, Origin::Matrix { cell } if self.matrix.is_core(cell))
-                && !run.faults_fired.is_empty(),
+            core_fault: match origin {
+                Origin::Matrix { cell } if !run.faults_fired.is_empty() => {
+                    self.matrix.core_fault(cell)
+                }
+                _ => None,
+            },
             is_follow_up: self.follow_up(number).is_some(),
             ..Feedback::default()
         };
@@ -466,8 +500,7 @@ impl Search {
         if !self.is_learning() {
             return;
         }
-        let mut slots = (next_run..u64::MAX).map(|run| self.mix.slot(run));
-        if let Some((_, used)) = slots.find(|(slot, _)| *slot == Slot::Mutation) {
+        if let Some(used) = (next_run..u64::MAX).find_map(|run| self.mutation_slot(run)) {
             self.learned.follow_ups.end_round(used, new, sites);
         }
     }
@@ -489,7 +522,7 @@ impl Search {
 
     /// Whether the search uses coverage feedback.
     pub fn is_learning(&self) -> bool {
-        self.mix.mutation > 0
+        self.mix.mutation > 0 || self.scoped_runs.is_some()
     }
 }
 

@@ -23,7 +23,7 @@ const SYNC: usize = 4;
 const NEAR_STEPS: usize = 2;
 
 /// Acknowledgements follow the workload's last event within this time.
-const TRAILING_US: u64 = 1_500_000;
+pub(super) const TRAILING_US: u64 = 1_500_000;
 
 /// A moment at which to inject faults.
 pub(super) struct Site<'a> {

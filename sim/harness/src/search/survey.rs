@@ -8,12 +8,14 @@ use serde_json::Value;
 
 use super::census::{Census, Moment};
 use super::core_faults::catalogue::Catalogue;
+use super::core_faults::listing::{self, ListedSite};
 use super::core_faults::pauses::{ASSUMED_LEASE_US, Pauses};
 use super::core_faults::{CoreFaults, CoreSize, scenarios};
 use super::first_run::{FirstRun, PROGRAM_WORKLOAD_US};
 use super::mix::Mix;
 use super::probe::Prober;
 use super::profile::Profile;
+use super::schedule::{PROGRAM_ROUND, Schedule};
 use super::targets::{Observed, WAIT_US_MAX};
 use super::ways::Ways;
 use super::{quiet, sites, upgrades};
@@ -21,7 +23,7 @@ use crate::fault::{ExecutionUnit, Fault, PlannedFault, Trigger};
 use crate::plan::{Plan, PlanError};
 use crate::random::{between, choose};
 use crate::run::watchdog::HungPlan;
-use crate::system::AnySystem;
+use crate::system::{AnySystem, Scope};
 use crate::world::machine;
 
 /// A timer counts only if waiting for it takes at most this many steps, far below a run's limit.
@@ -57,6 +59,8 @@ pub struct Survey {
     /// The moments during a program's workload.
     busy_moments: Vec<Moment>,
     pub(super) hung: Option<HungPlan>,
+    /// The real time of a fault-free run with programs.
+    pub(crate) run_time: Duration,
 }
 
 impl Survey {
@@ -90,6 +94,7 @@ impl Survey {
             core: Arc::default(),
             busy_moments: Vec::new(),
             hung,
+            run_time: Duration::ZERO,
         };
         let needs_timeout = is_healthy && survey.longest_us.is_none() && !system.skips_probes();
         let mut recovery_us = None;
@@ -165,8 +170,10 @@ impl Survey {
             pauses: Pauses::new(waits_us, &leases_us, short_us, long_us),
             grace_us: self.grace_us(),
         };
-        let mut core = CoreFaults::new(&catalogue, &all);
+        let mut core = CoreFaults::new(system, &catalogue, &all);
         core.first.extend(system.first_plans().map(|plan| Plan { heal_at_us, ..plan.clone() }));
+        // The first run also fills the caches.
+        self.run_time = all.iter().map(|(_, census)| census.wall).min().unwrap_or_default();
         self.core = Arc::new(core);
         self.catalogue = Some(catalogue);
     }
@@ -177,13 +184,49 @@ impl Survey {
     }
 
     /// The size of the list of core faults, if the system has one, for a sweep with this mix.
-    pub(crate) fn core_size(&self, mix: Mix) -> Option<CoreSize> {
-        let mix = if mix.matrix > 0 { mix } else { Mix::PROGRAMS };
+    pub(crate) fn core_size(&self, mix: Mix, scope: &Scope) -> Option<CoreSize> {
         self.catalogue.as_ref().map(|_| CoreSize {
-            sites: self.core.sites_with_faults,
+            sites: self.core.listed.len() as u64,
             total: self.core.len(),
-            runs: mix.runs_with_cells(self.core.matrix_cells()),
+            runs: self.runs_with_faults(mix, scope, self.count_in(scope)),
         })
+    }
+
+    pub(crate) fn sites(&self) -> Arc<[ListedSite]> {
+        Arc::clone(&self.core.listed)
+    }
+
+    fn count_in(&self, scope: &Scope) -> u64 {
+        listing::faults_in(&self.core.listed, scope).len() as u64
+    }
+
+    /// The number of runs that include a sweep's first `count` core faults.
+    fn runs_with_faults(&self, mix: Mix, scope: &Scope, count: u64) -> u64 {
+        if scope.is_limited() {
+            return self.core.first.len() as u64 + count;
+        }
+        let mix = if mix.matrix > 0 { mix } else { Mix::PROGRAMS };
+        self.schedule(mix).runs_with_cells(self.core.matrix_cells(count))
+    }
+
+    /// The number of runs that include the first plans of every effect.
+    pub(crate) fn runs_with_first_plans(&self, mix: Mix) -> u64 {
+        self.runs_with_faults(mix, &Scope::default(), self.core.count_with_leading())
+    }
+
+    /// The default length of a sweep of chosen sites: their core faults, and half as many follow-ups.
+    pub(crate) fn runs_in(&self, scope: &Scope) -> u64 {
+        let count = self.count_in(scope);
+        self.core.first.len() as u64 + count + (count / 2).max(PROGRAM_ROUND)
+    }
+
+    /// A mix that the user has chosen applies from the first run.
+    pub(super) fn schedule(&self, mix: Mix) -> Schedule {
+        if mix != Mix::PROGRAMS {
+            return Schedule::plain(mix);
+        }
+        let cells = self.core.matrix_cells(self.core.count_at_effects());
+        Schedule::opening_with(mix, cells, self.releases.len() as u64)
     }
 
     /// Returns the time that the system takes to replace a host, if a probe reveals it.

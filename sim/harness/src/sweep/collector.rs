@@ -151,6 +151,8 @@ pub(super) struct Collector {
     pub(super) runs_after_failure: Option<u64>,
     /// Whether the system has rules of its own, which a client's failure must not keep from being checked.
     pub(super) has_rules: bool,
+    /// Whether the search has no further plan, so that the sweep is complete before its last run.
+    pub(super) is_exhausted: bool,
     /// The number of runs that count, once that limit applies.
     runs_max: Option<u64>,
     // Only an `Outcome` uses these two, so a checkpoint omits them.
@@ -173,6 +175,7 @@ impl Collector {
             first_failures: Vec::new(),
             runs_after_failure: None,
             has_rules: false,
+            is_exhausted: false,
             runs_max: None,
             digests: Sha256::new(),
             divergences: Vec::new(),
@@ -253,7 +256,9 @@ impl Collector {
         let mut activity = summary.activity;
         let is_aborted = finding.as_ref().is_some_and(Finding::aborts_run);
         activity.aborted_runs = is_aborted.into();
-        activity.core_faults = (feedback.is_core && !is_aborted).into();
+        let core_fault = feedback.core_fault.filter(|_| !is_aborted);
+        activity.core_faults = core_fault.is_some().into();
+        activity.core_results.extend(core_fault.map(|index| (index, finding.is_some())));
         activity.follow_ups = feedback.is_follow_up.into();
         counts.situations.add_activity(activity);
         self.digests.update(digest);
@@ -300,7 +305,11 @@ impl Collector {
         }
         let counts = &self.collected.counts;
         let outcome = Outcome {
-            sweep: sweep.clone(),
+            sweep: if self.is_exhausted && self.collected.run_digests.is_none() {
+                sweep.clone().runs(counts.runs)
+            } else {
+                sweep.clone()
+            },
             runs: counts.runs,
             seeds_drawn: counts.random_runs,
             events: counts.events,

@@ -171,6 +171,10 @@ impl<'a> Execution<'a> {
             let (search, round_start) = (&self.search, self.round_start);
             let length =
                 if search.is_learning() { search.round_length(round_start) } else { total };
+            if length == 0 {
+                self.collector.is_exhausted = true;
+                break;
+            }
             let end = total.min(round_start + length);
             let runs = self.collector.progress().runs..end;
             let is_whole = round::run(
@@ -230,7 +234,8 @@ fn conclude(
     wall: Duration,
     is_out_of_time: bool,
 ) -> (Outcome, Results) {
-    let planned_runs = planned_runs(sweep, shard);
+    let planned_runs =
+        if collector.is_exhausted { collector.progress().runs } else { planned_runs(sweep, shard) };
     let (outcome, collected) = collector.finish(sweep, search.matrix().cells(), wall);
     let mut results = Results {
         shard,

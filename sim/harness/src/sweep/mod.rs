@@ -21,6 +21,7 @@ mod collector;
 mod completion;
 mod corpus;
 mod counts;
+pub(crate) mod depths;
 mod digests;
 pub(crate) mod divergence;
 mod examination;
@@ -34,6 +35,7 @@ pub(crate) mod records;
 pub(crate) mod results;
 mod retime;
 mod round;
+mod scope;
 mod seeds;
 #[doc(hidden)]
 pub mod shard;
@@ -217,7 +219,7 @@ impl Sweep {
     }
 
     fn core_size(&self) -> Option<CoreSize> {
-        self.guide.survey()?.core_size(self.mix)
+        self.guide.survey()?.core_size(self.mix, &self.system.scope)
     }
 
     /// Whether any host is a separate program. Such runs are expensive, so sweeps make fewer of them.

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -14,7 +15,8 @@ use super::records::{ClassRecord, DivergenceRecord, FailureRecord, ReplayRecord}
 use super::{EndsAt, Outcome, Replayed, Sweep};
 use crate::fault::FaultName;
 use crate::run::Finding;
-use crate::search::{CoreSize, Mix, Shard};
+use crate::search::{CoreSize, ListedSite, Mix, Shard, Survey};
+use crate::system::Scope;
 
 /// The settings of a sweep, on which all of its shards agree.
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
@@ -26,6 +28,10 @@ pub(crate) struct Definition {
     pub(crate) matrix_cells: u64,
     #[serde(default)]
     pub(crate) core: Option<CoreSize>,
+    #[serde(default)]
+    pub(crate) sites: Arc<[ListedSite]>,
+    #[serde(default)]
+    pub(crate) scope: Scope,
     pub(crate) checks_determinism: bool,
     pub(crate) assumptions: String,
     pub(crate) allowed_faults: Vec<FaultName>,
@@ -53,6 +59,8 @@ impl Definition {
             profile: sweep.profile.to_string(),
             matrix_cells,
             core: sweep.core_size(),
+            sites: sweep.guide.survey().map(Survey::sites).unwrap_or_default(),
+            scope: system.scope.clone(),
             checks_determinism: sweep.checks_determinism,
             assumptions: environment.to_string(),
             allowed_faults: FaultName::all().filter(|name| environment.has_named(*name)).collect(),

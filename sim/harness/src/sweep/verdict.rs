@@ -51,6 +51,13 @@ impl Results {
 
     /// The reason why a sweep without failures still does not pass, if any.
     pub(crate) fn shortfall(&self) -> Option<String> {
+        let depth =
+            self.definition.scope.depth.filter(|_| self.found_nothing() && self.misses_depth());
+        self.missing_evidence().or(depth.map(|depth| format!("the depth `{depth}` is unfinished")))
+    }
+
+    /// The [shortfall](Self::shortfall), unless it is only an unfinished depth.
+    pub(crate) fn missing_evidence(&self) -> Option<String> {
         let unchecked = self.unchecked_required_rules();
         Some(if !self.found_nothing() {
             return None;

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::boots::RunSettings;
 use super::calibrations::Calibrations;
-use super::{Environment, System, isolation, probe};
+use super::{Environment, Scope, System, isolation, probe};
 use crate::fault::{Microseconds, PlannedFault};
 use crate::plan::{DAY_US, Misfit, Plan, PlanError, SavedPlan, as_data, misfit};
 use crate::random::Seed;
@@ -29,6 +29,8 @@ pub struct AnySystem {
     pub(super) shares_boots: bool,
     pub(super) settings: RunSettings,
     pub(super) calibrations: Calibrations,
+    /// A setting of the sweep, which cannot gain a field.
+    pub(crate) scope: Scope,
 }
 
 /// A variant of a system with one added safeguard. See [`System::safeguards`].
@@ -166,6 +168,7 @@ impl<S: System> From<S> for AnySystem {
             shares_boots: false,
             settings,
             calibrations: Calibrations::default(),
+            scope: Scope::default(),
         }
     }
 }

@@ -42,6 +42,7 @@ mod isolation;
 mod probe;
 mod proxy_model;
 mod run_settings;
+mod scope;
 
 use std::fmt::Debug;
 use std::time::Duration;
@@ -57,6 +58,8 @@ pub use any::{AnySystem, Safeguard};
 pub use boots::Boots;
 pub use closure::{Closure, system};
 pub use environment::{Environment, Promise};
+pub use scope::Depth;
+pub(crate) use scope::Scope;
 
 use crate::random::Seed;
 use crate::row::Row;

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
+
 use super::Label;
 use super::decoder::Protocol;
 use super::request::{Boundary, Request};
@@ -15,8 +17,12 @@ pub(crate) struct Exchange {
     /// The number of earlier requests on its connection.
     pub(crate) position: usize,
     pub(crate) is_http: bool,
-    /// The number of the response's first packet.
-    pub(crate) response_nth: Option<u64>,
+    /// The numbers of the response's packets.
+    pub(crate) response_nths: Vec<u64>,
+    /// The packets of both directions. They contain values, so they are compared but never shown.
+    pub(crate) data: Vec<Bytes>,
+    /// The type of its first record, if it is encrypted.
+    pub(crate) tls: Option<TlsRecord>,
     pub(crate) class: Option<ResponseClass>,
     /// Whether its effect waits for a later commit.
     pub(crate) is_uncommitted: bool,
@@ -26,6 +32,23 @@ pub(crate) struct Exchange {
     pub(crate) follows_read: bool,
     /// For a commit, the earlier statements of its transaction that changed data.
     pub(crate) commits: Vec<Arc<Request>>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum TlsRecord {
+    Handshake,
+    Data,
+}
+
+impl TlsRecord {
+    /// Reads the content type and major version of a record's header (RFC 8446, section 5.1).
+    fn of(data: &[u8]) -> Option<Self> {
+        match data {
+            [20..=22, 3, ..] => Some(Self::Handshake),
+            [23, 3, ..] => Some(Self::Data),
+            _ => None,
+        }
+    }
 }
 
 /// A packet with its number and label.
@@ -42,11 +65,11 @@ pub(super) fn of(packets: &[Labelled<'_>], protocol: Option<Protocol>) -> Vec<(u
     let mut transaction = None::<Vec<Arc<Request>>>;
     let (mut exchanges, mut has_read) = (Vec::new(), false);
     for (position, turn) in turns.filter(|turn| turn[0].1.is_from_client).enumerate() {
-        let (nth, _, label) = turn[0];
+        let (nth, first, label) = turn[0];
         let responses = || turn.iter().filter(|(_, packet, _)| !packet.is_from_client);
-        let response_nth = responses().next().map(|(nth, ..)| *nth);
+        let response_nths: Vec<_> = responses().map(|(nth, ..)| *nth).collect();
         let protocol = protocol.filter(|_| label.is_some());
-        let class = protocol.filter(|_| response_nth.is_some()).map(|protocol| {
+        let class = protocol.filter(|_| !response_nths.is_empty()).map(|protocol| {
             let parts: Vec<_> = responses().map(|(_, packet, _)| &*packet.data).collect();
             Reply::class_of(&protocol.replies(&parts.concat().into(), |_| false))
         });
@@ -73,7 +96,9 @@ pub(super) fn of(packets: &[Labelled<'_>], protocol: Option<Protocol>) -> Vec<(u
         let exchange = Exchange {
             position,
             is_http,
-            response_nth,
+            response_nths,
+            data: turn.iter().map(|(_, packet, _)| packet.data.clone()).collect(),
+            tls: TlsRecord::of(&first.data).filter(|_| label.is_none()),
             class,
             is_uncommitted,
             follows_write,

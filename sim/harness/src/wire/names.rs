@@ -9,7 +9,7 @@ use super::site::{SHAPE, shape_hash};
 pub(crate) struct Names(BTreeMap<Request, String>);
 
 impl Names {
-    pub(super) fn of<'a>(requests: impl IntoIterator<Item = &'a Request>) -> Self {
+    pub(crate) fn of<'a>(requests: impl IntoIterator<Item = &'a Request>) -> Self {
         let mut by_label = BTreeMap::<_, BTreeSet<_>>::new();
         for request in requests {
             by_label.entry(&request.text).or_default().insert(request);

@@ -142,6 +142,27 @@ fn sweep_system(
     holdover_cli::sweep::run(&arguments.after_preparation(began.elapsed()), sweep)
 }
 
+pub(crate) fn sites(
+    path: &Path,
+    arguments: &holdover_cli::sites::Arguments,
+) -> Result<Verdict, Problem> {
+    let (boots, jobs) = (Boots::new(true), arguments.job_count()?);
+    let watch = holdover_cli::progress::Watch::telling();
+    watch.tell("finding the system's requests and timeouts".into());
+    let system = ProgramSystem::load(path, &[], Some(&boots))?;
+    let erase = |system: ProgramSystem| AnySystem::from(system).for_sweep(boots.clone(), jobs);
+    let baseline = Baseline::run(erase(system.clone()), HANG_AFTER)?;
+    if let Some(failure) = baseline.failure() {
+        watch.finish();
+        note(&failure);
+        return Ok(Verdict::Found);
+    }
+    warnings(&baseline, &system).for_each(|warning| watch.note(&warning));
+    let sweep = sweep_after(&baseline, system, erase)?;
+    watch.finish();
+    holdover_cli::sites::run(arguments, sweep)
+}
+
 pub(crate) fn accept(
     path: &Path,
     arguments: holdover_cli::accept::Arguments,

@@ -49,3 +49,7 @@ pub(crate) fn sweep(_: &Path, _: holdover_cli::sweep::Arguments) -> Result<Verdi
 pub(crate) fn accept(_: &Path, _: holdover_cli::accept::Arguments) -> Result<Verdict, Problem> {
     Err(UNSUPPORTED.into())
 }
+
+pub(crate) fn sites(_: &Path, _: &holdover_cli::sites::Arguments) -> Result<Verdict, Problem> {
+    Err(UNSUPPORTED.into())
+}

@@ -15,6 +15,7 @@
 //! # Ok::<(), holdover::plan::PlanError>(())
 //! ```
 
+mod sites;
 mod sweep;
 
 use std::borrow::Cow;

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
-use super::timeline;
+use super::{sites, timeline};
 use crate::count::counted;
 use crate::fault::FaultName;
 use crate::report::markup::escaped;
@@ -31,7 +31,9 @@ pub fn sweep(outcome: &Outcome, examples: &[Example]) -> String {
 pub fn of_results(results: &Results) -> String {
     let system = escaped(&results.definition.system);
     let findings: Vec<_> = results.first_failures().map(|one| escaped(&one.finding)).collect();
+    let is_partial = results.holds() && results.part().is_none() && results.untried() > 0;
     let verdict = match findings.as_slice() {
+        [] if is_partial => "no failure in a partial search".to_owned(),
         [] if results.holds() => results.part().map_or_else(
             || "all rules held".into(),
             |shard| format!("no failure in shard {shard}"),
@@ -40,7 +42,13 @@ pub fn of_results(results: &Results) -> String {
         [one] => format!("{one} is broken"),
         several => format!("{} are broken", several.join(", ")),
     };
-    let class = if results.holds() { "holds" } else { "broken" };
+    let class = if is_partial {
+        "partial"
+    } else if results.holds() {
+        "holds"
+    } else {
+        "broken"
+    };
     let mut page = format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
@@ -51,7 +59,11 @@ pub fn of_results(results: &Results) -> String {
     summary(&mut page, results);
     page.push_str("</header>\n");
     found(&mut page, results);
-    moments(&mut page, results);
+    if results.definition.sites.is_empty() {
+        moments(&mut page, results);
+    } else {
+        sites::grid(&mut page, results);
+    }
     faults(&mut page, results);
     situations(&mut page, results);
     page + "</body>\n</html>\n"

@@ -9,8 +9,10 @@ use serde_json::Value;
 use super::{ClassReport, DivergenceReport, Examined, FailureReport, ReplayedReport, SweepReport};
 use crate::search::Origin;
 use crate::sweep::Results;
+use crate::sweep::depths::Coverage;
 use crate::sweep::records::{ClassRecord, FailureRecord, ReplayRecord};
 use crate::sweep::shard::{ShardFile, ShardState};
+use crate::system::Depth;
 
 /// [`SweepReport`] is exhaustive, so later keys are added here.
 #[derive(Serialize)]
@@ -44,6 +46,7 @@ struct CoreFaultsReport {
     sites: u64,
     total: u64,
     tried: u64,
+    depths: BTreeMap<Depth, Coverage>,
 }
 
 #[derive(Serialize)]
@@ -100,6 +103,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
             sites: core.sites,
             total: core.total,
             tried: results.tried().0,
+            depths: results.depths().into_iter().collect(),
         }),
         holds: Some(results.holds()).filter(|holds| !holds || results.part().is_none()),
         shortfall: results.shortfall(),

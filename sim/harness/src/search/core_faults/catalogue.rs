@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::pauses::{ASSUMED_LEASE_US, Pauses};
+use super::relation::{Part, Relation};
 use super::site::Occurrence;
 use crate::fault::{ExecutionUnit, Fault, PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
 use crate::plan::role_of;
@@ -10,7 +11,7 @@ use crate::search::census::{Census, Moment};
 use crate::search::sites::OUTSIDE_WORKLOAD;
 use crate::search::targets::Targets;
 use crate::search::ways::{Ways, freeze};
-use crate::system::Environment;
+use crate::system::{Depth, Environment};
 
 /// A kind of core fault. Ties in rank are broken in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -38,7 +39,57 @@ pub(in crate::search) enum CoreFault {
     LoseRequest,
     ProcessPause,
     PowerLoss,
+    /// The request is delayed, and its sender is killed once a later effect has landed.
+    HeldWrite,
 }
+
+impl CoreFault {
+    /// Whether it is among the few faults that break most systems at this occurrence.
+    fn leads_at(self, occurrence: &Occurrence<'_>) -> bool {
+        let leading: &[_] = match occurrence.relation.part {
+            Part::Effect if occurrence.site.is_commit => &[Self::KillBefore],
+            Part::Effect => {
+                &[Self::LongPause, Self::LoseResponse, Self::ErrorAfter(500), Self::KillAfter]
+            }
+            Part::Record => &[Self::LongPause, Self::LoseRequest, Self::KillBefore],
+            Part::Enqueue => &[Self::LoseRequest, Self::KillBefore],
+            Part::Event => &[Self::KillBefore],
+            Part::Other => &[],
+        };
+        let is_unawaited = occurrence.early_write.as_ref().is_some_and(|write| write.is_unawaited);
+        leading.contains(&self) || (self == Self::HeldWrite && is_unawaited)
+    }
+
+    /// The heading of its column in reports.
+    pub(super) fn heading(self) -> &'static str {
+        match self {
+            Self::LongPause => "long pause",
+            Self::ShortPause => "short pause",
+            Self::ErrorAfter(_) => "error after the work",
+            Self::LoseResponse => "response lost",
+            Self::Forget => "connection forgotten",
+            Self::Terminate => "termination",
+            Self::KillAfter => "kill after",
+            Self::ThreadPause => "pause of a thread",
+            Self::StorePause(..) => "pause of a store",
+            Self::ShortDelay => "short delay",
+            Self::Duplicate => "second delivery",
+            Self::KillBefore => "kill before",
+            Self::LongDelay => "long delay",
+            Self::ErrorBefore(_) => "error before the work",
+            Self::TimeoutPause(_) => "pause past a timeout",
+            Self::ReplicasPause(_) => "pause of all replicas",
+            Self::Isolate => "partition",
+            Self::LoseRequest => "request lost",
+            Self::ProcessPause => "pause of a process",
+            Self::PowerLoss => "power loss",
+            Self::HeldWrite => "write held back",
+        }
+    }
+}
+
+/// The ranks by which each service or queue between a job and its effect postpones the job's faults.
+const HOP_RANKS: usize = 2;
 
 /// A core fault at one occurrence.
 pub(in crate::search) struct Cell {
@@ -48,6 +99,11 @@ pub(in crate::search) struct Cell {
     pub(in crate::search) faults: Vec<PlannedFault>,
     /// The time of the injection in the run that the occurrence is from.
     pub(in crate::search) at_us: u64,
+    pub(super) depth: Depth,
+    /// Whether it is one of the first plans for an effect.
+    pub(super) leads: bool,
+    /// Whether it only breaks the connection of a client that may fail.
+    pub(super) only_fails_client: bool,
 }
 
 /// The facts about a system that decide its core faults.
@@ -63,6 +119,7 @@ pub(in crate::search) struct Catalogue {
 struct Cells<'a> {
     environment: &'a Environment,
     census: &'a Census,
+    occurrence: &'a Occurrence<'a>,
     rank: usize,
     all: Vec<Cell>,
 }
@@ -72,14 +129,26 @@ impl Cells<'_> {
         self.add_together(kind, rank, moment, vec![fault]);
     }
 
-    /// Skips faults that the fault model excludes, or clamps to those of another cell.
     fn add_together(&mut self, kind: CoreFault, rank: usize, moment: &Moment, faults: Vec<Fault>) {
-        let fit = |fault| self.environment.fit(PlannedFault { trigger: moment.trigger(), fault });
-        if let Some(faults) = faults.into_iter().map(fit).collect::<Option<Vec<_>>>()
+        self.add_each(kind, rank, faults.into_iter().map(|fault| (moment, fault)).collect());
+    }
+
+    /// Skips faults that the fault model excludes, or clamps to those of another cell.
+    fn add_each(&mut self, kind: CoreFault, rank: usize, faults: Vec<(&Moment, Fault)>) {
+        let at_us = faults.iter().map(|(moment, _)| self.census.times_us[*moment]).max();
+        let fit = |(moment, fault): (&Moment, _)| {
+            self.environment.fit(PlannedFault { trigger: moment.trigger(), fault })
+        };
+        if let Some((faults, at_us)) =
+            faults.into_iter().map(fit).collect::<Option<Vec<_>>>().zip(at_us)
             && self.all.iter().all(|known| known.faults != faults)
         {
-            let at_us = self.census.times_us[moment];
-            self.all.push(Cell { kind, rank: self.rank + rank, faults, at_us });
+            let Relation { depth, hops, .. } = self.occurrence.relation;
+            let leads = depth == Depth::Effects && kind.leads_at(self.occurrence);
+            let rank = if leads { HOP_RANKS * hops } else { self.rank + rank };
+            let only_fails_client = kind != CoreFault::Duplicate
+                && self.census.fallible.contains(self.occurrence.site.moment.host());
+            self.all.push(Cell { kind, rank, faults, at_us, depth, leads, only_fails_client });
         }
     }
 }
@@ -93,8 +162,15 @@ impl Catalogue {
         Place { is_landmark, is_covered }: Place,
     ) -> Vec<Cell> {
         let site = &occurrence.site;
-        let rank = site.rank_as_first() + if occurrence.is_idle() { 4 } else { 0 };
-        let mut cells = Cells { environment: &self.environment, census, rank, all: Vec::new() };
+        let rank = match occurrence.relation {
+            Relation { depth: Depth::Effects, hops, distance, .. } => {
+                HOP_RANKS * hops + usize::from(distance > 2)
+            }
+            _ => site.rank_as_first(),
+        };
+        let rank = rank + if occurrence.is_idle() { 4 } else { 0 };
+        let mut cells =
+            Cells { environment: &self.environment, census, occurrence, rank, all: Vec::new() };
         match site.moment {
             Moment::Packet { to, .. } => self.at_request(&mut cells, occurrence, to),
             Moment::Sync { host, .. } => {
@@ -153,6 +229,10 @@ impl Catalogue {
         let late = |extra_us| Fault::Late { from: from.into(), to: to.into(), extra_us };
         cells.add(CoreFault::LongDelay, effect + 3, request, late(self.pauses.long_us));
         cells.add(CoreFault::KillBefore, effect + 3, request, kill(from));
+        if let Some(write) = &occurrence.early_write {
+            let faults = vec![(request, late(self.pauses.long_us)), (&write.landed, kill(from))];
+            cells.add_each(CoreFault::HeldWrite, 4, faults);
+        }
         // A signal can interrupt the wait for a response that carries a job.
         let after = response.as_ref().unwrap_or(request);
         cells.add(CoreFault::Terminate, effect + 1, after, self.terminate(from));

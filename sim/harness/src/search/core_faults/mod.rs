@@ -8,22 +8,30 @@
 //! repeats one of them exactly until its fault, so the fault is certain to be injected.
 
 pub(super) mod catalogue;
+mod depth;
+pub(super) mod listing;
 pub(super) mod pauses;
+mod relation;
 pub(super) mod scenarios;
 pub(super) mod site;
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use super::census::Census;
 use super::hold;
 use crate::fault::PlannedFault;
-use crate::plan::{DAY_US, Plan};
+use crate::plan::{DAY_US, Plan, role_of};
+use crate::system::{AnySystem, Depth};
+use crate::wire::Names;
 use catalogue::{Catalogue, Cell, CoreFault, Place};
+use listing::ListedSite;
 use site::{Occurrence, SiteKey};
 
-/// The matrix runs this many core faults before each of its other cells.
+/// After the first depth, the matrix runs this many core faults before each of its other cells.
 pub(super) const PER_OTHER_CELL: u64 = 4;
 
 /// The size of a system's list of core faults.
@@ -45,21 +53,38 @@ pub(super) struct CoreFaults {
     cells: Vec<Vec<(usize, Cell)>>,
     /// The most occurrences of each site in one scenario, idle ones apart.
     pub(super) sites: BTreeMap<SiteKey, usize>,
-    /// The number of sites at which the fault model allows a core fault.
-    pub(super) sites_with_faults: u64,
+    /// The sites at which the fault model allows a core fault, by depth and then in the order of a run.
+    pub(super) listed: Arc<[ListedSite]>,
+    /// The number of core faults that precede every other cell of the matrix.
+    pub(super) uninterrupted: u64,
 }
 
+/// The least depth of each site, with the scenario and scene in which it first has that depth.
+type Places = BTreeMap<SiteKey, (Depth, usize, usize)>;
+
+/// A core fault's site, and its cell in each scenario.
+type Choices = (SiteKey, Vec<(usize, Cell)>);
+
 impl CoreFaults {
-    pub(super) fn new(catalogue: &Catalogue, scenarios: &[(Plan, &Census)]) -> Self {
+    pub(super) fn new(
+        system: &AnySystem,
+        catalogue: &Catalogue,
+        scenarios: &[(Plan, &Census)],
+    ) -> Self {
         let mut core = Self::default();
         let mut options = BTreeMap::<(SiteKey, CoreFault), Vec<_>>::new();
+        let mut places = Places::new();
         for (plan, census) in scenarios {
             if !census.has_passed {
                 core.first.push(plan.clone());
                 continue;
             }
             let mut counts = BTreeMap::new();
-            let distinct = site::distinct(site::occurrences(census).inspect(|occurrence| {
+            let mut all: Vec<_> = site::occurrences(census).collect();
+            let is_watched =
+                |record: &_| system.rules(&plan.work).is_ok_and(|all| all.watch(record));
+            depth::assign(&mut all, census, &is_watched);
+            let distinct = site::distinct(all.into_iter().inspect(|occurrence| {
                 *counts.entry(occurrence.key.clone()).or_insert(0) +=
                     usize::from(!occurrence.is_idle());
             }));
@@ -69,6 +94,9 @@ impl CoreFaults {
             }
             let landmarks = site::landmarks(&distinct);
             for occurrence in &distinct {
+                let seen = (occurrence.relation.depth, core.scenarios.len(), occurrence.site.scene);
+                let nearest = places.entry(occurrence.key.clone()).or_insert(seen);
+                *nearest = seen.min(*nearest);
                 let is_landmark = landmarks.contains(&occurrence.site.scene);
                 let place =
                     Place { is_landmark, is_covered: is_covered(occurrence, &distinct, census) };
@@ -79,31 +107,25 @@ impl CoreFaults {
             }
             core.scenarios.push(plan.clone());
         }
-        let sites: BTreeSet<_> = options.keys().map(|(site, _)| site).collect();
-        core.sites_with_faults = sites.len() as u64;
-        core.cells = options.into_values().collect();
-        core.order();
+        let mut cells: Vec<_> = options.into_iter().map(|((key, _), all)| (key, all)).collect();
+        order(&mut cells, &places);
+        core.listed = list(&cells, &places, &catalogue.targets.hosts);
+        core.cells = cells.into_iter().map(|(_, options)| options).collect();
+        // A user who has declared a next version wants its rollout tested, which other cells do.
+        if scenarios.iter().all(|(_, census)| census.upgradable.is_empty()) {
+            core.uninterrupted = core.count_at_effects();
+        }
         core
     }
 
-    /// Keeps the best scenarios of each cell, and sorts the cells so that their kinds take turns.
-    fn order(&mut self) {
-        for options in &mut self.cells {
-            options.sort_by_key(|(_, cell)| cell.rank);
-            let best = options[0].1.rank;
-            options.retain(|(_, cell)| cell.rank <= best + 1);
-        }
-        // Of two equal sites, the later one is closer to the result of the work.
-        self.cells
-            .sort_by_key(|options| (options[0].1.rank, std::cmp::Reverse(options[0].1.at_us)));
-        let mut earlier = Vec::new();
-        for options in &mut self.cells {
-            let cell = &mut options[0].1;
-            let family = std::mem::discriminant(&cell.kind);
-            cell.rank = 2 * cell.rank + earlier.iter().filter(|other| **other == family).count();
-            earlier.push(family);
-        }
-        self.cells.sort_by_key(|options| (options[0].1.rank, options[0].1.kind));
+    /// The number of core faults in the first depth.
+    pub(super) fn count_at_effects(&self) -> u64 {
+        self.cells.partition_point(|options| options[0].1.depth == Depth::Effects) as u64
+    }
+
+    /// The number of core faults up to the last of the effects' first plans.
+    pub(super) fn count_with_leading(&self) -> u64 {
+        self.cells.iter().rposition(|options| options[0].1.leads).map_or(0, |last| last as u64 + 1)
     }
 
     /// The number of core faults.
@@ -111,9 +133,10 @@ impl CoreFaults {
         self.cells.len() as u64
     }
 
-    /// The number of matrix cells up to the last core fault.
-    pub(super) fn matrix_cells(&self) -> u64 {
-        self.first.len() as u64 + self.len() + self.len().saturating_sub(1) / PER_OTHER_CELL
+    /// The number of matrix cells that include this many core faults.
+    pub(super) fn matrix_cells(&self, count: u64) -> u64 {
+        let others = count.saturating_sub(self.uninterrupted + 1) / PER_OTHER_CELL;
+        self.first.len() as u64 + count + others
     }
 
     /// The plan of a core fault. Sweeps with different first seeds choose different scenarios.
@@ -144,6 +167,54 @@ impl CoreFaults {
             .filter_map(|(_, cell)| cell.faults.first().filter(|_| cell.faults.len() == 1))
             .collect()
     }
+}
+
+/// Keeps the best scenarios of each cell, and sorts the cells by depth. Within one, their kinds take turns.
+fn order(cells: &mut [Choices], places: &Places) {
+    for (key, options) in &mut *cells {
+        options.sort_by_key(|(_, cell)| (cell.depth, !cell.leads, cell.rank));
+        let Cell { depth, leads, rank, .. } = options[0].1;
+        options.retain(|(_, cell)| {
+            (cell.depth, cell.leads) == (depth, leads) && cell.rank <= rank + 1
+        });
+        options[0].1.depth = places[key].0;
+    }
+    let group = |cell: &Cell| (cell.depth, cell.only_fails_client);
+    cells.sort_by_key(|(_, options)| {
+        let cell = &options[0].1;
+        // Of two equal sites, the later one is closer to the result of the work.
+        (cell.rank, !cell.leads, Reverse(cell.at_us))
+    });
+    let mut turns = BTreeMap::new();
+    for (_, options) in &mut *cells {
+        let cell = &mut options[0].1;
+        let turn = turns.entry((group(cell), cell.kind.heading())).or_insert(0);
+        cell.rank = 2 * cell.rank + *turn;
+        *turn += 1;
+    }
+    cells.sort_by_key(|(_, options)| {
+        let cell = &options[0].1;
+        (group(cell), cell.rank, !cell.leads, cell.kind)
+    });
+}
+
+fn list(cells: &[Choices], places: &Places, hosts: &[String]) -> Arc<[ListedSite]> {
+    let names = Names::of(places.keys().filter_map(SiteKey::request));
+    let mut sites = BTreeMap::new();
+    for (index, (key, options)) in (0..).zip(cells) {
+        let is_involved =
+            |host: &&String| key.peer.iter().chain([&key.role]).any(|role| role == role_of(host));
+        let site = sites.entry(places[key]).or_insert_with(|| ListedSite {
+            depth: places[key].0,
+            role: key.role.clone(),
+            peer: key.peer.clone(),
+            hosts: hosts.iter().filter(is_involved).cloned().collect(),
+            label: key.label(&names),
+            faults: Vec::new(),
+        });
+        site.faults.push((index, options[0].1.kind.heading().into()));
+    }
+    sites.into_values().collect()
 }
 
 /// Adds faults that are injected at `at_us`. The plan heals late enough not to cut them short.

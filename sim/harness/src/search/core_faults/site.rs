@@ -3,10 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::relation::{EarlyWrite, Part, Relation};
 use crate::plan::role_of;
 use crate::search::census::{Census, Likeness, Moment};
 use crate::search::sites::{self, Site};
-use crate::wire::{Exchange, Request, ResponseClass};
+use crate::system::Depth;
+use crate::wire::{Exchange, Names, Request, ResponseClass, TlsRecord};
 
 /// The requests of an undecoded connection from this position on are one site.
 const POSITION_MAX: usize = 16;
@@ -20,9 +22,9 @@ const BLOCKING_US: u64 = 500_000;
 /// The identity of a site in any run.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(in crate::search) struct SiteKey {
-    role: String,
+    pub(super) role: String,
     /// The role that receives a request.
-    peer: Option<String>,
+    pub(super) peer: Option<String>,
     step: Step,
 }
 
@@ -41,6 +43,37 @@ enum Step {
     Named(String),
 }
 
+impl SiteKey {
+    pub(super) fn request(&self) -> Option<&Request> {
+        match &self.step {
+            Step::Request(request, _) => Some(request),
+            Step::Setup | Step::Undecoded { .. } | Step::Sync(_) | Step::Named(_) => None,
+        }
+    }
+
+    pub(super) fn is_undecoded(&self) -> bool {
+        matches!(self.step, Step::Undecoded { .. })
+    }
+
+    /// The words for this site in reports.
+    pub(super) fn label(&self, names: &Names) -> String {
+        match &self.step {
+            Step::Request(request, commits) => match &commits[..] {
+                [] => names.get(request).into(),
+                [only] => format!("{} of {}", request.text, names.get(only)),
+                [first, rest @ ..] => {
+                    format!("{} of {} and {} more", request.text, first.text, rest.len())
+                }
+            },
+            Step::Setup => "set-up of a connection or schema".into(),
+            Step::Undecoded { position } => format!("undecoded request {}", position + 1),
+            Step::Sync(None) => "sync".into(),
+            Step::Sync(Some(count)) => format!("sync {count} before a response"),
+            Step::Named(name) => name.clone(),
+        }
+    }
+}
+
 /// One occurrence of a site.
 pub(in crate::search) struct Occurrence<'a> {
     pub(in crate::search) key: SiteKey,
@@ -50,6 +83,10 @@ pub(in crate::search) struct Occurrence<'a> {
     pub(super) follows_other_store: bool,
     /// Whether the server kept this request, or another of its site, waiting.
     pub(super) may_block: bool,
+    pub(super) relation: Relation,
+    pub(super) early_write: Option<EarlyWrite>,
+    /// The packets of the response that precede the request's effect, such as a session ticket.
+    pub(super) interim_packets: usize,
 }
 
 impl<'a> Occurrence<'a> {
@@ -75,7 +112,16 @@ impl<'a> Occurrence<'a> {
         };
         let peer = moment.hosts().get(1).map(|host| role_of(host).to_owned());
         let key = SiteKey { role: role_of(moment.host()).into(), peer, step };
-        let mut one = Self { key, site, exchange, follows_other_store: false, may_block: false };
+        let mut one = Self {
+            key,
+            site,
+            exchange,
+            follows_other_store: false,
+            may_block: false,
+            relation: Relation::at(Depth::Workload),
+            early_write: None,
+            interim_packets: 0,
+        };
         let answered_us = one.response().and_then(|response| census.times_us.get(&response));
         one.may_block = answered_us.is_some_and(|us| us - census.times_us[moment] >= BLOCKING_US);
         Some(one)
@@ -83,9 +129,33 @@ impl<'a> Occurrence<'a> {
 
     /// The moment at which the response to this request starts.
     pub(super) fn response(&self) -> Option<Moment> {
-        let Moment::Packet { from, to, .. } = self.site.moment else { return None };
-        let nth = self.exchange?.response_nth?;
-        Some(Moment::Packet { from: to.clone(), to: from.clone(), is_datagram: false, nth })
+        self.responses().take(self.interim_packets + 1).last()
+    }
+
+    /// The moments of the response's packets.
+    pub(super) fn responses(&self) -> impl DoubleEndedIterator<Item = Moment> {
+        let hosts = self.site.moment.hosts();
+        self.exchange.into_iter().flat_map(|exchange| &exchange.response_nths).map(move |nth| {
+            let (from, to) = (hosts[1].into(), hosts[0].into());
+            Moment::Packet { from, to, is_datagram: false, nth: *nth }
+        })
+    }
+
+    /// Whether it is a request that reads or changes data, unlike a handshake or a savepoint.
+    pub(super) fn is_work(&self) -> bool {
+        match &self.key.step {
+            Step::Request(request, _) => self.writes() || !request.target.is_empty(),
+            Step::Undecoded { .. } => {
+                self.exchange.is_none_or(|exchange| exchange.tls != Some(TlsRecord::Handshake))
+            }
+            Step::Setup | Step::Sync(_) => false,
+            Step::Named(_) => self.site.is_request,
+        }
+    }
+
+    /// Whether it is a write whose effect waits for a later commit.
+    pub(super) fn is_uncommitted(&self) -> bool {
+        self.exchange.is_some_and(|exchange| exchange.is_uncommitted)
     }
 
     /// Whether the request found nothing to do, like most polls.
@@ -103,9 +173,9 @@ impl<'a> Occurrence<'a> {
     }
 
     /// Lower values are more promising.
-    pub(super) fn promise(&self) -> (bool, bool, usize) {
+    pub(super) fn promise(&self) -> ((Depth, usize, Part), bool, bool, usize) {
         let rank = self.site.rank_as_first();
-        (rank >= sites::OUTSIDE_WORKLOAD, self.is_idle(), rank)
+        (self.relation.remoteness(), rank >= sites::OUTSIDE_WORKLOAD, self.is_idle(), rank)
     }
 }
 

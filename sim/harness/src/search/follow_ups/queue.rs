@@ -39,6 +39,15 @@ impl Queue {
         self.known.contains(&fingerprint)
     }
 
+    /// The mutation slot of the follow-up with this number, for a sweep without random mutations.
+    pub(in crate::search) fn slot_of(place: u64) -> u64 {
+        place + place / (MUTATION_ONE_IN - 1)
+    }
+
+    pub(in crate::search) fn len(&self) -> u64 {
+        self.waiting.len() as u64
+    }
+
     /// The plan for a mutation slot, if enough are waiting.
     pub(in crate::search) fn get(&self, slot: u64) -> Option<&Plan> {
         let index = places(slot).checked_sub(places(self.slots_before))?;

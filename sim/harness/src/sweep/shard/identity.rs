@@ -51,6 +51,7 @@ impl Identity {
             ("shard count", execution.shard.map_or(1, Shard::count).to_string()),
             ("seeds", format!("{:?}", sweep.seeds)),
             ("mix", sweep.mix.to_string()),
+            ("choice of sites", hash(&sweep.scope)),
             ("matrix cells", sweep.matrix_cells.to_string()),
             ("fault model", hash(&(sweep.profile, sweep.assumptions))),
             ("situations", hash(&(situations, sweep.required))),

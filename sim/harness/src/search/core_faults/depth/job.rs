@@ -1,0 +1,81 @@
+//! The steps of one host that belong to the same piece of work.
+
+use super::flow::{BURST_US, Rhythm, Step};
+
+/// The steps of the host that are examined on each side of a job's middle.
+const EXAMINED_MAX: usize = 200;
+
+/// The requests around one step, each list starting with the nearest. A site occurs once in each.
+pub(super) struct Job {
+    pub(super) before: Vec<usize>,
+    pub(super) after: Vec<usize>,
+    /// The request with which a worker received the job.
+    pub(super) claim: Option<usize>,
+}
+
+impl Job {
+    pub(super) fn around(steps: &[Step<'_>], middle: usize) -> Self {
+        let own = &steps[middle];
+        let is_nearby = |index: &usize| {
+            let step = &steps[*index];
+            step.host == own.host && (own.parent.is_none() || step.parent == own.parent)
+        };
+        let earlier: Vec<_> = (0..middle).rev().filter(is_nearby).take(EXAMINED_MAX).collect();
+        let claims = earlier.iter().copied().filter(|index| {
+            steps[*index].rhythm == Rhythm::Claim && steps[*index].end_us <= own.at_us
+        });
+        let claim = claims.min_by_key(|index| !steps[*index].shares_value(own));
+        // The claim may be another process's, so only its values lead to the acknowledgement.
+        let is_named = |step: &Step<'_>| {
+            step.shares_value(own) || claim.is_some_and(|claim| step.shares_value(&steps[claim]))
+        };
+        let walk = |indices: &mut dyn Iterator<Item = usize>| {
+            let (mut members, mut last) = (Vec::<usize>::new(), own);
+            for index in indices {
+                let step = &steps[index];
+                let is_adjacent =
+                    step.at_us.max(last.at_us) <= step.end_us.min(last.end_us) + BURST_US;
+                let is_background = step.rhythm == Rhythm::Periodic
+                    && (own.rhythm != Rhythm::Periodic || step.one.is_idle());
+                let is_next_job = step.rhythm == Rhythm::Claim && index > middle;
+                let is_linked = is_adjacent || step.thread == own.thread;
+                if !is_named(step) && (is_background || is_next_job || !is_linked) {
+                    continue;
+                }
+                last = step;
+                let is_new = members.iter().all(|known| steps[*known].one.key != step.one.key);
+                if step.one.is_work() && is_new {
+                    members.push(index);
+                }
+            }
+            members
+        };
+        let before = walk(&mut earlier.iter().copied().take_while(|index| Some(*index) > claim));
+        let after = walk(&mut (middle + 1..steps.len()).filter(is_nearby).take(EXAMINED_MAX));
+        Self { before, after, claim }
+    }
+
+    /// The last write that names the claimed job, or the claim's table or key.
+    pub(super) fn acknowledgement(&self, steps: &[Step<'_>]) -> Option<usize> {
+        let claim = &steps[self.claim?];
+        self.after.iter().copied().rfind(|index| {
+            let step = &steps[*index];
+            let is_related = step.shares_value(claim) || step.shares_target(claim);
+            step.is_write() && step.peer == claim.peer && is_related
+        })
+    }
+
+    /// The write of another role that put the claimed job into its queue.
+    pub(super) fn enqueue(&self, steps: &[Step<'_>]) -> Option<usize> {
+        let claim = &steps[self.claim?];
+        let earlier = steps.iter().enumerate().take_while(|(_, step)| step.at_us < claim.end_us);
+        let writes = earlier.filter(|(_, step)| {
+            step.peer == claim.peer
+                && step.one.key.role != claim.one.key.role
+                && step.is_write()
+                && (step.shares_value(claim) || step.shares_target(claim))
+        });
+        let likeness = |step: &Step<'_>| step.values.intersection(&claim.values).count();
+        writes.max_by_key(|(_, step)| likeness(step)).map(|(index, _)| index)
+    }
+}

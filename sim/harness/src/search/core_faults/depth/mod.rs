@@ -1,0 +1,282 @@
+//! The depth of each step of a fault-free run.
+//!
+//! An effect is an event that a rule watches or, if no server prints one, a write that the clients
+//! cause. From each effect, the search follows the request that its host was handling, the job of the
+//! caller, and the queue from which that job came.
+
+mod flow;
+mod job;
+mod values;
+
+use std::collections::BTreeMap;
+
+use super::relation::{EarlyWrite, Part, Relation};
+use super::site::Occurrence;
+use crate::search::census::Census;
+use crate::search::sites::TRAILING_US;
+use crate::system::Depth;
+use crate::world::Record;
+use flow::{Rhythm, Step};
+use job::Job;
+
+/// The most services and queues between an effect and a job of the first depth.
+const HOPS_MAX: usize = 2;
+
+/// The reads and the writes on each side of an effect that belong to the first depth. A whole
+/// application's job has dozens, of which the nearest decide whether the effect repeats.
+const NEAR_READS: usize = 2;
+const NEAR_WRITES: usize = 4;
+
+/// Effects with the same site and cause are followed this often, in case their jobs differ.
+const ALIKE_MAX: usize = 3;
+
+/// Sets the relation of every occurrence of a run.
+pub(super) fn assign(
+    all: &mut [Occurrence<'_>],
+    census: &Census,
+    is_watched: &dyn Fn(&Record) -> bool,
+) {
+    let steps = flow::steps(all, census);
+    let mut marks = Marks {
+        steps: &steps,
+        census,
+        relations: outer_depths(&steps, census).into_iter().map(Relation::at).collect(),
+        early_writes: BTreeMap::new(),
+        interim_packets: BTreeMap::new(),
+    };
+    marks.effects(is_watched);
+    let Marks { relations, mut early_writes, interim_packets, .. } = marks;
+    for (index, (one, relation)) in all.iter_mut().zip(relations).enumerate() {
+        (one.relation, one.early_write) = (relation, early_writes.remove(&index));
+        one.interim_packets = interim_packets.get(&index).copied().unwrap_or(0);
+    }
+}
+
+/// Tells the workload from start-up and housekeeping. A step of unknown cause counts as workload.
+fn outer_depths(steps: &[Step<'_>], census: &Census) -> Vec<Depth> {
+    let is_client = |step: &Step<'_>| census.clients.contains(step.host);
+    let starts_us = steps.iter().find(|step| is_client(step)).map_or(0, |step| step.at_us);
+    let is_given_work = |step: &Step<'_>| {
+        step.end_us >= starts_us && (step.rhythm == Rhythm::Claim || step.parent.is_some())
+    };
+    // The first time at which each role had work, and whether it takes any from a queue.
+    let mut roles = BTreeMap::new();
+    for step in steps.iter().filter(|step| is_given_work(step)) {
+        let (_, has_queue) = roles.entry(&step.one.key.role).or_insert((step.at_us, false));
+        *has_queue |= step.rhythm == Rhythm::Claim;
+    }
+    let depth = |step: &Step<'_>| {
+        let (first_us, may_work_late) =
+            roles.get(&step.one.key.role).copied().unwrap_or((starts_us, true));
+        let is_workload = if census.is_booting(step.one.site.moment) {
+            false
+        } else if is_client(step) || is_given_work(step) {
+            true
+        } else if step.rhythm == Rhythm::Periodic {
+            // It may renew a lease.
+            step.is_write() && !step.one.is_idle()
+        } else {
+            step.at_us >= first_us
+                && (may_work_late || step.at_us <= census.busy_until_us + TRAILING_US)
+        };
+        if is_workload { Depth::Workload } else { Depth::All }
+    };
+    steps.iter().map(depth).collect()
+}
+
+/// The findings so far, by the index of their step.
+struct Marks<'a> {
+    steps: &'a [Step<'a>],
+    census: &'a Census,
+    relations: Vec<Relation>,
+    early_writes: BTreeMap<usize, EarlyWrite>,
+    interim_packets: BTreeMap<usize, usize>,
+}
+
+impl Marks<'_> {
+    fn is_client(&self, index: usize) -> bool {
+        self.census.clients.contains(self.steps[index].host)
+    }
+
+    fn effects(&mut self, is_watched: &dyn Fn(&Record) -> bool) {
+        let (steps, census) = (self.steps, self.census);
+        let record = |index: &usize| census.records.get(steps[*index].one.site.moment);
+        let printed = self.sample(|index| record(&index).is_some());
+        let mut events = printed.clone();
+        events.retain(|index| record(index).is_some_and(is_watched));
+        let has_server_event = events.iter().any(|index| !self.is_client(*index));
+        if !has_server_event {
+            self.writes();
+        }
+        // The event of a `never` rule is absent, so the others are the only landmarks.
+        for event in if events.is_empty() { printed } else { events } {
+            self.event(event, usize::from(has_server_event && self.is_client(event)));
+        }
+    }
+
+    /// The first few selected steps of each site and cause.
+    fn sample(&self, is_selected: impl Fn(usize) -> bool) -> Vec<usize> {
+        let (mut counts, mut previous) = (BTreeMap::new(), BTreeMap::new());
+        let is_sampled = |index: &usize| {
+            let step = &self.steps[*index];
+            let previous = previous.insert(step.host, &step.one.key);
+            let cause = step.parent.map(|parent| &self.steps[parent].one.key).or(previous);
+            let count = counts.entry((&step.one.key, cause)).or_insert(0);
+            *count += usize::from(is_selected(*index));
+            is_selected(*index) && *count <= ALIKE_MAX
+        };
+        (0..self.steps.len()).filter(is_sampled).collect()
+    }
+
+    /// Takes the workload's writes for its effects.
+    fn writes(&mut self) {
+        let steps = self.steps;
+        let writes = self.sample(|index| {
+            let step = &steps[index];
+            self.relations[index].depth == Depth::Workload
+                && (step.one.site.is_commit || step.is_write())
+                && (step.rhythm != Rhythm::Periodic || step.parent.is_some())
+                && !step.one.is_idle()
+        });
+        for index in writes {
+            let step = &steps[index];
+            let is_call = step.one.exchange.is_some_and(|one| one.is_http || one.tls.is_some());
+            if is_call && !self.is_client(index) {
+                // No transaction can undo a call to another service.
+                self.request(index, Part::Effect, 0);
+                continue;
+            }
+            let part = if step.one.is_uncommitted() { Part::Other } else { Part::Effect };
+            self.mark(index, part, 0, 0);
+            let mut earlier = Job::around(steps, index).before.into_iter().take(NEAR_READS);
+            if let Some(check) = earlier.find(|other| steps[*other].shares_target(step)) {
+                self.mark(check, Part::Other, 0, 1);
+            }
+        }
+    }
+
+    fn event(&mut self, event: usize, hops: usize) {
+        let (steps, step) = (self.steps, &self.steps[event]);
+        self.mark(event, Part::Event, hops, 0);
+        let job = self.job(event, hops);
+        // A program prints an event once the write that it reports has succeeded.
+        let reported = job.before.iter().find(|index| steps[**index].is_write());
+        if let Some(&write) = reported {
+            self.mark(write, Part::Effect, hops, 0);
+            self.handler(write, hops + 1);
+            self.early_write(&job, write, event);
+        }
+        self.early_write(&job, event, event);
+        if let Some(parent) = step.parent {
+            let is_interim = |packet: &_| self.census.times_us.get(packet) < Some(&step.at_us);
+            let interim = steps[parent].one.responses().take_while(is_interim).count();
+            if interim < steps[parent].one.responses().count() {
+                self.interim_packets.insert(parent, interim);
+            }
+            let job = self.request(parent, Part::Effect, hops);
+            self.early_write(&job, parent, event);
+        }
+    }
+
+    /// Marks a request with its job, and the requests whose retry would repeat it.
+    fn request(&mut self, request: usize, part: Part, hops: usize) -> Job {
+        self.mark(request, part, hops, 0);
+        let job = self.job(request, hops);
+        if hops == 0 {
+            self.early_write(&job, request, request);
+        }
+        // A test that may fail does not retry.
+        let retries = |parent: &usize| !self.census.fallible.contains(self.steps[*parent].host);
+        if let Some(parent) = self.steps[request].parent.filter(retries)
+            && hops < HOPS_MAX
+        {
+            self.request(parent, Part::Effect, hops + 1);
+        }
+        job
+    }
+
+    /// Marks the requests around a step, and follows its job back through the queue.
+    fn job(&mut self, middle: usize, hops: usize) -> Job {
+        let (steps, job) = (self.steps, Job::around(self.steps, middle));
+        for side in [&job.before, &job.after] {
+            // The numbers of reads and of writes that may still be marked.
+            let mut left = if hops == 0 { [NEAR_READS, NEAR_WRITES] } else { [0, 1] };
+            for (distance, index) in (1..).zip(side) {
+                let left = &mut left[usize::from(steps[*index].is_write())];
+                if *left > 0 {
+                    *left -= 1;
+                    self.mark(*index, Part::Other, hops, distance);
+                }
+            }
+        }
+        let next_write = job.after.iter().copied().find(|index| steps[*index].is_write());
+        for record in next_write.into_iter().chain(job.acknowledgement(steps)) {
+            self.mark(record, Part::Record, hops, 1);
+        }
+        if let Some(claim) = job.claim {
+            self.mark(claim, Part::Other, hops, 1);
+        }
+        if let Some(enqueue) = job.enqueue(steps).filter(|_| hops < HOPS_MAX) {
+            self.request(enqueue, Part::Enqueue, hops + 1);
+        }
+        for sync in self.handling(steps[middle].parent).filter(|one| steps[*one].one.site.is_commit)
+        {
+            self.mark(sync, Part::Effect, hops, 1);
+        }
+        job
+    }
+
+    /// Marks the writes with which the recipient of a request handles it.
+    fn handler(&mut self, request: usize, hops: usize) {
+        for index in self.handling(Some(request)) {
+            let step = &self.steps[index];
+            if step.one.site.is_commit || (step.is_write() && !step.one.is_uncommitted()) {
+                self.mark(index, Part::Effect, hops, 0);
+            }
+        }
+    }
+
+    fn handling(&self, request: Option<usize>) -> std::vec::IntoIter<usize> {
+        let later = request.unwrap_or(usize::MAX)..self.steps.len();
+        later.filter(|index| self.steps[*index].parent == request).collect::<Vec<_>>().into_iter()
+    }
+
+    /// Notes the writes before `effect` that could still be under way once it has landed at `landed`.
+    fn early_write(&mut self, job: &Job, effect: usize, landed: usize) {
+        let (steps, landed) = (self.steps, self.steps[landed].one);
+        let Some(landed) = landed
+            .response()
+            .or_else(|| landed.site.is_event().then(|| landed.site.moment.clone()))
+        else {
+            return;
+        };
+        let is_durable = |index: &&usize| {
+            let step = &steps[**index];
+            let is_same_stream = step.one.key.is_undecoded() && step.peer == steps[effect].peer;
+            **index < effect && step.is_write() && !step.one.is_uncommitted() && !is_same_stream
+        };
+        for (place, index) in job.before.iter().filter(is_durable).enumerate() {
+            let (write, effect) = (&steps[*index], &steps[effect]);
+            let is_unawaited = write.end_us >= effect.at_us
+                || write.one.response().is_none()
+                || write.thread != effect.thread;
+            // A quick response hides that it was not awaited, so the nearest write is always tried.
+            if is_unawaited || place == 0 {
+                let was_unawaited =
+                    self.early_writes.get(index).is_some_and(|one| one.is_unawaited);
+                let is_unawaited = is_unawaited || was_unawaited;
+                self.early_writes
+                    .insert(*index, EarlyWrite { landed: landed.clone(), is_unawaited });
+            }
+        }
+    }
+
+    fn mark(&mut self, index: usize, part: Part, hops: usize, distance: usize) {
+        let is_start_up = self.census.is_booting(self.steps[index].one.site.moment);
+        let new = Relation { depth: Depth::Effects, hops, part, distance };
+        let known = &mut self.relations[index];
+        if (new.remoteness(), distance) < (known.remoteness(), known.distance) && !is_start_up {
+            *known = new;
+        }
+    }
+}

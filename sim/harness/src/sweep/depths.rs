@@ -1,0 +1,56 @@
+//! The core faults that a sweep has tried, by depth.
+
+use serde::Serialize;
+
+use super::results::Results;
+use crate::search::faults_in;
+use crate::system::Depth;
+
+/// The sites of one depth, without those of the earlier ones, and their core faults.
+#[derive(Clone, Copy, Serialize)]
+pub(crate) struct Coverage {
+    pub(crate) sites: u64,
+    pub(crate) total: u64,
+    pub(crate) tried: u64,
+}
+
+impl Results {
+    /// Whether the run of a core fault failed, or `None` if it was not tried.
+    pub(crate) fn core_result(&self, index: u64) -> Option<bool> {
+        self.counts.situations.activity()?.core_results.get(&index).copied()
+    }
+
+    /// The coverage of each depth. The shards of earlier releases have none.
+    pub(crate) fn depths(&self) -> Vec<(Depth, Coverage)> {
+        let coverage = |depth: &Depth| {
+            let sites = self.definition.sites.iter().filter(|site| site.depth == *depth);
+            let faults = sites.clone().flat_map(|site| &site.faults);
+            let tried = faults.clone().filter_map(|(index, _)| self.core_result(*index));
+            let [sites, total, tried] =
+                [sites.count(), faults.count(), tried.count()].map(|count| count as u64);
+            (*depth, Coverage { sites, total, tried })
+        };
+        Depth::EACH.iter().filter(|_| !self.definition.sites.is_empty()).map(coverage).collect()
+    }
+
+    /// The number of the system's core faults that were not tried.
+    pub(crate) fn untried(&self) -> u64 {
+        self.definition.core.map_or(0, |core| core.total.saturating_sub(self.tried().0))
+    }
+
+    /// The same for the sites that the user has chosen, which by default are all.
+    pub(crate) fn untried_in_scope(&self) -> u64 {
+        if !self.definition.scope.is_limited() {
+            return self.untried();
+        }
+        let chosen = faults_in(&self.definition.sites, &self.definition.scope);
+        chosen.into_iter().filter(|index| self.core_result(*index).is_none()).count() as u64
+    }
+
+    /// Whether the user has asked for a depth, and the sweep has not finished it.
+    pub(crate) fn misses_depth(&self) -> bool {
+        self.definition.scope.depth.is_some()
+            && self.part().is_none()
+            && self.untried_in_scope() > 0
+    }
+}
