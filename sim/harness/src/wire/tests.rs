@@ -267,6 +267,7 @@ fn responses_are_classified_without_their_values() {
 #[test]
 fn undecoded_requests_have_positions() {
     let all = exchanges(&[b"\x01", b"\x02", b"\x03", b"\x04"]);
-    let found: Vec<_> = all.iter().map(|one| (one.position, one.response_nths.first().copied())).collect();
+    let found: Vec<_> =
+        all.iter().map(|one| (one.position, one.response_nths.first().copied())).collect();
     assert_eq!(found, [(0, Some(1)), (1, Some(2))]);
 }

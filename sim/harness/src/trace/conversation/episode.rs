@@ -52,15 +52,16 @@ impl Episode {
 /// their ends, where known.
 pub(crate) fn nearest_faults(run: &Run, grounds: &[usize], ends_ns: &[u64]) -> Vec<usize> {
     let evidence: Vec<_> = grounds.iter().map(|index| &run.records[*index]).collect();
-    let mut times_ns: Vec<_> = evidence.iter().map(|record| record.at_ns).collect();
-    if times_ns.is_empty() {
-        times_ns.push(nanoseconds(run.simulated));
-    }
     let mut faults: Vec<_> = (0..run.faults_fired.len()).collect();
     faults.sort_by_key(|index| {
         let FiredFault { at_ns, fault, .. } = &run.faults_fired[*index];
         let period_ns = *at_ns..=*ends_ns.get(*index).unwrap_or(at_ns);
-        let distance_ns = times_ns.iter().map(|time_ns| distance_ns(&period_ns, *time_ns)).min();
+        // A mild fault that lasts all run spans any evidence, so only its start and end count.
+        let to_edge_ns =
+            |time_ns: u64| time_ns.abs_diff(*at_ns).min(time_ns.abs_diff(*period_ns.end()));
+        let to_evidence_ns = evidence.iter().map(|record| to_edge_ns(record.at_ns)).min();
+        let distance_ns =
+            to_evidence_ns.unwrap_or_else(|| distance_ns(&period_ns, nanoseconds(run.simulated)));
         let mut hosts = evidence
             .iter()
             .map(|record| &*record.host)

@@ -199,10 +199,16 @@ impl Marks<'_> {
     fn job(&mut self, middle: usize, hops: usize) -> Job {
         let (steps, job) = (self.steps, Job::around(self.steps, middle));
         for side in [&job.before, &job.after] {
-            // The numbers of reads and of writes that may still be marked.
-            let mut left = if hops == 0 { [NEAR_READS, NEAR_WRITES] } else { [0, 1] };
+            let mut budgets = BTreeMap::new();
             for (distance, index) in (1..).zip(side) {
-                let left = &mut left[usize::from(steps[*index].is_write())];
+                // Further from the effect, only the gap between two stores matters.
+                let (is_write, store) = (steps[*index].is_write(), steps[*index].peer);
+                let left = match (hops, is_write) {
+                    (0, false) => budgets.entry((false, None)).or_insert(NEAR_READS),
+                    (0, true) => budgets.entry((true, None)).or_insert(NEAR_WRITES),
+                    (_, false) => continue,
+                    (_, true) => budgets.entry((true, store)).or_insert(1),
+                };
                 if *left > 0 {
                     *left -= 1;
                     self.mark(*index, Part::Other, hops, distance);
