@@ -1,1 +1,172 @@
 //! Effects that follow long after their fault.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use tempfile::TempDir;
+
+use super::{folder, holdover, json, text};
+
+/// The charge lands, and the worker sees an error.
+const ERROR_AFTER: &str = "replace a response store -> worker with HTTP 500 at POST /charge";
+/// The worker has claimed the job, and never charges.
+const LOST_CLAIM: &str = "kill worker, restart after 1s after POST /claim";
+
+const UNIQUE: &str = "unique = { event = 'charged' }";
+const EVENTUALLY: &str = "eventually = { event = 'submitted', then = 'charged' }";
+const EXACTLY_ONE: &str = "command = ['python3', '-S', 'jobs.py', 'exactly_one']";
+const AT_MOST_ONE: &str = "command = ['python3', '-S', 'jobs.py', 'at_most_one']";
+const SAME_RESULT: &str = "same-result = ['python3', '-S', 'jobs.py', 'dump']";
+const ONE_REPORT: &str = "unique = { event = 'reported' }\nallow-absent = true";
+const ONE_LEADER: &str = "never = { event = 'deposed' }";
+
+struct Jobs(TempDir);
+
+impl Jobs {
+    /// The rules are named `rule-1` and so on.
+    fn new(settings: &str, rules: &[&str]) -> Self {
+        let settings = settings.replace(' ', "', '");
+        let command =
+            |role| format!("command = ['python3', '-S', 'jobs.py', '{role}', '{settings}']");
+        let [store, worker, cron, submit] = ["store", "worker", "cron", "submit"].map(command);
+        let mut file = format!(
+            "name = 'jobs'\n[faults]\nnever-crash = ['store']\n\
+             [hosts.store]\n{store}\nready.port = 80\n[hosts.worker]\n{worker}\n[hosts.cron]\n{cron}\n\
+             [clients.app]\n{submit}\nafter = ['store']\n"
+        );
+        let table = |(number, rule)| format!("[[rules]]\nname = 'rule-{number}'\n{rule}\n");
+        file.extend((1..).zip(rules).map(table));
+        let folder = folder();
+        fs::write(folder.path().join("holdover.toml"), file).unwrap();
+        fs::write(folder.path().join("jobs.py"), include_str!("horizon/jobs.py")).unwrap();
+        Self(folder)
+    }
+
+    fn edit(&self, file: &str, from: &str, to: &str) {
+        let path = self.0.path().join(file);
+        let old = fs::read_to_string(&path).unwrap();
+        assert!(old.contains(from), "{old}");
+        fs::write(path, old.replace(from, to)).unwrap();
+    }
+
+    #[track_caller]
+    fn expect(&self, arguments: &[&str], code: i32, parts: &[&str]) {
+        let output = holdover(self.0.path(), arguments);
+        let all = text(&output.stdout) + &text(&output.stderr);
+        assert_eq!(output.status.code(), Some(code), "{all}");
+        let unwrapped = all.split_whitespace().collect::<Vec<_>>().join(" ");
+        for part in parts {
+            assert!(unwrapped.contains(part), "no {part:?} in {all}");
+        }
+    }
+
+    #[track_caller]
+    fn run(&self, fault: &str, code: i32, parts: &[&str]) {
+        self.expect(&["run", "--fault", fault], code, parts);
+    }
+
+    /// Returns the plan's path.
+    #[track_caller]
+    fn save(&self, fault: &str, code: i32) -> String {
+        self.expect(&["run", "--fault", fault, "--save", "seeds"], code, &[]);
+        let entry = fs::read_dir(self.0.path().join("seeds")).unwrap().next().unwrap();
+        entry.unwrap().path().to_str().unwrap().into()
+    }
+}
+
+#[test]
+fn a_run_outlasts_a_timer_that_its_fault_started() {
+    Jobs::new("sleep=180", &[UNIQUE]).run(ERROR_AFTER, 1, &["confirmed without skipping"]);
+    Jobs::new("sleep=180 dedupe=inf", &[UNIQUE]).run(ERROR_AFTER, 0, &["looked 24 h ahead"]);
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn each_kind_of_rule_sees_a_stored_retry_before_the_evidence_expires() {
+    for rule in [UNIQUE, AT_MOST_ONE, SAME_RESULT] {
+        let found = ["FAILED rule-1", "confirmed without skipping"];
+        Jobs::new("backoff=600 ttl=7200", &[rule]).run(ERROR_AFTER, 1, &found);
+    }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_retry_after_a_day_says_that_it_needed_a_skip() {
+    let found = "to 24 h, and too expensive to confirm";
+    Jobs::new("backoff=86400", &[UNIQUE]).run(ERROR_AFTER, 1, &[found]);
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_cron_job_a_ttl_and_a_lease_raise_no_alarm_and_hide_no_bug() {
+    let rules = [ONE_REPORT, ONE_LEADER, EXACTLY_ONE, SAME_RESULT, EVENTUALLY, UNIQUE];
+    let dropped = ["rule-1 breaks even", "rule-2 breaks even", "rule-3 breaks", "rule-4 breaks"];
+    Jobs::new("backoff=600 lease=30 ttl=7200 dedupe=inf", &rules).run(ERROR_AFTER, 0, &dropped);
+    Jobs::new("backoff=600 lease=30 ttl=7200", &rules).run(ERROR_AFTER, 1, &["FAILED rule-6"]);
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_retry_that_only_a_skip_delays_past_its_key_is_no_failure() {
+    Jobs::new("backoff=420 dedupe=480", &[UNIQUE]).run(ERROR_AFTER, 0, &["looked less than 24 h"]);
+    Jobs::new("backoff=420 dedupe=400", &[UNIQUE]).run(ERROR_AFTER, 1, &["FAILED rule-1"]);
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_visibility_timeout_meets_a_goal_unless_there_is_a_limit() {
+    for rule in [EVENTUALLY, EXACTLY_ONE, SAME_RESULT] {
+        Jobs::new("lease=inf", &[rule]).run(LOST_CLAIM, 1, &["FAILED rule-1"]);
+        let jobs = Jobs::new("lease=3600", &[rule]);
+        jobs.run(LOST_CLAIM, 0, &["rule-1 was met only after"]);
+        jobs.edit("holdover.toml", "[faults]", "settle-timeout = '5m'\n[faults]");
+        jobs.run(LOST_CLAIM, 1, &["FAILED rule-1"]);
+    }
+}
+
+#[test]
+fn a_plan_of_an_earlier_release_gets_no_late_recovery() {
+    let jobs = Jobs::new("lease=3600", &[EVENTUALLY]);
+    let plan = jobs.save(LOST_CLAIM, 0);
+    jobs.edit(&plan, "late_recovery = true", "");
+    jobs.edit(&plan, "plan_sha256", "# plan_sha256");
+    jobs.expect(&["replay", &plan], 1, &["never followed"]);
+}
+
+#[test]
+fn expired_evidence_is_no_recovery() {
+    Jobs::new("sleep=1 ttl=600", &[AT_MOST_ONE]).run(ERROR_AFTER, 1, &["FAILED rule-1"]);
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_longer_backoff_is_no_fix() {
+    let jobs = Jobs::new("sleep=2", &[UNIQUE]);
+    let plan = jobs.save(ERROR_AFTER, 1);
+    jobs.edit("holdover.toml", "'sleep=2'", "'sleep=900'");
+    jobs.expect(&["replay", &plan], 1, &["still fails"]);
+    jobs.edit("holdover.toml", "'sleep=900'", "'sleep=900', 'dedupe=inf'");
+    jobs.expect(&["replay", &plan], 0, &["fixed"]);
+}
+
+#[test]
+fn random_seeds_vary_a_clients_random_numbers() {
+    let jobs = Jobs::new("dedupe=inf", &["never = { event = 'drew' }"]);
+    jobs.edit("holdover.toml", "'submit'", "'draw'");
+    // Faults that delay the client's start would also change its numbers.
+    jobs.edit("holdover.toml", "[faults]", "[faults]\nonly = ['duplicate-request']");
+    let sweep = ["sweep", "--json", "--no-shrink", "--mix", "swarm=1", "--seeds", "4"];
+    let numbers = || -> BTreeSet<String> {
+        let report = json(&holdover(jobs.0.path(), &sweep));
+        let explanations =
+            report["failures"].as_array().unwrap().iter().map(|one| &one["explanation"]);
+        explanations.map(|text| text.to_string().matches(char::is_numeric).collect()).collect()
+    };
+    // The fault-free run must pass, and seed 0 draws the same number.
+    let usual = numbers().pop_first().unwrap();
+    jobs.edit("jobs.py", "USUAL = None", &format!("USUAL = {usual}"));
+    fs::remove_dir_all(jobs.0.path().join("seeds")).unwrap();
+    assert_eq!(numbers().len(), 3);
+}

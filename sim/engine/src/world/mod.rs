@@ -135,6 +135,7 @@ mod settings;
 mod setup;
 mod shutdown;
 mod sight;
+mod skip;
 mod status;
 mod step;
 #[doc(hidden)]
@@ -194,6 +195,8 @@ pub use shutdown::{exit, sigterm};
 #[doc(hidden)]
 pub use sight::Watches;
 pub use sight::{Sight, SightKind};
+#[doc(hidden)]
+pub use skip::Skip;
 #[doc(hidden)]
 pub use status::{HalfOpen, HostStatus, OpenConnection};
 #[doc(hidden)]

@@ -8,6 +8,7 @@ use super::{clients, terminal};
 use crate::count::counted;
 use crate::fault::{FOR_EVER_US, Fault, Microseconds};
 use crate::plan::Plan;
+use crate::run::Reach;
 use crate::search::Origin;
 use crate::sweep::{Once, system_caveats};
 use crate::system::AnySystem;
@@ -59,6 +60,9 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
     if run.finding.is_none() {
         lines.extend(clients::counts(results));
         lines.extend(results.warnings().iter().map(|warning| format!("warning: {warning}")));
+        let limits = results.reach().into_iter().flat_map(Reach::warnings);
+        lines.extend(limits.map(|warning| format!("warning: {warning}")));
+        lines.extend(results.reach().map(Reach::summary));
         lines.extend(results.own_rules().into_iter().map(
             |rule| match results.unchecked_reason(rule) {
                 Some(reason) => format!("rule {rule}: not checked, because {reason}"),

@@ -15,7 +15,8 @@ impl Results {
         let clients = clients::counts(self).iter().map(|line| one_line(line) + "\n").collect();
         let parts =
             [faults(self), situations(self), clients, notes, warnings, problems(self), rules(self)];
-        printable(&(parts.concat() + &verdict(self)))
+        let reach = self.reach().map(|reach| reach.summary() + "\n").unwrap_or_default();
+        printable(&(parts.concat() + &reach + &verdict(self)))
     }
 }
 

@@ -78,14 +78,27 @@ impl Broken {
         Self { explanation: format!("{}{STUCK_CLIENTS}{clients}", self.explanation), ..self }
     }
 
+    /// Adds a remark on the skip that was needed to find the violation.
+    pub(crate) fn after_skip(self, remark: &str) -> Self {
+        Self { explanation: format!("{}{AFTER_SKIP}{remark}", self.explanation), ..self }
+    }
+
+    pub(crate) fn has_stuck_clients(&self) -> bool {
+        self.explanation.contains(STUCK_CLIENTS)
+    }
+
     /// The explanation that the rule itself has given.
     pub(crate) fn own_explanation(&self) -> &str {
-        self.explanation.rsplit_once(STUCK_CLIENTS).map_or(&self.explanation, |(own, _)| own)
+        let split = |separator| self.explanation.rsplit_once(separator);
+        split(STUCK_CLIENTS).or_else(|| split(AFTER_SKIP)).map_or(&self.explanation, |(own, _)| own)
     }
 }
 
 /// Precedes the clients that are stuck while a liveness goal is open.
 const STUCK_CLIENTS: &str = "; in addition, ";
+
+/// Precedes the remark on a late violation.
+const AFTER_SKIP: &str = "; found by skipping idle time ";
 
 /// A check that queries the system at the end of a run.
 pub(crate) type Inspection = Pin<Box<dyn Future<Output = Result<(), String>>>>;
@@ -222,6 +235,17 @@ impl Rules {
 
     pub(crate) fn sees(&mut self, record: &Record) -> Result<(), Broken> {
         self.0.iter_mut().try_for_each(|judge| judge.sees(record))
+    }
+
+    /// Like [`sees`](Self::sees), but every rule receives the event, and muted ones cannot fail.
+    pub(crate) fn sees_except(
+        &mut self,
+        record: &Record,
+        is_muted: impl Fn(&str) -> bool,
+    ) -> Result<(), Broken> {
+        let violations = self.0.iter_mut().filter_map(|judge| judge.sees(record).err());
+        let counted = violations.filter(|broken| !is_muted(&broken.rule));
+        counted.reduce(|first, _| first).map_or(Ok(()), Err)
     }
 
     pub(crate) fn end(&mut self) -> Result<(), Broken> {

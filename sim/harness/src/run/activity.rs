@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::horizon::Reach;
 use crate::random::Seed;
 use crate::rule::{Closest, Rules};
 use crate::world::World;
@@ -17,6 +18,9 @@ pub(crate) struct Activity {
     pub(crate) has_printed: BTreeMap<String, bool>,
     /// The names and values that each rule selects.
     pub(crate) terms: BTreeMap<String, BTreeMap<String, Closest>>,
+    /// How far the passing runs looked ahead.
+    #[serde(default, skip_serializing_if = "Reach::is_empty")]
+    pub(crate) reach: Reach,
     /// The boot seeds of the runs from random seeds, and the number of those runs that had one.
     #[serde(default)]
     boot_seeds: BTreeSet<Seed>,
@@ -77,6 +81,7 @@ impl Activity {
     }
 
     pub(crate) fn add(&mut self, other: Self) {
+        self.reach.add(other.reach);
         self.boot_seeds.extend(other.boot_seeds);
         self.runs_with_boot_seed += other.runs_with_boot_seed;
         self.core_faults += other.core_faults;

@@ -109,8 +109,7 @@ impl Finding {
     /// Whether this is the finding that a saved plan names. Earlier releases reported a stuck client in place
     /// of the rule that it waits for.
     pub(crate) fn is_saved_as(&self, class: &str) -> bool {
-        let has_stuck_client =
-            matches!(self, Self::Broken(broken) if broken.own_explanation() != broken.explanation);
+        let has_stuck_client = matches!(self, Self::Broken(broken) if broken.has_stuck_clients());
         self.class() == class || (class == EVERYTHING_SETTLES && has_stuck_client)
     }
 

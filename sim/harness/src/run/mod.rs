@@ -18,6 +18,7 @@ mod activity;
 mod certificate;
 mod crash_loop;
 mod finding;
+mod horizon;
 mod own_panic;
 mod quiet;
 mod same_result;
@@ -27,6 +28,7 @@ pub mod visit;
 pub mod watchdog;
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::rc::Rc;
 use std::time::Duration;
@@ -39,10 +41,13 @@ use crate::fault::catalogue::GRACE_US;
 use crate::plan::{Plan, PlanError};
 use crate::rule::{AddClient, Broken, Inspection, Rules};
 use crate::system::AnySystem;
+use crate::system::horizon::LookAhead;
 use crate::wire;
 use crate::world::{self, FiredFault, HostFacts, Moment, Record, RunEnd, World, WorldConfig};
 use certificate::CertificateWatch;
 pub(crate) use finding::EVERYTHING_SETTLES;
+pub(crate) use horizon::Reach;
+use horizon::Routine;
 use quiet::Quiet;
 use same_result::Purpose;
 
@@ -148,7 +153,8 @@ pub fn run(system: &AnySystem, plan: &Plan) -> Result<Run, PlanError> {
 /// Faults are injected until `heal_at_us` or until every client has finished. If a client is
 /// a program, it may only submit jobs, so they continue until `heal_at_us` or until nothing has happened
 /// for the `quiet_us` of a system file's plan. The run then heals all faults, waits for the workload,
-/// watches briefly for delayed effects, and runs the rules' inspections.
+/// watches briefly for delayed effects, and runs the rules' inspections. With programs and faults, it then
+/// skips through a day to find late retries. The [`Run`] includes that part only if it changes the verdict.
 ///
 /// # Errors
 ///
@@ -182,6 +188,10 @@ pub(crate) fn run_with_epilogue<T, Epilogue: FnOnce(&mut World, &Run) -> T>(
     let finish = |world: &mut World, run: &Run| {
         result = epilogue.take().map(|epilogue| epilogue(world, run));
     };
+    let system = &system.looking_ahead(match system.horizon().look_ahead {
+        LookAhead::Always => LookAhead::IfDecisive,
+        limited => limited,
+    });
     let (run, _) = execute(system, plan, prepare, Purpose::Compare, finish)?;
     Ok((run, result.expect("a run that has ended was prepared")))
 }
@@ -193,58 +203,23 @@ fn execute(
     purpose: Purpose<'_>,
     epilogue: impl FnOnce(&mut World, &Run),
 ) -> Result<(Run, Activity), PlanError> {
-    system.admits_all_but_work(plan)?;
-    let config = WorldConfig {
-        link: plan.link,
-        order: plan.order,
-        steps_max: STEPS_MAX,
-        ..WorldConfig::default()
-    };
-    let mut world = World::new(plan.seed, config);
-    let rules = system.build(&mut world, plan)?;
-    world.set_filesystem(system.environment().assumed_filesystem());
-    prepare(&mut world);
-    system.is_asked(&world, &rules)?;
-    let inspections: Inspections = Rc::default();
-    if rules.want_inspection() {
-        let inspections = Rc::clone(&inspections);
-        world.client_off(INSPECTOR, move || inspect(inspections.take()));
-    }
-    for planned in &plan.faults {
-        system.leaves_another(planned, &world)?;
-        wire::schedule(&mut world, planned)?;
-    }
-    let settles_within = settle_time(system, plan, &world);
-    system.prepare_boots(&mut world, plan, settles_within);
-    let certificates = CertificateWatch::new(&mut world);
-    let ignores_client_results = world.ignores_client_results();
-    let mut course = Course::new(world, rules);
-    let finding =
-        own_panic::catch(|| course.take(system, plan, settles_within, &inspections, purpose)).err();
-    let finding = finding.map(|finding| certificates.advise(finding, system.is_from_file()));
-    let Course { mut world, runner, settled_at, activity, compared, .. } = course;
-    let mut activity = activity.unwrap_or_else(|| Activity::of(&world, &runner.rules.borrow()));
+    let mut course = Course::new(system, plan, prepare)?;
+    let certificates = CertificateWatch::new(&mut course.world);
+    let ignores_client_results = course.world.ignores_client_results();
+    let needs_verdict = matches!(purpose, Purpose::Compare);
+    let finding = own_panic::catch(|| course.take(system, plan, purpose)).err();
+    let mut run =
+        course.result(finding.map(|finding| certificates.advise(finding, system.is_from_file())));
+    let so_far = || Activity::of(&course.world, &course.runner.rules.borrow());
+    let mut activity = course.activity.take().unwrap_or_else(so_far);
     activity.relies_on_rules = ignores_client_results;
-    let mut heard = runner.rules.borrow().heard();
-    for (subscription, was_received) in &mut heard {
-        *was_received |= compared.contains(subscription);
+    if needs_verdict {
+        match own_panic::catch(|| Ok(course.look_ahead(system, plan, &mut run))) {
+            Ok(reach) => activity.reach = reach,
+            Err(bug) => run = course.result(Some(bug)),
+        }
     }
-    let (secrets, mut records) = (world.secrets(), world.records().to_vec());
-    for record in &mut records {
-        record.event.mask(&secrets);
-    }
-    let mut run = Run {
-        finding: finding.map(|finding| finding.masked(&secrets)),
-        digest: world.digest(),
-        records,
-        faults_fired: world.faults_fired(),
-        heard,
-        hosts: world.hosts(),
-        settled_at,
-        simulated: world.now(),
-        steps: world.steps(),
-        trace: world.trace(),
-    };
+    let Course { mut world, runner, .. } = course;
     // The rules have given their verdict, and must not stop the world again.
     runner.rules.take();
     epilogue(&mut world, &run);
@@ -281,11 +256,17 @@ struct RuleRunner {
     rules: RefCell<Rules>,
     broken: RefCell<Option<Broken>>,
     ends_when_settled: Cell<bool>,
+    /// The rules that no longer count. `None` until the run looks ahead.
+    muted: RefCell<Option<BTreeSet<String>>>,
 }
 
 impl RuleRunner {
     fn observe(&self, record: &Record) -> ControlFlow<()> {
-        if let Err(broken) = self.rules.borrow_mut().sees(record) {
+        let result = match &*self.muted.borrow() {
+            Some(muted) => self.rules.borrow_mut().sees_except(record, |rule| muted.contains(rule)),
+            None => self.rules.borrow_mut().sees(record),
+        };
+        if let Err(broken) = result {
             *self.broken.borrow_mut() = Some(broken);
             return ControlFlow::Break(());
         }
@@ -301,6 +282,11 @@ struct Course {
     world: World,
     runner: Rc<RuleRunner>,
     has_clients: bool,
+    has_programs: bool,
+    settles_within: Duration,
+    inspections: Inspections,
+    /// Stays empty without programs.
+    routine: Rc<RefCell<Routine>>,
     settled_at: Duration,
     /// The activity until the final checks began.
     activity: Option<Activity>,
@@ -311,23 +297,82 @@ struct Course {
 }
 
 impl Course {
-    fn new(mut world: World, rules: Rules) -> Self {
+    fn new(
+        system: &AnySystem,
+        plan: &Plan,
+        prepare: impl FnOnce(&mut World),
+    ) -> Result<Self, PlanError> {
+        system.admits_all_but_work(plan)?;
+        let config = WorldConfig {
+            link: plan.link,
+            order: plan.order,
+            steps_max: STEPS_MAX,
+            ..WorldConfig::default()
+        };
+        let mut world = World::new(plan.seed, config);
+        let rules = system.build(&mut world, plan)?;
+        world.set_filesystem(system.environment().assumed_filesystem());
+        prepare(&mut world);
+        system.is_asked(&world, &rules)?;
+        let inspections: Inspections = Rc::default();
+        if rules.want_inspection() {
+            let inspections = Rc::clone(&inspections);
+            world.client_off(INSPECTOR, move || inspect(inspections.take()));
+        }
+        for planned in &plan.faults {
+            system.leaves_another(planned, &world)?;
+            wire::schedule(&mut world, planned)?;
+        }
+        let settles_within = settle_time(system, plan, &world);
+        system.prepare_boots(&mut world, plan, settles_within);
         let runner = Rc::new(RuleRunner {
             rules: RefCell::new(rules),
             broken: RefCell::default(),
             ends_when_settled: Cell::new(false),
+            muted: RefCell::default(),
         });
         let observer = Rc::clone(&runner);
         world.observe(move |record| observer.observe(record));
         let has_clients = !world.busy_clients().is_empty();
-        Self {
+        let has_programs = !world.programs().is_empty();
+        let routine = if has_programs { Routine::watch(&mut world) } else { Rc::default() };
+        Ok(Self {
             world,
             runner,
             has_clients,
+            has_programs,
+            settles_within,
+            inspections,
+            routine,
             settled_at: Duration::ZERO,
             activity: None,
             rule_hosts: 0,
             compared: Vec::new(),
+        })
+    }
+
+    /// The run up to now.
+    fn result(&self, finding: Option<Finding>) -> Run {
+        let Self { world, runner, compared, .. } = self;
+        let mut heard = runner.rules.borrow().heard();
+        for (subscription, was_received) in &mut heard {
+            *was_received |= compared.contains(subscription);
+        }
+        let (secrets, mut records) = (world.secrets(), world.records().to_vec());
+        for record in &mut records {
+            record.event.mask(&secrets);
+        }
+        Run {
+            finding: finding.map(|finding| finding.masked(&secrets)),
+            digest: world.digest(),
+            records,
+            faults_fired: world.faults_fired(),
+            heard,
+            hosts: world.hosts(),
+            settled_at: self.settled_at,
+            simulated: world.now(),
+            steps: world.steps(),
+            trace: world.trace(),
         }
     }
 
@@ -335,10 +380,9 @@ impl Course {
         &mut self,
         system: &AnySystem,
         plan: &Plan,
-        settles_within: Duration,
-        inspections: &Inspections,
         purpose: Purpose<'_>,
     ) -> Result<(), Finding> {
+        let settles_within = self.settles_within;
         let heal_at = Duration::from_micros(plan.heal_at_us);
         self.world.heal_at(heal_at);
         let watch = |time| Quiet::watch(&mut self.world, time, heal_at + RECOVER_FOR);
@@ -398,7 +442,7 @@ impl Course {
         self.settled_at = finished_at.unwrap_or(self.settled_at);
         self.activity = Some(Activity::of(&self.world, &self.runner.rules.borrow()));
         if self.runner.rules.borrow().want_inspection() {
-            *inspections.borrow_mut() = self.runner.rules.borrow_mut().inspections();
+            *self.inspections.borrow_mut() = self.runner.rules.borrow_mut().inspections();
             self.world.switch_on(INSPECTOR);
             let deadline = self.world.now().saturating_add(settles_within);
             self.part(|world| world.run_until_clients_end(deadline))?;

@@ -121,11 +121,7 @@ pub fn run(
     hang_after: Duration,
     prepare: impl FnOnce(&mut World) + Send + 'static,
 ) -> Result<Run, PlanError> {
-    let prepare = |world: &mut World| {
-        prepare(world);
-        |_: &mut World, _: &Run| ()
-    };
-    observe(system, plan, hang_after, prepare).map(|(run, _)| run)
+    run_with_activity(system, plan, hang_after, prepare).map(|(run, _)| run)
 }
 
 /// Like [`run`], but `prepare` returns an [epilogue](run_with_epilogue) that collects its observations.

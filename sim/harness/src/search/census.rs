@@ -12,10 +12,11 @@ use crate::fs::SYNC;
 use crate::plan::{Plan, PlanError, role_of};
 use crate::run::{Run, is_inspector, watchdog};
 use crate::system::AnySystem;
+use crate::system::horizon::LookAhead;
 use crate::time::Instant;
 use crate::wire::{Capture, Exchange, Label, Labels};
 use crate::world::guest::{LocalRequest, OutputLine, Ready, SeveralTasks, ThreadTurn, Upgradable};
-use crate::world::{Record, Sight, SigtermHandled, Tapped, World, nanoseconds};
+use crate::world::{Record, Sight, SigtermHandled, Skip, Tapped, World, nanoseconds};
 
 /// tokio parks until the slot of its earliest timer starts. Slots for timers of seconds are this wide.
 const TOKIO_SLOT: Duration = Duration::from_millis(4_096);
@@ -208,6 +209,8 @@ pub struct Census {
     /// The moments at which a program was not ready yet.
     booting: BTreeSet<Moment>,
     unready: BTreeSet<String>,
+    /// Set once time is skipped. No fault can be injected that late.
+    is_closed: bool,
     labels: Labels,
     counts: BTreeMap<(String, String), u64>,
 }
@@ -248,6 +251,7 @@ pub(super) fn prepared(
     prepare: impl FnOnce(&mut World) + Send + 'static,
 ) -> Result<(Run, Census), PlanError> {
     let began = Instant::now();
+    let system = &system.looking_ahead(LookAhead::Never);
     let (run, census) = watchdog::observe(system, plan, hang_after, move |world| {
         prepare(world);
         let recorder = Recorder::attach(world);
@@ -410,6 +414,8 @@ impl Census {
 
     fn sees(&mut self, sight: &Sight<'_>) {
         match *sight {
+            _ if self.is_closed => {}
+            Sight::Shown { what, .. } if what.is::<Skip>() => self.is_closed = true,
             Sight::Point { at_ns, host, name } => {
                 let nth = self.count(host, name);
                 let (host, name) = (host.to_owned(), name.to_owned());

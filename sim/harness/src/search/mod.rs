@@ -205,6 +205,7 @@ pub(crate) fn random_plan(swarm: &Swarm, guide: &dyn Guide, seed: Seed, profile:
     if let Some(survey) = guide.survey() {
         survey.aim(&mut plan);
     }
+    swarm.system.set_client_seed(&mut plan.work, seed);
     swarm.system.set_boot_seed(&mut plan.work, boots::of_random_seed(seed));
     plan
 }

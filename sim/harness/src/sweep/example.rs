@@ -5,6 +5,7 @@ use crate::plan::{Class, Plan, PlanError};
 use crate::run::{Finding, Run, watchdog};
 use crate::search::Origin;
 use crate::shrink::{self, Effort, Shrunk, shrink};
+use crate::system::horizon::LookAhead;
 
 /// The most failures shrunk per finding. A broken design can fail in a third of all runs; the rest
 /// remain in the sweep's list of failures.
@@ -120,7 +121,13 @@ impl Sweep {
         if matches!(finding, Finding::Hang { .. }) {
             return None;
         }
-        let sweep = Self { system: self.system.cached_for_one_seed(), ..self.clone() };
+        let mut system = self.system.cached_for_one_seed();
+        // Otherwise an earlier heal would turn a plain failure into one that needs skipped time.
+        let prompt = Self { system: system.looking_ahead(LookAhead::ForRecovery), ..self.clone() };
+        if self.has_programs() && prompt.run_watched(plan, u64::MAX).ok()?.finding.is_some() {
+            system = prompt.system;
+        }
+        let sweep = Self { system, ..self.clone() };
         let (steps_max, effort) = if self.has_programs() {
             (u64::MAX, Effort { runs_max: effort.runs_max.min(PROGRAM_RUNS_MAX), ..effort })
         } else {

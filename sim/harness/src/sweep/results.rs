@@ -14,7 +14,7 @@ use super::outcome;
 use super::records::{ClassRecord, DivergenceRecord, FailureRecord, ReplayRecord};
 use super::{EndsAt, Outcome, Replayed, Sweep};
 use crate::fault::FaultName;
-use crate::run::Finding;
+use crate::run::{Finding, Reach};
 use crate::search::{CoreSize, ListedSite, Mix, Shard, Survey};
 use crate::system::Scope;
 
@@ -216,6 +216,11 @@ impl Results {
     pub(crate) fn tried(&self) -> (u64, u64) {
         let activity = self.counts.situations.activity();
         activity.map_or((0, 0), |activity| (activity.core_faults, activity.follow_ups))
+    }
+
+    /// How far the passing runs looked ahead, if any did.
+    pub(crate) fn reach(&self) -> Option<&Reach> {
+        Some(&self.counts.situations.activity()?.reach).filter(|reach| !reach.is_empty())
     }
 
     pub(crate) fn runs_per_second(&self) -> f64 {

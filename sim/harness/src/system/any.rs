@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::boots::RunSettings;
 use super::calibrations::Calibrations;
+use super::horizon::Horizon;
 use super::{Environment, Scope, System, isolation, probe};
 use crate::fault::{Microseconds, PlannedFault};
 use crate::plan::{DAY_US, Misfit, Plan, PlanError, SavedPlan, as_data, misfit};
@@ -31,6 +32,7 @@ pub struct AnySystem {
     pub(super) calibrations: Calibrations,
     /// A setting of the sweep, which cannot gain a field.
     pub(crate) scope: Scope,
+    pub(super) horizon: Horizon,
 }
 
 /// A variant of a system with one added safeguard. See [`System::safeguards`].
@@ -65,6 +67,7 @@ trait Erased: Send + Sync {
     fn acceptance(&self) -> Vec<Row>;
     fn settles_within(&self) -> Duration;
     fn has_settle_timeout(&self) -> bool;
+    fn allows_late_recovery(&self, work: &Value) -> bool;
     fn is_from_file(&self) -> bool;
     fn renew(&self, work: &mut Value);
     fn about(&self) -> Option<String>;
@@ -132,6 +135,10 @@ impl<S: System> Erased for S {
         System::has_settle_timeout(self)
     }
 
+    fn allows_late_recovery(&self, work: &Value) -> bool {
+        S::Work::deserialize(work).is_ok_and(|work| System::allows_late_recovery(self, &work))
+    }
+
     fn is_from_file(&self) -> bool {
         System::is_from_file(self)
     }
@@ -169,6 +176,7 @@ impl<S: System> From<S> for AnySystem {
             settings,
             calibrations: Calibrations::default(),
             scope: Scope::default(),
+            horizon: Horizon::default(),
         }
     }
 }
@@ -255,6 +263,11 @@ impl AnySystem {
 
     pub(crate) fn has_settle_timeout(&self) -> bool {
         self.erased.has_settle_timeout()
+    }
+
+    /// See [`System::allows_late_recovery`].
+    pub(crate) fn allows_late_recovery(&self, work: &Value) -> bool {
+        self.erased.allows_late_recovery(work)
     }
 
     /// See [`System::is_from_file`].

@@ -38,7 +38,9 @@ pub(crate) mod boots;
 pub(crate) mod calibrations;
 mod closure;
 mod environment;
+pub(crate) mod horizon;
 mod isolation;
+mod memo;
 mod probe;
 mod proxy_model;
 mod run_settings;
@@ -283,9 +285,15 @@ pub trait System: Send + Sync + 'static {
     }
 
     /// Whether a system file defines the system. Messages then name its keys, not Rust items.
-    /// Its workload has the optional fields `boot_seed`, `quiet_us` and `start_time`.
+    /// Its workload has the optional fields `boot_seed`, `client_seed`, `quiet_us` and `start_time`.
     #[doc(hidden)]
     fn is_from_file(&self) -> bool {
+        false
+    }
+
+    /// Whether programs may still finish this workload after [`settles_within`](Self::settles_within).
+    #[doc(hidden)]
+    fn allows_late_recovery(&self, _work: &Self::Work) -> bool {
         false
     }
 

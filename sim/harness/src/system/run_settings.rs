@@ -8,12 +8,14 @@ use serde_json::Value;
 use super::any::AnySystem;
 use super::boots::{self, Boots};
 use super::calibrations::Calibration;
+use super::horizon::{Horizon, LookAhead};
 use crate::plan::Plan;
 use crate::random::Seed;
 use crate::world::{Pulse, World};
 
 /// The fields of a system file's workload that the search sets.
 const BOOT_SEED: &str = "boot_seed";
+const CLIENT_SEED: &str = "client_seed";
 const QUIET_US: &str = "quiet_us";
 
 impl AnySystem {
@@ -103,6 +105,17 @@ impl AnySystem {
         self.settings.skips_verdict
     }
 
+    /// This system with runs that look ahead only as far as the caller needs.
+    pub(crate) fn looking_ahead(&self, look_ahead: LookAhead) -> Self {
+        let mut system = self.clone();
+        system.horizon.look_ahead = look_ahead;
+        system
+    }
+
+    pub(crate) fn horizon(&self) -> &Horizon {
+        &self.horizon
+    }
+
     pub(crate) fn preparation_jobs(&self) -> usize {
         self.settings.preparation_jobs
     }
@@ -146,7 +159,15 @@ impl AnySystem {
         self.set_field(work, BOOT_SEED, seed.map(|seed| seed.0));
         if seed.is_none() {
             self.set_quiet_us(work, None);
+            self.set_field(work, CLIENT_SEED, None);
         }
+    }
+
+    /// Gives the clients of a workload their own boot seed. Runtimes seed their random numbers at start-up,
+    /// so a client would otherwise draw the same workload in all runs that share one.
+    pub(crate) fn set_client_seed(&self, work: &mut Value, seed: Seed) {
+        // TOML has no larger integers.
+        self.set_field(work, CLIENT_SEED, Some(seed.0 & (u64::MAX >> 1)));
     }
 
     /// Sets the [quiet time](Self::quiet_time) of a workload that has a place for one.
@@ -186,7 +207,8 @@ impl AnySystem {
         self.calibrations.notes(|| self.calibration_key(self.simplest()))
     }
 
-    fn calibration_key(&self, mut work: Value) -> String {
+    /// Identifies the fault-free runs of a workload.
+    pub(crate) fn calibration_key(&self, mut work: Value) -> String {
         self.set_boot_seed(&mut work, None);
         format!("{} {} {work}", self.is_isolated, self.shares_boots)
     }
@@ -199,6 +221,11 @@ impl AnySystem {
         if let Some(seed) = boot_seed {
             let longest = self.environment().longest_us().map(Duration::from_micros);
             world.set_boot_seed(seed);
+            if let Some(own) = plan.work[CLIENT_SEED].as_u64().filter(|_| self.is_from_file()) {
+                for client in world.busy_clients() {
+                    world.set_boot_seed_of(&client, Seed(own));
+                }
+            }
             world.align_starts(settles_within.min(longest.unwrap_or(Duration::MAX)) / SHARE);
         }
         if let Some(boots) = &self.settings.boots {

@@ -202,7 +202,7 @@ impl Supervisor {
             if self.exit.is_some() {
                 break;
             }
-            let Some(chosen) = self.choose() else { return self.next_deadline_ns() };
+            let Some(chosen) = self.choose(kernel) else { return self.next_deadline_ns() };
             if self.take_turn(kernel, chosen).is_break() {
                 break;
             }
@@ -275,7 +275,7 @@ impl Supervisor {
         }
     }
 
-    fn choose(&mut self) -> Option<Serial> {
+    fn choose(&mut self, kernel: &Kernel) -> Option<Serial> {
         let next = self.machine.tasks.next.take();
         let (due, waiting): (Vec<_>, Vec<_>) =
             self.eligible().partition(|thread| self.due_in_ns(thread) == Some(0));
@@ -292,6 +292,12 @@ impl Supervisor {
             {
                 runnable.push(thread.serial);
             }
+        }
+        if kernel.wakes_from_skip() {
+            // Workers renew their heartbeats before a parent, such as gunicorn's, can find them stale.
+            let process = |thread: &Serial| self.machine.tasks.threads[thread].process;
+            let youngest = runnable.iter().map(process).max();
+            runnable.retain(|thread| Some(process(thread)) == youngest);
         }
         match runnable[..] {
             [] | [_] => runnable.pop(),

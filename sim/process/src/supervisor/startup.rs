@@ -133,8 +133,10 @@ impl Supervisor {
             Lookup::Found(image) if fits(image.snapshot.usage) => {
                 return Mode::Replaying(slot, Replay { image, turns_done: 0, is_upgraded });
             }
-            // Without a boot seed, most inputs never come again.
-            Lookup::Missing { was_sought } if is_seeded || was_sought => {
+            // Without a shared boot seed, most inputs never come again.
+            Lookup::Missing { was_sought }
+                if was_sought || is_seeded && !kernel.has_own_boot_seed() =>
+            {
                 let inodes = InodePaths::new(&machine.disk.stamps);
                 machine.startup_log = Some(StartupLog { inodes, socket_pairs: Vec::new() });
                 slot.images.count_boot(&slot.host, None);

@@ -41,7 +41,7 @@ pub(super) struct ProgramSystem {
     groups: Arc<[Group]>,
     pub(super) agents: Option<Agents>,
     environment: Environment,
-    settle_timeout: Duration,
+    settle_timeout: Option<Duration>,
     guarantee: Guarantee,
     event_rules: Vec<Arc<EventRule>>,
     command_rules: Arc<[CommandRule]>,
@@ -61,6 +61,12 @@ pub(super) struct Work {
     /// The seed of the programs' start-ups. It also aligns their starts and lets restarts back off.
     #[serde(skip_serializing_if = "Option::is_none")]
     boot_seed: Option<u64>,
+    /// Replaces the boot seed for the clients' random values.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    client_seed: Option<u64>,
+    /// Whether a late retry may finish the workload. Earlier releases' plans keep failing without it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    late_recovery: bool,
     /// The time without any activity after which the run may end before its faults heal.
     #[serde(skip_serializing_if = "Option::is_none")]
     quiet_us: Option<u64>,
@@ -184,6 +190,8 @@ impl ProgramSystem {
                 system_file: Some(relative.unwrap_or(path).to_string_lossy().into_owned().into()),
                 // The search replaces it in random and mutated plans.
                 boot_seed: Some(0),
+                // The agents' final inspection cannot be repeated.
+                late_recovery: agents.is_none(),
                 start_time: file.start_time.0.first().copied(),
                 surveyed: agents.as_ref().is_some_and(|agents| agents.workload.is_surveyed()),
                 on_timeout: agents.as_ref().map(|_| OnTimeout::Cancel),
@@ -194,7 +202,7 @@ impl ProgramSystem {
             groups: groups.into(),
             agents,
             environment,
-            settle_timeout: file.settle_timeout.map_or(SETTLE_TIMEOUT, |time| time.0),
+            settle_timeout: file.settle_timeout.map(|time| time.0),
             guarantee: file.guarantee,
             event_rules,
             command_rules: command_rules.into(),
@@ -275,7 +283,11 @@ impl System for ProgramSystem {
     }
 
     fn settles_within(&self) -> Duration {
-        self.settle_timeout
+        self.settle_timeout.unwrap_or(SETTLE_TIMEOUT)
+    }
+
+    fn allows_late_recovery(&self, work: &Work) -> bool {
+        work.late_recovery && self.settle_timeout.is_none()
     }
 
     fn has_settle_timeout(&self) -> bool {
@@ -303,6 +315,16 @@ impl System for ProgramSystem {
     }
 
     fn fixed(&self) -> &[&str] {
-        &["system_file", "system", "boot_seed", "quiet_us", "start_time", "on_timeout", "surveyed"]
+        &[
+            "system_file",
+            "system",
+            "boot_seed",
+            "client_seed",
+            "late_recovery",
+            "quiet_us",
+            "start_time",
+            "on_timeout",
+            "surveyed",
+        ]
     }
 }

@@ -72,13 +72,26 @@ impl Kernel {
     pub fn boot_random(&self, label: &str) -> Option<ChaCha8Rng> {
         let core = self.core.borrow();
         let (name, now_ns) = (&core.hosts[self.host].name, core.now_ns);
-        let seed = core.guest_settings.boot_seed?;
+        let shared = core.guest_settings.boot_seed?;
+        let seed = core.guest_settings.own_boot_seeds.get(&self.host).unwrap_or(&shared);
         Some(seed.stream(&format!("host {name}, start at {now_ns}: {label}")))
     }
 
     /// The value that was passed to `World::set_boot_seed`.
     pub fn boot_seed(&self) -> Option<crate::random::Seed> {
         self.core.borrow().guest_settings.boot_seed
+    }
+
+    /// Whether `World::set_boot_seed_of` was called for this host.
+    pub fn has_own_boot_seed(&self) -> bool {
+        self.core.borrow().guest_settings.own_boot_seeds.contains_key(&self.host)
+    }
+
+    /// Whether the host is waking from a skip, after which all its timers are due at once.
+    pub fn wakes_from_skip(&self) -> bool {
+        const WAKING_NS: u64 = 500_000_000;
+        let core = self.core.borrow();
+        core.guest_settings.skipped_to_ns.is_some_and(|to_ns| core.now_ns < to_ns + WAKING_NS)
     }
 
     /// The value that was passed to `World::set_guest_cache`.
@@ -128,9 +141,10 @@ impl Kernel {
         self.core.borrow().hosts[self.host].interrupted_sync.is_some()
     }
 
-    /// Whether the run has had a fault, on any host.
+    /// Whether the run has had a fault on any host, or a skip, which pauses them all.
     pub fn has_injected_faults(&self) -> bool {
-        !self.core.borrow().history.fired.is_empty()
+        let core = self.core.borrow();
+        !core.history.fired.is_empty() || core.guest_settings.skipped_to_ns.is_some()
     }
 
     /// Whether the run has halted, and a command [visits](super::Visitable) any of its hosts.

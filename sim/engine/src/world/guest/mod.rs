@@ -166,6 +166,13 @@ impl World {
         self.core.borrow_mut().guest_settings.boot_seed = Some(seed);
     }
 
+    /// Makes one program draw the random values of its start-ups from `seed` instead of the boot seed.
+    #[doc(hidden)]
+    pub fn set_boot_seed_of(&mut self, name: &str, seed: Seed) {
+        let host = self.core.borrow().host_of(name);
+        self.core.borrow_mut().guest_settings.own_boot_seeds.insert(host, seed);
+    }
+
     /// Gives guests a value that outlives the world. It must not change the run.
     #[doc(hidden)]
     pub fn set_guest_cache(&mut self, cache: Arc<dyn Any + Send + Sync>) {

@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{ClassReport, DivergenceReport, Examined, FailureReport, ReplayedReport, SweepReport};
+use crate::run::Reach;
 use crate::search::Origin;
 use crate::sweep::Results;
 use crate::sweep::depths::Coverage;
@@ -28,6 +29,8 @@ struct Report<'a> {
     rules: Vec<RuleReport<'a>>,
     /// The number of runs in which a client that may fail did so, or hung.
     tolerated_client_failures: u64,
+    /// `None` unless a run with programs and faults passed.
+    horizon: Option<&'a Reach>,
     warnings: Vec<String>,
     caveats: &'a [String],
     /// The status of each entry of `corpus`.
@@ -109,6 +112,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
         shortfall: results.shortfall(),
         rules: results.own_rules().into_iter().map(|name| rule(results, name)).collect(),
         tolerated_client_failures: results.client_failures().0,
+        horizon: results.reach(),
         warnings: results.warnings(),
         caveats: &results.caveats,
         saved_plans: saved_plans.collect(),
