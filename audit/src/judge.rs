@@ -72,7 +72,12 @@ fn in_all_orders(lines: &[Line], asked: &[InvariantId], claims: Claims) -> Vec<J
                 .find(|other| (other.at, other.invariant()) == (one.at, one.invariant()));
             same.map(|same| *one = same).is_some()
         } else {
-            strict_classes.contains(class)
+            // Both orders may put a reconcile outside the attempt that it belongs to.
+            let is_same =
+                |other: &Judged| (other.at, other.invariant()) == (one.at, one.invariant());
+            let reconciles = one.support(lines).possible_reconciles().into_iter();
+            let mut between = reconciles.filter_map(|line| orders.up_to_both(line, one.at));
+            strict_classes.contains(class) && between.all(|order| check(&order).iter().any(is_same))
         };
     }
     strict.retain(|one| !lenient_classes.contains(&class(one)));

@@ -123,6 +123,17 @@ impl Orders {
         }
         self.lenient.iter().copied().filter(|line| is_before[*line]).collect()
     }
+
+    /// Returns the start of an order in which `one` comes shortly before `last`, if it can precede it.
+    pub(crate) fn up_to_both(&self, one: usize, last: usize) -> Option<Vec<usize>> {
+        let (mut order, mut further) = (self.up_to(last), self.up_to(one));
+        if further.contains(&last) {
+            return None;
+        }
+        order.retain(|line| *line != last);
+        further.retain(|line| !order.contains(line));
+        Some([order, further, vec![last]].concat())
+    }
 }
 
 /// A partial order of lines.
@@ -191,10 +202,15 @@ impl Known {
     }
 }
 
-/// Returns the attempt that each status change refers to, by counting the ledger's dispatches.
+/// Returns the attempt that each status change refers to, by counting the ledger's dispatches. The
+/// count says nothing if the log starts after the first.
 fn attempts(lines: &[Line]) -> Vec<Option<AttemptId>> {
     let count = |line: &Line| {
         let Event::StatusChanged { operation_id, .. } = &line.event else { return None };
+        lines.iter().find(|other| {
+            matches!(&other.event, Event::StatusChanged { operation_id: id, from, .. }
+                if id == operation_id && *from == OperationStatus::Prepared)
+        })?;
         let has_left = |other: &&Line| match &other.event {
             Event::StatusChanged { operation_id: id, to: OperationStatus::Dispatched, .. } => {
                 id == operation_id

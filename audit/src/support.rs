@@ -98,6 +98,29 @@ impl Support<'_> {
             }
     }
 
+    /// If the violation is a skipped reconcile, returns the lines that may clear it in another order.
+    pub(crate) fn possible_reconciles(&self) -> Vec<usize> {
+        use OperationStatus::{Blocked, Unknown};
+        let resolves = |line: &&Line| {
+            self.is_own(&line.event, EventKind::StatusChanged)
+                && matches!(line.event, Event::StatusChanged { from: Unknown, to, .. } if to != Blocked)
+        };
+        if self.invariant != InvariantId::UnknownStaysUnknown
+            || !resolves(&self.line)
+            || self.denies_effect()
+        {
+            return Vec::new();
+        }
+        let is_reconcile = |at: &usize| self.is_own(&self.lines[*at].event, EventKind::Reconciled);
+        let reconciles: Vec<_> = (0..self.lines.len()).filter(is_reconcile).collect();
+        // Each resolution needs a reconcile of its own.
+        if reconciles.len() < self.lines.iter().filter(resolves).count() {
+            Vec::new()
+        } else {
+            reconciles
+        }
+    }
+
     /// Returns the kind of line whose absence is the whole violation.
     pub(crate) fn missing_line(&self) -> Option<EventKind> {
         let has_own = |kind| self.has(|event| self.is_own(event, kind));

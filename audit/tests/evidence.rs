@@ -78,16 +78,49 @@ fn writes_logged_by_different_hosts_are_ordered_by_their_versions() {
     assert_eq!(verdict(log("", "")), "undetermined");
 }
 
+fn ledger(statuses: &[&str]) -> String {
+    let change = |pair: &[&str]| {
+        let (from, to) = (pair[0], pair[1]);
+        format!("event=status-changed host=ledger operation_id=op-1 from={from} to={to}\n")
+    };
+    statuses.windows(2).map(change).collect::<Vec<_>>().concat()
+}
+
+/// An attempt that times out, and is recorded as failed after a reconcile with these fields.
+fn failed_attempt(from: &str, reconcile: &str) -> String {
+    let [before, after] =
+        [&[from, "dispatched", "unknown"][..], &["unknown", "failed_before_effect"]].map(ledger);
+    format!("{before}event=reconciled operation_id=op-1 committed=false {reconcile}\n{after}")
+}
+
+#[test]
+fn a_late_reconcile_does_not_resolve_a_later_attempt() {
+    // The order of two hosts' lines is not known.
+    for (host, otherwise) in [("ledger", "clean"), ("store", "undetermined")] {
+        let log = |start, [first, second]: [&str; 2]| {
+            let lines = failed_attempt(start, &format!("host={host} {first}"))
+                + &failed_attempt("failed_before_effect", &format!("host={host} {second}"));
+            let numbered = lines.lines().zip(1..).map(|(line, at)| format!("{line} number={at}\n"));
+            numbered.collect::<Vec<_>>().concat()
+        };
+        assert_eq!(
+            verdict(log("prepared", ["attempt_id=1"; 2])),
+            "unknown-stays-unknown",
+            "{host}"
+        );
+        for correct in [
+            log("prepared", ["attempt_id=1", "attempt_id=2"]),
+            log("prepared", ["", ""]),
+            log("failed_before_effect", ["attempt_id=2", "attempt_id=3"]),
+        ] {
+            assert_eq!(verdict(&correct), otherwise, "{correct}");
+        }
+    }
+}
+
 /// No line says which attempt the effect belongs to.
 #[test]
 fn an_effect_may_belong_to_the_attempt_after_a_failure() {
-    let ledger = |statuses: &[&str]| {
-        let change = |pair: &[&str]| {
-            let (from, to) = (pair[0], pair[1]);
-            format!("event=status-changed host=ledger operation_id=op-1 from={from} to={to}\n")
-        };
-        statuses.windows(2).map(change).collect::<Vec<_>>().concat()
-    };
     let destination = "event=reconciled host=store operation_id=op-1 committed=false\n".to_owned()
         + &effect(1, 41, "host=store");
     let failed = ["prepared", "dispatched", "unknown", "failed_before_effect"];

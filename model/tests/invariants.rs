@@ -491,6 +491,44 @@ fn unknown_stays_unknown_until_a_reconcile() {
 }
 
 #[test]
+fn a_late_reconcile_does_not_resolve_a_later_attempt() {
+    use OperationStatus::{Committed, Dispatched, FailedBeforeEffect, Prepared, Unknown};
+    let change = |from, to| status("op-1", from, to);
+    let reconcile = |attempt, committed| Event::Reconciled {
+        operation_id: "op-1".into(),
+        attempt_id: AttemptId(attempt),
+        committed,
+    };
+    let timeout = Event::OutcomeUnknown { operation_id: "op-1".into(), attempt_id: AttemptId(2) };
+    let first = [claimed("op-1", "one"), change(Prepared, Dispatched)];
+    let (unknown, failed) = (change(Dispatched, Unknown), change(Unknown, FailedBeforeEffect));
+    for retry in [
+        vec![change(Dispatched, FailedBeforeEffect), change(FailedBeforeEffect, Dispatched)],
+        vec![unknown.clone(), reconcile(1, false), change(Unknown, Dispatched)],
+        // The ledger does not record this retry.
+        vec![reconcile(1, false), timeout],
+    ] {
+        let run = |rest: &[Event]| [&first[..], &retry, rest].concat();
+        let ending = |reconcile| [unknown.clone(), reconcile, failed.clone()];
+        let early = [reconcile(1, false), unknown.clone(), failed.clone()];
+        for late in [ending(reconcile(1, false)), early] {
+            breaks(Guarantee::default(), InvariantId::UnknownStaysUnknown, &run(&late));
+        }
+        for resolved in [
+            ending(reconcile(2, false)).to_vec(),
+            // A log without attempt numbers.
+            ending(reconcile(0, false)).to_vec(),
+            [&[reconcile(2, false)][..], &ending(reconcile(1, false))].concat(),
+            vec![unknown.clone(), reconcile(1, true), change(Unknown, Committed)],
+            // The ledger has forgotten the operation.
+            [&first[..], &ending(reconcile(1, false))].concat(),
+        ] {
+            holds(Guarantee::default(), &run(&resolved));
+        }
+    }
+}
+
+#[test]
 fn completions_need_a_receipt_and_failures_have_no_effect() {
     use OperationStatus::{Dispatched, FailedBeforeEffect, Prepared};
     let start = || [granted("worker-A", 1), claimed("op-1", "one")];

@@ -2,7 +2,7 @@
 //! step with new event kinds and invariants.
 
 use holdover_model::event::{Event, EventKind, OperationStatus, Outcome};
-use holdover_model::identity::{ApprovalId, OperationId};
+use holdover_model::identity::{ApprovalId, AttemptId, OperationId};
 use holdover_model::intent::IntentHash;
 use holdover_model::invariant::Subject;
 use holdover_model::resource::{ResourceId, ResourceVersion};
@@ -24,6 +24,8 @@ pub(crate) struct Sketch {
     pub(crate) is_odd: bool,
     /// Whether the outcome of the last attempt is unknown.
     pub(crate) is_unknown: bool,
+    /// The latest attempt whose outcome has been unknown.
+    unknown_attempt: AttemptId,
     is_requested: bool,
     is_answered: bool,
     is_approved: bool,
@@ -105,8 +107,14 @@ impl Sketch {
                 });
             }
             Event::EffectRejected { payload, .. } => self.is_odd |= payload.is_some(),
-            Event::OutcomeUnknown { .. } => self.is_unknown = true,
-            Event::Reconciled { .. } => (self.is_odd, self.is_unknown) = (true, false),
+            Event::OutcomeUnknown { attempt_id, .. } => {
+                self.is_unknown = true;
+                self.unknown_attempt = self.unknown_attempt.max(*attempt_id);
+            }
+            event @ Event::Reconciled { .. } => {
+                self.is_odd = true;
+                self.is_unknown &= !event.reconciles(self.unknown_attempt);
+            }
             Event::IdentityCollision { .. } => self.is_odd = true,
             _ => {}
         }

@@ -112,12 +112,12 @@ fn state_counts_for_combined_faults() {
     let one = Bounds { operations: 1, attempts_max: 2, ..Bounds::default() };
     let both = |bounds: &Bounds, a, b| bounds.clone().with(a, 1).with(b, 1);
     let bounds = [
-        (both(&one, Budget::WorkerCrashes, Budget::Duplications), 6069),
+        (both(&one, Budget::WorkerCrashes, Budget::Duplications), 6012),
         (both(&one, Budget::Takeovers, Budget::SupervisorCrashes), 371),
         (both(&one, Budget::Retries, Budget::AgentCrashes), 2045),
         (both(&one, Budget::Retries, Budget::Revocations), 2037),
         (both(&one, Budget::Takeovers, Budget::Revocations), 532),
-        (both(&one, Budget::SupervisorCrashes, Budget::Duplications), 2258),
+        (both(&one, Budget::SupervisorCrashes, Budget::Duplications), 2239),
         (both(&two, Budget::Expiries, Budget::DestinationCrashes), 2703),
         (both(&two, Budget::SupervisorCrashes, Budget::Restores), 3874),
         (both(&free, Budget::WorkerCrashes, Budget::LedgerCrashes), 1901),
@@ -129,10 +129,9 @@ fn state_counts_for_combined_faults() {
         (one.clone().with(Budget::Restores, 1), 405),
         (one.with(Budget::LedgerCrashes, 1), 55),
     ];
-    for (bounds, states) in bounds {
-        let left = verdict(&design, &bounds, Reductions::all()).unique_states();
-        assert_eq!(left, states, "{bounds}");
-    }
+    let states =
+        |(bounds, _): &(Bounds, _)| verdict(&design, bounds, Reductions::all()).unique_states();
+    assert_eq!(bounds.each_ref().map(states), bounds.map(|(_, expected)| expected));
 }
 
 #[test]

@@ -301,6 +301,15 @@ impl Event {
         }
     }
 
+    /// Returns whether this is a reconcile that resolves the outcome of `attempt`. An effect resolves
+    /// every attempt, but "no effect" says nothing about a later one. A reconcile without a number
+    /// counts for the attempt that is open.
+    #[doc(hidden)]
+    pub fn reconciles(&self, attempt: AttemptId) -> bool {
+        matches!(self, Self::Reconciled { attempt_id, committed, .. }
+            if *committed || *attempt_id >= attempt || *attempt_id == AttemptId::default())
+    }
+
     /// Returns a description of the required name that is empty, if any.
     pub fn lacks(&self) -> Option<&'static str> {
         let is_empty = |name: &str| name.trim().is_empty();

@@ -57,7 +57,7 @@ invariants! {
     CollisionBlocks = "collision-blocks":
         "After an identity collision, the ledger neither dispatches nor commits the operation.",
     UnknownStaysUnknown = "unknown-stays-unknown":
-        "Only a reconcile resolves an unknown outcome, every completion has a receipt, and a failed operation has no effect, if the design claims definite outcomes.",
+        "Only a reconcile that covers the latest attempt or finds an effect resolves an unknown outcome, every completion has a receipt, and a failed operation has no effect, if the design claims definite outcomes.",
     NoLostUpdate = "no-lost-update":
         "A conditional write replaces the version that it expected.",
     RejectionLeavesNoTrace = "rejection-leaves-no-trace":

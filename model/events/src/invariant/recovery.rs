@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::design::guarantee::Guarantee;
 use crate::event::{Event, OperationStatus, Outcome};
-use crate::identity::OperationId;
+use crate::identity::{AttemptId, OperationId};
 use crate::intent::IntentHash;
 use crate::invariant::violation::Violations;
 use crate::invariant::{InvariantId, Subject};
@@ -15,7 +15,9 @@ use crate::unordered;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub(super) struct Recovery {
     guarantee: Guarantee,
-    /// Operations reconciled since their latest attempt, until the ledger records the result.
+    #[serde(default)]
+    attempts: BTreeMap<OperationId, Attempts>,
+    /// Operations whose latest attempt is reconciled, until the ledger records the result.
     #[serde(serialize_with = "unordered::serialize")]
     reconciled: BTreeSet<OperationId>,
     /// Operations whose outcome the ledger has recorded.
@@ -30,10 +32,21 @@ pub(super) struct Recovery {
     given_up: BTreeSet<IntentHash>,
 }
 
+/// Lower bounds on the number of an operation's latest attempt. A status change has no number, and
+/// a log may start after the first attempt.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+struct Attempts {
+    /// The number of dispatches that the ledger has recorded.
+    recorded: AttemptId,
+    /// The same, or the highest number in an event.
+    latest: AttemptId,
+}
+
 impl Recovery {
     pub(super) fn new(guarantee: Guarantee) -> Self {
         Self {
             guarantee,
+            attempts: BTreeMap::new(),
             reconciled: BTreeSet::new(),
             settled: BTreeSet::new(),
             effects: BTreeMap::new(),
@@ -51,8 +64,16 @@ impl Recovery {
 
     fn judge(&mut self, event: &Event, found: &mut Violations) {
         match event {
-            Event::Reconciled { operation_id, committed, .. } => {
-                if !self.settled.contains(operation_id) {
+            Event::Dispatched { envelope, .. } => {
+                self.attempted(&envelope.operation_id, envelope.attempt_id);
+            }
+            Event::OutcomeUnknown { operation_id, attempt_id } => {
+                self.attempted(operation_id, *attempt_id);
+            }
+            Event::Reconciled { operation_id, attempt_id, committed } => {
+                let latest = self.latest(operation_id);
+                if !self.settled.contains(operation_id) && event.reconciles(latest) {
+                    self.attempted(operation_id, *attempt_id);
                     self.reconciled.insert(operation_id.clone());
                 }
                 if !committed && self.effects.contains_key(operation_id) {
@@ -94,6 +115,18 @@ impl Recovery {
         }
     }
 
+    fn latest(&self, operation_id: &OperationId) -> AttemptId {
+        self.attempts.get(operation_id).map(|attempts| attempts.latest).unwrap_or_default()
+    }
+
+    /// Takes note of an attempt that the ledger may not have recorded.
+    fn attempted(&mut self, operation_id: &OperationId, attempt_id: AttemptId) {
+        if attempt_id > self.latest(operation_id) {
+            self.attempts.entry(operation_id.clone()).or_default().latest = attempt_id;
+            self.reconciled.remove(operation_id);
+        }
+    }
+
     fn status(
         &mut self,
         operation_id: &OperationId,
@@ -102,10 +135,15 @@ impl Recovery {
         found: &mut Violations,
     ) {
         use OperationStatus::{Blocked, Dispatched, FailedBeforeEffect, NeverSent, Unknown};
+        if from == OperationStatus::Prepared {
+            // A ledger that has forgotten an operation counts from 1 again.
+            self.attempts.remove(operation_id);
+        }
         match to {
             Dispatched => {
-                // A reconcile of earlier attempts does not cover this one.
-                self.reconciled.remove(operation_id);
+                let attempts = self.attempts.entry(operation_id.clone()).or_default();
+                attempts.recorded = attempts.recorded.next();
+                attempts.latest = attempts.latest.max(attempts.recorded);
                 self.failed.remove(operation_id);
             }
             FailedBeforeEffect | NeverSent => {
@@ -119,7 +157,7 @@ impl Recovery {
             self.settled.remove(operation_id);
         }
         let was_reconciled = match to {
-            Dispatched | Unknown => self.reconciled.contains(operation_id),
+            Unknown => self.reconciled.contains(operation_id),
             _ => self.reconciled.remove(operation_id),
         };
         let explanation = if matches!(to, FailedBeforeEffect | NeverSent)
@@ -127,7 +165,10 @@ impl Recovery {
         {
             format!("{operation_id} took effect but was recorded as {}", to.as_str())
         } else if from == Unknown && to != Blocked && !was_reconciled {
-            format!("{operation_id} went from unknown to {} without a reconcile", to.as_str())
+            format!(
+                "{operation_id} went from unknown to {} without a reconcile of its latest attempt",
+                to.as_str()
+            )
         } else {
             return;
         };

@@ -19,7 +19,8 @@
 //! * **A lease** older than one that the worker has held since it started, if it cannot crash.
 //! * **A lease or denial** to a worker that has no job and can never get one.
 //! * **`Apply` or `Reconcile`** for a committed operation or closed attempt, if the response is
-//!   dead.
+//!   dead. If a later attempt commits, the `Reconcile` would report that effect to the monitor. That
+//!   only permits more, so the run without it has the same violations or further ones.
 //! * **`Release`, `Renew`, `TakeOver` or `Admitted`** for a superseded epoch. Epochs are issued
 //!   once.
 //! * **`Admit`**, if the fence already covers it. The fence acknowledged when it changed, and that

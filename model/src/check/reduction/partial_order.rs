@@ -46,9 +46,10 @@
 //!   operation is closed. Entries are independent, and a closed entry never changes. The sender's
 //!   own job must be blocked on the ledger with no response in flight, because the request may be
 //!   a duplicate. The sender must also be unable to start a new job, as it could after a crash.
-//! * **`Reconcile`, to the destination**, if the operation has committed or the attempt is closed.
-//!   The response is then the same at any later time. A later delivery could only make the monitor
-//!   more lenient, because it would count as a reconcile of the next attempt.
+//! * **`Reconcile`, to the destination**, if the operation has committed or the attempt is closed,
+//!   and the monitor does not change. A later delivery has the same response and event, unless a
+//!   later attempt has committed by then. In that case the ledger ignores the result for this
+//!   attempt, and the event, which reports the effect, only makes the monitor more lenient.
 //! * **A worker's `Read`, to the destination**, if the expected version is already gone. Versions
 //!   only increase, so a later read would conclude the same.
 //! * **Ledger response or resource state, to a worker**, if it is the only one that the job can

@@ -127,13 +127,18 @@ impl Premises {
             && follows_ledger(design, bounds)
             && has_one_id_per_intent(design, bounds);
         let uses_own_token = design.handover().token == Token::FromGrant;
+        // A late reconcile returns the receipt of a later attempt, with which a worker that retries
+        // blindly settles that attempt. Such a worker reconciles from its second attempt on.
+        let uses_late_receipts =
+            design.recovery.on_timeout == OnTimeout::RetryBlindly && bounds.attempts_max > 2;
         Self {
             leases_are_stable: budgets[Budget::Renewals] == 0
                 && budgets[Budget::Idles] == 0
                 && design.lease.on_late_grant == OnLateGrant::Keep,
             outcomes_are_final: removes_dead_messages
                 && closes_attempts(design)
-                && design.destination.dedupe == Dedupe::OperationId,
+                && design.destination.dedupe == Dedupe::OperationId
+                && !uses_late_receipts,
             one_entry_per_intent,
             jobs_are_independent: one_entry_per_intent
                 && design.fence.enforced_at != EnforcedAt::Adapter

@@ -1,6 +1,6 @@
 //! Evidence for an acceptance review: rejected writes, collisions and unresolved operations.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use holdover_events::event::{Event, OperationStatus};
 use holdover_events::identity::OperationId;
@@ -62,7 +62,7 @@ impl Evidence {
     /// Collects the evidence of one run.
     pub fn of(run: &Run, name: &str) -> Self {
         let mut evidence = Self::default();
-        let mut unknown = BTreeSet::new();
+        let mut unknown = BTreeMap::new();
         let mut statuses = BTreeMap::new();
         for record in &run.records {
             let Some(event) = record.event.known() else { continue };
@@ -75,10 +75,13 @@ impl Evidence {
                     let receipt = receipt.clone();
                     evidence.collision_receipts.push(Collision { run: name.to_owned(), receipt });
                 }
-                Event::OutcomeUnknown { operation_id, .. } => {
-                    unknown.insert(operation_id.clone());
+                Event::OutcomeUnknown { operation_id, attempt_id } => {
+                    let latest = unknown.entry(operation_id.clone()).or_default();
+                    *latest = (*attempt_id).max(*latest);
                 }
-                Event::Reconciled { operation_id, .. } => {
+                Event::Reconciled { operation_id, .. }
+                    if unknown.get(operation_id).is_some_and(|open| event.reconciles(*open)) =>
+                {
                     unknown.remove(operation_id);
                 }
                 Event::StatusChanged { operation_id, to, .. } => {
@@ -88,7 +91,7 @@ impl Evidence {
             }
         }
         evidence.unresolved_operations = unknown
-            .into_iter()
+            .into_keys()
             .map(|operation_id| {
                 let status = statuses.get(&operation_id).copied();
                 Unresolved { run: name.to_owned(), operation_id, status }
