@@ -146,9 +146,40 @@ fn a_time_that_only_a_delay_moves_is_ignored() {
 }
 
 #[test]
+fn a_clock_fault_may_move_an_expiry_but_a_second_renewal_may_not() {
+    let shop = holdover::system("shop", |world| {
+        world.host_with("till", holdover::world::HostOptions { plain_timers: false }, || async {
+            let (socket, mut until) = (UdpSocket::bind("0.0.0.0:80").await.unwrap(), None);
+            while let Ok((length, peer)) = socket.recv_from(&mut [0; 9]).await {
+                let until = until.get_or_insert(holdover::time::unix_now().unix_ms() / 1_000);
+                *until += if length > 1 { 30 * 86_400 } else { 0 };
+                socket.send_to(format!("ann {until}\n").as_bytes(), peer).await.unwrap();
+            }
+        });
+        let renew = "sleep 1; exec 3<>/dev/udp/till/80; until echo renew >&3; read -t 5 -n 1 <&3; do :; done";
+        world.program_client("buyer", ["bash", "-c", renew]);
+    });
+    let ask = ["bash", "-c", "exec 3<>/dev/udp/till/80; echo >&3; head -n 1 <&3"];
+    let system = shop.rule(move || Rule::new("same", "It is renewed.", ()).same_result(ask)).into();
+    let finding = |fault| {
+        let faults = vec![PlannedFault { trigger: Trigger::At { at_us: 1_000 }, fault }];
+        run(&system, &Plan { faults, heal_at_us: 8_000_000, ..quiet(().into()) }).unwrap().finding
+    };
+    for days in [-30, 30] {
+        assert_eq!(
+            finding(Fault::ClockStep { host: "till".into(), by_us: days * 86_400_000_000 }),
+            None
+        );
+    }
+    let retried =
+        format!("{:?}", finding(Fault::Freeze { host: "till".into(), for_us: 7_000_000 }));
+    assert!(retried.contains("further than this run's delays"), "{retried}");
+}
+
+#[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_workload_is_calibrated_once_without_tripping_the_watchdog() {
-    // Each run is well within the limit, but nine in a row are not.
+    // Each run is well within the limit, but ten in a row are not.
     let (system, runs) = slow_job(0, 400);
     let watched =
         || watchdog::run(&system, &with_restart(), Duration::from_secs(3), |_| ()).unwrap();
@@ -156,5 +187,5 @@ fn a_workload_is_calibrated_once_without_tripping_the_watchdog() {
         [scope.spawn(watched), scope.spawn(watched)].map(|run| run.join().unwrap())
     });
     assert_eq!((one.finding, other.finding, one.digest), (None, None, other.digest));
-    assert_eq!(runs.load(Ordering::Relaxed), 2 + 9);
+    assert_eq!(runs.load(Ordering::Relaxed), 2 + 10);
 }

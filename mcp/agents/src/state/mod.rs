@@ -240,6 +240,7 @@ impl Judge for StateCheck {
         let mut search = Search {
             references: &self.references,
             pulse: world.pulse(),
+            clocks: world.clock_range(),
             history: &self.history,
             steps: entries.iter().map(|entry| self.step_of(entry)).collect(),
             changes_state: entries.iter().map(changes_state).collect(),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use holdover::fault::{Fault, PlannedFault, Trigger};
+use holdover::fault::{ClockRange, Fault, PlannedFault, Trigger};
 use holdover::random::Seed;
 use holdover::time::sleep;
 use holdover::world::{Pulse, World};
@@ -98,6 +98,12 @@ impl References {
         }
         sample
     }
+}
+
+/// The clocks of the sample with this index, given its number of steps.
+pub(super) fn clocks(index: usize, steps: usize) -> ClockRange {
+    let [index, steps] = [index, steps].map(|count| u32::try_from(count).expect("there are few"));
+    ClockRange::shifted(CLOCK_STEP_US * i64::from(index), SLOW_PAUSE * steps + SLOW_SETTLE)
 }
 
 fn vary(world: &mut World, seed: Seed) {

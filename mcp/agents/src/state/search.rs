@@ -5,11 +5,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use holdover::fault::ClockRange;
 use holdover::rule::Reference;
 use holdover::world::Pulse;
 
 use super::history::History;
-use super::reference::{References, SAMPLES, Step};
+use super::reference::{self, References, SAMPLES, Step};
 use crate::placeholder::CallId;
 use crate::snapshot::Snapshot;
 use crate::words;
@@ -52,6 +53,7 @@ pub(super) enum Explanation {
 pub(super) struct Search<'a> {
     pub(super) references: &'a References,
     pub(super) pulse: Arc<Pulse>,
+    pub(super) clocks: ClockRange,
     pub(super) history: &'a History,
     /// The step of each entry in the history, unless it cannot change the state.
     pub(super) steps: Vec<Option<Step>>,
@@ -219,7 +221,7 @@ impl Search<'_> {
         let mut samples = Vec::new();
         loop {
             samples.push(self.sample(sequence, samples.len())?);
-            let result = compare_reads(&samples, state);
+            let result = compare_reads(&samples, sequence.len(), state, self.clocks);
             if samples.len() == SAMPLES {
                 self.variation.get_or_insert_with(|| {
                     (0..state.len()).map(|read| variation(&samples, read)).collect()
@@ -261,25 +263,34 @@ fn with_copies(sequence: &[usize], calls: &[usize], copies: usize) -> Sequence {
 }
 
 /// Returns whether anything was compared. A read whose rows vary among the samples is left out.
-fn compare_reads(samples: &[Arc<[Snapshot]>], state: &[Snapshot]) -> Result<bool, Difference> {
+fn compare_reads(
+    samples: &[Arc<[Snapshot]>],
+    steps: usize,
+    state: &[Snapshot],
+    clocks: ClockRange,
+) -> Result<bool, Difference> {
     let mut is_compared = false;
     for (read, observed) in state.iter().enumerate() {
-        let expected: Vec<_> = samples.iter().map(|sample| sample[read].text.as_str()).collect();
+        let expected: Vec<_> = (samples.iter().enumerate())
+            .map(|(index, sample)| (sample[read].text.as_str(), reference::clocks(index, steps)))
+            .collect();
         // Prose may list a set on one line, in any order.
-        let is_equal = |text: &&str| {
-            *text == observed.text
-                || observed.content.is_string()
-                    && !text.contains('\n')
-                    && words::are_permuted(text, &observed.text)
+        let is_permuted = |(text, _): &(&str, _)| {
+            *text != observed.text
+                && observed.content.is_string()
+                && !text.contains('\n')
+                && words::are_permuted(text, &observed.text)
         };
-        if expected.iter().any(is_equal) {
+        // The later samples are days ahead, so a date that equals theirs may still be wrong.
+        if expected[0].0 == observed.text || expected.iter().any(is_permuted) {
             is_compared = true;
         } else if let Ok(reference) = Reference::learn(&expected, &[], &[]) {
-            let difference = |diff| Difference { read, expected: expected[0].into(), diff };
+            let difference = |diff| Difference { read, expected: expected[0].0.into(), diff };
             let reference = reference.in_any_order();
-            reference.compare(&observed.text).map_err(difference)?;
+            reference.compare(&observed.text, clocks).map_err(difference)?;
             is_compared |= reference.is_empty() || reference.has_stable_value();
         }
+        is_compared |= expected.iter().any(|(text, _)| *text == observed.text);
     }
     Ok(is_compared)
 }

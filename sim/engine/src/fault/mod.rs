@@ -36,6 +36,7 @@
 //! ```
 
 pub mod catalogue;
+mod clock_range;
 mod cut;
 mod describe;
 mod disk;
@@ -53,6 +54,8 @@ pub mod words;
 
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use clock_range::ClockRange;
 pub use cut::Cut;
 pub use describe::{FOR_EVER_US, Microseconds};
 pub use disk::DiskFault;

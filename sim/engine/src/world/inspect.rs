@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{FiredFault, HostFacts, Moment, Pulse, Record, Sight, Watches, World, host};
+use crate::fault::ClockRange;
 
 impl World {
     /// Returns the progress counter for a watchdog thread.
@@ -95,6 +96,12 @@ impl World {
     /// Returns the faults injected so far, in order.
     pub fn faults_fired(&self) -> Vec<FiredFault> {
         self.core.borrow().history.fired.clone()
+    }
+
+    /// Returns the readings that any wall clock can have had so far.
+    #[doc(hidden)]
+    pub fn clock_range(&self) -> ClockRange {
+        ClockRange::of(self.now(), self.faults_fired().into_iter().map(|fired| fired.fault))
     }
 
     /// Returns the number of steps so far: queue entries processed plus host activations.

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::finding::Finding;
 use super::{Course, execute, watchdog};
-use crate::fault::{Fault, PlannedFault, Trigger};
+use crate::fault::{ClockRange, Fault, PlannedFault, Trigger};
 use crate::plan::Plan;
 use crate::random::Seed;
 use crate::rule::{Broken, Reference, ResultCommand, comparable_output};
@@ -35,11 +35,11 @@ enum Timing {
     Latency(u64),
     /// The clients start late, one after another.
     LateClients { is_reversed: bool },
-    /// All clocks are set, as far as a long fault or a clock step would move a timestamp.
+    /// All clocks are set, as far as a long fault, a clock step or skipped time would move a timestamp.
     Clocks { by_us: i64 },
 }
 
-const TIMINGS: [Timing; 8] = [
+const TIMINGS: [Timing; 9] = [
     Timing::Latency(2_000),
     Timing::Latency(1_000),
     Timing::Latency(10_000),
@@ -48,6 +48,7 @@ const TIMINGS: [Timing; 8] = [
     Timing::LateClients { is_reversed: true },
     Timing::Clocks { by_us: 4_033_300_000 },
     Timing::Clocks { by_us: -67_700_000 },
+    Timing::Clocks { by_us: 93_722_900_000 },
 ];
 
 /// The standard output of each rule's command.
@@ -93,44 +94,63 @@ impl Course {
             }
             return Ok(());
         }
-        for (rule, command) in commands {
-            let output = self.output(rule, command, settles_within)?;
-            let calibration = system.calibration(&plan.work, &self.world.pulse(), |pulse| {
-                let rules: Vec<_> = commands.iter().map(|(rule, _)| rule.clone()).collect();
-                let hosts = self.world.hosts();
-                calibrate(
-                    &Runs { system: system.uncached(), plan, hosts: &hosts, pulse },
-                    &rules,
-                    settles_within,
-                )
-            });
-            let Some(reference) = calibration.get(rule) else { continue };
-            if gap(reference).is_none() {
-                self.compared.push(comparable_output(rule));
-            }
-            let Ok(reference) = reference else { continue };
-            let mut result = reference.compare(&output);
-            // A job may still wait for a lease to expire, so a difference has to last.
-            for wait in [settles_within / 5, settles_within * 4 / 5] {
-                if result.is_ok() {
-                    break;
-                }
-                match self.part(|world| world.wait_for(wait)) {
-                    Err(Finding::OutOfSteps { .. } | Finding::OutOfMemory { .. }) => break,
-                    other => other?,
-                }
-                result = reference.compare(&self.output(rule, command, settles_within)?);
-            }
-            result.map_err(|difference| {
-                Finding::Broken(Broken {
-                    rule: rule.clone(),
-                    host: None,
-                    explanation: format!("the output {difference}"),
-                    subject: Box::default(),
-                })
-            })?;
+        // A job may still wait for a lease to expire, so a difference has to last.
+        let waits = [settles_within / 5, settles_within * 4 / 5];
+        (0..commands.len()).try_for_each(|index| {
+            self.compare_result(commands, index, (system, plan), settles_within, &waits)
+        })
+    }
+
+    /// Compares the output of `commands[index]`. While it differs, runs the command again after each
+    /// of `waits`.
+    pub(super) fn compare_result(
+        &mut self,
+        commands: &[(String, ResultCommand)],
+        index: usize,
+        (system, plan): (&AnySystem, &Plan),
+        settles_within: Duration,
+        waits: &[Duration],
+    ) -> Result<(), Finding> {
+        let (rule, command) = &commands[index];
+        let mut output = self.output(rule, command, settles_within)?;
+        let calibration = system.calibration(&plan.work, &self.world.pulse(), |pulse| {
+            let rules: Vec<_> = commands.iter().map(|(rule, _)| rule.clone()).collect();
+            let hosts = self.world.hosts();
+            calibrate(
+                &Runs { system: system.uncached(), plan, hosts: &hosts, pulse },
+                &rules,
+                settles_within,
+            )
+        });
+        let Some(reference) = calibration.get(rule) else { return Ok(()) };
+        if gap(reference).is_none() {
+            self.compared.push(comparable_output(rule));
         }
-        Ok(())
+        let Ok(reference) = reference else { return Ok(()) };
+        let mut result = reference.compare(&output, self.world.clock_range());
+        for &wait in waits {
+            if result.is_ok() {
+                break;
+            }
+            match self.part(|world| world.wait_for(wait)) {
+                Err(Finding::OutOfSteps { .. } | Finding::OutOfMemory { .. }) => break,
+                other => other?,
+            }
+            let later = self.output(rule, command, settles_within)?;
+            // The wait itself must not excuse a wrong time.
+            if later != output {
+                result = reference.compare(&later, self.world.clock_range());
+                output = later;
+            }
+        }
+        result.map_err(|difference| {
+            Finding::Broken(Broken {
+                rule: rule.clone(),
+                host: None,
+                explanation: format!("the output {difference}"),
+                subject: Box::default(),
+            })
+        })
     }
 
     /// Runs a command on a new host. Its secrets are already masked when a watcher sees a line.
@@ -170,9 +190,9 @@ fn calibrate(runs: &Runs<'_>, rules: &[String], settles_within: Duration) -> Cal
     let calibration = runs.learn(rules, wait);
     // Hosts with plain timers can use up the step limit in a long wait, which then shows nothing.
     let late = (long_wait > wait).then(|| runs.run(0, long_wait).ok()).flatten();
-    let is_final = late.is_none_or(|late| {
+    let is_final = late.is_none_or(|(late, clocks)| {
         calibration.iter().all(|(rule, reference)| {
-            reference.as_ref().is_ok_and(|reference| reference.compare(&late[rule]).is_ok())
+            reference.as_ref().is_ok_and(|reference| reference.compare(&late[rule], clocks).is_ok())
         })
     });
     if is_final { calibration } else { runs.learn(rules, long_wait) }
@@ -189,7 +209,8 @@ impl Runs<'_> {
                 let runs = runs
                     .iter()
                     .filter(|(timing, _)| matches!(timing, Timing::Clocks { .. }) == is_shifted);
-                runs.filter_map(|(_, run)| Some(&*run.as_ref().ok()?[rule])).collect::<Vec<_>>()
+                let passed = runs.filter_map(|(_, run)| run.as_ref().ok());
+                passed.map(|(outputs, clocks)| (&*outputs[rule], *clocks)).collect::<Vec<_>>()
             };
             if let Some(failure) = runs.iter().find_map(|(_, run)| run.as_ref().err())
                 && outputs(false).len() < RUNS_MIN
@@ -228,8 +249,8 @@ impl Runs<'_> {
         servers().filter(has_twin).cloned().collect()
     }
 
-    /// Returns the outputs, or the rule that the run broke.
-    fn run(&self, index: u8, wait: Duration) -> Result<Outputs, String> {
+    /// Returns the outputs and the clocks, or the rule that the run broke.
+    fn run(&self, index: u8, wait: Duration) -> Result<(Outputs, ClockRange), String> {
         // Seeds this far apart share no boot seed.
         let (seed, timing) = (Seed(u64::from(index) * 1_000), TIMINGS[usize::from(index)]);
         let mut work: Value = self.plan.work.clone();
@@ -259,7 +280,10 @@ impl Runs<'_> {
             let purpose = Purpose::Collect { wait, outputs: &mut outputs };
             let (run, _) = execute(&self.system, &plan, prepare, purpose, |_, _| ())
                 .map_err(|error| error.to_string())?;
-            run.finding.map_or(Ok(outputs), |finding| Err(format!("`{}`", finding.class())))
+            let by_us = if let Timing::Clocks { by_us } = timing { by_us } else { 0 };
+            let clocks = ClockRange::shifted(by_us, run.simulated);
+            run.finding
+                .map_or(Ok((outputs, clocks)), |finding| Err(format!("`{}`", finding.class())))
         })
     }
 

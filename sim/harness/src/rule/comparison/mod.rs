@@ -1,12 +1,13 @@
 //! Comparison of an output with those of fault-free runs, apart from what varies among them.
 //!
 //! Only values and the order of rows are ever ignored. Every row counts, so a duplicated or missing
-//! one is a difference whatever it contains.
+//! one is a difference whatever it contains. A time is ignored only as far as clocks can move it.
 
 mod row;
 mod serial;
 #[cfg(test)]
 mod tests;
+mod time;
 mod tree;
 mod value;
 
@@ -16,6 +17,7 @@ use std::ops::Range;
 
 use diffy::{DiffOptions, Line};
 
+use crate::fault::ClockRange;
 use row::{Row, shape};
 use serial::Serial;
 use tree::{Node, all_equal, divide};
@@ -30,6 +32,9 @@ const DIFF_ROWS_MAX: usize = 2_000;
 
 /// The number of masked rows that are quoted as examples.
 const EXAMPLES_MAX: usize = 3;
+
+/// The output of a fault-free run, and its clocks.
+type Sample<'a> = (&'a str, ClockRange);
 
 /// The structure and values that the outputs of fault-free runs share.
 #[derive(Debug)]
@@ -59,6 +64,8 @@ struct Masked {
     has_unmasked_value: bool,
     /// The number of masked values that are neither times nor ids.
     other_masks: usize,
+    /// Describes the first masked time that the run's clocks do not explain.
+    wrong_time: Option<String>,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -77,11 +84,15 @@ impl Reference {
     /// # Errors
     ///
     /// Fails with a diff if the outputs do not have the same rows.
-    pub fn learn(outputs: &[&str], shifted: &[&str], replicas: &[String]) -> Result<Self, String> {
+    pub fn learn(
+        outputs: &[Sample<'_>],
+        shifted: &[Sample<'_>],
+        replicas: &[String],
+    ) -> Result<Self, String> {
         let mut outputs = outputs.to_vec();
         let mut reference = Self::of(&outputs, replicas)?;
         for output in shifted {
-            outputs.push(output);
+            outputs.push(*output);
             match Self::of(&outputs, replicas) {
                 Ok(wider) if wider.expected.other_masks <= reference.expected.other_masks => {
                     reference = wider;
@@ -92,7 +103,8 @@ impl Reference {
         Ok(reference)
     }
 
-    fn of(outputs: &[&str], replicas: &[String]) -> Result<Self, String> {
+    fn of(runs: &[Sample<'_>], replicas: &[String]) -> Result<Self, String> {
+        let (outputs, clocks): (Vec<_>, Vec<_>) = runs.iter().copied().unzip();
         let mut masks = Masks { replicas: replicas.into(), by_shape: BTreeMap::new() };
         let samples = outputs.iter().map(|output| masks.parse(output)).collect();
         for (shape, mut samples) in divide(samples, |row| shape(row)) {
@@ -107,9 +119,10 @@ impl Reference {
             {
                 serial.renumber(&mut samples[rows]);
             }
-            masks.by_shape.insert(shape, (serials, Node::learn(samples, 0)));
+            masks.by_shape.insert(shape, (serials, Node::learn(samples, &clocks, 0)));
         }
-        let mut all: Vec<_> = outputs.iter().map(|output| masks.apply(output)).collect();
+        let mut all: Vec<_> =
+            runs.iter().map(|(output, clocks)| masks.apply(output, *clocks)).collect();
         let unordered = unordered(&all);
         let mut expected = all.swap_remove(0);
         expected
@@ -156,14 +169,14 @@ impl Reference {
         Self { unordered: vec![everything], ..self }
     }
 
-    /// Compares an output with those of the fault-free runs.
+    /// Compares the output of a run that had these `clocks` with those of the fault-free runs.
     ///
     /// # Errors
     ///
     /// Fails with a description of the difference, which continues "the output ".
-    pub fn compare(&self, output: &str) -> Result<(), String> {
+    pub fn compare(&self, output: &str, clocks: ClockRange) -> Result<(), String> {
         const DIFFERS: &str = "differs from that of a fault-free run";
-        let (expected, actual) = (&self.expected, self.masks.apply(output));
+        let (expected, actual) = (&self.expected, self.masks.apply(output, clocks));
         let everything = 0..expected.lines.len().max(actual.lines.len());
         let sorted = |masked: &Masked| sort(&masked.lines, std::slice::from_ref(&everything));
         if sorted(expected) != sorted(&actual) {
@@ -193,7 +206,7 @@ impl Reference {
                 ));
             }
         }
-        Ok(())
+        actual.wrong_time.map_or(Ok(()), |time| Err(format!("{DIFFERS}: {time}")))
     }
 }
 
@@ -224,7 +237,7 @@ impl Masks {
         rows
     }
 
-    fn apply(&self, output: &str) -> Masked {
+    fn apply(&self, output: &str, clocks: ClockRange) -> Masked {
         let rows = self.parse(output);
         let shapes: Vec<_> = rows.iter().map(|row| shape(row)).collect();
         let mut groups = BTreeMap::<_, (Vec<_>, Vec<_>)>::new();
@@ -241,7 +254,7 @@ impl Masks {
                 masked.totals.extend(serial.renumber(&mut rows).map(|count| (total, count)));
             }
             for (index, row) in indices.into_iter().zip(rows) {
-                masked.lines[index] = masked.add(shape, node, row);
+                masked.lines[index] = masked.add(shape, node, row, clocks);
             }
         }
         Masked { shapes, ..masked }
@@ -250,7 +263,7 @@ impl Masks {
 
 impl Masked {
     /// Masks a row, takes note of its values, and returns its text.
-    fn add(&mut self, shape: &str, node: &Node, row: Row) -> String {
+    fn add(&mut self, shape: &str, node: &Node, row: Row, clocks: ClockRange) -> String {
         let (row, replaced) = node.apply(row);
         let line = row::text(&row);
         if !replaced.is_empty() || line.contains(serial::MASK) {
@@ -261,9 +274,18 @@ impl Masked {
                 && cell.value != serial::MASK
                 && !cell.is_named_id
         };
-        let masks = replaced.iter().filter(|(cell, _)| !cell.is_named_id).count();
+        let masks = replaced.iter().filter(|(cell, ..)| !cell.is_named_id).count();
         self.has_unmasked_value |= row.iter().filter(is_value).count() > masks;
-        for (cell, mask) in replaced {
+        for (cell, mask, times) in replaced {
+            if self.wrong_time.is_none()
+                && let Some(expected) = times.too_far_from(&cell.value, clocks)
+            {
+                self.wrong_time = Some(format!(
+                    "a time is {} instead of {expected}, which is further than this run's delays \
+                     and clock faults can move it, in the row\n    {line:.LINE_CHARS_MAX$}",
+                    cell.value
+                ));
+            }
             self.other_masks += usize::from(!mask.is_time_or_id);
             let columns = match Kind::of(&cell.value) {
                 Kind::Time => &[][..],

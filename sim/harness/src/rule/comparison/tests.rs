@@ -1,13 +1,25 @@
 //! Examples and seeded properties of the comparison.
 
+use std::time::Duration;
+
+use jiff::Timestamp;
 use rand_chacha::ChaCha8Rng;
 use rand_core::Rng as _;
 
-use super::Reference;
 use super::value::{Kind, time_length};
+use super::{ClockRange, Reference, Sample};
 use crate::random::{Seed, between, choose};
 
 const RUNS: u64 = 6;
+
+/// The clocks of a run that lasts an hour.
+fn hour() -> ClockRange {
+    ClockRange::shifted(0, Duration::from_secs(3_600))
+}
+
+fn sample(output: &str) -> Sample<'_> {
+    (output, hour())
+}
 
 fn uuid(random: &mut ChaCha8Rng) -> String {
     let hex = format!("{:016x}{:016x}", random.next_u64(), random.next_u64());
@@ -26,7 +38,7 @@ fn fill(template: &str, seed: u64) -> String {
         let value = match name {
             "uuid" => uuid(random),
             "time" => {
-                format!("2026-01-01 00:{:02}:{second:02}.{}+00", seed % 60, random.next_u32())
+                format!("2026-01-01 00:{:02}:{second:02}.{}+00", seed % 60, random.next_u32() >> 12)
             }
             "unix" => (1_767_225_600 + seed * 60 + second).to_string(),
             _ => (0..21).map(|_| char::from(*choose(random, b"abcdefXYZ0123456789-_"))).collect(),
@@ -40,7 +52,7 @@ fn fill(template: &str, seed: u64) -> String {
 fn learn(templates: &[&str]) -> Reference {
     let outputs: Vec<_> =
         (0..RUNS).zip(templates.iter().cycle()).map(|(seed, one)| fill(one, seed)).collect();
-    let outputs: Vec<_> = outputs.iter().map(String::as_str).collect();
+    let outputs: Vec<_> = outputs.iter().map(|output| sample(output)).collect();
     Reference::learn(&outputs, &[], &["worker-1".into(), "worker-2".into()]).unwrap()
 }
 
@@ -49,10 +61,13 @@ fn check(templates: &[&str], same: &[&str], different: &[&str]) {
     let reference = learn(templates);
     assert!(reference.has_stable_value());
     for output in templates.iter().chain(same) {
-        assert_eq!(reference.compare(&fill(output, 40)), Ok(()), "{output}");
+        assert_eq!(reference.compare(&fill(output, 40), hour()), Ok(()), "{output}");
     }
     for output in different {
-        assert!(reference.compare(&fill(output, 40)).is_err(), "{output} passes {reference:#?}");
+        assert!(
+            reference.compare(&fill(output, 40), hour()).is_err(),
+            "{output} passes {reference:#?}"
+        );
     }
 }
 
@@ -106,7 +121,7 @@ fn a_race_decides_which_row_wins_but_not_how_many() {
 
 #[test]
 fn order_is_ignored_only_where_it_varies() {
-    let difference = learn(&["a\nb"]).compare("b\na").unwrap_err();
+    let difference = learn(&["a\nb"]).compare("b\na", hour()).unwrap_err();
     assert!(difference.contains("only in the order"), "{difference}");
     check(
         &[
@@ -159,31 +174,126 @@ fn any_replica_may_be_named() {
 
 #[test]
 fn a_shifted_clock_explains_only_times() {
-    let learn = |shifted| Reference::learn(&["2026-01-01 5"; 3], &[shifted], &[]).unwrap();
-    assert_eq!(learn("2025-12-31 5").compare("2026-01-02 5"), Ok(()));
-    assert!(learn("2025-12-31 0").compare("2026-01-01 0").is_err());
+    let back = ClockRange::shifted(-60_000_000, Duration::ZERO);
+    let learn =
+        |shifted| Reference::learn(&[sample("2026-01-01 5"); 3], &[(shifted, back)], &[]).unwrap();
+    assert_eq!(learn("2025-12-31 5").compare("2025-12-31 5", back), Ok(()));
+    assert!(learn("2025-12-31 0").compare("2026-01-01 0", back).is_err());
+}
+
+const DAY_S: i64 = 86_400;
+
+/// A year after the default start time.
+const EXPIRY_S: i64 = 1_798_761_600;
+
+fn clocks(step_s: i64, duration_s: i64) -> ClockRange {
+    ClockRange::shifted(step_s * 1_000_000, Duration::from_secs(duration_s.cast_unsigned()))
+}
+
+/// Learns from runs like those of a calibration. `print` takes the reading of the clock.
+fn learn_times(mut print: impl FnMut(i64) -> String) -> Reference {
+    let runs = [(0, 1), (0, 1), (0, 1), (0, 2), (0, 62), (0, 4), (4_033, 1), (-67, 1), (93_722, 1)]
+        .map(|(step_s, at_s)| (print(step_s + at_s), clocks(step_s, at_s + 60)));
+    let runs: Vec<_> = runs.iter().map(|(output, clocks)| (&**output, *clocks)).collect();
+    Reference::learn(&runs[..6], &runs[6..], &[]).unwrap()
+}
+
+fn expiry(notation: &str, after_s: i64) -> String {
+    format!("ann | {}", Timestamp::from_second(EXPIRY_S + after_s).unwrap().strftime(notation))
+}
+
+#[test]
+fn a_time_may_differ_only_as_far_as_the_clocks_of_its_run() {
+    for notation in [
+        "%FT%T.123Z",
+        "%F %T.5+01",
+        "%F %T +0000 UTC",
+        "%F %I:%M:%S %p",
+        "%Y/%m/%d %H:%M",
+        "%a, %d %b %Y %T GMT",
+        "%a %b %e %T %Y",
+        "%a %b %e %T UTC %Y",
+        "%a %b %d %Y %T",
+        "%s",
+        "%s.25",
+        "%s123",
+        "%s123456789",
+    ] {
+        let reference = learn_times(|at_s| expiry(notation, at_s));
+        let allows = |at_s, clocks| reference.compare(&expiry(notation, at_s), clocks).is_ok();
+        for (at_s, run) in
+            [(900, clocks(0, 900)), (-900, clocks(-900, 5)), (DAY_S, clocks(0, DAY_S))]
+        {
+            assert!(allows(at_s, run), "{notation} at {at_s}");
+            assert!(!allows(at_s, clocks(0, 30)), "{notation} at {at_s}");
+            assert!(!allows(365 * DAY_S, run), "{notation}");
+        }
+    }
+}
+
+#[test]
+fn a_rounded_time_moves_only_if_a_clock_can_reach_the_next_unit() {
+    for (notation, unit_s) in [("%F", DAY_S), ("%s", DAY_S), ("%F %R", 900), ("%F", 7 * DAY_S)] {
+        for start_s in [0, unit_s / 2, unit_s - 600] {
+            let print = |at_s: i64| expiry(notation, (start_s + at_s).div_euclid(unit_s) * unit_s);
+            let reference = learn_times(print);
+            for at_s in (-60..DAY_S).step_by(1_801) {
+                let run = clocks(at_s.min(0), at_s.max(0));
+                assert_eq!(reference.compare(&print(at_s), run), Ok(()), "{notation} {start_s}");
+                assert!(reference.compare(&print(at_s + 3 * unit_s), run).is_err());
+            }
+        }
+    }
+    let at_noon = learn_times(|at_s| expiry("%F", DAY_S / 2 + at_s));
+    let difference = at_noon.compare("ann | 2027-01-02", hour()).unwrap_err();
+    assert!(difference.contains("a time is 2027-01-02 instead of 2027-01-01"), "{difference}");
+}
+
+#[test]
+fn rows_without_a_key_have_bounds_of_their_own() {
+    let print =
+        |at_s, days| [0, days].map(|days: i64| expiry("%s", at_s + days * DAY_S)).join("\n");
+    let reference = learn_times(|at_s| print(at_s, 30));
+    assert_eq!(reference.compare(&print(600, 30), hour()), Ok(()));
+    assert!(reference.compare(&print(600, 60), hour()).is_err());
+}
+
+#[test]
+fn jitter_and_numeric_ids_are_not_wrong_times() {
+    for seed in 0..100 {
+        let random = &mut Seed(seed).stream("jitter");
+        let mut print = |at_s: i64| {
+            let jittered = expiry("%FT%TZ", at_s + between(random, 0, 7_200).cast_signed());
+            let snowflake = ((400_000_000 + at_s) * 1_000) << 22;
+            format!("{jittered} | {} | {snowflake}", between(random, 1 << 30, 1 << 33))
+        };
+        let reference = learn_times(&mut print);
+        for at_s in [0, 30, 3_000, DAY_S] {
+            assert_eq!(reference.compare(&print(at_s), clocks(0, at_s)), Ok(()), "seed {seed}");
+        }
+    }
 }
 
 #[test]
 fn an_output_without_a_stable_value_is_recognised() {
     for empty in ["", "\n\n", "[]", "{}"] {
         assert!(learn(&[empty]).is_empty(), "{empty}");
-        assert!(learn(&[empty]).compare("a").is_err());
+        assert!(learn(&[empty]).compare("a", hour()).is_err());
     }
     for varying in ["$uuid $time", r#"[{"id": 1, "at": $unix}, {"id": 2, "at": $unix}]"#] {
         assert!(!learn(&[varying]).has_stable_value(), "{varying}");
     }
-    assert!(Reference::learn(&["a", "a\na"], &[], &[]).unwrap_err().contains("+ a"));
+    assert!(Reference::learn(&["a", "a\na"].map(sample), &[], &[]).unwrap_err().contains("+ a"));
 }
 
 #[test]
 fn a_difference_is_a_short_diff_of_masked_rows() {
     let reference = learn(&["a $uuid\nb $uuid"]);
     assert_eq!(reference.ignored(), ["the values in <> in `a <uuid>`"]);
-    let difference = reference.compare(&fill("a $uuid\nb $uuid\nb $uuid", 9)).unwrap_err();
+    let difference = reference.compare(&fill("a $uuid\nb $uuid\nb $uuid", 9), hour()).unwrap_err();
     assert!(difference.ends_with("this run):\n    b <uuid>\n  + b <uuid>"), "{difference}");
     let flood = format!("{}\n", "é".repeat(1_000)).repeat(200);
-    assert!(reference.compare(&flood).unwrap_err().chars().count() < 7_000);
+    assert!(reference.compare(&flood, hour()).unwrap_err().chars().count() < 7_000);
 }
 
 /// Prints rows of an order, an amount, an id and a time in one of several notations.
@@ -219,11 +329,11 @@ fn generated_values_never_hide_a_duplicated_missing_or_changed_row() {
             fill(&print(&rows, notation), seed * 100 + run)
         };
         let outputs: Vec<_> = (0..RUNS).map(|run| output(&rows, run)).collect();
-        let outputs: Vec<_> = outputs.iter().map(String::as_str).collect();
+        let outputs: Vec<_> = outputs.iter().map(|output| sample(output)).collect();
         let reference = Reference::learn(&outputs, &[], &[]).unwrap();
         assert!(reference.has_stable_value(), "seed {seed}");
         for run in RUNS..RUNS + 4 {
-            assert_eq!(reference.compare(&output(&rows, run)), Ok(()), "seed {seed}");
+            assert_eq!(reference.compare(&output(&rows, run), hour()), Ok(()), "seed {seed}");
             let index = usize::try_from(between(random, 0, count - 1)).unwrap();
             let mut wrong = [rows.clone(), rows.clone(), rows.clone(), rows.clone()];
             wrong[0].push(rows[index]);
@@ -231,7 +341,10 @@ fn generated_values_never_hide_a_duplicated_missing_or_changed_row() {
             wrong[2][index].1 += 100;
             wrong[3][index].0 += 1;
             for rows in wrong {
-                assert!(reference.compare(&output(&rows, run)).is_err(), "seed {seed}: {rows:?}");
+                assert!(
+                    reference.compare(&output(&rows, run), hour()).is_err(),
+                    "seed {seed}: {rows:?}"
+                );
             }
         }
     }
@@ -275,11 +388,16 @@ fn any_text_equals_the_outputs_that_it_was_learned_from() {
             base.iter().copied().map(pick).collect::<String>()
         };
         let [one, two, three, other] = [vary(), vary(), vary(), vary()];
-        if let Ok(reference) = Reference::learn(&[&one, &two, &three], &[], &["worker-1".into()]) {
+        if let Ok(reference) =
+            Reference::learn(&[&*one, &two, &three].map(sample), &[], &["worker-1".into()])
+        {
             for output in [&one, &two, &three] {
-                assert_eq!(reference.compare(output), Ok(()), "seed {seed}");
+                assert_eq!(reference.compare(output, hour()), Ok(()), "seed {seed}");
             }
-            assert!(reference.compare(&format!("{other}\nextra (row)")).is_err(), "seed {seed}");
+            assert!(
+                reference.compare(&format!("{other}\nextra (row)"), hour()).is_err(),
+                "seed {seed}"
+            );
         }
     }
 }

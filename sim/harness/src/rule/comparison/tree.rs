@@ -7,7 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::row::{Cell, Row, shape};
+use super::time::Times;
 use super::value::Mask;
+use crate::fault::ClockRange;
 
 /// These bound the recursion and the quadratic choice of a key, for very wide rows.
 const DEPTH_MAX: usize = 64;
@@ -29,7 +31,7 @@ pub(super) enum Node {
         by_value: BTreeMap<Vec<String>, Self>,
         rest: Option<Box<Self>>,
     },
-    Masks(Vec<(usize, Mask)>),
+    Masks(Vec<(usize, Mask, Times)>),
 }
 
 /// The number of rows with each key, in each run.
@@ -91,7 +93,7 @@ fn has_common_part(samples: &Samples, column: usize) -> bool {
 
 impl Node {
     /// Each run must have the same number of rows, and at least one.
-    pub(super) fn learn(samples: Samples, depth: usize) -> Self {
+    pub(super) fn learn(samples: Samples, clocks: &[ClockRange], depth: usize) -> Self {
         let first = &samples[0][0];
         let rows = || samples.iter().flatten();
         let open = (0..first.len())
@@ -99,8 +101,13 @@ impl Node {
         let (stable, varying): (Vec<_>, Vec<_>) =
             open.partition(|column| is_stable(&samples, &[*column]));
         let masks = |columns: &[usize]| {
-            let mask = |column: usize| Mask::of(&rows().map(|row| &*row[column].value).collect());
-            Self::Masks(columns.iter().map(|column| (*column, mask(*column))).collect())
+            let mask = |&column: &usize| {
+                let runs = samples.iter().map(|rows| rows.iter().map(|row| &*row[column].value));
+                let values: Vec<Vec<_>> = runs.map(Iterator::collect).collect();
+                let mask = Mask::of(&values.iter().flatten().copied().collect());
+                (column, mask, Times::learn(&values, clocks))
+            };
+            Self::Masks(columns.iter().map(mask).collect())
         };
         if depth == DEPTH_MAX {
             return masks(&varying);
@@ -113,11 +120,11 @@ impl Node {
         };
         let uniform: Vec<_> = varying.iter().copied().filter(is_uniform).collect();
         if !uniform.is_empty() {
-            return Self::cut(&samples, uniform, depth);
+            return Self::cut(&samples, uniform, clocks, depth);
         }
         if !stable.is_empty() {
             let columns = key(&samples, stable);
-            return Self::group(samples, columns, &|_| true, depth);
+            return Self::group(samples, columns, &|_| true, clocks, depth);
         }
         for &column in &varying {
             // Some rows may have a fixed value, such as null, where the others have a generated one.
@@ -128,6 +135,7 @@ impl Node {
                     samples,
                     vec![column],
                     &|key| common.contains_key(&key[0]),
+                    clocks,
                     depth,
                 );
             }
@@ -136,16 +144,17 @@ impl Node {
                 && shapes.values().all(|counts| all_equal(counts))
                 && has_common_part(&samples, column)
             {
-                return Self::cut(&samples, vec![column], depth);
+                return Self::cut(&samples, vec![column], clocks, depth);
             }
         }
         masks(&varying)
     }
 
-    fn cut(samples: &Samples, columns: Vec<usize>, depth: usize) -> Self {
+    fn cut(samples: &Samples, columns: Vec<usize>, clocks: &[ClockRange], depth: usize) -> Self {
         let parts = samples.iter().map(|rows| rows.iter().map(|row| cut(row, &columns)).collect());
         let groups = divide(parts.collect(), |row| shape(row)).into_iter();
-        let by_shape = groups.map(|(shape, rows)| (shape, Self::learn(rows, depth + 1))).collect();
+        let by_shape =
+            groups.map(|(shape, rows)| (shape, Self::learn(rows, clocks, depth + 1))).collect();
         Self::Cut { columns, by_shape }
     }
 
@@ -153,12 +162,13 @@ impl Node {
         samples: Samples,
         columns: Vec<usize>,
         is_key: &dyn Fn(&[String]) -> bool,
+        clocks: &[ClockRange],
         depth: usize,
     ) -> Self {
         let (mut by_value, mut rest) = (BTreeMap::new(), None);
         let groups = divide(samples, |row| Some(values(row, &columns)).filter(|key| is_key(key)));
         for (key, rows) in groups {
-            let node = Self::learn(rows, depth + 1);
+            let node = Self::learn(rows, clocks, depth + 1);
             match key {
                 Some(key) => drop(by_value.insert(key, node)),
                 None => rest = Some(Box::new(node)),
@@ -169,7 +179,7 @@ impl Node {
 
     /// Masks a row, and returns it with the cells that were replaced. A value that no fault-free run
     /// explains stays as it is.
-    pub(super) fn apply(&self, mut row: Row) -> (Row, Vec<(Cell, &Mask)>) {
+    pub(super) fn apply(&self, mut row: Row) -> (Row, Vec<(Cell, &Mask, &Times)>) {
         let next = match self {
             Self::Cut { columns, by_shape } => {
                 row = cut(&row, columns);
@@ -180,9 +190,9 @@ impl Node {
             }
             Self::Masks(masks) => {
                 let mut masked = Vec::new();
-                for (column, mask) in masks {
+                for (column, mask, times) in masks {
                     if mask.covers(&row[*column].value) {
-                        masked.push((row[*column].clone(), mask));
+                        masked.push((row[*column].clone(), mask, times));
                         row[*column].value = mask.to_string();
                     }
                 }
