@@ -13,6 +13,7 @@ use tar::EntryType;
 
 use self::builder::{Image, Layer, Project, gzip, zstd};
 use super::host_keys::assert_has;
+use super::released::{read, sample};
 use super::{folder, text};
 
 const CLIENT: &str = "[clients.till]\nimage = 'image'\n";
@@ -72,6 +73,15 @@ fn settings_combine_as_in_docker_run() {
     }
     project.set_system(&format!("{CLIENT}user = 'stranger'"));
     assert_has(&project.output("run holdover.toml").1, "its /etc/passwd has no \"stranger\"");
+}
+
+#[test]
+fn a_released_system_file_keeps_its_image_keys() {
+    let project = Project::with_image(&running("exit 1", &["id"], []), "");
+    project.write("holdover.toml", &read(sample("84503030/image/holdover.toml")));
+    let (code, output) = project.output("run holdover.toml");
+    assert_eq!(code, 0, "{output}");
+    assert_has(&output, "user=app group=staff");
 }
 
 #[test]

@@ -2,8 +2,9 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Output};
 
+use holdover::fault::words;
 use holdover::model::design::Design;
 use holdover::plan::{PlanError, SavedPlan, as_data};
 use holdover::reference::{Reference, Work};
@@ -185,10 +186,62 @@ fn format_1_receipts_show_their_stale_write() {
 }
 
 #[test]
-fn a_format_1_trace_loses_nothing() {
-    let old = read(sample("trace-1.json"));
-    let new = Trace::from_json("", &old).unwrap().to_json();
-    assert_keeps(&new.parse().unwrap(), &old.parse().unwrap(), "");
+fn format_1_traces_lose_nothing() {
+    for name in ["trace-1.json", "84503030/trace.json"] {
+        let old = read(sample(name));
+        let new = Trace::from_json("", &old).unwrap().to_json();
+        assert_keeps(&new.parse().unwrap(), &old.parse().unwrap(), name);
+    }
+}
+
+#[test]
+fn faults_and_triggers_in_words_keep_their_meaning() {
+    let lines = read(sample("84503030/words.jsonl"));
+    assert_eq!(lines.lines().count(), 87);
+    for line in lines.lines() {
+        let old: Value = line.parse().unwrap();
+        let text = old["words"].as_str().unwrap();
+        assert_eq!(json!(words::fault(text)), old["fault"], "{text}");
+        assert_eq!(json!(words::trigger(text)), old["trigger"], "{text}");
+    }
+}
+
+fn merge(folder: &Path, inputs: &[&str]) -> Output {
+    let paths: Vec<_> = inputs.iter().map(|name| sample("84503030/shards").join(name)).collect();
+    let mut arguments = vec!["merge", "--json"];
+    arguments.extend(paths.iter().map(|path| path.to_str().unwrap()));
+    holdover(folder, &arguments)
+}
+
+#[test]
+fn shard_results_merge_to_the_same_report() {
+    for (name, code) in [("passing", 0), ("failing", 1)] {
+        let folder = folder();
+        let output = merge(folder.path(), &[name]);
+        assert_eq!(output.status.code(), Some(code), "{}", text(&output.stderr));
+        let new = json_of(&output);
+        let old: Value = read(sample(&format!("84503030/shards/{name}.json"))).parse().unwrap();
+        // The other keys have wording or file names, which may change.
+        for key in ["holds", "runs", "events", "core_faults", "rules", "corpus", "saved_plans"] {
+            assert_keeps(&new[key], &old[key], key);
+        }
+        let failures = |report: &Value| -> Vec<Value> {
+            let facts = |one: &Value| json!([one["finding"], one["run"], one["digest"]]);
+            report["failures"].as_array().unwrap().iter().map(facts).collect()
+        };
+        assert_eq!(failures(&new), failures(&old));
+        if code == 1 {
+            let file = folder.path().join(new["failures"][0]["saved"].as_str().unwrap());
+            assert_eq!(SavedPlan::load(&file).unwrap().expected.finding, "one-charge");
+        }
+    }
+}
+
+/// Only the executable that wrote a checkpoint resumes it, but any later one reads it.
+#[test]
+fn a_checkpoint_keeps_its_progress() {
+    let error = text(&merge(folder().path(), &["unfinished"]).stderr);
+    assert!(error.contains("1/2 is unfinished after 5 runs, of which 2 failed"), "{error}");
 }
 
 #[test]
@@ -232,7 +285,8 @@ fn released_json_keys_are_printed() {
 #[test]
 fn released_flags_are_accepted() {
     let folder = folder();
-    for entry in read(sample("81bfbd7/flags.txt")).split("\n\n") {
+    let lists = ["81bfbd7/flags.txt", "84503030/flags.txt"].map(|list| read(sample(list)));
+    for entry in lists.iter().flat_map(|list| list.split("\n\n")) {
         let (command, flags) = entry.split_once('\n').unwrap();
         let help = holdover(folder.path(), &[command, "-h"]);
         assert!(help.status.success(), "{command}: {}", text(&help.stderr));

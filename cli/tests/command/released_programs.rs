@@ -1,4 +1,4 @@
-//! System files and plans of programs and MCP trials from release 81bfbd7 keep their verdicts.
+//! System files and plans of programs and MCP trials from earlier releases keep their verdicts.
 //!
 //! Digests are not compared, because they depend on the installed programs.
 
@@ -17,15 +17,16 @@ use super::{folder, holdover, json as json_of, text};
 /// Copies directories of samples into one, because commands write beside them.
 fn copy_of(directories: &[&str]) -> tempfile::TempDir {
     let folder = folder();
-    let sources = directories.iter().map(|name| sample(&format!("81bfbd7/{name}/.")));
+    let sources = directories.iter().map(|name| sample(&format!("{name}/.")));
     let copy = Command::new("cp").arg("-R").args(sources).arg(folder.path()).status();
     assert!(copy.unwrap().success());
     folder
 }
 
-/// Asserts that a plan is read whole, and that it ends with `finding` or else passes.
+/// Asserts that a plan is read whole, and that it ends with `finding` or else passes. Returns
+/// the report of its replay.
 #[track_caller]
-fn assert_replays(directory: &str, plan: &str, finding: Option<&str>) {
+fn assert_replays(directory: &str, plan: &str, finding: Option<&str>) -> Value {
     let (folder, file) = (copy_of(&[directory]), format!("seeds/{plan}.toml"));
     let path = folder.path().join(&file);
     let old: Value = toml::from_str(&read(&path)).unwrap();
@@ -37,19 +38,20 @@ fn assert_replays(directory: &str, plan: &str, finding: Option<&str>) {
     let report = json_of(&output);
     assert_eq!(report["same_verdict"], true, "{file}: {all}");
     assert!(finding.is_none_or(|finding| report["invariant"] == finding), "{file}: {all}");
+    report
 }
 
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn plans_with_each_trigger_still_fail() {
     for plan in ["time", "packet", "point", "event", "swarm"] {
-        assert_replays("programs", plan, Some("one-charge-per-order"));
+        assert_replays("81bfbd7/programs", plan, Some("one-charge-per-order"));
     }
 }
 
 #[test]
 fn a_harmless_plan_still_passes() {
-    assert_replays("programs", "short-pause", None);
+    assert_replays("81bfbd7/programs", "short-pause", None);
 }
 
 #[test]
@@ -57,14 +59,14 @@ fn a_harmless_plan_still_passes() {
 fn plans_of_mcp_trials_still_fail() {
     // The server of `env` exits unless it receives the value that the plan contains.
     for plan in ["stdio", "http", "env"] {
-        assert_replays("mcp", plan, Some("done-once"));
+        assert_replays("81bfbd7/mcp", plan, Some("done-once"));
     }
 }
 
 #[test]
 fn system_files_keep_their_keys() {
-    assert_replays("every-key", "holds", None);
-    assert_replays("every-key", "stale-write", Some("no-stale-effect"));
+    assert_replays("81bfbd7/every-key", "holds", None);
+    assert_replays("81bfbd7/every-key", "stale-write", Some("no-stale-effect"));
 }
 
 #[test]
@@ -74,11 +76,66 @@ fn system_files_keep_their_services() {
         // `eprintln!` would be captured.
         return writeln!(std::io::stderr(), "SKIPPED released services: {reason}").unwrap();
     }
-    assert_replays("every-key", "reads", None);
+    assert_replays("81bfbd7/every-key", "reads", None);
 }
 
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn json_keys_of_programs_shards_and_analyses_are_printed() {
-    assert_prints_keys(copy_of(&["mcp", "mapping"]).path(), "81bfbd7/json-keys.txt");
+    assert_prints_keys(
+        copy_of(&["81bfbd7/mcp", "81bfbd7/mapping"]).path(),
+        "81bfbd7/json-keys.txt",
+    );
+}
+
+/// The system's rule is broken only if each of the 46 faults delays its own exchange.
+#[test]
+fn site_labels_find_their_requests() {
+    let anchored = assert_replays("84503030/sites", "anchored", Some("a-fault-misses"));
+    assert_eq!(anchored["nearby_runs"], 0);
+
+    let folder = copy_of(&["84503030/sites"]);
+    let output = holdover(folder.path(), &["replay", "seeds/words.toml", "--json"]);
+    assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
+    assert_eq!(json_of(&output)["finding"], "a-fault-misses");
+}
+
+#[test]
+fn plans_with_proxy_faults_keep_their_verdicts() {
+    assert_replays("84503030/proxy", "http-error-before", None);
+    for plan in ["http-error-after", "duplicate-request", "forget-connection", "unshrunk"] {
+        assert_eq!(assert_replays("84503030/proxy", plan, Some("one-charge"))["nearby_runs"], 0);
+    }
+}
+
+/// The plans have different seeds, and the explanation has a value that a server drew at start-up.
+#[test]
+fn plans_with_one_boot_seed_share_their_start_up() {
+    let [first, second] = ["duplicate-request", "boot-seed"].map(|plan| {
+        assert_replays("84503030/proxy", plan, Some("one-charge"))["explanation"].take()
+    });
+    assert!(first.as_str().unwrap().contains("account=a"), "{first}");
+    assert_eq!(first, second);
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn system_files_keep_the_keys_of_servers_and_comparisons() {
+    assert_replays("84503030/every-key", "holds", None);
+    assert_replays("84503030/every-key", "differs", Some("same-log"));
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn plans_with_and_without_the_state_check_still_fail() {
+    assert_replays("84503030/mcp", "stray-output", Some("protocol-output"));
+    assert_replays("84503030/mcp", "state", Some("safe-to-retry"));
+}
+
+/// The keys of the MCP sweep include the failing calls, which only the calls file can supply.
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn json_keys_of_core_faults_saved_plans_and_a_calls_file_are_printed() {
+    let folder = copy_of(&["84503030/proxy", "84503030/mcp"]);
+    assert_prints_keys(folder.path(), "84503030/json-keys.txt");
 }
