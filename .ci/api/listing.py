@@ -62,14 +62,13 @@ class Lister:
         self.omit_exempt = omit_exempt
         self.described = {subject for subject, fact in released if fact != "mod" and not fact.startswith(ALIAS)}
         self.paths: dict[Item, list[str]] = defaultdict(list)
-        # An omitted path still names its item if `released` uses it.
-        self.names: dict[Item, list[str]] = defaultdict(list)
+        self.all_paths: dict[Item, list[str]] = defaultdict(list)
         for path, export in workspace.public_paths():
-            is_listed = not (omit_exempt and export.is_exempt)
-            if is_listed:
+            self.all_paths[export.item].append(path)
+            if not (omit_exempt and export.is_exempt):
                 self.paths[export.item].append(path)
-            if is_listed or path in self.described:
-                self.names[export.item].append(path)
+        # A stable signature may name these, which does not make their members stable.
+        self.omitted = self.all_paths.keys() - self.paths.keys()
         self.mentioned: set[Item] = set()
 
     def facts(self) -> set[Fact]:
@@ -86,7 +85,7 @@ class Lister:
         pending = {item for item in self.paths if self.workspace.is_published(item)}
         while pending:
             listed |= pending
-            facts.update(fact for item in pending for fact in self._item(item))
+            facts.update(fact for item in pending - self.omitted for fact in self._item(item))
             facts.update(fact for crate, impl in impls for fact in self._impl(crate, impl, listed))
             pending = self.mentioned - listed
         return {(subject, number_parameters(fact)) for subject, fact in facts}
@@ -101,8 +100,8 @@ class Lister:
             return "::".join(["std" if crate in ("core", "alloc") else crate, *modules[:-1][:1], *modules[-1:]])
         self.mentioned.add(item)
         unnameable = f"{item.crate}::(private)::{self.workspace.data(item)['name']}"
-        paths = sorted(self.names[item], key=lambda path: (path.split("::")[0] != item.crate, len(path), path))
-        return min([*paths, unnameable], key=lambda path: path not in self.described)
+        paths = sorted(self.all_paths[item], key=lambda path: (path.split("::")[0] != item.crate, len(path), path))
+        return min([*paths, unnameable], key=lambda path: (path not in self.described, path not in self.paths.get(item, [])))
 
     def _printer(self, crate: str, self_type: str = "Self") -> Printer:
         return Printer(lambda item_id: self._name(self.workspace.resolve(crate, item_id)), self_type)
@@ -197,7 +196,7 @@ class Lister:
             return
         named = [self.workspace.resolve(crate, one) for one in references([impl["for"], trait])]
         published = [item for item in named if self.workspace.is_published(item)]
-        if not published or not listed.issuperset(published):
+        if self.omitted.issuperset(published) or not listed.issuperset(published):
             return
         self_type = self._printer(crate).type(impl["for"])
         subject, printer = self._name(published[0]), self._printer(crate, self_type)
