@@ -152,6 +152,15 @@ fn a_longer_backoff_is_no_fix() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_fix_that_recovers_late_says_so() {
+    let jobs = Jobs::new("lease=inf", &[EVENTUALLY]);
+    let plan = jobs.save(LOST_CLAIM, 1);
+    jobs.edit("holdover.toml", "lease=inf", "lease=3600");
+    jobs.expect(&["replay", &plan], 0, &["fixed", "rule-1 was met only after"]);
+}
+
+#[test]
 fn random_seeds_vary_a_clients_random_numbers() {
     let jobs = Jobs::new("dedupe=inf", &["never = { event = 'drew' }"]);
     jobs.edit("holdover.toml", "'submit'", "'draw'");

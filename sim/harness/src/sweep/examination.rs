@@ -16,7 +16,7 @@ use crate::fault::Trigger;
 use crate::plan::notes::Note;
 use crate::plan::{Expected, NOTHING, Plan, SavedPlan};
 use crate::rule::{Absence, is_subscription_of};
-use crate::run::{Finding, Run, watchdog};
+use crate::run::{self, Finding, Run, watchdog};
 use crate::search::nearby::{Nearby, Neighbourhood};
 use crate::system::AnySystem;
 use crate::wire::Site;
@@ -105,14 +105,18 @@ impl Examiner<'_> {
         let mut reach = Reach::of(saved);
         reach.add(run, None);
         let (mut nearby_runs, mut other_failure) = (0, None);
+        let mut horizon = run::Reach::default();
         for batch in plans.chunks(jobs) {
             let runs = parallel::map(jobs, batch, |nearby| {
                 let copy = nearby.plan.clone();
-                watchdog::run(system, &nearby.plan, hang_after, move |world| hosts(world, &copy))
+                watchdog::run_with_activity(system, &nearby.plan, hang_after, move |world| {
+                    hosts(world, &copy)
+                })
             });
             // A move may be outside the fault model.
             let valid = batch.iter().zip(runs).filter_map(|(one, run)| Some((one, run.ok()?)));
-            for (nearby, run) in valid {
+            for (nearby, (run, activity)) in valid {
+                horizon.add(activity.reach);
                 nearby_runs += 1;
                 reach.add(&run, nearby.displaced);
                 let Some(finding) = run.finding else { continue };
@@ -136,10 +140,12 @@ impl Examiner<'_> {
             Some(gap) => {
                 (PlanStatus::Stale, format!("{gap}, so the plan no longer tests `{finding}`"))
             }
-            None => (
-                PlanStatus::Fixed,
-                format!("{}, and {nearby_runs} nearby runs hold", reach.summary()),
-            ),
+            None => {
+                let mut clauses = horizon.warnings();
+                clauses
+                    .insert(0, format!("{}, and {nearby_runs} nearby runs hold", reach.summary()));
+                (PlanStatus::Fixed, clauses.join("; "))
+            }
         };
         (Examination { status, nearby_runs, reason }, None)
     }

@@ -27,7 +27,7 @@ impl Reach {
         self.runs == 0
     }
 
-    pub(in crate::run) fn add(&mut self, other: Self) {
+    pub(crate) fn add(&mut self, other: Self) {
         self.runs += other.runs;
         self.short_runs += other.short_runs;
         self.shortest_s = self.shortest_s.into_iter().chain(other.shortest_s).min();

@@ -26,9 +26,10 @@ struct Occurrences {
 #[derive(Default)]
 pub(in crate::run) struct Routine {
     seen: BTreeMap<Action, Occurrences>,
-    /// The hosts that have sent a request, and those that have received one.
+    /// The hosts that have sent a request.
     callers: BTreeSet<String>,
-    callees: BTreeSet<String>,
+    /// The time of the latest request to each host.
+    called_at: BTreeMap<String, Duration>,
     /// Set by an action that is not routine.
     pub(super) has_news: bool,
     pub(super) restarts: u32,
@@ -53,12 +54,25 @@ impl Routine {
                 let (host, event) = (role_of(&record.host).into(), record.event.kind().to_string());
                 self.add(record.at_ns, Action::Emits { host, event });
             }
-            Sight::Syncs { at_ns, host } if !is_inspector(host) => {
+            Sight::Syncs { at_ns, host }
+                if !is_inspector(host) && !self.is_checkpoint(at_ns, host) =>
+            {
                 self.add(at_ns, Action::Syncs { host: role_of(host).into() });
             }
             Sight::Up { .. } => self.restarts += 1,
             _ => {}
         }
+    }
+
+    /// Whether a sync is the housekeeping of a database: a host that is polled, but was not asked just now.
+    fn is_checkpoint(&self, at_ns: u64, host: &str) -> bool {
+        let is_poll = |(action, seen): (&Action, &Occurrences)| {
+            seen.count >= ROUTINE_FROM
+                && matches!(action, Action::Sends { to, .. } if to == role_of(host))
+        };
+        !self.callers.contains(host)
+            && self.called_at.get(host).is_some_and(|at| *at + BURST < Duration::from_nanos(at_ns))
+            && self.seen.iter().any(is_poll)
     }
 
     fn add_packet(&mut self, packet: &SentPacket) {
@@ -68,7 +82,7 @@ impl Routine {
         }
         if packet.is_from_client && from != to {
             self.callers.insert(from.to_string());
-            self.callees.insert(to.to_string());
+            self.called_at.insert(to.to_string(), Duration::from_nanos(*at_ns));
         }
         let (from, to) = (role_of(from).into(), role_of(to).into());
         self.add(*at_ns, Action::Sends { from, to, size: size_without_numbers(data) });
@@ -101,7 +115,8 @@ impl Routine {
 
     /// The place of each calling host in the order of waking: 1 if it also serves, or else 2.
     pub(super) fn tiers(&self) -> BTreeMap<String, u32> {
-        let tier = |host: &String| (host.clone(), if self.callees.contains(host) { 1 } else { 2 });
+        let tier =
+            |host: &String| (host.clone(), if self.called_at.contains_key(host) { 1 } else { 2 });
         self.callers.iter().map(tier).collect()
     }
 }
@@ -124,6 +139,25 @@ mod tests {
     fn times_and_ids_do_not_change_a_size() {
         assert_eq!(size_without_numbers(b"due 9.5 a1"), size_without_numbers(b"due 10.25 77fe"));
         assert_ne!(size_without_numbers(b"jobs: []"), size_without_numbers(b"jobs: [7]"));
+    }
+
+    #[test]
+    fn a_sync_is_work_unless_a_polled_database_makes_it_unasked() {
+        const SECOND_NS: u64 = 1_000_000_000;
+        let mut routine = Routine::default();
+        for second in 0..3 {
+            assert!(!routine.is_checkpoint(60 * SECOND_NS, "db"));
+            routine.add_packet(&SentPacket {
+                at_ns: second * SECOND_NS,
+                from: "worker".into(),
+                to: "db".into(),
+                connection: None,
+                is_from_client: true,
+                data: "poll".into(),
+            });
+        }
+        assert!(routine.is_checkpoint(60 * SECOND_NS, "db"));
+        assert!(!routine.is_checkpoint(2 * SECOND_NS + 1, "db"));
     }
 
     #[test]

@@ -16,7 +16,7 @@ use crate::world::{CLIENT_SUCCEEDS, RunEnd, World};
 const SHORT_SKIPS_S: [u64; 9] = [1, 2, 2, 5, 5, 5, 5, 10, 25];
 
 /// The most series of short skips. Some systems never repeat a message.
-const SERIES_MAX: u32 = 6;
+const SERIES_MAX: u32 = 10;
 
 /// The time that a host needs to respond when it wakes.
 const RESPONSE: Duration = Duration::from_millis(5);
