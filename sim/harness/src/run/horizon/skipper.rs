@@ -173,15 +173,7 @@ impl<'a> Skipper<'a> {
         for (index, (rule, _)) in commands.iter().enumerate() {
             // After a failed client, a correct system has another result.
             if !self.is_muted(rule) && !self.course.world.has_failed_client() {
-                add(
-                    rule,
-                    self.course.check_results(
-                        &commands[index..=index],
-                        run,
-                        crate::run::Purpose::Compare,
-                        within,
-                    ),
-                )?;
+                add(rule, self.course.compare_result(&commands, index, run, within, &[]))?;
             }
         }
         Ok(violations)
