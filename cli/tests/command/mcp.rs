@@ -31,9 +31,14 @@ while read -r line; do
       [ "${id%%,*}" = 1 ] && order='"agent-9-9/'$API_KEY'"'
       result='{"structuredContent":{"order":'$order'}}' ;;
     tells*'"pay"'*) result='{"isError":true,"content":[{"type":"text","text":"'$API_KEY'"}]}' ;;
+    rejects*'"pay"'*) result='{"structuredContent":{"order":'$order',"消息":"参数格式错误"}}' ;;
     mute*'"pay"'*) result='{"content":[]}' ;;
     *'"pay"'*)
+      if [ "$2" = asks ]; then
+        echo '{"jsonrpc":"2.0","id":"a","method":"roots/list"}' && read -r line || exit
+      fi
       case $1$paid in once*"$order"*) ;; *) printf ',%s' "$order" >>paid ;; esac
+      [ "$2" = synced ] && sync paid .
       result='{"structuredContent":{"order":'$order'}}' ;;
     *) result='{}' ;;
   esac
@@ -112,7 +117,7 @@ fn a_pass_needs_a_successful_call_and_a_comparison() {
         folder.path(),
         &command("mute"),
         1,
-        &["not checked", "REQUIRED and never reached: own-answer"],
+        &["not checked", "REQUIRED and never reached: done-once"],
     );
     let output = holdover(
         folder.path(),
@@ -123,6 +128,30 @@ fn a_pass_needs_a_successful_call_and_a_comparison() {
     assert!(
         json(&output)["unheard"].as_array().unwrap().contains(&"done-once: effect of pay".into())
     );
+}
+
+#[test]
+fn a_refusal_in_any_language_is_no_pass() {
+    let parts = ["done-once is not checked", "参数格式错误", "--argument pay.order=VALUE"];
+    expect(with_server().path(), "mcp -- sh shop.sh rejects", 1, &parts);
+}
+
+#[test]
+fn the_result_is_lost_rather_than_a_message_before_the_effect() {
+    for (flaw, code, part) in
+        [("twice", 1, "pay is unsafe to retry"), ("once", 0, "lose-response 1")]
+    {
+        let command = format!("mcp --agents 1 --seeds 1 --no-shrink -- sh shop.sh {flaw} asks");
+        expect(with_server().path(), &command, code, &[part]);
+    }
+}
+
+#[test]
+fn the_first_runs_kill_the_server_and_cut_its_power_at_a_write() {
+    for (storage, code, part) in [("cached", 1, "the write was lost"), ("synced", 0, "kill 1")] {
+        let command = format!("mcp --agents 1 --seeds 2 --no-shrink -- sh shop.sh once {storage}");
+        expect(with_server().path(), &command, code, &[part]);
+    }
 }
 
 #[test]
@@ -139,7 +168,7 @@ fn stray_output_is_reported_unless_it_is_allowed() {
         folder.path(),
         "mcp --allow-stray-output --no-state-check --seeds 1 -- sh shop.sh banner",
         0,
-        &["HOLDS"],
+        &["PARTIAL"],
     );
 }
 

@@ -73,7 +73,7 @@ fn sweep(flags: &str, traits: &str, code: i32, parts: &[&str]) {
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_double_credit_is_found_through_any_kind_of_read() {
-    for traits in ["list", "random-ids", "prose", "getter", "resource"] {
+    for traits in ["list", "random-ids", "prose", "getter", "resource", "http stateless resource"] {
         let parts = ["safe-to-retry", "add_credit is unsafe to retry"];
         replay(traits, "", LOST_RESPONSE, 1, &parts);
         replay(&format!("{traits} keyed"), "", LOST_RESPONSE, 0, &["Unanswered {"]);
@@ -169,10 +169,27 @@ fn a_lost_update_between_processes_is_found() {
 
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
+fn two_agents_also_race_on_a_disk_that_never_fails() {
+    for (locking, code, part) in [("unlocked", 1, "Two agents"), ("locked", 0, "done-once")] {
+        let folder = with_server();
+        let system = format!(
+            "name = 'bank'
+            hosts.server.command = ['/usr/bin/python3', '-S', 'bank.py', 'keyed', 'quick', '{locking}']
+            clients.agent = {{ mcp.stdio = 'server', replicas = 2 }}
+            faults.disk-never-fails = ['server']"
+        );
+        fs::write(folder.path().join("holdover.toml"), system).unwrap();
+        expect(folder.path(), "sweep --seeds 1", code, &[part]);
+    }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_sweep_that_compares_nothing_says_what_to_supply() {
     sweep("", "blind prose", 1, &["nothing can be checked", "--calls FILE"]);
     let parts = ["a new connection does not see the same state", "done-once is not checked"];
-    sweep("--seeds 1", "in-memory", 0, &parts);
+    sweep("--seeds 1", "in-memory", 1, &parts);
+    sweep("--seeds 1 --no-state-check", "in-memory", 0, &["without a failure: own-answer"]);
 }
 
 #[test]

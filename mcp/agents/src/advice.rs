@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use crate::discovery::Listing;
+use crate::link::plain;
 use crate::options::Settings;
 use crate::survey::Survey;
+use crate::tool::Role;
 use crate::words;
 
 const CALLS_FILE: &str = "Give calls that work and a read of the state in a file (--calls FILE), or name a tool that lists the effects (--effects TOOL).";
@@ -35,7 +37,13 @@ pub(crate) fn lines(
     if !invisible.is_empty() {
         lines.push(format!("note: not seen to change the state: {invisible}"));
     }
+    lines.extend(possible_refusals(survey, options, listing));
     lines.extend(refusals(survey, options, listing));
+    for (resource, why) in &survey.unreadable {
+        lines.push(format!(
+            "warning: {resource} is not checked, because it cannot be read: {why:.300}"
+        ));
+    }
     if !survey.per_connection.is_empty() {
         lines.push(format!(
             "warning: not checked, because a new connection does not see the same state: {}. Configure storage that the server's processes share.",
@@ -68,27 +76,45 @@ pub(crate) fn lines(
     lines
 }
 
+/// The arguments that a tool needs and that the user has not fixed.
+fn open_arguments(tool: &str, options: &Settings, listing: &Listing) -> Vec<String> {
+    let Some(tool) = listing.tool(tool) else { return Vec::new() };
+    let fixed = options.arguments_of(tool.name(), tool.schema());
+    let required = tool.schema()["required"].as_array().into_iter().flatten();
+    let names: Vec<_> = required.filter_map(|name| name.as_str()).map(str::to_owned).collect();
+    let all =
+        || tool.schema()["properties"].as_object().into_iter().flat_map(|all| all.keys().cloned());
+    let names = if names.is_empty() { all().collect() } else { names };
+    names.into_iter().filter(|name| !fixed.contains_key(name)).collect()
+}
+
+fn argument_flags(tool: &str, names: &[String]) -> Vec<String> {
+    names.iter().map(|name| format!("--argument {tool}.{name}=VALUE")).collect()
+}
+
+/// A warning for each likely writer that changed nothing. Without `isError`, a refusal in unknown words
+/// looks like a success, so the user has to read the response.
+fn possible_refusals(survey: &Survey, options: &Settings, listing: &Listing) -> Vec<String> {
+    let warning = |tool: &String| {
+        let is_likely = !survey.shows_state() || listing.tool(tool)?.role() == Role::Creator;
+        let flags = argument_flags(tool, &open_arguments(tool, options, listing)).join(" ");
+        let exchange = survey.exchanges.0.iter().find(|one| one.call.tool == *tool)?;
+        let response = plain(&exchange.content).split_whitespace().collect::<Vec<_>>().join(" ");
+        (is_likely && !flags.is_empty()).then(|| format!(
+            "warning: {tool} had no visible effect, and responded: {response:.120}. If that is a refusal, supply its arguments ({flags})."
+        ))
+    };
+    // State that only its own connection sees has another warning.
+    let is_idle = |tool: &&String| survey.per_connection.is_empty() && !survey.changes_state(tool);
+    survey.writers().filter(is_idle).filter_map(warning).collect()
+}
+
 /// A warning for each tool that never succeeded, and the options that would supply its arguments.
 fn refusals(survey: &Survey, options: &Settings, listing: &Listing) -> Vec<String> {
-    let required = |tool: &str| -> Vec<String> {
-        let Some(tool) = listing.tool(tool) else { return Vec::new() };
-        let fixed = options.arguments_of(tool.name(), tool.schema());
-        let names = tool.schema()["required"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .filter_map(|name| name.as_str());
-        let names: Vec<_> = names.map(str::to_owned).collect();
-        let all = || {
-            tool.schema()["properties"].as_object().into_iter().flat_map(|all| all.keys().cloned())
-        };
-        let names = if names.is_empty() { all().collect() } else { names };
-        names.into_iter().filter(|name| !fixed.contains_key(name)).collect()
-    };
+    let required = |tool: &str| open_arguments(tool, options, listing);
     let mut lines = Vec::new();
     for (tool, (_, why)) in &survey.refusals {
-        let flags: Vec<_> =
-            required(tool).iter().map(|name| format!("--argument {tool}.{name}=VALUE")).collect();
+        let flags = argument_flags(tool, &required(tool));
         let supply = match (why.contains("timeout"), flags.is_empty()) {
             (true, _) => "Raise --timeout, or leave".into(),
             (false, true) => "Leave".into(),

@@ -294,6 +294,13 @@ impl Workload {
         [true, false].into_iter().filter(|_| self.checks_effects()).filter_map(repeated).collect()
     }
 
+    /// Whether a tool changed the state or, if no read shows any, does not look like a reader.
+    #[doc(hidden)]
+    pub fn may_write(&self, tool: &str) -> bool {
+        let survey = &self.survey;
+        survey.changes_state(tool) || !survey.shows_state() && !survey.only_reads(tool)
+    }
+
     /// Validates calls that were shrunk, mutated or edited.
     ///
     /// # Errors
@@ -380,9 +387,16 @@ impl Workload {
         failure.chain(lines).collect()
     }
 
-    /// Whether the survey has shown that no rule of the agents can compare anything.
+    /// Whether the survey has shown that the agents' rules cannot pass.
     pub fn checks_nothing(&self) -> bool {
-        self.survey_failure.is_none() && !self.survey.has_echo && !self.checks_effects()
+        let has_enough = self.checks_effects() || self.survey.has_echo && !self.needs_effect();
+        self.survey_failure.is_none() && !has_enough
+    }
+
+    /// Whether a pass needs a compared effect, which is so unless the state check is off.
+    #[doc(hidden)]
+    pub fn needs_effect(&self) -> bool {
+        self.options.survey.checks_state || self.checks_effects()
     }
 
     /// Each tool that refused its fault-free call, with its error message.
@@ -519,9 +533,11 @@ impl Workload {
 
     /// The situations in which `own-answer` and `done-once` have something to compare.
     pub fn rule_situations(self: &Arc<Self>) -> [Situation; 2] {
-        let effects = if self.references.is_some() {
+        let effects = if self.needs_effect() && !self.has_effect_source()
+            || self.references.is_some()
+        {
             let survey = Arc::clone(&self.survey);
-            let meaning = "A call that changes the state succeeds.";
+            let meaning = "A call that was seen to change the state succeeds.";
             success(DONE_ONCE, meaning, move |tool| survey.changes_state(tool))
         } else {
             self.exercises(DONE_ONCE, "A successful call's effects are listed.", Self::done_once)

@@ -87,7 +87,8 @@ def execute(name, arguments):
         raise ConnectionError("the mail server is unreachable")
     if arguments.get("source") == "cheque":
         raise PermissionError("cheques are no longer accepted")
-    time.sleep(0.05)
+    if "quick" not in TRAITS:
+        time.sleep(0.05)
     if name == "create_account":
         owner = arguments["owner"]
         account = next((one for one in accounts if one["owner"] == owner), None)
@@ -139,6 +140,8 @@ def respond(request):
     response = {"jsonrpc": "2.0", "id": request["id"]}
     if method == "initialize":
         return response | {"result": {"protocolVersion": "2025-11-25"}}
+    if method == "server/discover" and "stateless" in TRAITS:
+        return response | {"result": {"supportedVersions": ["2026-07-28"]}}
     if method == "tools/list":
         return response | {"result": {"tools": TOOLS}}
     if method == "tools/call":
@@ -165,6 +168,10 @@ def serve_http():
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self):
             request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+            uri = request.get("params", {}).get("uri")
+            if uri and "stateless" in TRAITS and self.headers["Mcp-Name"] != uri:
+                self.send_error(400)
+                return
             body = json.dumps(respond(request)).encode() if "id" in request else b""
             self.send_response(200 if body else 202)
             self.send_header("Content-Type", "application/json")

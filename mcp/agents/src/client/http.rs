@@ -66,7 +66,8 @@ impl Channel {
         if self.version.as_deref() == Some(STATELESS_VERSION) {
             let params = &message["params"];
             head = with_header(head, "mcp-method", &message["method"]);
-            head = with_header(head, "mcp-name", params.get("taskId").unwrap_or(&params["name"]));
+            let name = ["taskId", "name", "uri"].iter().find_map(|key| params.get(key));
+            head = with_header(head, "mcp-name", name.unwrap_or(&Value::Null));
             head = with_argument_headers(head, &self.input_schema, &params["arguments"]);
         }
         let exchange = exchange(self.address.clone(), head, message.to_string());

@@ -51,6 +51,8 @@ pub(crate) struct Survey {
     pub(crate) usages: Vec<Usage>,
     /// The error message of each tool that never succeeded.
     pub(crate) refusals: BTreeMap<String, (Role, String)>,
+    /// The error of each resource without variables whose latest read failed.
+    pub(crate) unreadable: BTreeMap<String, String>,
     /// The calls with which each agent starts.
     pub(crate) setup: Vec<Call>,
     /// The reads that need no value from a call.

@@ -1,15 +1,18 @@
 //! A client with the `mcp` key: simulated agents that call a server's tools.
 
+mod call_faults;
+
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use holdover::events::text::one_line;
-use holdover::fault::{Fault, PlannedFault, Trigger};
+use holdover::plan::Plan;
 use holdover::proptest::strategy::{BoxedStrategy, Strategy as _};
 use holdover::rule::Rules;
 use holdover::situation::Situation;
-use holdover::system::Boots;
+use holdover::system::{AnySystem, Boots};
 use holdover::world::World;
 use holdover_mcp_agents::{
     Call, EffectSource, Fields, Listing, OnTimeout, Options, SurveyOptions, Transport, Workload,
@@ -20,6 +23,7 @@ use super::hosts::Group;
 use super::names::HostNames;
 use super::schema::{Command, Host, Limits, Mcp, SystemFile, ToolCall};
 use super::secrets::{Variables, change_strings};
+use call_faults::{ObservedCall, observe};
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -128,15 +132,29 @@ impl Agents {
         Some(change_arguments(calls, &|text| self.variables.conceal(text)))
     }
 
-    /// Workloads that probably fail, each with the lost response that makes the agent retry.
-    pub(super) fn unsafe_retries(&self) -> impl Iterator<Item = (Vec<Vec<Call>>, PlannedFault)> {
-        self.workload.unsafe_retries().into_iter().map(|calls| {
-            let (from, to) = (self.hosts[0].clone(), self.servers[0].clone());
-            let trigger =
-                Trigger::Event { kind: "sent".into(), nth: calls.len() as u64, host: None };
-            let calls = change_arguments(vec![calls], &|text| self.variables.conceal(text));
-            (calls, PlannedFault { trigger, fault: Fault::LoseResponse { from, to } })
-        })
+    /// The plans that precede the core faults: retries that probably fail, and then faults around a call
+    /// to each writing tool. `quiet` makes the fault-free plan of some calls.
+    pub(super) fn first_plans(
+        &self,
+        system: &AnySystem,
+        quiet: impl Fn(Vec<Vec<Call>>) -> Plan,
+    ) -> Vec<Plan> {
+        let with = |plan: &Plan, fault| Plan { faults: vec![fault], ..plan.clone() };
+        let retries = self.workload.unsafe_retries().into_iter().filter_map(|calls| {
+            let plan = quiet(change_arguments(vec![calls], &|text| self.variables.conceal(text)));
+            Some(with(&plan, observe(system, &plan).last()?.lost_result()))
+        });
+        let (tour, mut seen) = (quiet(self.simplest()), BTreeSet::new());
+        let mut writes = observe(system, &tour);
+        writes.retain(|call| self.workload.may_write(&call.tool) && seen.insert(call.tool.clone()));
+        let faults = (writes.iter().filter(|call| call.has_interim_packet()))
+            .map(ObservedCall::lost_result)
+            .chain(writes.iter().map(ObservedCall::kill_before_result))
+            .chain(writes.iter().map(ObservedCall::power_loss_after_result))
+            .chain(writes.iter().flat_map(ObservedCall::lost_requests));
+        let mut plans: Vec<_> = retries.chain(faults.map(|fault| with(&tour, fault))).collect();
+        plans.dedup();
+        plans
     }
 
     pub(super) fn rules(&self, calls: &[Vec<Call>], is_surveyed: bool) -> Rules {
@@ -168,13 +186,15 @@ impl Agents {
         );
     }
 
-    /// The coverage goals. A sweep in which no rule compared anything does not pass.
+    /// The coverage goals. An echo alone is no pass, because a refusal may repeat its arguments too.
     pub(super) fn situations(&self, has_other_rules: bool) -> Vec<Situation> {
         let [answers, effects] = self.workload.rule_situations();
-        let rules = match (self.workload.checks_effects(), has_other_rules) {
-            (true, _) => [answers, effects.required()],
-            (false, false) => [answers.required(), effects],
-            (false, true) => [answers, effects],
+        let rules = if has_other_rules && !self.workload.checks_effects() {
+            [answers, effects]
+        } else if self.workload.needs_effect() {
+            [answers, effects.required()]
+        } else {
+            [answers.required(), effects]
         };
         self.workload.situations().into_iter().chain(rules).collect()
     }

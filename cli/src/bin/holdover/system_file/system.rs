@@ -122,14 +122,15 @@ impl ProgramSystem {
         Some((Work { calls: agents.concurrent()?, ..self.work.clone() }, &agents.servers))
     }
 
-    /// Variations of the fault-free plan that probably fail, according to the survey of the tools.
+    /// Variations of the fault-free plan that run first, according to the survey of the tools.
     pub(super) fn suspects(&self, quiet: &Plan) -> Vec<Plan> {
-        let plan = |(calls, fault)| Plan {
+        let Some(agents) = &self.agents else { return Vec::new() };
+        // Commands run after the calls, and each comparison would need further runs.
+        let observed = Self { command_rules: Arc::default(), ..self.clone() };
+        agents.first_plans(&observed.into(), |calls| Plan {
             work: serde_json::json!(Work { calls, ..self.work.clone() }),
-            faults: vec![fault],
             ..quiet.clone()
-        };
-        self.agents.iter().flat_map(Agents::unsafe_retries).map(plan).collect()
+        })
     }
 
     fn has_own_rules(&self) -> bool {

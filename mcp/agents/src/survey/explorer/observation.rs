@@ -11,7 +11,7 @@ use crate::link::{Exchange, Link, plain};
 use crate::placeholder::CallId;
 use crate::response::Response;
 use crate::session::RequestError;
-use crate::snapshot::Snapshot;
+use crate::snapshot::{RESOURCE, Snapshot};
 use crate::survey::findings::Repeat;
 use crate::survey::guess::Offer;
 use crate::tool::Role;
@@ -134,9 +134,8 @@ impl Explorer {
                 self.survey.has_irregular_effects |=
                     !is_one_effect(&exchange.call, before.as_ref(), &after);
             }
-            if after.has_failed && Link::all_in(&planned).is_empty() {
-                *self.failures.entry(sent.tool.clone()).or_default() +=
-                    usize::from(self.survey.shows_state());
+            if Link::all_in(&planned).is_empty() {
+                self.note_global_read(&sent.tool, &after);
             }
             let is_change = match &before {
                 // A reader of another type of record refuses the new one.
@@ -167,6 +166,18 @@ impl Explorer {
             }
         }
         Ok((exchange, changes))
+    }
+
+    fn note_global_read(&mut self, reader: &str, result: &Snapshot) {
+        if !result.has_failed {
+            self.survey.unreadable.remove(reader);
+            return;
+        }
+        *self.failures.entry(reader.into()).or_default() += usize::from(self.survey.shows_state());
+        // A tool's refusals are reported when it is tried.
+        if reader.starts_with(RESOURCE) && !reader.contains('{') {
+            self.survey.unreadable.insert(reader.into(), result.text.clone());
+        }
     }
 
     /// Compares two results of a read, apart from the tokens that a third one changes again.
