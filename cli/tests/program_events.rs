@@ -6,7 +6,7 @@ use holdover::events::design::guarantee::Guarantee;
 use holdover::events::invariant::InvariantId;
 use holdover::fault::{Fault, PlannedFault, Trigger};
 use holdover::plan::Plan;
-use holdover::process::{Mapping, Program};
+use holdover::process::{EventPattern, Mapping, Program};
 use holdover::rule::{Invariants, Rule, Rules, fields_of, holds};
 use holdover::run::{Finding, Run};
 use serde_json::json;
@@ -63,6 +63,15 @@ fn a_rule_receives_events_that_are_printed_as_maps() {
     ] {
         assert_eq!(finding(&[&template.replace('$', "-5")], positive), "positive: -5");
         assert_eq!(finding(&[&template.replace('$', "5")], positive), "");
+    }
+}
+
+#[test]
+fn a_rule_receives_the_numbers_that_a_pattern_captures() {
+    let pattern = EventPattern::new("charged", r"Charged (?<cents>-?\d+) cents").unwrap();
+    for (line, expected) in [("Charged 5 cents", None), ("Charged -5 cents", Some("positive"))] {
+        let run = run(printing(&[line]).event_pattern(pattern.clone()), positive, Vec::new());
+        assert_eq!(run.finding.as_ref().map(Finding::class), expected);
     }
 }
 

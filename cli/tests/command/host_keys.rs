@@ -179,3 +179,17 @@ fn bad_values_are_refused_at_their_line() {
         is_refused(folder.path(), &["sweep"], &["holdover.toml:6: ", expected]);
     }
 }
+
+#[test]
+fn the_command_of_a_rule_has_the_keys_of_a_host() {
+    let system = "clients.till.command = ['echo', 'event=done']
+        [[rules]]
+        name = 'consistent'
+        command = ['sh', '-c', 'echo got $0; grep -q $LICENCE expected', '${LICENCE}']
+        env-file = 'variables'\nsecrets = 'LICENCE'\nexpand = true\ncwd = 'app'";
+    for (expected, code) in [("hunter2", 0), ("other", 1)] {
+        let folder =
+            project(system, &[("variables", "LICENCE=hunter2"), ("app/expected", expected)]);
+        assert_has(&output(folder.path(), "run", code), "got <env:LICENCE>");
+    }
+}

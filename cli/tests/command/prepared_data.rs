@@ -199,3 +199,25 @@ fn a_preparation_that_cannot_work_is_refused() {
         is_refused(folder.path(), &["sweep"], &["holdover.toml:5: ", expected]);
     }
 }
+
+#[test]
+fn a_preparation_waits_for_a_migration_and_explains_its_failures() {
+    for (migration_s, seeding_s, expected) in [
+        (40, 0, "If fill, seed wrote that file"),
+        (999, 0, "the preparation failed on app: cannot start `sh`"),
+        (0, 999, "the preparation failed on seed: it had not finished"),
+    ] {
+        let system = format!(
+            "hosts.db = {{ command = ['sleep', 'infinity'], volumes = '/data' }}
+            clients.seed = {{ command = ['sh', '-c', 'sleep {seeding_s} >token'], after = 'app', prepare = true }}
+            clients.fill = {{ command = ['true'], after = 'seed', prepare = true }}
+            clients.till = {{ command = ['cat', 'token'], after = 'app' }}
+            [hosts.app]
+            command = ['sh', '-c', '[ -e /data/v1 ] || sleep {migration_s} >/data/v1; echo up; exec sleep infinity']
+            volumes = '/data'\nafter = 'db'\nready.line = 'up'"
+        );
+        let report = failure(project(&system, &[]).path(), folder().path(), 99);
+        assert_has(&report, expected);
+        assert!(!report.contains("cannot start `sleep`"), "{report}");
+    }
+}

@@ -41,7 +41,11 @@ mod mapping;
 mod names;
 mod node;
 mod problem;
+#[doc(hidden)]
+pub mod prose;
 mod record;
+#[doc(hidden)]
+pub mod remnant;
 mod resemblance;
 mod survey;
 mod table;

@@ -162,6 +162,12 @@ impl<'a> Record<'a> {
         Some(fields)
     }
 
+    /// Returns the texts under the keys that loggers use for a message.
+    pub(crate) fn messages(&self) -> impl Iterator<Item = &'a str> {
+        let messages = self.members().filter(|one| matches!(one.role, Role::Message | Role::Event));
+        messages.filter_map(|member| member.value.text())
+    }
+
     pub(crate) fn class(&self) -> Class {
         self.class
     }

@@ -38,6 +38,9 @@ const TAIL_LINE_CHARS: usize = 300;
 /// A server that fails this often in a row before any fault is broken, not unlucky.
 const FAILED_EXITS_MAX: u32 = 3;
 
+/// The ways in which runtimes report `ENOENT`, in lower case.
+const MISSING_FILE: [&str; 3] = ["no such file", "nosuchfile", "enoent"];
+
 #[allow(clippy::struct_excessive_bools, reason = "they are independent facts")]
 struct ProgramHost {
     name: String,
@@ -125,7 +128,8 @@ impl Guest for ProgramHost {
         if self.program.next_arguments.is_some() {
             kernel.show(&Upgradable);
         }
-        self.events = self.program.mapping.as_ref().map(EventReader::new);
+        let reader = |mapping| EventReader::new(kernel, mapping, &self.program.own_events);
+        self.events = self.program.mapping.as_ref().map(reader);
         let start = |supervisor: &mut Supervisor, images| Ok(supervisor.start(kernel, images)?);
         if let Err(reason) = self.power_on(kernel, start) {
             self.fail(kernel, Failure::cannot_start(reason));
@@ -369,17 +373,33 @@ impl ProgramHost {
                 return self.fail(kernel, Failure::new("host-succeeds", explanation));
             }
         }
-        kernel.exit(code, &self.last_output());
+        kernel.exit(code, &self.failure_details(kernel));
+    }
+
+    /// The last output, and the likely cause if that reports a missing file.
+    fn failure_details(&self, kernel: &Kernel) -> String {
+        let (output, clients) = (self.last_output(), self.program.preparing_clients.join(", "));
+        let misses_file = MISSING_FILE.iter().any(|phrase| output.to_lowercase().contains(phrase));
+        if clients.is_empty() || !misses_file || kernel.has_injected_faults() {
+            return output;
+        }
+        format!(
+            "{output}\nIf {clients} wrote that file: each client has its own disk, and `prepare` keeps \
+             only the data of hosts. Store the value in a database, or give both a fixed one in `env`"
+        )
     }
 
     fn fail(&mut self, kernel: &Kernel, failure: Failure) {
         let (rule, mut explanation) = (failure.rule, failure.explain(self.program.is_from_file));
-        if rule == Failure::STARTS {
+        // A preparation may have failed on another host, which its error names.
+        if rule == Failure::STARTS
+            && (self.data_error.is_none() || self.program.preparation.is_none())
+        {
             explanation =
                 format!("cannot start `{}`: {explanation}", self.program.arguments[0].display());
         }
         self.has_failed = true;
-        kernel.fail(rule, explanation + &self.last_output());
+        kernel.fail(rule, explanation + &self.failure_details(kernel));
     }
 }
 

@@ -13,6 +13,7 @@ use holdover_logs::Mapping;
 
 use crate::container::{Container, Overrides};
 use crate::data::{Data, VolumeSource};
+use crate::events::{EventPattern, OwnEvents};
 use crate::export::Export;
 use crate::fingerprint::{self, Hash};
 use crate::inputs::Inputs;
@@ -70,6 +71,9 @@ pub struct Program {
     pub(crate) limits: Limits,
     /// `None` if the output holds no events.
     pub(crate) mapping: Option<Arc<Mapping>>,
+    pub(crate) own_events: OwnEvents,
+    /// The clients that ran in a preparation, and whose files a user may expect to find.
+    pub(crate) preparing_clients: Vec<String>,
     pub(crate) is_from_file: bool,
 }
 
@@ -153,6 +157,8 @@ impl Program {
             stop_signal: libc::SIGTERM,
             limits: Limits::default(),
             mapping: Some(Arc::default()),
+            own_events: OwnEvents::default(),
+            preparing_clients: Vec::new(),
             is_from_file: false,
         }
     }
@@ -284,6 +290,28 @@ impl Program {
     /// receive a built-in event as such, and any other through `Rule::on_event`.
     pub fn mapping(self, mapping: Mapping) -> Self {
         Self { mapping: Some(Arc::new(mapping)), ..self }
+    }
+
+    /// Also turns the lines of standard output and standard error that match `pattern` into events.
+    pub fn event_pattern(mut self, pattern: EventPattern) -> Self {
+        self.own_events.patterns.push(pattern);
+        self
+    }
+
+    /// Names all of the program's own events that rules use.
+    ///
+    /// By default, any line that looks like an event but cannot be read fails the run. With this, such a
+    /// line is skipped if it is neither one of these events nor a built-in one.
+    pub fn checked_events(mut self, names: impl IntoIterator<Item: Into<String>>) -> Self {
+        let checked = self.own_events.checked.get_or_insert_default();
+        checked.extend(names.into_iter().map(Into::into));
+        self
+    }
+
+    /// Makes a finding about a missing file explain that those of a preparation's `clients` are not kept.
+    #[doc(hidden)]
+    pub fn after_preparing_clients(self, clients: Vec<String>) -> Self {
+        Self { preparing_clients: clients, ..self }
     }
 
     /// Reads no events from the output. Use it for a server that quotes its clients' data in its log.

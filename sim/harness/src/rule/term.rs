@@ -66,6 +66,11 @@ impl Term {
         self.closest = found.min(self.closest.clone());
     }
 
+    /// Whether two words differ by an evident typing error.
+    pub fn is_misspelling(one: &str, other: &str) -> bool {
+        is_misspelling(one, other)
+    }
+
     /// Returns the rule, the term as `field=value`, and the closest value, in the form for reports.
     pub(crate) fn into_masked(mut self, secrets: &Secrets) -> (String, String, Closest) {
         let shown = |text: &str| format!("{:.CHARS_MAX$}", secrets.mask(text));

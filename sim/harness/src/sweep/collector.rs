@@ -13,6 +13,7 @@ use super::counts::Counts;
 use super::digests::RunDigests;
 use super::outcome::first_of_each_finding;
 use super::records::DivergenceRecord;
+use super::remarks::Remarks;
 use super::strikes::InjectedFaults;
 use super::{Divergence, EndsAt, Failure, Outcome, Progress, Strikes, Sweep, Tally};
 use crate::plan::Plan;
@@ -34,6 +35,7 @@ pub(super) struct Summary {
     /// The indices of the situations reached.
     reached: Vec<usize>,
     activity: Activity,
+    remarks: Remarks,
     feedback: Feedback,
     divergence: Option<Divergence>,
     /// A sentence for the report of the divergence.
@@ -63,6 +65,7 @@ impl Summary {
             finding,
             reached,
             activity,
+            remarks: Remarks::default(),
             feedback: Feedback::default(),
             divergence,
             advice: None,
@@ -76,6 +79,10 @@ impl Summary {
 
     pub(super) fn with_feedback(self, feedback: Feedback) -> Self {
         Self { feedback, ..self }
+    }
+
+    pub(super) fn with_remarks(self, remarks: Remarks) -> Self {
+        Self { remarks, ..self }
     }
 
     /// Marks a run whose finding did not recur.
@@ -261,6 +268,7 @@ impl Collector {
         activity.core_results.extend(core_fault.map(|index| (index, finding.is_some())));
         activity.follow_ups = feedback.is_follow_up.into();
         counts.situations.add_activity(activity);
+        counts.situations.remarks.add(summary.remarks);
         self.digests.update(digest);
         if let Some(digests) = run_digests {
             digests.push(digest);

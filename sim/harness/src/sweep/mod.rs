@@ -32,6 +32,7 @@ mod into_sweep;
 mod once;
 mod outcome;
 pub(crate) mod records;
+mod remarks;
 pub(crate) mod results;
 mod retime;
 mod round;

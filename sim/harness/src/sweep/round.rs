@@ -6,6 +6,7 @@ use std::sync::{Arc, mpsc};
 use std::thread;
 
 use super::collector::{Collector, Summary};
+use super::remarks::RemarkWatch;
 use super::{Divergence, Sweep, divergence};
 use crate::plan::Plan;
 use crate::run::Finding;
@@ -134,11 +135,13 @@ impl Shared {
 
     fn run(&self, number: u64, origin: Origin, plan: Plan, busy: &Busy<u64>) -> Summary {
         let sweep = &self.sweep;
+        let remarks = RemarkWatch::default();
         let run = |system: &AnySystem| {
             let mut recording = None;
             let (run, reached, activity) = sweep.run_plan(system, &plan, |world| {
                 busy.begin(number, world.pulse());
                 recording = self.search.observe(world);
+                remarks.attach(world);
             });
             (run, reached, activity, recording)
         };
@@ -162,5 +165,6 @@ impl Shared {
         Summary::new(origin, plan, run, (reached, activity), divergence)
             .with_feedback(feedback)
             .with_advice(advice)
+            .with_remarks(remarks.finish())
     }
 }

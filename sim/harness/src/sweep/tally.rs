@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::remarks::Remarks;
 use crate::run::Activity;
 use crate::search::Origin;
 use crate::situation::Situation;
@@ -30,6 +31,8 @@ pub struct Tally {
     /// The remaining coverage, because `Outcome` cannot gain a field. Older shards did not record it.
     #[serde(default)]
     activity: Option<Activity>,
+    #[serde(default)]
+    pub(super) remarks: Remarks,
 }
 
 impl Tally {
@@ -41,6 +44,7 @@ impl Tally {
             occurrences: situations.iter().map(|one| one.is_counted.then_some(0)).collect(),
             first_runs: vec![None; situations.len()],
             activity: Some(Activity::default()),
+            remarks: Remarks::default(),
         }
     }
 
@@ -85,6 +89,7 @@ impl Tally {
     /// Adds another shard's coverage of the same situations.
     pub(super) fn add(&mut self, other: &Self) {
         self.add_activity(other.activity.clone().unwrap_or_default());
+        self.remarks.add(other.remarks.clone());
         for (total, more) in self.occurrences.iter_mut().zip(&other.occurrences) {
             *total = total.map(|total| total + more.unwrap_or(0));
         }

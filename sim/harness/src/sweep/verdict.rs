@@ -235,6 +235,7 @@ impl Results {
         if self.decides_coverage() {
             warnings.extend(self.terms().filter_map(absent_term));
             warnings.extend(self.silent_hosts());
+            warnings.extend(self.counts.situations.remarks.warnings());
         }
         for replay in &self.corpus {
             let stale = replay.examination.as_ref().filter(|one| one.status == PlanStatus::Stale);

@@ -85,7 +85,7 @@ impl Lines {
     }
 
     /// Returns whether a line is quoted source code, and notes whether it announces some.
-    fn is_source(&mut self, line: &str) -> bool {
+    pub(crate) fn is_source(&mut self, line: &str) -> bool {
         let is_source = match self.source {
             Source::None => false,
             Source::Indented => line.starts_with("  "),

@@ -57,7 +57,7 @@ impl Job<'_> {
                 world
                     .plan(PlannedFault { trigger: Trigger::After { at_us: None }, fault })
                     .expect("the host exists");
-                run_clients(world, duration)
+                run_clients(world, duration, |_| Vec::new()).map_err(|failed| failed.reason)
             }))
         })
     }
@@ -134,14 +134,44 @@ pub(super) fn in_new_world<T: Send>(
         .unwrap_or_else(|panic| panic::resume_unwind(panic))
 }
 
-pub(super) fn run_clients(world: &mut World, duration: Duration) -> Result<(), String> {
-    match (world.run_until_clients_end(duration), world.busy_clients().first()) {
-        (RunEnd::Broken { explanation, .. }, _) => Err(explanation),
-        (_, None) => Ok(()),
-        (_, Some(host)) => Err(format!(
-            "it had not finished after {} simulated seconds{}",
-            world.now().as_secs(),
-            world.last_output(host)
-        )),
+/// The host on which a job or a preparation failed.
+pub(super) struct Failed {
+    pub(super) host: String,
+    pub(super) reason: String,
+}
+
+impl Failed {
+    pub(super) fn check(end: RunEnd) -> Result<(), Self> {
+        match end {
+            RunEnd::Broken { host, explanation, .. } => Err(Self { host, reason: explanation }),
+            _ => Ok(()),
+        }
     }
+
+    /// Words the failure of a preparation for a host that needs its result.
+    pub(super) fn explain(self) -> String {
+        format!(
+            "its data is missing, because the preparation failed on {}: {}",
+            self.host, self.reason
+        )
+    }
+}
+
+/// `awaited` returns the hosts for which a client waits.
+pub(super) fn run_clients(
+    world: &mut World,
+    duration: Duration,
+    awaited: impl Fn(&str) -> Vec<String>,
+) -> Result<(), Failed> {
+    Failed::check(world.run_until_clients_end(duration))?;
+    let busy = world.busy_clients();
+    // The others have not started yet.
+    let is_running = |name: &&String| awaited(name).iter().all(|other| !busy.contains(other));
+    let Some(first) = busy.iter().find(is_running).or(busy.first()) else { return Ok(()) };
+    let reason = format!(
+        "it had not finished after {} simulated seconds; to allow more, raise the limit `startup`{}",
+        world.now().as_secs(),
+        world.last_output(first)
+    );
+    Err(Failed { host: first.clone(), reason })
 }

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use holdover_engine::fault::{FOR_EVER_US, Fault, PlannedFault, Trigger};
-use holdover_engine::world::{RestartPolicy, RunEnd, World, nanoseconds};
+use holdover_engine::world::{RestartPolicy, World, nanoseconds};
 
-use super::job;
+use super::job::{self, Failed};
 use crate::export::Export;
 use crate::program::Program;
 
@@ -15,6 +15,9 @@ const SETTLE_FOR: Duration = Duration::from_secs(20);
 
 /// In simulated time.
 pub(super) const STOP_WITHIN: Duration = Duration::from_secs(300);
+
+/// The least time for the clients after a host has used up its own. Most of `STOP_WITHIN` is spare.
+const CLIENTS_WITHIN: Duration = Duration::from_secs(120);
 
 /// Clients, such as migrations, that run once without faults before all runs.
 ///
@@ -71,9 +74,14 @@ impl Preparation {
         world: &mut World,
         members: Vec<Member>,
         duration: Duration,
-    ) -> Result<(), String> {
+    ) -> Result<(), Failed> {
         let mut exports = Vec::new();
-        for Member { name, program, is_client } in members {
+        let has_clients = members.iter().any(|member| member.is_client);
+        for Member { name, mut program, is_client } in members {
+            if has_clients {
+                // Many servers migrate their database when they first start.
+                program.limits.startup = job::duration_max(&program);
+            }
             exports.extend(
                 program.export.as_ref().map(|export| (name.clone(), export.real_target.clone())),
             );
@@ -86,6 +94,10 @@ impl Preparation {
         for (name, hosts) in &self.aliases {
             world.alias(name, hosts);
         }
+        let awaited = |name: &str| {
+            let own = self.members.iter().filter(|member| member.name == name);
+            own.flat_map(|member| member.program.after.clone()).collect()
+        };
         if let [Member { name, is_client: false, program }] = &self.members[..]
             && program.container.is_some()
         {
@@ -94,16 +106,17 @@ impl Preparation {
             let waiter = format!("{name}-waiter");
             world.client(&waiter, || async {});
             world.start_after(&waiter, name);
-            job::run_clients(world, duration)?;
-            if let RunEnd::Broken { explanation, .. } = world.run_for(SETTLE_FOR) {
-                return Err(explanation);
-            }
+            job::run_clients(world, duration, awaited)?;
+            Failed::check(world.run_for(SETTLE_FOR))?;
             // A member of a cluster could have founded one of its own.
             if world.has_missed_name() {
-                return Err("it has looked for another host".into());
+                return Err(Failed {
+                    host: name.clone(),
+                    reason: "it has looked for another host".into(),
+                });
             }
         } else {
-            job::run_clients(world, duration)?;
+            job::run_clients(world, duration + CLIENTS_WITHIN, awaited)?;
         }
         let trigger = Trigger::At { at_us: nanoseconds(world.now()) / 1_000 + 1 };
         for (host, _) in &exports {
@@ -113,15 +126,13 @@ impl Preparation {
             world.plan(PlannedFault { trigger, fault }).expect("the host exists");
         }
         let running = || exports.iter().find(|(_, target)| !Export::volume_in(target, 0).exists());
-        match (world.run_until_true(world.now() + STOP_WITHIN, |_| running().is_none()), running())
-        {
-            (RunEnd::Broken { explanation, .. }, _) => Err(explanation),
-            (_, None) => Ok(()),
-            (_, Some((host, _))) => Err(format!(
-                "{host} did not exit within {} simulated seconds of its stop signal{}",
-                STOP_WITHIN.as_secs(),
-                world.last_output(host)
-            )),
-        }
+        Failed::check(world.run_until_true(world.now() + STOP_WITHIN, |_| running().is_none()))?;
+        let Some((host, _)) = running() else { return Ok(()) };
+        let reason = format!(
+            "it did not exit within {} simulated seconds of its stop signal{}",
+            STOP_WITHIN.as_secs(),
+            world.last_output(host)
+        );
+        Err(Failed { host: host.clone(), reason })
     }
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use holdover_engine::world::{START_TIMES_UNIX_S, nanoseconds};
 
-use super::job::{self, Job};
+use super::job::{self, Failed, Job};
 use super::preparation::{Member, Preparation, STOP_WITHIN};
 use crate::data::{PreparedVolumes, VolumeSource};
 use crate::program::{Program, Readiness};
@@ -89,7 +89,7 @@ impl VolumeSource for Preparation {
             .max(Duration::from_secs(START_TIMES_UNIX_S.start));
         let (mut members, mut descriptions) = (self.members.clone(), Vec::new());
         for Member { name, program, is_client } in &mut members {
-            let locate = |reason| format!("the preparation failed on {name}: {reason}");
+            let locate = |reason| Failed { host: name.clone(), reason }.explain();
             let filled = fill_volumes(program, name, nanoseconds(begin)).map_err(locate)?;
             *program = job::with_private_temporary_files(filled);
             descriptions.push((name.clone(), *is_client, job::describe(program).map_err(locate)?));
@@ -103,9 +103,10 @@ impl VolumeSource for Preparation {
                 *program = job::exporting(program.clone(), target, UNIX_EPOCH + end, inputs);
                 program.export.take_if(|export| *is_client || export.sources.is_empty());
             }
-            Ok(job::in_new_world(UNIX_EPOCH + begin, |world| self.run(world, members, duration)))
-        });
-        let entry = entry.map_err(|reason| format!("the preparation failed: {reason}"))?;
+            let result =
+                job::in_new_world(UNIX_EPOCH + begin, |world| self.run(world, members, duration));
+            Ok(result.map_err(Failed::explain))
+        })?;
         job::import(&mut program, &entry.directory.join(own.to_string()));
         let owners = program.container.map(|own| own.volume_owners).unwrap_or_default();
         Ok(PreparedVolumes { volumes: program.volumes, owners, contents: entry.contents })

@@ -123,7 +123,8 @@ impl Baseline {
         let kinds: BTreeSet<_> =
             self.first.run.records.iter().map(|record| record.event.kind().to_string()).collect();
         let printed = if kinds.is_empty() {
-            "none; an event is a JSON line with an \"event\" key".into()
+            "none; an event is a JSON line with an \"event\" key, or matches an [[events]] pattern"
+                .into()
         } else {
             Vec::from_iter(kinds).join(", ")
         };

@@ -76,6 +76,9 @@ pub(super) fn describe_syntax(file: &Path, text: &str, error: &toml::de::Error) 
     {
         message += "; the line contains a no-break space";
     }
+    if text.get(..offset).is_some_and(|before| before.ends_with('\\')) {
+        message += "; a backslash is literal in single quotes";
+    }
     locate(file, text, offset, &message)
 }
 

@@ -268,7 +268,7 @@ fn ready_on(program: Program, ready: &Ready) -> Result<Program, Invalid> {
 }
 
 /// Finds now what `expand` would reject at each start.
-fn check_references(program: &Program, name: &str, host: &Host) -> Result<(), Invalid> {
+pub(super) fn check_references(program: &Program, name: &str, host: &Host) -> Result<(), Invalid> {
     let Err(error) = program.clone().expanded(name) else { return Ok(()) };
     let (key, problem) = (error.key, error.message);
     Err(match error.variable {

@@ -7,6 +7,7 @@ mod compose;
 mod env_file;
 mod error;
 mod event_rule;
+mod events;
 mod fault_name;
 mod faults;
 mod hosts;

@@ -15,6 +15,7 @@ pub(super) fn apply(
     names: &HostNames,
     groups: &mut Vec<Group>,
 ) -> Result<(), Invalid> {
+    super::events::apply(file, groups)?;
     let mut members = BTreeSet::new();
     for (section, name, host) in file.host_tables().filter(|(.., host)| host.prepare) {
         let needed = needed_by(file, names, name, host)
@@ -33,6 +34,11 @@ pub(super) fn apply(
         preparation = aliases.fold(preparation, |all, alias| all.alias(alias, replicas));
     }
     groups.retain(|group| !is_preparing(file, &group.name));
+    let clients: Vec<_> =
+        file.clients.keys().filter(|name| is_preparing(file, name)).cloned().collect();
+    for group in groups.iter_mut() {
+        group.program = group.program.clone().after_preparing_clients(clients.clone());
+    }
     for group in groups.iter_mut().filter(|group| members.contains(&*group.name)) {
         group.program = group.program.clone().prepared_by(preparation.clone());
     }

@@ -9,8 +9,8 @@ use holdover::run::Finding;
 
 use super::error::Invalid;
 use super::event_rule::{EventRule, Form};
-use super::hosts::Context;
-use super::schema::{Eventually, Host, Log, Never, Rule, Tracked, Unique};
+use super::hosts::{Context, check_references};
+use super::schema::{Eventually, Limits, Log, Never, Rule, Tracked, Unique};
 use super::selector::Selector;
 
 /// Each command runs on a host of its own.
@@ -114,6 +114,12 @@ fn event_rule(rule: &Rule, mapping: &mut Mapping) -> Result<Option<EventRule>, I
     }
     let command_keys = [
         ("env", !rule.env.is_empty()),
+        ("env-file", rule.env_file.is_some()),
+        ("secrets", !rule.secrets.is_empty()),
+        ("expand", rule.expand),
+        ("cwd", rule.cwd.is_some()),
+        ("forward", !rule.forward.is_empty()),
+        ("limits", rule.limits != Limits::default()),
         ("image", rule.image.is_some()),
         ("mounts", !rule.mounts.is_empty()),
     ];
@@ -143,25 +149,18 @@ fn event_rule(rule: &Rule, mapping: &mut Mapping) -> Result<Option<EventRule>, I
 pub(super) fn commands(rules: &[Rule], context: &Context<'_>) -> Result<Vec<CommandRule>, Invalid> {
     let mut all = Vec::new();
     for (index, rule) in rules.iter().enumerate() {
-        let Some(command) = rule.command.as_ref().or(rule.same_result.as_ref()) else { continue };
+        let Some(host) = rule.host() else { continue };
         if all.len() == COMMANDS_MAX {
             return Err(Invalid::at(
                 index,
                 format!("at most {COMMANDS_MAX} rules can be commands"),
             ));
         }
-        let host = Host {
-            command: Some(command.clone()),
-            env: rule.env.clone(),
-            image: rule.image.clone(),
-            entrypoint: rule.image.as_ref().map(|_| Vec::new()),
-            mounts: rule.mounts.clone(),
-            ..Host::default()
-        };
         let program = context.program(&host).map_err(|error| error.within(index))?;
+        check_references(&program, &rule.name, &host).map_err(|error| error.within(index))?;
         all.push(CommandRule {
             name: rule.name.clone(),
-            program,
+            program: program.checked_events(rules.iter().flat_map(Rule::events)),
             compares_results: rule.same_result.is_some(),
         });
     }

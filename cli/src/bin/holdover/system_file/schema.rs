@@ -34,6 +34,9 @@ pub(super) struct SystemFile {
     pub(super) clients: BTreeMap<String, Host>,
     #[serde(default)]
     pub(super) faults: Faults,
+    /// Patterns that turn ordinary log lines into events.
+    #[serde(default)]
+    pub(super) events: Vec<Event>,
     /// Properties of every run.
     #[serde(default)]
     pub(super) rules: Vec<Rule>,
@@ -228,7 +231,7 @@ pub(super) enum Restart {
 }
 
 /// Resource limits. Exceeding one fails the run.
-#[derive(Deserialize, JsonSchema, Default, PartialEq)]
+#[derive(Clone, Deserialize, JsonSchema, Default, PartialEq)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case", expecting = "a table")]
 pub(super) struct Limits {
     /// Live threads, over all processes of the host.
@@ -284,6 +287,16 @@ pub(super) enum Filesystem {
     Ext4,
 }
 
+/// An event for each line of a host or client that matches a pattern.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "an [[events]] table with `name` and `pattern`")]
+pub(super) struct Event {
+    /// The name by which rules and faults refer to the event.
+    pub(super) name: String,
+    /// A regular expression whose named groups become fields, such as `Charged order (?<order>\d+)`.
+    pub(super) pattern: String,
+}
+
 /// A name and exactly one rule form.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case", expecting = "a [[rules]] table")]
@@ -312,9 +325,57 @@ pub(super) struct Rule {
     /// Environment variables of the command.
     #[serde(default)]
     pub(super) env: BTreeMap<String, Scalar>,
+    /// A file of NAME=VALUE lines for the command. `env` takes precedence.
+    pub(super) env_file: Option<PathBuf>,
+    /// Variables of the command whose values come from holdover's environment and are masked in reports.
+    #[serde(default)]
+    pub(super) secrets: Names,
+    /// Replaces `${NAME}` in the command and its variables.
+    #[serde(default)]
+    pub(super) expand: bool,
+    /// The command's working directory.
+    pub(super) cwd: Option<PathBuf>,
+    /// Ports of localhost, each with the host whose same port receives the command's connections.
+    #[serde(default)]
+    pub(super) forward: BTreeMap<String, String>,
+    #[serde(default)]
+    pub(super) limits: Limits,
     /// Lets a sweep pass although the rule's events never occur, or only with a similar spelling.
     #[serde(default)]
     pub(super) allow_absent: bool,
+}
+
+impl Rule {
+    /// The host that runs the rule's program, if it has one.
+    pub(super) fn host(&self) -> Option<Host> {
+        Some(Host {
+            command: Some(self.command.as_ref().or(self.same_result.as_ref())?.clone()),
+            image: self.image.clone(),
+            entrypoint: self.image.as_ref().map(|_| Vec::new()),
+            mounts: self.mounts.clone(),
+            env: self.env.clone(),
+            env_file: self.env_file.clone(),
+            secrets: self.secrets.clone(),
+            expand: self.expand,
+            cwd: self.cwd.clone(),
+            forward: self.forward.clone(),
+            limits: self.limits.clone(),
+            ..Host::default()
+        })
+    }
+
+    /// The names of the events that the rule uses.
+    pub(super) fn events(&self) -> impl Iterator<Item = &String> {
+        let lists = [
+            self.unique.as_ref().map(|form| &form.event),
+            self.never.as_ref().map(|form| &form.event),
+            self.monotonic.as_ref().map(|form| &form.event),
+            self.maps_to_one.as_ref().map(|form| &form.event),
+            self.eventually.as_ref().map(|form| &form.event),
+            self.eventually.as_ref().map(|form| &form.then),
+        ];
+        lists.into_iter().flatten().flat_map(|names| names.iter())
+    }
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -34,29 +34,16 @@ impl Variables {
     /// Finds the value of each secret that a file names, and reads its env-files from `directory`.
     pub(super) fn resolve(&self, file: &SystemFile, directory: &Path) -> Result<Self, Invalid> {
         let mut resolved = Self::default();
-        for (section, host_name, host) in file.host_tables() {
-            if let Some(path) = &host.env_file {
-                let variables = env_file::read(&directory.join(path)).map_err(|problem| {
-                    Invalid::at("env-file", format!("`env-file`: {problem}"))
-                        .within(host_name)
-                        .within(section)
-                })?;
-                resolved.files.insert(path.clone(), variables);
-            }
-            for name in host.secrets.iter() {
-                let locate =
-                    |message| Invalid::at("secrets", message).within(host_name).within(section);
-                if host.env.contains_key(name) {
-                    return Err(locate(format!("{name} is in both `env` and `secrets`; keep one")));
-                }
-                let in_file = resolved.of_env_file(host).find(|(own, _)| *own == name);
-                if let Some(value) = in_file.map(|(_, value)| value.clone()) {
-                    resolved.credentials.push((name.clone(), value));
-                } else {
-                    let value = self.secret(name, host, directory).map_err(locate)?;
-                    resolved.secrets.insert(name.clone(), value);
-                }
-            }
+        for (section, name, host) in file.host_tables() {
+            resolved
+                .add(self, host, directory)
+                .map_err(|error| error.within(name).within(section))?;
+        }
+        for (index, rule) in file.rules.iter().enumerate() {
+            let Some(host) = rule.host() else { continue };
+            resolved
+                .add(self, &host, directory)
+                .map_err(|error| error.within(index).within("rules"))?;
         }
         let of_hosts = file.host_tables().flat_map(|(.., host)| &host.env);
         let of_tables = of_hosts.chain(file.rules.iter().flat_map(|rule| &rule.env));
@@ -69,6 +56,29 @@ impl Variables {
             resolved.credentials.extend(credential.map(|text| (name.clone(), text.into())));
         }
         Ok(resolved)
+    }
+
+    /// Adds a host's env-file and secrets.
+    fn add(&mut self, given: &Self, host: &Host, directory: &Path) -> Result<(), Invalid> {
+        if let Some(path) = &host.env_file {
+            let variables = env_file::read(&directory.join(path))
+                .map_err(|problem| Invalid::at("env-file", format!("`env-file`: {problem}")))?;
+            self.files.insert(path.clone(), variables);
+        }
+        for name in host.secrets.iter() {
+            let locate = |message| Invalid::at("secrets", message);
+            if host.env.contains_key(name) {
+                return Err(locate(format!("{name} is in both `env` and `secrets`; keep one")));
+            }
+            let in_file = self.of_env_file(host).find(|(own, _)| *own == name);
+            if let Some(value) = in_file.map(|(_, value)| value.clone()) {
+                self.credentials.push((name.clone(), value));
+            } else {
+                let value = given.secret(name, host, directory).map_err(locate)?;
+                self.secrets.insert(name.clone(), value);
+            }
+        }
+        Ok(())
     }
 
     /// Returns a secret from the command line, the host's `secrets-from` or the environment.
