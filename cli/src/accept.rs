@@ -123,8 +123,9 @@ pub fn run_table(arguments: &Arguments, mut acceptance: Acceptance) -> Result<Ve
     if arguments.verbose {
         acceptance.sweep.system.describe_boots().iter().for_each(|line| crate::note(line));
     }
-    let saved =
-        arguments.save.as_deref().map_or(Ok(Saved::new()), |folder| save(&table, folder))?;
+    let mut saved = Saved::new();
+    let saving =
+        arguments.save.as_deref().map_or(Ok(()), |folder| save(&table, folder, &mut saved));
     if arguments.json {
         crate::say(&serde_json::to_string_pretty(&json(&table, &saved))?);
     } else if arguments.markdown {
@@ -132,17 +133,19 @@ pub fn run_table(arguments: &Arguments, mut acceptance: Acceptance) -> Result<Ve
     } else {
         crate::say(&terminal(&table, &saved));
     }
-    arguments.cases.write(|| case::of_acceptance(&table, &saved))?;
+    crate::output::all_written([
+        saving,
+        arguments.cases.write(|| case::of_acceptance(&table, &saved)),
+    ])?;
     Ok(if table.is_accepted() { Verdict::Holds } else { Verdict::Found })
 }
 
 /// Saves every row's example.
-fn save(table: &Table, folder: &Path) -> Result<Saved, Problem> {
-    let mut saved = Saved::new();
+fn save(table: &Table, folder: &Path, saved: &mut Saved) -> Result<(), Problem> {
     for judged in &table.rows {
         if let Some(example) = &judged.example {
             saved.insert(judged.row.name.clone(), example.saved.save(folder)?);
         }
     }
-    Ok(saved)
+    Ok(())
 }

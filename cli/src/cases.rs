@@ -1,12 +1,12 @@
 //! Test results for CI: JUnit XML, JSON Lines and GitHub Actions annotations.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
+use holdover::plan::atomic;
 use holdover::report::case::Case;
 use holdover::report::{annotation, junit};
 
-use crate::Problem;
+use crate::{Problem, output};
 
 /// The `--junit` and `--jsonl` flags.
 #[derive(clap::Args, Clone, Default)]
@@ -58,15 +58,16 @@ impl CaseFiles {
         let cases = cases();
         if annotation::are_wanted() {
             // GitHub also reads annotations from standard error, and standard output may be JSON.
-            eprint!("{}", annotation::lines(&cases));
+            output::verbatim(&annotation::lines(&cases));
         }
         let write = |flag: &str, file: &Option<PathBuf>, text: &dyn Fn() -> String| {
             let Some(file) = file else { return Ok(()) };
-            let written = fs::write(file, text());
-            written.map_err(|error| format!("{flag} {}: {error}", file.display()))
+            let written = atomic::write(file, &text());
+            written.map_err(|error| format!("{flag} {}: {error}", file.display()).into())
         };
-        write("--junit", &self.junit, &|| junit::xml(&cases))?;
-        write("--jsonl", &self.jsonl, &|| Case::json_lines(&cases))?;
-        Ok(())
+        output::all_written([
+            write("--junit", &self.junit, &|| junit::xml(&cases)),
+            write("--jsonl", &self.jsonl, &|| Case::json_lines(&cases)),
+        ])
     }
 }

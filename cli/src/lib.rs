@@ -11,7 +11,7 @@
 //! ```
 //!
 //! The exit code is 0 if every rule held, 1 if a failure was found or the check was incomplete, and
-//! 2 on invalid input.
+//! 2 on invalid input, or if an output cannot be written.
 //!
 //! This package also contains the `holdover` binary, which runs these subcommands on the reference
 //! system and adds others that check designs and audit logs.
@@ -127,7 +127,8 @@ pub fn parse<A: Parser>() -> A {
 
 fn refuse(error: &clap::Error) -> ! {
     if !error.use_stderr() || error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
-        error.exit();
+        let _ = error.print().inspect_err(output::record_print_error);
+        std::process::exit(error.exit_code().max(exit_code(Ok(Verdict::Holds)).into()));
     }
     let text = error.to_string();
     let problem = text.split("\nUsage:").next().unwrap_or_default();
@@ -142,9 +143,9 @@ pub fn end(result: Result<Verdict, Problem>) -> ExitCode {
 }
 
 fn exit_code(result: Result<Verdict, Problem>) -> u8 {
-    match result {
-        Ok(Verdict::Holds) => 0,
-        Ok(Verdict::Found) => 1,
+    let is_found = matches!(result, Ok(Verdict::Found));
+    match output::all_written([result.map(drop), output::check_printed()]) {
+        Ok(()) => is_found.into(),
         Err(problem) => {
             output::error(&format!("holdover: {}", one_line(&problem.to_string())));
             2

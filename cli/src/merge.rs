@@ -8,11 +8,8 @@ use holdover::plan::SavedPlan;
 use holdover::sweep::shard::{ShardFile, merge};
 
 use crate::reports::{self, Reports};
-use crate::store::Store;
-use crate::{Problem, Verdict, page, say};
-
-/// Stops an endless input, such as a device.
-const FILE_BYTES_MAX: u64 = 2 << 30;
+use crate::store::{self, Store};
+use crate::{Problem, Verdict, output, page, say};
 
 /// Combine the results of `sweep --shard` into the reports of one sweep.
 ///
@@ -71,22 +68,26 @@ pub fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     }
     let mut results =
         merge(inputs).map_err(|problems| format!("no finished shard: {}", problems.join("; ")))?;
+    let mut saves = Vec::new();
     for mut class in std::mem::take(&mut results.classes) {
         let plan = SavedPlan::from_toml("a shard's plan", &class.plan)?;
-        let file = reports::saved_or_printed(&plan, plan.save(&arguments.save))?;
+        let file = reports::saved_or_printed(&plan, plan.save(&arguments.save));
+        let file = file.map_err(|error| saves.push(Err(error))).ok();
         if !arguments.reports.json {
-            say(&results.class_report(&class, &reports::replay_instructions(&file), page()));
+            let instructions = file.as_deref().map(reports::replay_instructions);
+            say(&results.class_report(&class, &instructions.unwrap_or_default(), page()));
         }
-        class.file = Some(file.to_string_lossy().into_owned().into());
+        class.file = file.map(|file| file.to_string_lossy().into_owned().into());
         results.classes.push(class);
     }
-    arguments.reports.write(&results, || results.to_json())
+    let verdict = arguments.reports.write(&results, || results.to_json());
+    verdict.and_then(|verdict| output::all_written(saves).map(|()| verdict))
 }
 
 fn read(file: &Path) -> std::io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    if File::open(file)?.take(FILE_BYTES_MAX).read_to_end(&mut bytes)? as u64 == FILE_BYTES_MAX {
-        return Err(std::io::Error::other("a shard result must be smaller than 2 GiB"));
-    }
+    let (file, mut bytes) = (File::open(file)?, Vec::new());
+    store::check_size(file.metadata()?.len())?;
+    // A pipe has no length to check in advance.
+    store::check_size(file.take(store::FILE_BYTES_MAX + 1).read_to_end(&mut bytes)? as u64)?;
     Ok(bytes)
 }

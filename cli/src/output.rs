@@ -3,14 +3,20 @@
 //! With `--quiet`, only errors are printed.
 
 use std::fmt::Write as _;
-use std::io::Write as _;
+use std::io::{self, ErrorKind, Write as _};
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use holdover::events::text::{one_line, printable};
 use holdover::report::Page;
 
+use crate::Problem;
+
 /// Whether `--quiet` was given.
 static QUIET: AtomicBool = AtomicBool::new(false);
+
+/// The first reason why a result could not be printed.
+static PRINT_ERROR: OnceLock<String> = OnceLock::new();
 
 /// The global `--quiet` flag.
 #[derive(clap::Args, Clone, Copy)]
@@ -32,18 +38,47 @@ pub(crate) fn is_quiet() -> bool {
     QUIET.load(Ordering::Relaxed)
 }
 
-/// Prints a result. A closed pipe is not an error.
+/// Prints a result. If that fails, [`end`](crate::end) reports it, unless the reader closed its pipe.
 pub fn say(text: &str) {
     let _ = try_say(text);
 }
 
 /// Like [`say`], for a command that stops when its output is closed.
-pub(crate) fn try_say(text: &str) -> std::io::Result<()> {
+pub(crate) fn try_say(text: &str) -> io::Result<()> {
     if is_quiet() {
         return Ok(());
     }
     // anstream strips colours if the output is not a terminal, or with `NO_COLOR`.
-    writeln!(anstream::stdout(), "{}", escaped(text))
+    writeln!(anstream::stdout(), "{}", escaped(text)).inspect_err(record_print_error)
+}
+
+pub(crate) fn record_print_error(error: &io::Error) {
+    if error.kind() != ErrorKind::BrokenPipe {
+        PRINT_ERROR.get_or_init(|| format!("cannot write to standard output: {error}"));
+    }
+}
+
+/// Fails if any result could not be printed.
+pub(crate) fn check_printed() -> Result<(), Problem> {
+    PRINT_ERROR.get().map_or(Ok(()), |error| Err(error.as_str().into()))
+}
+
+/// Combines the results of independent writes, so that one failure does not prevent the others.
+///
+/// # Errors
+///
+/// Returns the messages of all that failed.
+#[doc(hidden)]
+pub fn all_written(writes: impl IntoIterator<Item = Result<(), Problem>>) -> Result<(), Problem> {
+    let mut errors: Vec<_> =
+        writes.into_iter().filter_map(|write| Some(write.err()?.to_string())).collect();
+    errors.dedup();
+    if errors.is_empty() { Ok(()) } else { Err(errors.join("; ").into()) }
+}
+
+/// Prints to standard error without escaping. Unlike `eprint!`, it does not panic on a full disk.
+pub(crate) fn verbatim(text: &str) {
+    let _ = io::stderr().write_all(text.as_bytes());
 }
 
 /// Prints a progress or status message to standard error.

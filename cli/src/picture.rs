@@ -2,14 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
-use holdover::plan::{Plan, SavedPlan};
+use holdover::plan::{Plan, SavedPlan, atomic};
 use holdover::report::{explanation, html, perfetto};
 use holdover::sweep::Shown;
 use holdover::system::AnySystem;
 use holdover::trace::Trace;
 
 use crate::system_of::SystemOf;
-use crate::{Problem, note};
+use crate::{Problem, note, output};
 
 /// The `--html`, `--perfetto` and `--trace` flags.
 #[derive(clap::Args)]
@@ -78,16 +78,12 @@ impl Pictures {
         trace: &Trace,
         page: impl FnOnce() -> Result<String, Problem>,
     ) -> Result<(), Problem> {
-        if let Some(file) = &self.trace {
-            write(file, &trace.to_json())?;
-        }
-        if let Some(file) = &self.perfetto {
-            write(file, &perfetto::of(trace))?;
-        }
-        if let Some(file) = &self.html {
-            write(file, &page()?)?;
-        }
-        Ok(())
+        let writes = [
+            self.trace.as_ref().map(|file| write(file, &trace.to_json())),
+            self.perfetto.as_ref().map(|file| write(file, &perfetto::of(trace))),
+            self.html.as_ref().map(|file| write(file, &page()?)),
+        ];
+        output::all_written(writes.into_iter().flatten())
     }
 
     /// Repeats a run with tracing enabled and writes the requested exports.
@@ -141,7 +137,7 @@ fn beside_the_nearest(system: &AnySystem, plan: &Plan, trace: &Trace) -> Result<
 ///
 /// Returns an error if the file cannot be written.
 pub fn write(file: &Path, text: &str) -> Result<(), Problem> {
-    std::fs::write(file, text).map_err(|error| format!("{}: {error}", file.display()))?;
+    atomic::write(file, text).map_err(|error| format!("{}: {error}", file.display()))?;
     note(&format!("wrote {}", file.display()));
     Ok(())
 }

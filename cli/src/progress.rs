@@ -67,7 +67,7 @@ impl Watch {
                     // A search that has just started has no status yet.
                     let line = line(&bar);
                     if !line.is_empty() {
-                        eprintln!("{line}");
+                        crate::output::verbatim(&format!("{line}\n"));
                     }
                 }
             });

@@ -129,16 +129,22 @@ pub fn run(
     } else {
         crate::say(terminal::replay(&of_run, &shown, file, crate::page()).trim_end());
     }
-    arguments.pictures.draw(&of_run, &shown, &arguments.against, system)?;
-    if let Some(folder) = &arguments.receipts {
-        write_receipts(folder, &shown)?;
-    }
+    let pictures = arguments.pictures.draw(&of_run, &shown, &arguments.against, system);
+    let receipts =
+        arguments.receipts.as_ref().map_or(Ok(()), |folder| write_receipts(folder, &shown));
     let replayed = [Replayed { file: file.unwrap_or(Path::new(target)).to_owned(), shown }];
-    if arguments.update && replayed[0].update(&of_run)? {
+    let update = if arguments.update { replayed[0].update(&of_run) } else { Ok(false) };
+    if matches!(update, Ok(true)) {
         crate::note("plans updated: 1");
     }
     let holds = |one: &Replayed| !one.has_failed() && !one.shown.is_stale();
-    arguments.cases.write(|| case::of_corpus(&replayed, holds))?;
+    let cases = arguments.cases.write(|| case::of_corpus(&replayed, holds));
+    crate::output::all_written([
+        pictures,
+        receipts,
+        update.map(drop).map_err(Problem::from),
+        cases,
+    ])?;
     Ok(if holds(&replayed[0]) { Verdict::Holds } else { Verdict::Found })
 }
 

@@ -10,7 +10,7 @@ use holdover::report::{case, html};
 use holdover::sweep::Results;
 
 use crate::cases::CaseFiles;
-use crate::{Problem, Verdict, picture, say};
+use crate::{Problem, Verdict, output, picture, say};
 
 #[derive(clap::Args, Clone)]
 pub(crate) struct Reports {
@@ -37,10 +37,10 @@ impl Reports {
             results.divergence_report().inspect(|report| say(report));
             say(&results.summary());
         }
-        if let Some(file) = &self.html {
-            picture::write(file, &html::of_results(results))?;
-        }
-        self.cases.write(|| case::of_results(results))?;
+        let page = self.html.as_ref().map(|file| picture::write(file, &html::of_results(results)));
+        output::all_written(
+            page.into_iter().chain([self.cases.write(|| case::of_results(results))]),
+        )?;
         Ok(if results.holds() { Verdict::Holds } else { Verdict::Found })
     }
 }
@@ -50,7 +50,7 @@ pub(crate) fn saved_or_printed(
     plan: &SavedPlan,
     file: Result<PathBuf, PlanError>,
 ) -> Result<PathBuf, Problem> {
-    Ok(file.inspect_err(|_| eprintln!("{}", plan.to_toml()))?)
+    Ok(file.inspect_err(|_| output::verbatim(&(plan.to_toml() + "\n")))?)
 }
 
 /// Formats a saved plan's path and its replay command.

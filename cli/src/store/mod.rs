@@ -7,6 +7,7 @@ mod patience;
 mod uploader;
 
 use std::error::Error;
+use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -22,6 +23,18 @@ use patience::{Interrupt, Patience};
 const ACCEPTED: &str = "expected a directory, or a file://, s3://, gs:// or az:// URL";
 
 const CONCURRENT_READS: usize = 16;
+
+/// The size limit of a shard's result or checkpoint, which is read into memory.
+pub(crate) const FILE_BYTES_MAX: u64 = 2 << 30;
+
+pub(crate) fn check_size(bytes: u64) -> io::Result<()> {
+    if bytes <= FILE_BYTES_MAX {
+        return Ok(());
+    }
+    let problem =
+        format!("larger than the limit of {} GiB for a shard result", FILE_BYTES_MAX >> 30);
+    Err(io::Error::new(ErrorKind::FileTooLarge, problem))
+}
 
 /// A blocking client. Its errors are safe to print.
 pub(crate) struct Store {
@@ -108,7 +121,12 @@ impl Store {
     }
 
     async fn fetch(&self, path: &Path) -> object_store::Result<Vec<u8>> {
-        Ok(self.backend.get(path).await?.bytes().await?.into())
+        let object = self.backend.get(path).await?;
+        check_size(object.meta.size).map_err(|error| object_store::Error::Generic {
+            store: "holdover",
+            source: error.into(),
+        })?;
+        Ok(object.bytes().await?.into())
     }
 
     /// Reads the JSON files at the top level, passing the location and contents of each to `parse`.
@@ -193,11 +211,12 @@ fn describe(error: &object_store::Error) -> String {
     let text = causes().map(ToString::to_string).collect::<String>();
     let status =
         text.split_once("status code: ").and_then(|(_, rest)| rest.get(..3)?.parse::<u16>().ok());
-    match (status, causes().find_map(<dyn Error>::downcast_ref::<std::io::Error>)) {
+    match (status, causes().find_map(<dyn Error>::downcast_ref::<io::Error>)) {
         (Some(status @ (401 | 403)), _) => format!("access denied (HTTP {status})"),
         (Some(status), _) => format!("HTTP {status}"),
         _ if text.contains("dns error") => "host name lookup failed".into(),
         _ if text.contains("certificate") => "invalid TLS certificate".into(),
+(None, Some(io)) if io.kind() == ErrorKind::FileTooLarge => io.to_string(),
         (None, Some(io)) => io.kind().to_string(),
         _ if text.contains("timed out") => "timed out".into(),
         _ => "request failed; check the endpoint, region and credentials, and allow HTTP if it has no TLS".into(),

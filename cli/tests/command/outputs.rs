@@ -1,1 +1,70 @@
 //! Outputs that cannot be written, and inputs that change or are too large.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+
+use std::fs::{self, File};
+use std::os::unix::fs::{PermissionsExt as _, symlink};
+use std::path::Path;
+use std::process::Command;
+
+use super::host_keys::{assert_has, project};
+use super::system_files::output;
+use super::{is_refused, text};
+
+const PASSING: &str = "faults.only = ['freeze']\nclients.till.command = ['echo', 'event=paid']";
+
+/// Runs a shell script in which `$0` is holdover, and returns its standard error.
+#[track_caller]
+fn shell(directory: &Path, script: &str, code: i32) -> String {
+    let arguments = ["-c", script, env!("CARGO_BIN_EXE_holdover")];
+    let result = Command::new("sh").args(arguments).current_dir(directory).output().unwrap();
+    assert_eq!(result.status.code(), Some(code), "{script}: {}", text(&result.stderr));
+    text(&result.stderr)
+}
+
+#[test]
+fn a_result_that_cannot_be_printed_is_an_error() {
+    let folder = project(PASSING, &[]);
+    for command in ["sweep --seeds 3 --json", "run", "init --schema", "--help"] {
+        let error = shell(folder.path(), &format!("\"$0\" {command} >/dev/full"), 2);
+        assert_has(&error, "cannot write to standard output: No space left");
+        shell(folder.path(), &format!("\"$0\" {command} 2>/dev/full"), 0);
+    }
+}
+
+#[test]
+fn one_failed_report_does_not_drop_the_others() {
+    let folder = project(PASSING, &[("kept", "")]);
+    let path = |name| folder.path().join(name);
+    symlink("kept", path("link")).unwrap();
+    fs::set_permissions(path("kept"), fs::Permissions::from_mode(0o640)).unwrap();
+    let command = "sweep --seeds 3 --html absent/r.html --junit /dev/full --jsonl link";
+    let report = output(folder.path(), command, 2);
+    assert_has(&report, "absent/r.html: No such file");
+    assert_has(&report, "--junit /dev/full: No space left");
+    assert_has(&fs::read_to_string(path("kept")).unwrap(), "system-is-active");
+    assert_eq!(path("kept").metadata().unwrap().permissions().mode() & 0o777, 0o640);
+}
+
+#[test]
+fn a_failed_write_leaves_no_partial_file() {
+    let folder = project("", &[("out/r.html", "earlier")]);
+    // Writes fail after 512 bytes, as on a disk that fills up.
+    let script = "trap '' XFSZ; ulimit -f 1; \"$0\" sweep --design process-counter --seeds 0..4 \
+                  --no-shrink --save out --html out/r.html --junit out/j.xml";
+    assert_has(&shell(folder.path(), script, 2), ".toml: File too large");
+    assert_eq!(fs::read_dir(folder.path().join("out")).unwrap().count(), 1);
+    assert_eq!(fs::read_to_string(folder.path().join("out/r.html")).unwrap(), "earlier");
+}
+
+#[test]
+fn oversized_inputs_are_refused_with_their_limit() {
+    let system = format!("{PASSING}\nhosts.db = {{ service = 'redis', init = 'big.json' }}");
+    let folder =
+        project(&system, &[("redis-server", ""), ("redis-cli", ""), ("redis-check-aof", "")]);
+    File::create(folder.path().join("big.json")).unwrap().set_len(3 << 30).unwrap();
+    for input in ["big.json", "."] {
+        is_refused(folder.path(), &["merge", input], &["big.json", "limit of 2 GiB"]);
+    }
+    assert_has(&shell(folder.path(), "PATH=.:$PATH \"$0\" run", 2), "limit of 256 MiB");
+}

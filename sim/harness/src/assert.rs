@@ -13,7 +13,7 @@ use std::time::Duration;
 use holdover_events::text::{file_stem, one_line, printable, shell_word};
 use sha2::{Digest, Sha256};
 
-use crate::plan::{PlanError, SavedPlan};
+use crate::plan::{PlanError, SavedPlan, atomic};
 use crate::report::case::{self, Case};
 use crate::report::{Page, annotation, explanation, html, junit, terminal};
 use crate::search::Shard;
@@ -159,7 +159,7 @@ impl Sweep {
         if let (Some(shard), Some(identity), Some(file)) = (shard, identity, result_file) {
             let json =
                 ShardFile::new(identity, shard, ShardState::Finished(results.into())).to_json();
-            fs::write(&file, json)
+            atomic::write(&file, &json)
                 .unwrap_or_else(|error| fail(format!("{}: {error}", file.display())));
             println!("shard result: {}", one_line(&file.to_string_lossy()));
         }
@@ -317,7 +317,7 @@ impl Sweep {
         let name =
             report_name(thread::current().name().unwrap_or_default(), &self.system.name()) + ".xml";
         let written = fs::create_dir_all(&folder)
-            .and_then(|()| fs::write(folder.join(&name), junit::xml(&cases)));
+            .and_then(|()| atomic::write(&folder.join(&name), &junit::xml(&cases)));
         written.unwrap_or_else(|error| panic!("{JUNIT}: {}: {error}", folder.display()));
     }
 

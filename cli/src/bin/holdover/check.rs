@@ -118,15 +118,17 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         }
     }
     let trace = |found| Trace::of_counterexample(&design, found);
-    arguments.pictures.write_found(
-        verdict.counterexample.as_ref(),
-        trace,
-        "no violation was found",
-    )?;
-    arguments.cases.write(|| report::case::of_rules(&found))?;
+    let mut writes = vec![
+        arguments.pictures.write_found(
+            verdict.counterexample.as_ref(),
+            trace,
+            "no violation was found",
+        ),
+        arguments.cases.write(|| report::case::of_rules(&found)),
+    ];
     if let Some(file) = &arguments.graph {
         match Graph::of(&design, verdict, graph::STATES_MAX) {
-            Some(graph) => picture::write(file, &graph::svg(verdict, &graph))?,
+            Some(graph) => writes.push(picture::write(file, &graph::svg(verdict, &graph))),
             None => note(&format!(
                 "no graph was written: there is no counterexample and the first bound has more \
                  than {} states; use smaller bounds, such as --operations 1 --attempts 1",
@@ -134,6 +136,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
             )),
         }
     }
+    holdover_cli::output::all_written(writes)?;
     Ok(if verdict.verdict == Judgement::Safe { Verdict::Holds } else { Verdict::Found })
 }
 

@@ -1,10 +1,10 @@
 //! `init`: a system file to start from.
 
-use std::fs::{self, File};
-use std::io::Write as _;
+use std::fs;
 use std::path::PathBuf;
 
 use holdover::events::text::shell_word;
+use holdover::plan::atomic;
 use jiff::Timestamp;
 
 use crate::{Problem, Verdict, say, system_file};
@@ -55,12 +55,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
             system_file::from_compose(from, profile, &directory, &start_time(Timestamp::now()))?;
         (format!("#:schema ./{SCHEMA_FILE}\n{text}"), report + "\nthen:")
     };
-    File::create_new(&file)
-        .and_then(|mut created| created.write_all(text.as_bytes()))
-        .map_err(cannot_create)?;
+    atomic::create(&file, &text).map_err(cannot_create)?;
     let (schema_file, mut written) = (file.with_file_name(SCHEMA_FILE), file.display().to_string());
     if from.is_empty() || schema_file.symlink_metadata().is_err() {
-        fs::write(&schema_file, schema)
+        atomic::write(&schema_file, &schema)
             .map_err(|error| format!("{}: {error}", schema_file.display()))?;
         written = format!("{written} and {}", schema_file.display());
     }

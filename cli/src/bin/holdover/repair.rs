@@ -1,9 +1,8 @@
 //! `holdover repair`: the smallest changes that make a design meet its guarantees.
 
-use std::fs::OpenOptions;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
+use holdover::plan::atomic;
 use holdover_model::check::Judgement;
 use holdover_model::design::Design;
 use holdover_model::repair::{Options, repair};
@@ -170,8 +169,6 @@ fn check_writable(file: &Path, may_exist: bool) -> Result<(), Problem> {
 
 fn write(file: &Path, edited: &Edited, may_exist: bool) -> Result<(), Problem> {
     // The file may have been created since `check_writable`.
-    let mut options = OpenOptions::new();
-    options.write(true).truncate(true).create(may_exist).create_new(!may_exist);
-    let written = options.open(file).and_then(|mut file| file.write_all(edited.toml.as_bytes()));
-    written.map_err(|error| format!("--write {}: {error}", file.display()).into())
+    let write = if may_exist { atomic::write } else { atomic::create };
+    write(file, &edited.toml).map_err(|error| format!("--write {}: {error}", file.display()).into())
 }

@@ -87,8 +87,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     }
     let both = Design { name: format!("{} -> {}", old.name, new.name), guarantee, ..new };
     let trace = |run| Trace::of_counterexample(&both, run);
-    arguments.pictures.write_found(found.counterexample(), trace, "no violation was found")?;
-    arguments.cases.write(|| report::case::of_rollout(&found))?;
+    holdover_cli::output::all_written([
+        arguments.pictures.write_found(found.counterexample(), trace, "no violation was found"),
+        arguments.cases.write(|| report::case::of_rollout(&found)),
+    ])?;
     Ok(if found.verdict == Judgement::Safe { Verdict::Holds } else { Verdict::Found })
 }
 

@@ -1,12 +1,10 @@
 //! Size-limited reading and writing of plan files.
 
 use std::fs::{self, File};
-use std::io::{self, ErrorKind, Read, Write};
+use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
-use std::process;
-use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::PlanError;
+use super::{PlanError, atomic};
 
 /// The size limit of a saved plan: 4 MiB. A typical plan takes 3 KiB.
 pub const PLAN_BYTES_MAX: usize = 4 << 20;
@@ -32,7 +30,7 @@ pub(super) fn read(path: &Path) -> Result<String, PlanError> {
 }
 
 pub(super) fn overwrite(path: &Path, text: &str) -> Result<(), PlanError> {
-    check_size(text.len()).and_then(|()| fs::write(path, text)).map_err(at(path))
+    check_size(text.len()).and_then(|()| atomic::write(path, text)).map_err(at(path))
 }
 
 /// The path `STEM.toml` for number 1, `STEM-2.toml` for number 2, and so on.
@@ -52,7 +50,7 @@ pub(super) fn create(folder: &Path, stem: &str, text: &str) -> Result<PathBuf, P
     fs::create_dir_all(folder).map_err(at(folder))?;
     loop {
         let path = numbered(folder, stem, number);
-        match File::create_new(&path).and_then(|mut file| file.write_all(text.as_bytes())) {
+        match atomic::create(&path, text) {
             Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(at(&path)(error)),
             Err(_) if !contains(&path, text) => number += 1,
             _ => return Ok(path),
@@ -69,7 +67,6 @@ pub(super) fn supersede(
     stem: &str,
     text: &str,
 ) -> Result<PathBuf, PlanError> {
-    static WRITES: AtomicU64 = AtomicU64::new(0);
     if !contains(old, old_text) {
         return create(folder, stem, text);
     }
@@ -81,13 +78,7 @@ pub(super) fn supersede(
         }
         return Ok(same);
     }
-    // The rename keeps the old plan intact if the write fails.
-    let write = WRITES.fetch_add(1, Ordering::Relaxed);
-    let partial = old.with_extension(format!("partial-{}-{write}", process::id()));
-    overwrite(&partial, text)
-        .and_then(|()| fs::rename(&partial, old).map_err(at(old)))
-        .inspect_err(|_| drop(fs::remove_file(&partial)))?;
-    Ok(old.into())
+    overwrite(old, text).map(|()| old.into())
 }
 
 fn at(path: &Path) -> impl Fn(io::Error) -> PlanError {

@@ -3,6 +3,8 @@
 //! A plan holds every input of its run. It can be saved, shrunk and edited, and unlike a seed it
 //! still describes the same scenario after the generator changes.
 
+#[doc(hidden)]
+pub mod atomic;
 mod class;
 pub(crate) mod data;
 pub(crate) mod edit;

@@ -35,7 +35,10 @@ pub(crate) struct Job<'a> {
 impl Job<'_> {
     /// Returns the cached volumes, after running the job if necessary.
     pub(crate) fn entry(self) -> Result<Entry, String> {
-        let inputs = (self.host, self.scripts, self.start_unix_ns, self.head_start);
+        let scripts = self.scripts.map(|scripts| {
+            fingerprint::of_parts(scripts.iter().flat_map(|(name, text)| [name.as_bytes(), text]))
+        });
+        let inputs = (self.host, scripts, self.start_unix_ns, self.head_start);
         let key = key(&(describe(&self.program)?, inputs));
         let Self { host, mut program, scripts, start_unix_ns, head_start } = self;
         store::obtain(&key, |output, work, inputs| {

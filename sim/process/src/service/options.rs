@@ -1,10 +1,14 @@
 //! The options that all presets share.
 
+use std::io::{self, Read as _};
 use std::path::{self, Path, PathBuf};
 use std::{env, fs};
 
 use super::error::ServiceError;
 use crate::program::Program;
+
+/// A script is held in memory, and its data must fit on the simulated disk.
+const INIT_BYTES_MAX: u64 = 256 << 20;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Options {
@@ -71,7 +75,7 @@ impl Options {
                         .chars()
                         .take(60)
                         .collect(),
-                    fs::read(path).map_err(ServiceError::unreadable(path))?,
+                    read_script(path).map_err(ServiceError::unreadable(path))?,
                 ),
                 Init::Text(text) => ("inline".to_owned(), text.clone().into_bytes()),
             };
@@ -86,6 +90,20 @@ impl Options {
         };
         self.init.iter().zip(1..).map(read).collect()
     }
+}
+
+fn read_script(path: &Path) -> io::Result<Vec<u8>> {
+    let (file, mut content) = (fs::File::open(path)?, Vec::new());
+    // A pipe has no length to check in advance.
+    if file.metadata()?.len() > INIT_BYTES_MAX
+        || file.take(INIT_BYTES_MAX + 1).read_to_end(&mut content)? as u64 > INIT_BYTES_MAX
+    {
+        let limit_mib = INIT_BYTES_MAX >> 20;
+        return Err(io::Error::other(format!(
+            "larger than the limit of {limit_mib} MiB for an init script; keep only the rows that the test needs"
+        )));
+    }
+    Ok(content)
 }
 
 /// The tool `name` from the server's installation.

@@ -159,8 +159,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     }
     let first = outcome.report.findings.first();
     let trace = |first| picture::of(first, &outcome);
-    arguments.pictures.write_found(first, trace, "nothing was found")?;
-    arguments.cases.write(|| cases::of(&outcome))?;
+    holdover_cli::output::all_written([
+        arguments.pictures.write_found(first, trace, "nothing was found"),
+        arguments.cases.write(|| cases::of(&outcome)),
+    ])?;
     match outcome.standing() {
         Standing::Holds => Ok(Verdict::Holds),
         Standing::NoEvidence if !arguments.follow => Err(words::NO_EVIDENCE.into()),

@@ -102,7 +102,7 @@ pub fn save(folder: &Path, trace: &Trace) -> io::Result<PathBuf> {
     let name = format!("{}-{}-{seed}", file_stem(&trace.system), file_stem(found));
     std::fs::create_dir_all(folder)?;
     let file = folder.join(name + ".html");
-    std::fs::write(&file, timeline(trace))?;
+    crate::plan::atomic::write(&file, &timeline(trace))?;
     Ok(file)
 }
 
