@@ -175,7 +175,7 @@ fn bad_values_are_refused_at_their_line() {
         let system = format!(
             "clients.till.command = ['true']\n[hosts.api]\ncommand = ['true']\nexpand = true\n{key}"
         );
-        let folder = project(&system, &[("variables", "A=1\n\nB=two words\nC=3\n")]);
+        let folder = project(&system, &[("variables", "A=1\n\ntwo words\nC=3\n")]);
         is_refused(folder.path(), &["sweep"], &["holdover.toml:6: ", expected]);
     }
 }
@@ -191,5 +191,33 @@ fn the_command_of_a_rule_has_the_keys_of_a_host() {
         let folder =
             project(system, &[("variables", "LICENCE=hunter2"), ("app/expected", expected)]);
         assert_has(&output(folder.path(), "run", code), "got <env:LICENCE>");
+    }
+}
+
+#[test]
+fn an_env_file_has_the_syntax_of_compose_with_any_line_ending() {
+    let values = [
+        (r#"["x","y"]"#, r#"["x","y"]"#),
+        ("My Shop # a comment", "My Shop"),
+        ("it's", "it's"),
+        (r"^\d+$", r"^\d+$"),
+        ("#fff", "#fff"),
+        (" # a comment", ""),
+        (r#""a\tb\$\"" # a comment"#, "a\tb$\""),
+        ("'two\nlines $$'", "two\nlines $$"),
+        (r"'it'\''s'/bin", "it's/bin"),
+    ];
+    let lines = values.iter().zip('A'..).map(|((text, _), name)| format!("export {name}={text}"));
+    let variables = lines.collect::<Vec<_>>().join("\n");
+    let expected = values.map(|(_, value)| value).join("\n") + "\n";
+    let system = "[clients.till]\nenv-file = 'variables'
+        command = ['sh', '-c', 'echo event=up; printenv A B C D E F G H I | diff - expected']";
+    for ending in ["\n", "\r\n", "\r"] {
+        let files = [("variables", &*variables.replace('\n', ending)), ("expected", &expected)];
+        output(project(system, &files).path(), "run", 0);
+    }
+    for (line, problem) in [("B='a", "is not closed"), (r#"B="["x"]""#, "needs a backslash")] {
+        let folder = project(system, &[("variables", &format!("A='\r'\r{line}"))]);
+        is_refused(folder.path(), &["run"], &["variables:3: a quote", problem]);
     }
 }

@@ -1,53 +1,129 @@
-//! The variables of an `env-file`.
+//! The syntax of dotenv files, for `env-file` and for the Compose converter.
+//!
+//! It is Compose's dialect. The dotenv libraries follow the shell, and turn `A=["x"]` into `[x]`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// Stands for `$` during parsing, because the parser would substitute holdover's own environment.
-const DOLLAR: char = '\0';
+/// One entry of a file.
+pub(super) struct Assignment {
+    pub(super) line: usize,
+    pub(super) name: String,
+    /// `None` if the line has only a name.
+    pub(super) value: Option<Value>,
+}
 
-/// An error never quotes the file, which may hold secrets.
+/// A value without its quotes and escapes.
+#[derive(Default)]
+pub(super) struct Value {
+    text: String,
+    /// The same text for interpolation, in which each literal `$` is doubled.
+    pub(super) template: String,
+}
+
+impl Value {
+    fn push(&mut self, text: &str, is_literal: bool) {
+        self.text.push_str(text);
+        self.template.push_str(&text.replace('$', if is_literal { "$$" } else { "$" }));
+    }
+}
+
+/// Reads an `env-file`, in which `$` has no meaning.
 pub(super) fn read(path: &Path) -> Result<BTreeMap<String, String>, String> {
-    let text = crate::text_file::read(path)?;
-    if text.contains(DOLLAR) {
-        return Err(format!("{}: a variable must not contain NUL", path.display()));
-    }
-    let text = hide_dollars(text.trim_start_matches('\u{feff}'));
-    let mut variables = BTreeMap::new();
-    for variable in dotenvy::from_read_iter(text.as_bytes()) {
-        let Ok((name, value)) = variable else {
-            return Err(format!(
-                "{}:{}: expected NAME=VALUE, with quotes around a value that contains spaces",
-                path.display(),
-                first_bad_line(&text)
-            ));
-        };
-        variables.insert(name, value.replace(DOLLAR, "$"));
-    }
-    Ok(variables)
-}
-
-fn hide_dollars(text: &str) -> String {
-    let hide = |is_escaped: &mut bool, letter| {
-        let hidden = if letter == '$' && !*is_escaped { DOLLAR } else { letter };
-        *is_escaped = letter == '\\' && !*is_escaped;
-        Some(hidden)
+    let (text, file) = (crate::text_file::read(path)?, path.display().to_string());
+    let variable = |Assignment { line, name, value }| match value {
+        Some(Value { text, .. }) => Ok((name, text)),
+        None => Err(format!(
+            "{file}:{line}: expected NAME=VALUE; to pass on a variable, list it in `secrets`"
+        )),
     };
-    text.chars().scan(false, hide).collect()
+    parse(&file, &text, false)?.into_iter().map(variable).collect()
 }
 
-/// The parser reports no position. Fed one line at a time, it reads no further than the error.
-fn first_bad_line(text: &str) -> usize {
-    struct Lines<'a>(&'a [u8]);
-    impl std::io::Read for Lines<'_> {
-        fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
-            let mut line = self.0.split_inclusive(|byte| *byte == b'\n').next().unwrap_or_default();
-            let length = line.read(buffer)?;
-            self.0 = &self.0[length..];
-            Ok(length)
+/// With `is_raw`, a value is the rest of its line. An error never quotes the text, which may hold secrets.
+pub(super) fn parse(file: &str, text: &str, is_raw: bool) -> Result<Vec<Assignment>, String> {
+    if text.contains('\0') {
+        return Err(format!("{file}: a variable must not contain NUL; save the file as UTF-8"));
+    }
+    let text = text.replace("\r\n", "\n").replace('\r', "\n");
+    let (mut all, mut rest, mut line, mut counted) = (Vec::new(), &*text, 1, 0);
+    loop {
+        rest =
+            rest.trim_start_matches(|letter: char| letter.is_whitespace() || letter == '\u{feff}');
+        let Some(first) = rest.lines().next() else { return Ok(all) };
+        let start = text.len() - rest.len();
+        (line, counted) = (line + text[counted..start].matches('\n').count(), start);
+        let (name, value) = first
+            .split_once(['=', ':'])
+            .map_or((first, None), |(name, _)| (name, Some(&rest[name.len() + 1..])));
+        rest = &rest[first.len()..];
+        if first.starts_with('#') {
+            continue;
+        }
+        let is_name = |name: &str| {
+            name.chars().all(|letter| letter.is_alphanumeric() || "_.-[]".contains(letter))
+        };
+        let name = match name.split_whitespace().collect::<Vec<_>>()[..] {
+            [name] | ["export", name] if is_name(name) => name.to_owned(),
+            _ => return Err(format!("{file}:{line}: expected NAME=VALUE")),
+        };
+        let value = value.map(|text| split_value(text, is_raw)).transpose();
+        let (value, after) = value.map_err(|problem| format!("{file}:{line}: {problem}"))?.unzip();
+        rest = after.unwrap_or(rest);
+        all.push(Assignment { line, name, value });
+    }
+}
+
+const QUOTES: [char; 2] = ['"', '\''];
+
+/// Returns the first value and the text after it.
+fn split_value(text: &str, is_raw: bool) -> Result<(Value, &str), &'static str> {
+    let (mut value, mut rest) = (Value::default(), text.trim_start_matches([' ', '\t']));
+    if is_raw || !rest.starts_with(QUOTES) {
+        let (line, rest) = text.split_once('\n').unwrap_or((text, ""));
+        let comment = [" #", "\t#"].iter().filter_map(|start| line.find(start)).min();
+        value
+            .push(if is_raw { line } else { line[..comment.unwrap_or(line.len())].trim() }, is_raw);
+        return Ok((value, rest));
+    }
+    // Files that a shell also reads join parts, as in `'it'\''s'` and `"$HOME"/bin`.
+    while rest.starts_with(QUOTES) {
+        rest = push_quoted(&mut value, rest).ok_or("a quote is not closed")?;
+        while let Some(escaped) = rest.strip_prefix('\\').filter(|next| next.starts_with(QUOTES)) {
+            value.push(&escaped[..1], true);
+            rest = &escaped[1..];
         }
     }
-    let mut lines = Lines(text.as_bytes());
-    dotenvy::from_read_iter(&mut lines).find(Result::is_err);
-    text.get(..text.len() - lines.0.len()).unwrap_or(text).lines().count()
+    let end = rest.find(|letter: char| letter.is_whitespace() || letter == '#');
+    let (suffix, rest) = rest.split_at(end.unwrap_or(rest.len()));
+    if suffix.contains(QUOTES) {
+        return Err("a quote within a quoted value needs a backslash before it");
+    }
+    value.push(suffix, false);
+    Ok((value, rest))
+}
+
+/// Adds the quoted string at the start of `text`, and returns the text after it.
+fn push_quoted<'a>(value: &mut Value, text: &'a str) -> Option<&'a str> {
+    let mut letters = text.chars();
+    let quote = letters.next()?;
+    let mut push = |letter: char, is_escaped: bool| {
+        value.push(letter.encode_utf8(&mut [0; 4]), is_escaped || quote == '\'');
+    };
+    loop {
+        match letters.next()? {
+            letter if letter == quote => return Some(letters.as_str()),
+            '\\' => match (quote, letters.next()?) {
+                ('"', 'n') => push('\n', true),
+                ('"', 'r') => push('\r', true),
+                ('"', 't') => push('\t', true),
+                ('"', letter @ ('\\' | '$' | '"')) | ('\'', letter @ '\'') => push(letter, true),
+                (_, letter) => {
+                    push('\\', true);
+                    push(letter, true);
+                }
+            },
+            letter => push(letter, false),
+        }
+    }
 }
