@@ -68,3 +68,38 @@ fn oversized_inputs_are_refused_with_their_limit() {
     }
     assert_has(&shell(folder.path(), "PATH=.:$PATH \"$0\" run", 2), "limit of 256 MiB");
 }
+
+#[test]
+fn credentials_in_connection_strings_are_masked() {
+    let variables = "A=host=db password='fake one fake' user=ann
+        B=jdbc:postgresql://db/x?password=fake;two;fake&ssl=true
+        C=Server=db;Pwd={fake;three};Uid=ann
+        D=https://fake0123456789@errors.example/1
+        E=redis://a,redis://:fake-five@b
+        CHAT_WEBHOOK=https://chat.example/services/fakeABC123456
+        OWN_WEBHOOK=http://shop/hooks/order-payments?routing_key=invoices";
+    let system = "[clients.till]\nenv-file = 'variables'
+        command = ['sh', '-c', 'echo event=up; echo $0; cat variables', '--password=fake-seven']";
+    let report = output(project(system, &[("variables", variables)]).path(), "run", 0);
+    assert!(!report.contains("fake"), "{report}");
+    for kept in ["'<env:A>' user=ann", "<env:B>&ssl=true", "order-payments?routing_key=invoices"] {
+        assert_has(&report, kept);
+    }
+}
+
+#[test]
+fn authorization_headers_are_masked_without_any_secret() {
+    let server = "import socket; print('{\"event\": \"got\", \"headers\": {\"authorization\": [\"Bearer fake1\"]}}')
+server = socket.create_server(('', 80)); peer = server.accept()[0]; peer.recv(999)
+peer.send(b'HTTP/1.1 200 OK\\r\\nContent-Length: 0\\r\\n\\r\\n'); server.accept()";
+    let client = r#"echo "{'Authorization': 'Basic fake2=='} authorization: approved"; exec 3<>/dev/tcp/api/80
+        printf 'GET / HTTP/1.1\r\nAuthorization: fake3\r\n\r\n' >&3; read -r <&3; exit 1"#;
+    let system = "hosts.api = { command = ['python3', '-S', 'api.py'], ready.port = 80 }
+        clients.till = { command = ['bash', 'till.sh'], after = 'api' }";
+    let folder = project(system, &[("api.py", server), ("till.sh", client)]);
+    let report = output(folder.path(), "sweep --seeds 3 --html r.html", 1);
+    assert_has(&report, "'Basic <credential>'} authorization: approved");
+    let everything = report + &fs::read_to_string(folder.path().join("r.html")).unwrap();
+    assert_has(&everything, "Authorization: *****");
+    assert!(!everything.contains("fake"), "{everything}");
+}

@@ -16,6 +16,7 @@
 //! assert_eq!(charged.map(|charged| charged.cents).sum::<u64>(), 4_200);
 //! ```
 
+mod credential;
 mod secret;
 mod transfer;
 
@@ -160,7 +161,8 @@ impl Evidence {
     /// Removes secrets from the event's text and serialized form.
     #[doc(hidden)]
     pub fn mask(&mut self, secrets: &Secrets) {
-        if secrets.is_empty() {
+        // A program may log a request with its `Authorization` header.
+        if secrets.is_empty() && self.get::<Printed>().is_none() {
             return;
         }
         let (plain_text, plain_data) =

@@ -12,6 +12,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::credential;
+
 /// A shorter value, such as `1`, `true` or `8000`, also occurs in unrelated text.
 const CHARS_MIN: usize = 6;
 
@@ -22,6 +24,9 @@ const CREDENTIAL_CHARS_MIN: usize = 3;
 const BACKSLASHES_MAX: usize = 31;
 
 const MARKER_START: &str = "<env:";
+
+/// Stands for the credential in an `Authorization` header.
+const HEADER_MARKER: &str = "<credential>";
 
 /// The secrets of a world. See [`World::secret`](crate::world::World::secret).
 #[doc(hidden)]
@@ -60,8 +65,12 @@ impl Secrets {
 
     /// Returns the password of a URL such as `postgres://user:password@host`.
     pub fn password_in(url: &str) -> Option<&str> {
-        let (user_info, _) = url.split_once("://")?.1.split(['/', '?']).next()?.rsplit_once('@')?;
-        Some(user_info.split_once(':')?.1)
+        Some(credential::user_info(url)?.split_once(':')?.1)
+    }
+
+    /// Returns the passwords and tokens within a variable's value, such as a URL or a connection string.
+    pub fn credentials_in<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
+        credential::in_value(name, value)
     }
 
     /// Returns whether a value is distinctive enough to be masked.
@@ -71,10 +80,10 @@ impl Secrets {
             >= chars_min
     }
 
-    /// Adds a value, and the parts of it that programs print alone: its lines and a URL's password.
+    /// Adds a value, and the parts of it that programs print alone: its lines and credentials.
     pub fn add(&mut self, name: &str, value: &str) {
         let lines = value.lines().filter(|line| Self::can_mask("", line));
-        for text in lines.chain(Self::password_in(value)).chain([value]).map(str::trim) {
+        for text in lines.chain(Self::credentials_in(name, value)).chain([value]).map(str::trim) {
             if Self::can_mask(name, text) && self.patterns.iter().all(|known| known.text != text) {
                 let index = self.patterns.partition_point(|known| known.text.len() >= text.len());
                 let pattern = Pattern { text: text.into(), marker: Self::marker(name) };
@@ -83,19 +92,16 @@ impl Secrets {
         }
     }
 
-    /// Returns whether there is nothing to mask.
+    /// Returns whether no value has been added.
     pub fn is_empty(&self) -> bool {
         self.patterns.is_empty()
     }
 
-    /// Replaces each secret with its marker.
+    /// Replaces each secret, and the credential of each `Authorization` header, with its marker.
     pub fn mask<'a>(&self, text: &'a str) -> Cow<'a, str> {
-        let (mut masked, mut end) = (String::new(), 0);
-        for (range, marker) in self.find(text.as_bytes()) {
-            masked.extend([&text[end..range.start], marker]);
-            end = range.end;
-        }
-        if end == 0 { text.into() } else { (masked + &text[end..]).into() }
+        let text = replace(text.into(), self.find(text.as_bytes()));
+        let headers = credential::in_headers(text.as_bytes());
+        replace(text, headers.into_iter().map(|range| (range, HEADER_MARKER)))
     }
 
     /// Masks the keys, strings and numbers of a JSON value.
@@ -107,11 +113,21 @@ impl Secrets {
                 Cow::Borrowed(_) => value.clone(),
             },
             Value::Array(items) => items.iter().map(|item| self.mask_json(item)).collect(),
-            Value::Object(fields) => {
-                fields.iter().map(|(key, field)| (self.mask(key), self.mask_json(field))).collect()
-            }
+            Value::Object(fields) => fields
+                .iter()
+                .map(|(key, field)| (self.mask(key), self.mask_field(key, field)))
+                .collect(),
             Value::Null | Value::Bool(_) => value.clone(),
         }
+    }
+
+    fn mask_field(&self, key: &str, value: &Value) -> Value {
+        if let Value::Array(items) = value {
+            return items.iter().map(|item| self.mask_field(key, item)).collect();
+        }
+        let scheme = value.as_str().and_then(|text| credential::scheme_of_field(key, text));
+        scheme
+            .map_or_else(|| self.mask_json(value), |scheme| [scheme, HEADER_MARKER].concat().into())
     }
 
     /// Masks a value through its JSON form. Returns `None` if its type cannot hold a marker.
@@ -123,14 +139,31 @@ impl Secrets {
     ///
     /// Payloads with equal keys form one stream, because a secret may span several of them.
     pub fn mask_streams<'a, K: Ord>(&self, payloads: impl Iterator<Item = (K, &'a mut Bytes)>) {
-        if self.is_empty() {
-            return;
+        if !self.is_empty() {
+            self.overwrite(payloads, |_| Vec::new());
         }
+    }
+
+    /// Like [`mask_streams`](Self::mask_streams), and also overwrites `Authorization` headers. The search needs
+    /// those to tell requests apart, so this is for payloads that are only displayed.
+    pub fn mask_displayed_streams<'a, K: Ord>(
+        &self,
+        payloads: impl Iterator<Item = (K, &'a mut Bytes)>,
+    ) {
+        self.overwrite(payloads, credential::in_headers);
+    }
+
+    fn overwrite<'a, K: Ord>(
+        &self,
+        payloads: impl Iterator<Item = (K, &'a mut Bytes)>,
+        find_more: fn(&[u8]) -> Vec<Range<usize>>,
+    ) {
         let mut payloads: Vec<_> = payloads.collect();
         payloads.sort_by(|(one, _), (other, _)| one.cmp(other));
         for stream in payloads.chunk_by_mut(|(one, _), (other, _)| one == other) {
             let mut bytes = stream.iter().map(|(_, data)| &data[..]).collect::<Vec<_>>().concat();
-            for (range, _) in self.find(&bytes) {
+            let values = self.find(&bytes).into_iter().map(|(range, _)| range);
+            for range in values.chain(find_more(&bytes)) {
                 bytes[range].fill(b'*');
             }
             let mut bytes = Bytes::from(bytes);
@@ -160,6 +193,18 @@ impl Secrets {
         }
         found
     }
+}
+
+fn replace<'a, 'b>(
+    text: Cow<'a, str>,
+    markers: impl IntoIterator<Item = (Range<usize>, &'b str)>,
+) -> Cow<'a, str> {
+    let (mut masked, mut end) = (String::new(), 0);
+    for (range, marker) in markers {
+        masked.extend([&text[end..range.start], marker]);
+        end = range.end;
+    }
+    if end == 0 { text } else { (masked + &text[end..]).into() }
 }
 
 impl Pattern {

@@ -47,10 +47,12 @@ impl World {
                 event.mask(secrets);
             }
         }
-        secrets.mask_streams(moments.iter_mut().filter_map(|Moment { host, what, .. }| {
-            let What::Packet { to, payload, .. } = what else { return None };
-            Some(((&*host, &*to), payload))
-        }));
+        secrets.mask_displayed_streams(moments.iter_mut().filter_map(
+            |Moment { host, what, .. }| {
+                let What::Packet { to, payload, .. } = what else { return None };
+                Some(((&*host, &*to), payload))
+            },
+        ));
     }
 }
 

@@ -166,8 +166,9 @@ pub(super) fn drafts(
     }
     name(&mut drafts, notes);
     drafts.sort_by_key(|draft| draft.note);
-    secrets
-        .mask_streams(drafts.iter_mut().map(|draft| ((&draft.from, &draft.to), &mut draft.data)));
+    secrets.mask_displayed_streams(
+        drafts.iter_mut().map(|draft| ((&draft.from, &draft.to), &mut draft.data)),
+    );
     drafts
 }
 

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::env_file;
 use super::error::Invalid;
-use super::schema::{Host, SystemFile};
+use super::schema::{Command, Host, SystemFile};
 use crate::mcp_config::Server;
 
 /// A shorter value in a file's `env` is more likely a name than a credential.
@@ -50,10 +50,7 @@ impl Variables {
         let of_tables = of_tables.map(|(name, value)| (name, value.to_string()));
         let of_files = resolved.files.values().flatten().map(|(name, value)| (name, value.clone()));
         for (name, value) in of_tables.chain(of_files) {
-            let whole = Secrets::is_credential(name).then_some(value.as_str());
-            let credential = whole.or_else(|| Secrets::password_in(&value));
-            let credential = credential.filter(|text| text.chars().count() >= FILE_CHARS_MIN);
-            resolved.credentials.extend(credential.map(|text| (name.clone(), text.into())));
+            resolved.credentials.extend(credentials_in(name, &value));
         }
         Ok(resolved)
     }
@@ -64,6 +61,12 @@ impl Variables {
             let variables = env_file::read(&directory.join(path))
                 .map_err(|problem| Invalid::at("env-file", format!("`env-file`: {problem}")))?;
             self.files.insert(path.clone(), variables);
+        }
+        for Command::Arguments(words) in host.command.iter().chain(&host.upgrade).chain(&host.setup)
+        {
+            // In an inline script, `token = response.json()` is code.
+            let plain = words.iter().filter(|word| !word.contains(['\n', '(', '$', '<']));
+            self.credentials.extend(plain.flat_map(|word| credentials_in("command", word)));
         }
         for name in host.secrets.iter() {
             let locate = |message| Invalid::at("secrets", message);
@@ -152,6 +155,17 @@ impl Variables {
             self.secrets.iter().map(|(name, value)| (Secrets::marker(name), value.clone())),
         )
     }
+}
+
+/// The parts of a value that are masked without being listed in `secrets`, each with `name`.
+fn credentials_in(name: &str, value: &str) -> Vec<(String, String)> {
+    let parts = if Secrets::is_credential(name) {
+        vec![value]
+    } else {
+        Secrets::credentials_in(name, value)
+    };
+    let long = parts.into_iter().filter(|text| text.chars().count() >= FILE_CHARS_MIN);
+    long.map(|text| (name.into(), text.into())).collect()
 }
 
 /// Replaces the longest match at each position, and never searches a replacement.
