@@ -3,9 +3,16 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
 use std::fs::{self, File};
+use std::ops::ControlFlow;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::Path;
 use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use holdover::process::Program;
+use holdover::sweep::{Execution, Results};
+use holdover::world::Sight;
 
 use super::host_keys::{assert_has, project};
 use super::system_files::output;
@@ -102,4 +109,56 @@ peer.send(b'HTTP/1.1 200 OK\\r\\nContent-Length: 0\\r\\n\\r\\n'); server.accept(
     let everything = report + &fs::read_to_string(folder.path().join("r.html")).unwrap();
     assert_has(&everything, "Authorization: *****");
     assert!(!everything.contains("fake"), "{everything}");
+}
+
+/// Sweeps a shell command, and rewrites a file whenever that command prints its event.
+fn sweep_with_edit(command: &str, file: &str, content: &'static str) -> Results {
+    let folder = project("", &[("part.sh", "A=1"), ("part.py", "A=1"), ("log", "")]);
+    let script = format!("{command}; echo event=done");
+    let program = Program::new("sh").args(["-ec", &script]).current_dir(folder.path());
+    let (file, is_sweeping) = (folder.path().join(file), Arc::new(AtomicBool::new(false)));
+    let edits = Arc::clone(&is_sweeping);
+    let system = holdover::system("shop", move |world| {
+        world.program_client("till", program.clone());
+        let (file, edits) = (file.clone(), edits.load(Ordering::Relaxed));
+        world.watch(move |sight| {
+            if edits && matches!(sight, Sight::Event(_)) {
+                fs::write(&file, content).unwrap();
+            }
+        });
+    });
+    let sweep = system.sweep().runs(6);
+    let mut execution = Execution::new(&sweep, None);
+    is_sweeping.store(true, Ordering::Relaxed);
+    execution.run(&mut |_| ControlFlow::Continue(()));
+    execution.finish(false).1
+}
+
+#[test]
+fn a_source_that_changes_during_a_sweep_prevents_a_pass() {
+    for (command, file) in
+        [(". ./part.sh", "part.sh"), ("/usr/bin/python3 -Sc 'import part'", "part.py")]
+    {
+        let results = sweep_with_edit(command, file, "A=22");
+        assert_has(&results.summary(), &format!("{file} changed during the sweep"));
+        assert!(!results.holds());
+    }
+    // Neither a save without a change, nor a file that is only listed and written
+    for (command, file) in [(". ./part.sh", "part.sh"), ("ls -l >>log", "log")] {
+        let results = sweep_with_edit(command, file, "A=1");
+        assert!(results.holds(), "{}", results.summary());
+    }
+}
+
+#[test]
+fn a_server_that_keeps_exiting_at_once_is_named() {
+    let system = format!(
+        "{PASSING}
+        hosts.daemon.command = ['sh', '-c', 'sleep infinity &']
+        hosts.periodic.command = ['sh', '-c', 'echo tick; sleep 2']
+        hosts.once = {{ command = ['echo', 'done'], restart = 'on-failure' }}"
+    );
+    let report = output(project(&system, &[]).path(), "sweep --seeds 3", 0);
+    assert_has(&report, "warning: the server daemon exits with 0 as soon as it starts");
+    assert_eq!(report.matches("warning:").count(), 1, "{report}");
 }

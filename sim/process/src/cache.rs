@@ -10,6 +10,7 @@ use holdover_engine::world::guest::Kernel;
 use crate::fingerprint::Hash;
 use crate::image::store::{ImageStore, Starts};
 use crate::sandbox::Sandbox;
+use crate::sources::Sources;
 use crate::supervisor::{Images, Supervisor};
 use crate::tracer::Tracer;
 
@@ -37,6 +38,7 @@ pub struct BootCache {
     idle: Arc<Mutex<IdleTracers>>,
     idle_max: usize,
     uses_images: bool,
+    pub(crate) sources: Sources,
 }
 
 impl Default for BootCache {
@@ -57,6 +59,7 @@ impl BootCache {
             idle: Arc::default(),
             idle_max: IDLE_PER_CORE_MAX * thread::available_parallelism().map_or(1, usize::from),
             uses_images: true,
+            sources: Sources::default(),
         }
     }
 

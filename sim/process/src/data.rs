@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use crate::container::OwnerTable;
 use crate::fingerprint::Hash;
+use crate::inputs::Inputs;
 
 pub(crate) trait DataSource: Debug + Send + Sync + RefUnwindSafe {
     /// Returns the directory for runs that start at this time, and its identity.
@@ -31,4 +32,5 @@ pub(crate) struct PreparedVolumes {
     pub(crate) volumes: Vec<(Option<PathBuf>, PathBuf)>,
     pub(crate) owners: OwnerTable,
     pub(crate) contents: Hash,
+    pub(crate) inputs: Inputs,
 }

@@ -27,6 +27,8 @@ use crate::launch::{self, Visitor};
 use crate::machine::disk::Ledger;
 use crate::prepared;
 use crate::program::{Limits, Program, Readiness};
+use crate::remark::Remark;
+use crate::sandbox::Reads;
 use crate::supervisor::{Images, Supervisor, exit_code};
 use crate::tracer::Tracer;
 use probe::Probe;
@@ -37,6 +39,9 @@ const TAIL_LINE_CHARS: usize = 300;
 
 /// A server that fails this often in a row before any fault is broken, not unlucky.
 const FAILED_EXITS_MAX: u32 = 3;
+
+/// A server that exits sooner than this after its start has hardly waited for work.
+const AT_ONCE_NS: u64 = 1_000_000_000;
 
 /// The ways in which runtimes report `ENOENT`, in lower case.
 const MISSING_FILE: [&str; 3] = ["no such file", "nosuchfile", "enoent"];
@@ -61,6 +66,9 @@ struct ProgramHost {
     was_ready: bool,
     was_told_to_stop: bool,
     failed_exits: u32,
+    started_ns: u64,
+    /// Whether the previous start ended at once, with status 0.
+    has_quit_at_once: bool,
     has_failed: bool,
     tail: VecDeque<String>,
     events: Option<EventReader>,
@@ -120,6 +128,7 @@ impl Guest for ProgramHost {
         {
             self.program.readiness = Readiness::Command(words.clone());
         }
+        self.started_ns = kernel.clocks().monotonic_ns;
         self.ready_by_ns = Some(
             kernel.clocks().monotonic_ns.saturating_add(nanoseconds(self.program.limits.startup)),
         );
@@ -241,6 +250,8 @@ impl ProgramHost {
             was_ready: false,
             was_told_to_stop: false,
             failed_exits: 0,
+            started_ns: 0,
+            has_quit_at_once: false,
             has_failed: false,
             tail: VecDeque::new(),
             events: None,
@@ -257,10 +268,17 @@ impl ProgramHost {
     ) -> Result<T, String> {
         self.data_error.as_ref().map_or(Ok(()), |reason| Err(kernel.mask(reason)))?;
         let advise = |error: io::Error| format!("{error}{SEE_DOCTOR}");
-        let boot =
+        let mut boot =
             launch::plan(&self.program, self.closure.as_ref(), self.visitor.as_ref(), kernel)?;
         self.pin = Pin::acquire();
         let cache = BootCache::of(kernel);
+        if let Some(BootCache { sources, .. }) = cache.as_ref().filter(|_| self.is_program()) {
+            boot.reads.get_or_insert_with(|| Reads::of_sweep(sources, &boot.layout));
+            for inputs in self.program.data_inputs.drain(..) {
+                inputs.paths().iter().for_each(|path| sources.add(path));
+            }
+            kernel.show(&Remark::Reads(sources.clone()));
+        }
         let idle = || Some(cache.as_ref()?.take_tracer(&boot.identity)?.inherit_affinity());
         let tracer =
             self.tracer.take().or_else(idle).map_or_else(Tracer::spawn, Ok).map_err(advise)?;
@@ -362,6 +380,11 @@ impl ProgramHost {
         let code = exit_code(status);
         self.failed_exits = if status.success() { 0 } else { self.failed_exits + 1 };
         if !kernel.has_injected_faults() && !kernel.is_client() {
+            let ran_ns = kernel.clocks().monotonic_ns.saturating_sub(self.started_ns);
+            let quits_at_once = status.success() && ran_ns < AT_ONCE_NS;
+            if std::mem::replace(&mut self.has_quit_at_once, quits_at_once) && quits_at_once {
+                kernel.show(&Remark::ExitLoop);
+            }
             if self.ready_by_ns.is_some() {
                 let reason = format!("it ended ({status}) and did not {}", self.program.readiness);
                 return self.fail(kernel, Failure::cannot_start(reason));

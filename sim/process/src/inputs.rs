@@ -49,6 +49,10 @@ impl Inputs {
         self.states().entry((path.into(), depth)).or_insert_with(|| state(path, depth));
     }
 
+    pub(crate) fn paths(&self) -> Vec<PathBuf> {
+        self.states().keys().map(|(path, _)| path.clone()).collect()
+    }
+
     /// Drops the paths in a directory.
     pub(crate) fn forget(&self, directory: &Path) {
         self.states().retain(|(path, _), _| !path.starts_with(directory));

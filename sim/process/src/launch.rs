@@ -68,7 +68,7 @@ pub(crate) fn plan(
     Ok(Boot {
         identity,
         host,
-        reads: program.inputs.as_ref().map(|inputs| Reads::new(inputs, &layout)),
+        reads: program.inputs.as_ref().map(|inputs| Reads::of_preparation(inputs, &layout)),
         layout,
         stdio_port,
         unlisted,

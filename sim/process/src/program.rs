@@ -58,6 +58,8 @@ pub struct Program {
     pub(crate) preparation: Option<Arc<dyn VolumeSource>>,
     /// The identities of the volumes' initial contents, once they are prepared.
     pub(crate) data_hashes: Vec<(&'static str, Hash)>,
+    /// The real files from which those contents were made.
+    pub(crate) data_inputs: Vec<Inputs>,
     /// Receives the real files that the program uses.
     pub(crate) inputs: Option<Inputs>,
     pub(crate) expands: bool,
@@ -147,6 +149,7 @@ impl Program {
             data: None,
             preparation: None,
             data_hashes: Vec::new(),
+            data_inputs: Vec::new(),
             inputs: None,
             expands: false,
             export: None,

@@ -29,6 +29,7 @@ pub(crate) struct Entry {
     pub(crate) directory: PathBuf,
     /// The hash of the names and contents of its files.
     pub(crate) contents: Hash,
+    pub(crate) inputs: Inputs,
     manifest: Arc<File>,
 }
 
@@ -96,9 +97,15 @@ impl Entry {
         let (mut file, mut bytes) = (File::open(directory.join(MANIFEST)).ok()?, Vec::new());
         file.lock_shared().and_then(|()| file.read_to_end(&mut bytes)).ok()?;
         let (contents, inputs) = bytes.split_first_chunk()?;
-        let entry = Self { directory, contents: *contents, manifest: Arc::new(file) };
+        let inputs = Inputs::decode(inputs)?;
+        let entry = Self {
+            directory,
+            contents: *contents,
+            inputs: inputs.clone(),
+            manifest: Arc::new(file),
+        };
         let is_whole = entry.directory.ends_with(name(key, &bytes)) && entry.exists();
-        Some((entry, Inputs::decode(inputs)?)).filter(|_| is_whole)
+        Some((entry, inputs)).filter(|_| is_whole)
     }
 
     /// Whether it was neither evicted before it was locked, nor deleted by the user.

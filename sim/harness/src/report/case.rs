@@ -173,6 +173,7 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
     }
     let mut gaps = results.shard_problems.clone();
     gaps.extend(results.was_interrupted().then(|| "the sweep was interrupted".into()));
+    gaps.extend(results.source_change());
     if !gaps.is_empty() {
         cases.push(Case::new(
             group,

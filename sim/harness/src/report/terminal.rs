@@ -104,6 +104,9 @@ impl Results {
     /// Reports the first nondeterministic run, if any.
     pub fn divergence_report(&self) -> Option<String> {
         self.divergences.first().map(|(_, first)| {
+            if let Some(change) = self.source_change() {
+                return printable(&format!("DIVERGES {}\n{change}.", first.explanation));
+            }
             divergence_report(&first.explanation, first.clues, self.definition.is_from_file)
         })
     }

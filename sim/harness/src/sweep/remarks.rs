@@ -1,11 +1,15 @@
 //! Facts about a sweep's programs that fail no run, but qualify its verdict.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
 
 use crate::world::World;
+
+/// A change of branch can touch thousands of files.
+const NAMED_FILES_MAX: usize = 5;
 
 /// The remarks of one or more runs.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
@@ -13,20 +17,37 @@ use crate::world::World;
 pub(super) struct Remarks {
     /// Whether a line matched each event pattern.
     patterns: BTreeMap<String, bool>,
+    /// The servers that keep exiting with 0 as soon as they start.
+    pub(super) exit_loops: BTreeSet<String>,
+    /// The files that changed after a program had read them.
+    changed_files: BTreeSet<String>,
 }
 
 impl Remarks {
     pub(super) fn add(&mut self, other: Self) {
+        self.exit_loops.extend(other.exit_loops);
+        self.changed_files.extend(other.changed_files);
         for (pattern, has_matched) in other.patterns {
             *self.patterns.entry(pattern).or_default() |= has_matched;
         }
+    }
+
+    /// Describes the changed files, if there are any.
+    pub(super) fn source_change(&self) -> Option<String> {
+        let named: Vec<_> = self.changed_files.iter().take(NAMED_FILES_MAX).cloned().collect();
+        let more = match self.changed_files.len() - named.len() {
+            0 => String::new(),
+            count => format!(" and {count} more"),
+        };
+        (!named.is_empty()).then(|| format!("{}{more} changed during the sweep, so its runs may have tested different versions. Run it again", named.join(", ")))
     }
 
     /// Describes the evidence that may be missing from a sweep without failures.
     pub(super) fn warnings(&self) -> Vec<String> {
         let patterns = never_true(&self.patterns)
             .map(|pattern| format!("no line matched the event pattern `{pattern}`"));
-        patterns.collect()
+        let loops = self.exit_loops.iter().map(|host| format!("the server {host} exits with 0 as soon as it starts, again and again. Run it in the foreground, because a host ends with its main process; if it is a one-off task, make it a client"));
+        loops.chain(patterns).collect()
     }
 }
 
@@ -40,6 +61,7 @@ pub(super) struct RemarkWatch(Arc<Mutex<Seen>>);
 
 #[derive(Default)]
 struct Seen {
+    find_changed_files: Option<Box<dyn Fn() -> Vec<PathBuf> + Send>>,
     remarks: Remarks,
 }
 
@@ -55,10 +77,15 @@ impl RemarkWatch {
         }
         let seen = Arc::clone(&self.0);
         world.watch_only(Watches::of(&[SightKind::Shown]), move |sight| {
-            let Sight::Shown { what, .. } = *sight else { return };
+            let Sight::Shown { host, what, .. } = *sight else { return };
             let Some(remark) = what.downcast_ref::<Remark>() else { return };
             let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
             match remark {
+                Remark::Reads(sources) => {
+                    let sources = sources.clone();
+                    seen.find_changed_files = Some(Box::new(move || sources.changed()));
+                }
+                Remark::ExitLoop => _ = seen.remarks.exit_loops.insert(host.into()),
                 Remark::Pattern { text, has_matched } => {
                     *seen.remarks.patterns.entry(text.clone()).or_default() |= has_matched;
                 }
@@ -72,6 +99,12 @@ impl RemarkWatch {
 
     pub(super) fn finish(&self) -> Remarks {
         let seen = std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
-        seen.remarks
+        let changed = seen.find_changed_files.map(|find| find()).unwrap_or_default();
+        let shown = |path: &PathBuf| {
+            let relative =
+                std::env::current_dir().ok().and_then(|here| path.strip_prefix(here).ok());
+            relative.unwrap_or(path).display().to_string()
+        };
+        Remarks { changed_files: changed.iter().map(shown).collect(), ..seen.remarks }
     }
 }

@@ -65,6 +65,8 @@ impl Results {
             "the shards do not form one complete sweep".into()
         } else if self.was_interrupted() {
             "the sweep was interrupted before its last run".into()
+        } else if let Some(change) = self.source_change() {
+            change
         } else if self.corpus.iter().any(|replay| replay.has_failed) {
             "a saved plan still fails".into()
         } else if let Some(rule) = unchecked.first() {
@@ -81,6 +83,11 @@ impl Results {
         } else {
             return None;
         })
+    }
+
+    /// Describes the files that changed after a program had read them, if any.
+    pub(crate) fn source_change(&self) -> Option<String> {
+        self.counts.situations.remarks.source_change()
     }
 
     fn idle_advice(&self) -> &'static str {
@@ -231,7 +238,8 @@ impl Results {
 
     /// Describes the evidence that is missing, and the saved plans that tested nothing.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::new();
+        // Without a failure, the change is the verdict.
+        let mut warnings = Vec::from_iter(self.source_change().filter(|_| !self.found_nothing()));
         if self.decides_coverage() {
             warnings.extend(self.terms().filter_map(absent_term));
             warnings.extend(self.silent_hosts());
@@ -261,6 +269,7 @@ impl Results {
         let hosts = self.counts.situations.activity()?.has_printed.iter();
         let silent: Vec<_> = hosts
             .filter(|(_, has_printed)| !**has_printed)
+            .filter(|(host, _)| !self.counts.situations.remarks.exit_loops.contains(*host))
             .map(|(host, _)| host.as_str())
             .collect();
         (!silent.is_empty()).then(|| {

@@ -55,6 +55,7 @@ pub(crate) fn fill_volumes(
         let entry = job.entry().map_err(|reason| format!("its set-up failed: {reason}"))?;
         job::import(&mut program, &entry.directory);
         program.data_hashes.push(("set-up data", entry.contents));
+        program.data_inputs.push(entry.inputs);
     } else if has_entrypoint && !program.volumes.is_empty() && program.after.is_empty() {
         // A program that cannot run alone initialises itself in each run, where any error is reported.
         let first_boot = Preparation::new().host(host, program.clone());
@@ -67,7 +68,8 @@ pub(crate) fn fill_volumes(
 
 /// A saved plan calls the volumes' contents `name`.
 fn adopt(program: &mut Program, prepared: PreparedVolumes, name: &'static str) {
-    let PreparedVolumes { volumes, owners, contents } = prepared;
+    let PreparedVolumes { volumes, owners, contents, inputs } = prepared;
+    program.data_inputs.push(inputs);
     program.volumes.retain(|(_, own)| volumes.iter().all(|(_, target)| target != own));
     program.volumes.extend(volumes);
     program.data_hashes.push((name, contents));
@@ -109,6 +111,11 @@ impl VolumeSource for Preparation {
         })?;
         job::import(&mut program, &entry.directory.join(own.to_string()));
         let owners = program.container.map(|own| own.volume_owners).unwrap_or_default();
-        Ok(PreparedVolumes { volumes: program.volumes, owners, contents: entry.contents })
+        Ok(PreparedVolumes {
+            volumes: program.volumes,
+            owners,
+            contents: entry.contents,
+            inputs: entry.inputs,
+        })
     }
 }

@@ -1,4 +1,4 @@
-//! Makes a sandbox stop at every use of a path, and finds the real file behind it.
+//! Finds and records the real files behind the paths that a sandbox uses.
 
 use std::path::{Path, PathBuf};
 
@@ -7,6 +7,7 @@ use seccompiler::BpfProgram;
 use super::filter;
 use super::root::{Layout, VOLATILE};
 use crate::inputs::Inputs;
+use crate::sources::Sources;
 
 /// The calls that name or list files, and that the usual filter may let through.
 #[rustfmt::skip]
@@ -19,39 +20,62 @@ const REPLACED: [&str; 3] = ["/etc/hostname", "/etc/hosts", "/etc/resolv.conf"];
 /// Records the real files that the programs of a sandbox use.
 #[derive(Clone)]
 pub(crate) struct Reads {
-    inputs: Inputs,
+    purpose: Purpose,
     directory: PathBuf,
     mounts: Vec<(PathBuf, PathBuf)>,
     volumes: Vec<PathBuf>,
     has_image: bool,
-    filter: BpfProgram,
+}
+
+#[derive(Clone)]
+enum Purpose {
+    /// Cached data depends on every use of a path, so a further filter stops them all.
+    Preparation(Inputs, BpfProgram),
+    Sweep(Sources),
 }
 
 impl Reads {
-    pub(crate) fn new(inputs: &Inputs, layout: &Layout) -> Self {
+    pub(crate) fn of_preparation(inputs: &Inputs, layout: &Layout) -> Self {
         // A mounted file is copied at the boot, long before a program opens it.
         for (source, _) in &layout.mounts {
             inputs.add(source, false);
         }
+        Self::new(Purpose::Preparation(inputs.clone(), filter::trapping(&READING)), layout)
+    }
+
+    pub(crate) fn of_sweep(sources: &Sources, layout: &Layout) -> Self {
+        Self::new(Purpose::Sweep(sources.clone()), layout)
+    }
+
+    pub(crate) fn traps_all(&self) -> bool {
+        matches!(self.purpose, Purpose::Preparation(..))
+    }
+
+    fn new(purpose: Purpose, layout: &Layout) -> Self {
         Self {
-            inputs: inputs.clone(),
+            purpose,
             directory: layout.directory.clone(),
             mounts: layout.mounts.clone(),
             volumes: layout.volumes.iter().map(|(_, target)| target.clone()).collect(),
             has_image: layout.container.is_some(),
-            filter: filter::trapping(&READING),
         }
     }
 
     /// Adds the filter to the calling process, before the usual one.
     pub(super) fn install(&self) -> nix::Result<()> {
-        filter::install(&self.filter)
+        match &self.purpose {
+            Purpose::Preparation(_, filter) => filter::install(filter),
+            Purpose::Sweep(_) => Ok(()),
+        }
     }
 
     /// Records an absolute path of the sandbox.
     pub(crate) fn add(&self, path: &Path, is_listed: bool) {
         if let Some(real) = self.real(path) {
-            self.inputs.add(&real, is_listed);
+            match &self.purpose {
+                Purpose::Preparation(inputs, _) => inputs.add(&real, is_listed),
+                Purpose::Sweep(sources) => sources.add(&real),
+            }
         }
     }
 

@@ -23,6 +23,7 @@ mod request;
 mod signal;
 mod socket;
 mod socket_option;
+mod sources;
 mod startup;
 mod stat;
 mod system;
@@ -77,6 +78,7 @@ pub(crate) fn handle(call: &mut Call<'_>) -> Outcome {
         return outcome;
     }
     observation::show(call);
+    sources::note_path(call);
     for (family, usual_effect) in FAMILIES {
         call.effect = usual_effect;
         if let Some(outcome) = family(call) {

@@ -13,7 +13,7 @@ const LINKS_MAX: usize = 40;
 
 /// Answers only the calls that stopped because they are recorded, so that the run is unchanged.
 pub(super) fn handle(call: &Call<'_>) -> Option<Outcome> {
-    let reads = call.machine.reads.as_ref()?;
+    let reads = call.machine.reads.as_ref().filter(|reads| reads.traps_all())?;
     let [first, second, third, fourth, ..] = call.arguments;
     let names: &[_] = match call.number {
         libc::SYS_access

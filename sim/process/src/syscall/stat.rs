@@ -7,6 +7,7 @@ use nix::sys::stat::{FileStat, fstat};
 
 use super::call::{Call, Outcome, SUCCESS, has};
 use super::path::resolve;
+use super::sources;
 use super::user::{UNCHANGED, credentials};
 use crate::machine::Machine;
 use crate::machine::clock::SCRATCH;
@@ -101,7 +102,9 @@ fn locate(call: &Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Result
 
 fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Result<FileStat> {
     let mut status = if is_of_descriptor(call, directory, path, flags)? {
-        let mut status = fstat(call.borrow(directory)?)?;
+        let file = call.borrow(directory)?;
+        let mut status = fstat(&file)?;
+        sources::note_descriptor(call, &file, &status);
         call.machine.owners.translate_real(&mut status);
         status
     } else {

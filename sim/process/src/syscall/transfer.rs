@@ -10,7 +10,7 @@ use nix::sys::uio::pread;
 use nix::unistd::{Whence, lseek};
 
 use super::call::{Call, Descriptor, Effect, Kind, Outcome, Step, has};
-use super::{address, banner, channel, file, socket, system, time};
+use super::{address, banner, channel, file, socket, sources, system, time};
 use crate::failure::Failure;
 use crate::machine::engine::ask;
 use crate::machine::stand_in::{PEER_CLOSED, readiness};
@@ -112,6 +112,7 @@ fn read(call: &mut Call<'_>) -> Outcome {
         Kind::Terminal => return use_terminal(call, descriptor, PollFlags::POLLIN, &request),
         _ => call.effect = Effect::Local,
     }
+    sources::note_descriptor(call, &descriptor.file, &descriptor.status);
     let machine = &mut *call.machine;
     match descriptor.kind {
         Kind::Random => system::fill_random(call, &request.buffers),
