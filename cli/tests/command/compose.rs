@@ -94,6 +94,7 @@ secrets: {key: {file: schema.sql}}
         replicas = 2
         aliases = ["api.v1"]
         after = ["db", "migrate"]
+        stop-grace = "10s"
         restart = "on-failure"
         volumes = ["/uploads"]
         [hosts.db]

@@ -1,4 +1,4 @@
-//! Events from patterns in ordinary log lines.
+//! Events from patterns in ordinary log lines, and assertions in the same output.
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
@@ -112,5 +112,39 @@ fn an_unreadable_line_fails_only_if_a_rule_may_need_it() {
     for line in forms.iter().chain(&others) {
         let report = run(ONCE, ["event=charged order=1", &line.replace("NAME", "charged")], 1);
         assert_has(&report, "evidence-is-whole");
+    }
+}
+
+#[test]
+fn a_condition_is_as_true_as_in_its_language() {
+    let line = |kind: &str, condition: &str| {
+        format!(
+            r#"{{"antithesis_assert":{{"message":"rows","hit":true,"must_hit":true,"assert_type":"{kind}"{condition}}}}}"#
+        )
+    };
+    let empty = line("always", r#","condition":[]"#);
+    run("", [&line("sometimes", ""), &empty], 0);
+    for failing in [line("always", ""), empty.replace(':', ": ")] {
+        assert_has(&run("", ["", &failing], 1), "FAILED rows");
+    }
+}
+
+#[test]
+fn a_buffered_assertion_is_delivered_or_missed_with_a_warning() {
+    let stdio = "c = ctypes.CDLL(None); c.fopen.restype = ctypes.c_void_p
+file = ctypes.c_void_p(c.fopen(path.encode(), b'w')); c.fputs(line.encode(), file)";
+    let python = "file = open(path, 'w'); file.write(line)";
+    for (write, condition, code) in [(stdio, "False", 1), (stdio, "True", 0), (python, "False", 0)]
+    {
+        let server = format!("import ctypes, json, os, time
+fields = dict(message='rows', hit=True, must_hit=True, assert_type='always', condition={condition})
+line, path = json.dumps(dict(antithesis_assert=fields)) + '\\n', os.environ['ANTITHESIS_SDK_LOCAL_OUTPUT']
+{write}\ntime.sleep(1e6)");
+        let system = "faults.only = ['freeze']\nhosts.api.command = ['python3', '-S', 'api.py']
+            clients.till.command = ['echo', 'event=done']";
+        let report =
+            output(project(system, &[("api.py", &server)]).path(), "sweep --seeds 3", code);
+        assert_eq!(report.contains("FAILED rows"), code == 1, "{report}");
+        assert_eq!(report.contains("but wrote nothing to it"), write == python, "{report}");
     }
 }

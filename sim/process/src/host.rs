@@ -324,6 +324,12 @@ impl ProgramHost {
             } else if machine.tasks.threads.len() > 1 {
                 kernel.show(&SeveralTasks::Threads);
             }
+            if let Some(is_used) = machine.output.unfinished.has_used_assertion_stream
+                && !kernel.is_client()
+                && !kernel.has_injected_faults()
+            {
+                kernel.show(&Remark::AssertionStream { is_used });
+            }
             let has_succeeded =
                 || kernel.is_client() && supervisor.exit.is_some_and(|status| status.success());
             if let Some(export) = &self.program.export

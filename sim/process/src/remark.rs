@@ -12,4 +12,6 @@ pub enum Remark {
     Reads(Sources),
     /// Without any fault, a server has repeatedly exited with 0 as soon as it started.
     ExitLoop,
+    /// The server has opened the stream for assertions.
+    AssertionStream { is_used: bool },
 }

@@ -17,6 +17,8 @@ const NAMED_FILES_MAX: usize = 5;
 pub(super) struct Remarks {
     /// Whether a line matched each event pattern.
     patterns: BTreeMap<String, bool>,
+    /// Whether each server that opened the stream for assertions wrote to it before any fault.
+    assertion_streams: BTreeMap<String, bool>,
     /// The servers that keep exiting with 0 as soon as they start.
     pub(super) exit_loops: BTreeSet<String>,
     /// The files that changed after a program had read them.
@@ -27,6 +29,9 @@ impl Remarks {
     pub(super) fn add(&mut self, other: Self) {
         self.exit_loops.extend(other.exit_loops);
         self.changed_files.extend(other.changed_files);
+        for (host, is_used) in other.assertion_streams {
+            *self.assertion_streams.entry(host).or_default() |= is_used;
+        }
         for (pattern, has_matched) in other.patterns {
             *self.patterns.entry(pattern).or_default() |= has_matched;
         }
@@ -47,7 +52,8 @@ impl Remarks {
         let patterns = never_true(&self.patterns)
             .map(|pattern| format!("no line matched the event pattern `{pattern}`"));
         let loops = self.exit_loops.iter().map(|host| format!("the server {host} exits with 0 as soon as it starts, again and again. Run it in the foreground, because a host ends with its main process; if it is a one-off task, make it a client"));
-        loops.chain(patterns).collect()
+        let streams = never_true(&self.assertion_streams).map(|host| format!("{host} opened /dev/stderr (ANTITHESIS_SDK_LOCAL_OUTPUT) but wrote nothing to it. Assertions that stay in a buffer are not checked; flush each one"));
+        loops.chain(patterns).chain(streams).collect()
     }
 }
 
@@ -81,6 +87,9 @@ impl RemarkWatch {
             let Some(remark) = what.downcast_ref::<Remark>() else { return };
             let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
             match remark {
+                Remark::AssertionStream { is_used } => {
+                    *seen.remarks.assertion_streams.entry(host.into()).or_default() |= is_used;
+                }
                 Remark::Reads(sources) => {
                     let sources = sources.clone();
                     seen.find_changed_files = Some(Box::new(move || sources.changed()));

@@ -1,6 +1,6 @@
 //! Assertions of the Antithesis SDKs, which write JSON Lines to `ANTITHESIS_SDK_LOCAL_OUTPUT`.
 
-use serde::{Deserialize, Deserializer};
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::machine::output::SDK_MESSAGE;
@@ -20,8 +20,11 @@ pub struct Assertion {
     #[serde(rename = "must_hit")]
     pub must_be_reached: bool,
     assert_type: AssertType,
-    #[serde(deserialize_with = "truth")]
-    condition: bool,
+    /// The Python and TypeScript SDKs pass on any value, and JSON omits `undefined`.
+    #[serde(default)]
+    condition: Value,
+    #[serde(skip)]
+    is_from_javascript: bool,
     #[serde(default)]
     details: Value,
     #[serde(default)]
@@ -58,7 +61,18 @@ impl Assertion {
     /// Returns whether the program reached the assertion and it was true.
     pub fn is_satisfied(&self) -> bool {
         let is_reachability = self.assert_type == AssertType::Reachability;
-        self.is_reached && if is_reachability { self.must_be_reached } else { self.condition }
+        self.is_reached && if is_reachability { self.must_be_reached } else { self.is_true() }
+    }
+
+    fn is_true(&self) -> bool {
+        match &self.condition {
+            Value::Null => false,
+            Value::Bool(value) => *value,
+            Value::Number(number) => number.as_f64() != Some(0.0),
+            Value::String(text) => !text.is_empty(),
+            Value::Array(items) => self.is_from_javascript || !items.is_empty(),
+            Value::Object(fields) => self.is_from_javascript || !fields.is_empty(),
+        }
     }
 
     pub(super) fn violation(&self) -> Option<String> {
@@ -77,18 +91,6 @@ impl Assertion {
     }
 }
 
-/// The Python and TypeScript SDKs pass on any value as the condition. Empty collections are false, as in Python.
-fn truth<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
-    Ok(match Value::deserialize(deserializer)? {
-        Value::Null => false,
-        Value::Bool(value) => value,
-        Value::Number(number) => number.as_f64() != Some(0.0),
-        Value::String(text) => !text.is_empty(),
-        Value::Array(items) => !items.is_empty(),
-        Value::Object(fields) => !fields.is_empty(),
-    })
-}
-
 /// Removes an SDK's message from the end of a line, and parses it if it is an assertion.
 pub(super) fn split_off(line: &[u8]) -> (&[u8], serde_json::Result<Option<Assertion>>) {
     #[derive(Deserialize)]
@@ -100,5 +102,10 @@ pub(super) fn split_off(line: &[u8]) -> (&[u8], serde_json::Result<Option<Assert
         return (line, Ok(None));
     };
     let message = serde_json::from_slice::<Message>(&line[start..]);
-    (&line[..start], message.map(|message| message.antithesis_assert))
+    // Of the two SDKs with untyped conditions, only Python's puts a space after a colon. Their version
+    // messages would not do, because processes in both languages can share a stream.
+    let is_from_javascript = line[start..].starts_with(br#"{"antithesis_assert":{"#);
+    let assertion =
+        |message: Message| Some(Assertion { is_from_javascript, ..message.antithesis_assert? });
+    (&line[..start], message.map(assertion))
 }

@@ -26,6 +26,8 @@ pub(crate) struct Unfinished {
     messages: BTreeMap<(usize, i32), Vec<u8>>,
     /// The threads that have written the Python SDK's banner, but not yet the empty line after it.
     pub(crate) banners: BTreeSet<i32>,
+    /// `None` until the program opens the stream for assertions.
+    pub(crate) has_used_assertion_stream: Option<bool>,
 }
 
 impl Output {
@@ -68,7 +70,10 @@ impl Output {
 
     /// Completes the last lines of a program that has ended.
     pub(crate) fn finish(&mut self) {
-        let Unfinished { lines, messages, .. } = std::mem::take(&mut self.unfinished);
+        let Unfinished { lines, messages, has_used_assertion_stream, .. } =
+            std::mem::take(&mut self.unfinished);
+        // The host has not seen a write at the exit yet.
+        self.unfinished.has_used_assertion_stream = has_used_assertion_stream;
         let messages = messages.into_iter().map(|((stream, _), text)| (stream, text));
         let rests = lines.into_iter().enumerate().chain(messages);
         self.lines.extend(rests.filter(|(_, rest)| !rest.is_empty()));

@@ -4,6 +4,7 @@
 //! thread instead. A call that no family knows fails the run.
 
 mod address;
+mod assertion_stream;
 mod banner;
 mod call;
 mod channel;

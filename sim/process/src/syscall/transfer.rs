@@ -10,7 +10,7 @@ use nix::sys::uio::pread;
 use nix::unistd::{Whence, lseek};
 
 use super::call::{Call, Descriptor, Effect, Kind, Outcome, Step, has};
-use super::{address, banner, channel, file, socket, sources, system, time};
+use super::{address, assertion_stream, banner, channel, file, socket, sources, system, time};
 use crate::failure::Failure;
 use crate::machine::engine::ask;
 use crate::machine::stand_in::{PEER_CLOSED, readiness};
@@ -153,6 +153,7 @@ fn write(call: &mut Call<'_>) -> Outcome {
             let bytes =
                 call.memory.gather(buffers, limits.output_bytes.saturating_add(1) as usize)?;
             call.machine.output.write(stream, call.thread.visible_id, &bytes);
+            assertion_stream::note_write(call);
             if call.machine.output.total_bytes > limits.output_bytes {
                 let behavior = format!("printed more than {} bytes", limits.output_bytes);
                 return call.fail(Failure::over_limit(&behavior, "output_bytes"));

@@ -97,7 +97,9 @@ impl Output {
             self.comment("prepare = true    # runs it once without faults, and caches its effect");
         }
         self.set("stop-signal", service.stop_signal.clone());
-        self.set("stop-grace", service.stop_grace.clone());
+        // Compose's default is shorter than holdover's.
+        let default_grace = (!place.is_client).then(|| "10s".to_owned());
+        self.set("stop-grace", service.stop_grace.clone().or(default_grace));
         let mounts =
             service.mounts.iter().map(|mount| (mount.target.to_string_lossy(), &mount.source));
         self.list(
