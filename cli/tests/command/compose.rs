@@ -171,12 +171,13 @@ services:
     let report = run(folder.path(), "init --from compose.yaml --profile tools", &[("A", "shell")]);
     assert_has(&report, "Not set, so empty or left out: UNSET\n");
     let expected = toml! {
-        cache = { image = "redis:7", restart = "never", env = { TAG = "7" } }
-        tool = { image = "tool", restart = "never", volumes = ["/new"], env = { MODE = "493", ON = "yes" } }
+        cache = { image = "redis:7", restart = "never", stop-grace = "10s", env = { TAG = "7" } }
+        tool = { image = "tool", restart = "never", stop-grace = "10s", volumes = ["/new"], env = { MODE = "493", ON = "yes" } }
         [api]
         image = "api"
         command = ["new"]
         restart = "never"
+        stop-grace = "10s"
         volumes = ["/one"]
         mounts = { "/lib" = "lib", "/two" = "lib" }
         env = { B = "two words", BASE = "1", FLAGS = "onset", NESTED = "two words", PRICE = "6", SHELL_WINS = "shell" }
@@ -217,10 +218,10 @@ services:
         "command = ['sh', '-c', 'sleep 1; echo event=done']",
     );
     fs::write(folder.path().join("holdover.toml"), text.replace("# after =", "after =")).unwrap();
-    let exports = [("X", "x"), ("Y_2", "y"), ("Z", "z"), ("API_TOKEN", "t"), ("TWO_KEY", "2")];
+    let exports = [("X", "x"), ("Y_2", "y"), ("Z", "z"), ("API_TOKEN", "t"), ("ONE_KEY", "1")];
     assert_has(
         &run(folder.path(), "run holdover.toml", &exports),
-        "x x t postgres://me:y@db:5432/${literal} another value hidden_1 2 two words z",
+        "x x t postgres://me:y@db:5432/${literal} another value 1 hidden_2 two words z",
     );
 }
 

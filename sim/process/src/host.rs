@@ -42,6 +42,7 @@ const FAILED_EXITS_MAX: u32 = 3;
 
 /// A server that exits sooner than this after its start has hardly waited for work.
 const AT_ONCE_NS: u64 = 1_000_000_000;
+const LOOP_EXITS_MIN: u32 = 3;
 
 /// The ways in which runtimes report `ENOENT`, in lower case.
 const MISSING_FILE: [&str; 3] = ["no such file", "nosuchfile", "enoent"];
@@ -67,8 +68,8 @@ struct ProgramHost {
     was_told_to_stop: bool,
     failed_exits: u32,
     started_ns: u64,
-    /// Whether the previous start ended at once, with status 0.
-    has_quit_at_once: bool,
+    /// The number of exits, as long as each came at once and with status 0.
+    prompt_exits: Option<u32>,
     has_failed: bool,
     tail: VecDeque<String>,
     events: Option<EventReader>,
@@ -251,7 +252,7 @@ impl ProgramHost {
             was_told_to_stop: false,
             failed_exits: 0,
             started_ns: 0,
-            has_quit_at_once: false,
+            prompt_exits: Some(0),
             has_failed: false,
             tail: VecDeque::new(),
             events: None,
@@ -326,7 +327,6 @@ impl ProgramHost {
             }
             if let Some(is_used) = machine.output.unfinished.has_used_assertion_stream
                 && !kernel.is_client()
-                && !kernel.has_injected_faults()
             {
                 kernel.show(&Remark::AssertionStream { is_used });
             }
@@ -383,14 +383,15 @@ impl ProgramHost {
             );
             return self.fail(kernel, Failure::new("host-succeeds", explanation));
         }
+        let ran_ns = kernel.clocks().monotonic_ns.saturating_sub(self.started_ns);
+        let is_prompt = status.success() && ran_ns < AT_ONCE_NS && !self.was_told_to_stop;
+        self.prompt_exits = self.prompt_exits.filter(|_| is_prompt).map(|count| count + 1);
+        if self.prompt_exits == Some(LOOP_EXITS_MIN) {
+            kernel.show(&Remark::ExitLoop);
+        }
         let code = exit_code(status);
         self.failed_exits = if status.success() { 0 } else { self.failed_exits + 1 };
         if !kernel.has_injected_faults() && !kernel.is_client() {
-            let ran_ns = kernel.clocks().monotonic_ns.saturating_sub(self.started_ns);
-            let quits_at_once = status.success() && ran_ns < AT_ONCE_NS;
-            if std::mem::replace(&mut self.has_quit_at_once, quits_at_once) && quits_at_once {
-                kernel.show(&Remark::ExitLoop);
-            }
             if self.ready_by_ns.is_some() {
                 let reason = format!("it ended ({status}) and did not {}", self.program.readiness);
                 return self.fail(kernel, Failure::cannot_start(reason));

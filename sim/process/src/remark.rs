@@ -10,7 +10,7 @@ pub enum Remark {
     Pattern { text: String, has_matched: bool },
     /// The program starts, and the files that it reads are added to these.
     Reads(Sources),
-    /// Without any fault, a server has repeatedly exited with 0 as soon as it started.
+    /// A server has started several times, and has always exited with 0 at once.
     ExitLoop,
     /// The server has opened the stream for assertions.
     AssertionStream { is_used: bool },

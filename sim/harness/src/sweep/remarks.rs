@@ -17,7 +17,7 @@ const NAMED_FILES_MAX: usize = 5;
 pub(super) struct Remarks {
     /// Whether a line matched each event pattern.
     patterns: BTreeMap<String, bool>,
-    /// Whether each server that opened the stream for assertions wrote to it before any fault.
+    /// Whether each server that opened the stream for assertions wrote to it.
     assertion_streams: BTreeMap<String, bool>,
     /// The servers that keep exiting with 0 as soon as they start.
     pub(super) exit_loops: BTreeSet<String>,
