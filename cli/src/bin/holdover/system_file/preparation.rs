@@ -15,7 +15,6 @@ pub(super) fn apply(
     names: &HostNames,
     groups: &mut Vec<Group>,
 ) -> Result<(), Invalid> {
-    super::events::apply(file, groups)?;
     let mut members = BTreeSet::new();
     for (section, name, host) in file.host_tables().filter(|(.., host)| host.prepare) {
         let needed = needed_by(file, names, name, host)

@@ -25,7 +25,7 @@ use super::rules::CommandRule;
 use super::schema::SystemFile;
 use super::secrets::Variables;
 use super::start_time::StartTime;
-use super::{faults, preparation, rules};
+use super::{events, faults, preparation, rules};
 
 /// Outlasts a 60-second lease and the retry after it.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(300);
@@ -180,6 +180,7 @@ impl ProgramSystem {
             },
         );
         let mut groups = groups.collect::<Result<Vec<_>, _>>()?;
+        events::apply(file, &mut groups)?;
         preparation::apply(file, &names, &mut groups)?;
         let agents = Agents::new(file, directory, &names, &variables, &mut groups, boots)?;
         // A relative path also works in another checkout.
