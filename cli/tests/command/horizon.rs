@@ -136,6 +136,15 @@ fn a_plan_of_an_earlier_release_gets_no_late_recovery() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_sweep_says_how_far_it_looked() {
+    let jobs = Jobs::new("backoff=60 lease=30 ttl=7200 dedupe=inf", &[UNIQUE, EXACTLY_ONE]);
+    let parts =
+        ["runs with faults looked 24 h ahead", "warning: rule-2 breaks even without faults"];
+    jobs.expect(&["sweep", "--seeds", "4"], 0, &parts);
+}
+
+#[test]
 fn expired_evidence_is_no_recovery() {
     Jobs::new("sleep=1 ttl=600", &[AT_MOST_ONE]).run(ERROR_AFTER, 1, &["FAILED rule-1"]);
 }

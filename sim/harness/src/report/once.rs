@@ -60,8 +60,6 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
     if run.finding.is_none() {
         lines.extend(clients::counts(results));
         lines.extend(results.warnings().iter().map(|warning| format!("warning: {warning}")));
-        let limits = results.reach().into_iter().flat_map(Reach::warnings);
-        lines.extend(limits.map(|warning| format!("warning: {warning}")));
         lines.extend(results.reach().map(Reach::summary));
         lines.extend(results.own_rules().into_iter().map(
             |rule| match results.unchecked_reason(rule) {

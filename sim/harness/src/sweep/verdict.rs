@@ -7,6 +7,7 @@ use super::results::{Ending, Results};
 use super::{Outcome, PlanStatus};
 use crate::rule::{Closest, comparable_output, is_subscription_of};
 use crate::run::Finding;
+use crate::run::Reach;
 
 /// The rule of three bounds nothing with fewer seeds.
 const BOUND_SEEDS_MIN: u64 = 4;
@@ -245,6 +246,7 @@ impl Results {
             warnings.extend(self.silent_hosts());
             warnings.extend(self.counts.situations.remarks.warnings());
         }
+        warnings.extend(self.reach().into_iter().flat_map(Reach::warnings));
         for replay in &self.corpus {
             let stale = replay.examination.as_ref().filter(|one| one.status == PlanStatus::Stale);
             warnings.extend(stale.map(|stale| {

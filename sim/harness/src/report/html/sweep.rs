@@ -100,6 +100,9 @@ fn summary(page: &mut String, results: &Results) {
     for line in clients::counts(results) {
         let _ = writeln!(page, "<p>{}</p>", escaped(&line));
     }
+    if let Some(reach) = results.reach() {
+        let _ = writeln!(page, "<p>{}.</p>", escaped(&reach.summary()));
+    }
     for problem in &results.shard_problems {
         let _ = writeln!(page, "<p><strong>Incomplete:</strong> {}</p>", escaped(problem));
     }

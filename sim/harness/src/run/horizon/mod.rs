@@ -22,7 +22,7 @@ use crate::plan::Plan;
 use crate::rule::Broken;
 use crate::system::AnySystem;
 use crate::system::horizon::{LookAhead, Rerun};
-use schedule::{HORIZON, RECOVERY_MAX};
+use schedule::{HORIZON, HOUR, RECOVERY_MAX};
 use skipper::{Skipper, Stop};
 
 /// The reason for a failure that a late retry may still mend.
@@ -120,6 +120,13 @@ impl Scout<'_> {
             };
             if is_over {
                 break;
+            }
+            // A slow poller that has not shown itself yet does so at one of the remaining stops.
+            if schedule::extra_ticks(began).contains(stop)
+                && self.overdue.is_none()
+                && self.skipper.routine.borrow().has_recurred_since(began + HOUR)
+            {
+                continue;
             }
             while let Err(stop) = self.step(*stop, stops.last() == Some(stop)) {
                 match stop {

@@ -108,6 +108,11 @@ impl Routine {
         ended.into_keys().collect()
     }
 
+    /// Whether every known action has occurred since this time.
+    pub(super) fn has_recurred_since(&self, time: Duration) -> bool {
+        self.seen.values().all(|seen| seen.last >= time)
+    }
+
     pub(super) fn actions_since(&self, time: Duration) -> BTreeSet<Action> {
         let recent = self.seen.iter().filter(|(_, seen)| seen.last >= time);
         recent.map(|(action, _)| action.clone()).collect()

@@ -1,8 +1,11 @@
 //! The times to which a run skips.
 
+use std::ops::Range;
 use std::time::Duration;
 
 const MINUTE: Duration = Duration::from_secs(60);
+
+pub(super) const HOUR: Duration = Duration::from_secs(3_600);
 
 /// The time that a run looks ahead.
 pub(super) const HORIZON: Duration = Duration::from_secs(24 * 3_600);
@@ -24,9 +27,19 @@ const GRID_S: u64 = 256;
 /// Lets a delay of whole minutes end, and lies just before a point at which programs start.
 const OFFSET: Duration = Duration::from_millis(31_700);
 
+fn origin(now: Duration) -> Duration {
+    Duration::from_secs(now.as_secs() / GRID_S * GRID_S) + OFFSET
+}
+
+/// The time of the extra ticks among the [`stops`].
+pub(super) fn extra_ticks(now: Duration) -> Range<Duration> {
+    let first = origin(now) + TICKS_FROM_MIN * MINUTE;
+    first..first + TICKS * TICK
+}
+
 /// The stops of a run whose final checks end at `now`.
 pub(super) fn stops(now: Duration) -> Vec<Duration> {
-    let origin = Duration::from_secs(now.as_secs() / GRID_S * GRID_S) + OFFSET;
+    let origin = origin(now);
     let ticks = (0..TICKS).map(|tick| TICKS_FROM_MIN * MINUTE + tick * TICK);
     let delays = STOPS_MIN.into_iter().map(|minutes| minutes * MINUTE).chain(ticks);
     let mut stops: Vec<_> = delays.map(|delay| origin + delay).filter(|stop| *stop > now).collect();
