@@ -110,7 +110,7 @@ pub struct Arguments {
 /// The number of runs of a sweep that only `--duration` limits.
 const UNLIMITED_RUNS: u64 = 1 << 48;
 
-/// Without `--seeds` or `--duration`, a sweep of programs ends this many runs after its first failure.
+/// Without `--seeds` or `--duration`, a sweep of programs ends this many runs after its last new failure.
 const PROGRAM_RUNS_AFTER_FAILURE: u64 = 24;
 
 /// The saved plans that a sweep has replayed, and the number of those of each other system.
@@ -368,7 +368,7 @@ fn execute(
             if let Some(journal) = &mut draft.journal {
                 journal.store_plan(saved);
             }
-            let file = reports::saved_or_printed(saved, draft.unshrunk.replace(saved))
+            let file = reports::saved_or_printed(saved, draft.unshrunk.replace(&example, &outcome))
                 .map_err(|error| saving = Err(error))
                 .ok();
             if let Some(report) = report {
@@ -422,7 +422,7 @@ fn run_with_progress(
         let may_be_last = sweep.is_stopped() && runs_at_stop.replace(runs) != Some(runs);
         let results = may_be_last.then(|| regressions.add_to(status.results()));
         draft.update(|draft| {
-            for line in draft.unshrunk.save_new(&sweep.system, status.first_failures()) {
+            for line in draft.unshrunk.save_new(&sweep.system, status) {
                 watch.note(&line);
             }
             if let Some(journal) = &mut draft.journal

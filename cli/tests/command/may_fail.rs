@@ -26,10 +26,6 @@ fn shop(on_error: &str, rest: &str, is_fixed: bool) -> TempDir {
     folder
 }
 
-fn unwrapped(report: &str) -> String {
-    report.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
 #[test]
 fn the_rules_decide_after_a_test_fails_or_hangs() {
     for (on_error, restart) in [("exit", "never"), ("hang", "never"), ("exit", "on-failure")] {
@@ -52,7 +48,7 @@ fn a_test_must_pass_without_faults() {
 #[test]
 fn a_run_that_a_client_ends_is_no_evidence() {
     let report = output(shop("exit", RULE, false).path(), "sweep --seeds 1 --no-shrink", 1);
-    assert!(unwrapped(&report).contains("use `may-fail = true`"), "{report}");
+    assert!(report.contains("use `may-fail = true`"), "{report}");
     assert!(report.contains("ended 1 of 1 run early"), "{report}");
     assert!(!report.contains("rules checked") && report.contains("tried 0 of "), "{report}");
 }

@@ -118,7 +118,7 @@ impl Sweep {
         let identity = shard.map(|_| Identity::of(&execution, ""));
         let mut unshrunk = UnshrunkPlans::new(&sweep.plan_folder());
         let mut save_new = |status: &Status<'_>| {
-            let lines = unshrunk.save_new(&sweep.system, status.first_failures());
+            let lines = unshrunk.save_new(&sweep.system, status);
             for line in lines {
                 println!("{line}");
             }
@@ -133,13 +133,14 @@ impl Sweep {
         let mut failure = results.divergence_report().map(|report| report + "\n");
         if failure.is_none() {
             let examples = outcome.examples(Some(shrink_effort(&sweep)), &mut |_| ());
-            // A test prints one failure and saves one of each finding. A merge reports every class.
+            // A test prints one failure and saves one of each finding and site. A merge reports every class.
             let mut findings = BTreeSet::new();
-            for example in
-                examples.iter().filter(|one| findings.insert(&one.class.finding) || shard.is_some())
-            {
+            for example in examples.iter().filter(|one| {
+                findings.insert((&one.class.finding, outcome.tally.offender(one.run)))
+                    || shard.is_some()
+            }) {
                 let saved = &example.shown.saved;
-                let (file, again) = instructions(saved, unshrunk.replace(saved));
+                let (file, again) = instructions(saved, unshrunk.replace(example, &outcome));
                 let class = ClassRecord::new(&sweep, example, &file, true, shard.is_some());
                 failure.get_or_insert_with(|| {
                     format!(

@@ -9,9 +9,10 @@ use serde::Serialize;
 
 use super::{Page, core_faults};
 use crate::accept::{Status, Table};
+use crate::count::counted;
 use crate::rule::Demand;
-use crate::run::Finding;
-use crate::sweep::records::ReplayRecord;
+use crate::run::{Finding, Offender};
+use crate::sweep::records::{FailureRecord, ReplayRecord};
 use crate::sweep::verdict::{INACTIVE, ONLY_FALLIBLE_CLIENTS};
 use crate::sweep::{ClassRecord, Example, Outcome, PlanStatus, Replayed, Results};
 
@@ -104,6 +105,10 @@ pub fn of_results(results: &Results) -> Vec<Case> {
     let mut cases: Vec<_> =
         results.corpus.iter().map(|one| of_replay(one, !one.has_failed)).collect();
     cases.extend(of_rules(results, &format!("{name}.rules")));
+    cases.extend(results.definition.blind_spots.iter().map(|spot| {
+        let why = spot.note(results.definition.is_from_file);
+        Case::new(&format!("{name}.blind-spots"), &spot.title(), "", Came::Skipped { why })
+    }));
     let group = format!("{name}.situations");
     let missing = results.missing();
     let meaning = |name: &str| results.definition.situations.get(name).map_or("", String::as_str);
@@ -136,6 +141,20 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
         .iter()
         .map(|(name, meaning)| Case::new(group, name, meaning, rule_status(results, name)))
         .collect();
+    // The rule's own case has its first failure, and keeps its name whatever the sites are.
+    let is_further =
+        |bug: &&FailureRecord| results.first_failures().all(|first| first.run != bug.run);
+    cases.extend(results.bugs().filter(is_further).map(|bug| {
+        let site = results.offender(bug.run).map_or("no site".into(), Offender::to_string);
+        Case::new(group, &format!("{} at {site}", bug.finding), "", failure_status(results, bug))
+    }));
+    cases.extend(results.known().map(|(known, runs)| {
+        let why = match runs {
+            0 => "it matched nothing".into(),
+            runs => format!("accepted in {}: {}", counted(runs, "run"), known.reason),
+        };
+        Case::new(group, &format!("known failure of {known}"), "", Came::Skipped { why })
+    }));
     if results.definition.checks_determinism || !results.divergences.is_empty() {
         let meaning = "Every plan replays deterministically.";
         let came = results.divergences.first().map_or(Came::Passed, |(_, first)| Came::Failed {
@@ -187,12 +206,22 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
 
 fn rule_status(results: &Results, name: &str) -> Came {
     let Some(failure) = results.failures.iter().find(|failure| failure.finding == name) else {
+        if let Some(why) = results.known_of(name) {
+            return Came::Skipped { why };
+        }
         let Some(reason) = results.unchecked_reason(name) else { return Came::Passed };
         let why = format!("not checked, because {reason}");
         let is_required = results.unchecked_required_rules().contains(&name);
         return if is_required { Came::failed(why) } else { Came::Skipped { why } };
     };
-    let class = results.classes.iter().find(|class| class.class.finding == name);
+    failure_status(results, failure)
+}
+
+fn failure_status(results: &Results, failure: &FailureRecord) -> Came {
+    let class = results.classes.iter().find(|class| {
+        class.class.finding == failure.finding
+            && results.offender(class.run) == results.offender(failure.run)
+    });
     let text =
         class.map(|class| results.class_report(class, "", Page::default()).trim_end().to_owned());
     Came::Failed {
@@ -213,8 +242,8 @@ fn of_replay(replay: &ReplayRecord, is_right: bool) -> Case {
         _ if !is_right => {
             Came::Failed { why: description.clone(), text: String::new(), file: Some(file.clone()) }
         }
-        Some(stale) if stale.status == PlanStatus::Stale => {
-            Came::Skipped { why: stale.to_string() }
+        Some(examined) if matches!(examined.status, PlanStatus::Stale | PlanStatus::Known) => {
+            Came::Skipped { why: examined.to_string() }
         }
         _ => Came::Passed,
     };

@@ -3,7 +3,7 @@
 use holdover_events::text::one_line;
 
 use super::page::Page;
-use super::summary::notes;
+use super::summary::{known, notes};
 use super::{clients, terminal};
 use crate::count::counted;
 use crate::fault::{FOR_EVER_US, Fault, Microseconds};
@@ -64,7 +64,9 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         lines.extend(results.own_rules().into_iter().map(
             |rule| match results.unchecked_reason(rule) {
                 Some(reason) => format!("rule {rule}: not checked, because {reason}"),
-                None => format!("rule {rule}: holds"),
+                None => {
+                    format!("rule {rule}: {}", results.known_of(rule).unwrap_or("holds".into()))
+                }
             },
         ));
     }
@@ -77,7 +79,7 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         _ if shown.divergence.is_some() => format!("FAILS {name}: the run is nondeterministic"),
         (Some(finding), _) => format!("FAILS {name}: {} is broken in {effort}", finding.class()),
         (None, Some(shortfall)) => format!("INCOMPLETE {name}: {shortfall}"),
-        (None, None) if results.held_rules().is_empty() => {
+        (None, None) if results.held_rules().is_empty() && known(results).next().is_none() => {
             format!("HOLDS {name}: {effort}; only the built-in checks applied")
         }
         (None, None) => format!("HOLDS {name}: {effort}; no other run was tried"),

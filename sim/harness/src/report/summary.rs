@@ -6,6 +6,7 @@ use holdover_events::text::{one_line, printable};
 
 use super::{clients, core_faults};
 use crate::count::counted;
+use crate::run::Offender;
 use crate::sweep::results::{Ending, Results};
 
 impl Results {
@@ -131,13 +132,20 @@ fn rules(results: &Results) -> String {
     format!("rules checked without a failure:\n{}", wrapped(&rules))
 }
 
-/// A line for each unusable shard, and for each saved plan that still fails.
+/// A line for each known failure that occurred.
+pub(super) fn known(results: &Results) -> impl Iterator<Item = String> {
+    let all = counted(results.counts.runs, "run");
+    let occurred = results.known().filter(|(_, runs)| *runs > 0);
+    occurred.map(move |(known, runs)| format!("KNOWN {known} in {runs} of {all}: {}", known.reason))
+}
+
+/// A line for each unusable shard, each saved plan that still fails, and each known failure.
 fn problems(results: &Results) -> String {
     let shards = results.shard_problems.iter().map(|problem| format!("INCOMPLETE: {problem}"));
     let failed = results.corpus.iter().filter(|replay| replay.has_failed);
     let plans = failed
         .map(|replay| format!("saved plan {} fails: {}", replay.file.display(), replay.found));
-    shards.chain(plans).map(|line| one_line(&line) + "\n").collect()
+    shards.chain(plans).chain(known(results)).map(|line| one_line(&line) + "\n").collect()
 }
 
 /// The bound on the failure rate of a passing sweep.
@@ -186,17 +194,18 @@ fn verdict(results: &Results) -> String {
     if results.found_nothing() {
         let bound = bound(results);
         let assumptions = one_line(&definition.assumptions);
+        let failure = if known(results).next().is_some() { "new failure" } else { "failure" };
         let claim = match core_faults::core_faults(results) {
             Some(tried) if results.untried() > 0 => {
                 let others = core_faults::other_runs(results);
-                format!("PARTIAL {name}: no failure in {tried}\nalso tried {others}")
+                format!("PARTIAL {name}: no {failure} in {tried}\nalso tried {others}")
             }
             Some(tried) => format!("HOLDS {name}: {tried}, {}", core_faults::other_runs(results)),
             None => format!("HOLDS {name}"),
         };
         let remaining = core_faults::remaining(results).map(|line| line + "\n").unwrap_or_default();
         return format!(
-            "{claim}, assuming {assumptions}\n{remaining}{effort}; no failure. {bound}"
+            "{claim}, assuming {assumptions}\n{remaining}{effort}; no {failure}. {bound}"
         );
     }
     let mut text = String::new();
@@ -215,13 +224,14 @@ fn verdict(results: &Results) -> String {
     if results.corpus.iter().any(|replay| replay.has_failed) {
         let _ = writeln!(text, "FAILS {name}: a saved plan still fails");
     }
-    for first in results.first_failures() {
-        let same = results.failures_of(&first.finding);
+    for first in results.bugs() {
+        let same = results.failures_like(&first.finding, first.run);
         let _ = writeln!(
             text,
-            "FAILS {name}: {} in {same} of {runs} runs, first in {}",
+            "FAILS {name}: {} in {same} of {runs} runs, first in {}{}",
             one_line(&first.finding),
-            first.origin
+            first.origin,
+            one_line(&Offender::suffix(results.offender(first.run)))
         );
     }
     if let Some(tried) = core_faults::tried(results).filter(|_| results.part().is_none()) {

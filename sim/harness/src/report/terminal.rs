@@ -13,6 +13,7 @@ use crate::report::page::Ink;
 use crate::report::summary::notes;
 use crate::report::transcript::Transcript;
 use crate::report::{Page, explanation, timeline};
+use crate::run::Offender;
 use crate::search::Origin;
 use crate::sweep::divergence::Clues;
 use crate::sweep::records::{ClassRecord, Shrinking};
@@ -27,7 +28,7 @@ use crate::trace::conversation::{EPISODES_MAX, nearest_faults};
 const REPORT_LINES_MAX: usize = 60;
 
 /// The lines around a story, apart from the finding: headings, the digest and the replay instructions.
-const FRAME_LINES: usize = 11;
+const FRAME_LINES: usize = 12;
 
 /// The lines that a timeline gets, however long the rest of its report is.
 const TIMELINE_LINES_MIN: usize = 14;
@@ -80,9 +81,12 @@ fn indented(lines: &str) -> String {
 /// Reports one class of failures: its count, how it was shrunk, and its example as in [`failure`].
 pub fn example(example: &Example, outcome: &Outcome, again: &str, page: Page) -> String {
     let system = &outcome.sweep.system;
-    let same =
-        outcome.failures.iter().filter(|failure| failure.finding.class() == example.class.finding);
-    let remark = shrinking(&ClassRecord::of(system, example), same.count());
+    let site = outcome.tally.offender(example.run);
+    let same = outcome.failures.iter().filter(|failure| {
+        failure.finding.class() == example.class.finding
+            && outcome.tally.offender(failure.run) == site
+    });
+    let remark = site_line(site) + &shrinking(&ClassRecord::of(system, example), same.count());
     let details = failure_details(system, &example.shown, page);
     failure_report(&example.shown.saved.expected, example.origin, &remark, &details, again, page)
 }
@@ -90,7 +94,8 @@ pub fn example(example: &Example, outcome: &Outcome, again: &str, page: Page) ->
 impl Results {
     /// Like [`example`], for one of these results' classes.
     pub fn class_report(&self, class: &ClassRecord, again: &str, page: Page) -> String {
-        let remark = shrinking(class, self.failures_of(&class.class.finding));
+        let remark = site_line(self.offender(class.run))
+            + &shrinking(class, self.failures_like(&class.class.finding, class.run));
         failure_report(
             &class.expected,
             class.origin,
@@ -110,6 +115,10 @@ impl Results {
             divergence_report(&first.explanation, first.clues, self.definition.is_from_file)
         })
     }
+}
+
+fn site_line(site: Option<&Offender>) -> String {
+    site.map(|site| one_line(&format!("site: {site}")) + "\n").unwrap_or_default()
 }
 
 /// Describes how a class was shrunk, if it was. Its finding occurred `failures` times.
@@ -257,7 +266,13 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
     let mut text = run_details(system, shown, page);
     text += &page.lines(&notes(&system_caveats(system)));
     let is_unchecked = shown.is_stale() || divergence.is_some();
-    let held = if is_unchecked { "not checked" } else { "everything held" };
+    let held = if is_unchecked {
+        "not checked"
+    } else if shown.is_known() {
+        "a known failure"
+    } else {
+        "everything held"
+    };
     let verdict = run.finding.as_ref().map_or(held, |finding| finding.class());
     let _ = writeln!(text, "digest {}\nverdict {}", hex::encode(run.digest), one_line(verdict));
     if let Some(finding) = &run.finding {

@@ -14,24 +14,61 @@ use crate::world::Record;
 /// but may not be minimal.
 const ASKED_MAX: usize = 4_000_000;
 
+/// The most violations that are skipped in search of a later one.
+const EARLIER_MAX: usize = 32;
+
 impl Rules {
     /// Returns the indices of a minimal set of `records` that produces the same violation. Empty if
     /// the violation does not follow from events, as with [`afterwards`](super::Rule::afterwards).
     ///
     /// `rules` must create the run's rules with fresh state.
     pub fn grounds(rules: &dyn Fn() -> Self, records: &[Record], broken: &Broken) -> Vec<usize> {
-        let mut asked = 0;
+        let all: Vec<_> = (0..records.len()).collect();
+        // An accepted violation may precede this one.
+        let later = || {
+            let mut all = Self::violations(rules, records, &broken.rule).take(EARLIER_MAX);
+            all.find(|(found, _)| is_same(found, broken)).map(|(_, grounds)| grounds)
+        };
+        Self::grounds_among(rules, records, &all, broken).or_else(later).unwrap_or_default()
+    }
+
+    fn grounds_among(
+        rules: &dyn Fn() -> Self,
+        records: &[Record],
+        among: &[usize],
+        broken: &Broken,
+    ) -> Option<Vec<usize>> {
+        let (mut asked, select) = (0, |places: &[usize]| -> Vec<_> {
+            places.iter().map(|place| among[*place]).collect()
+        });
         let suffices = |places: &[usize]| {
             asked += places.len() + 1;
             asked <= ASKED_MAX
-                && quietly(|| rules().only(&broken.rule).check_subset(records, places))
+                && quietly(|| rules().only(&broken.rule).check_subset(records, &select(places)))
                     .flatten()
-                    .is_some_and(|found| {
-                        found.own_explanation() == broken.own_explanation()
-                            && found.rule == broken.rule
-                    })
+                    .is_some_and(|found| is_same(&found, broken))
         };
-        minimize(records.len(), suffices).unwrap_or_default()
+        minimize(among.len(), suffices).map(|places| select(&places))
+    }
+
+    /// The violations that the judge of `rule` finds, with their evidence. A judge reports only its
+    /// first, so each next one is found without the last event of the previous one.
+    pub(crate) fn violations(
+        rules: &dyn Fn() -> Self,
+        records: &[Record],
+        rule: &str,
+    ) -> impl Iterator<Item = (Broken, Vec<usize>)> {
+        let mut remaining = Some((0..records.len()).collect::<Vec<_>>());
+        std::iter::from_fn(move || {
+            let mut kept = remaining.take()?;
+            let broken = quietly(|| rules().only(rule).check_subset(records, &kept))??;
+            let grounds = Self::grounds_among(rules, records, &kept, &broken).unwrap_or_default();
+            remaining = grounds.last().map(|last| {
+                kept.retain(|index| index != last);
+                kept
+            });
+            Some((broken, grounds))
+        })
     }
 
     /// Keeps only the named rule.
@@ -45,6 +82,10 @@ impl Rules {
         let mut events = places.iter().map(|place| &records[*place]);
         events.try_for_each(|record| self.sees(record)).and_then(|()| self.end()).err()
     }
+}
+
+fn is_same(one: &Broken, other: &Broken) -> bool {
+    one.rule == other.rule && one.own_explanation() == other.own_explanation()
 }
 
 /// A minimal subset of `0..count` that is enough, or `None` if the whole range is not. Prefers

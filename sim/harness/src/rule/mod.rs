@@ -22,10 +22,12 @@
 //! assert_eq!(rule.name(), "charged-once");
 //! ```
 
+pub(crate) mod clues;
 mod comparison;
 mod fields;
 mod ground;
 mod invariants;
+mod known;
 mod term;
 
 use std::any::type_name;
@@ -43,6 +45,7 @@ pub use fields::fields_of;
 #[cfg(feature = "model")]
 pub(crate) use ground::minimize;
 pub use invariants::Invariants;
+pub use known::KnownFailure;
 pub(crate) use term::Closest;
 #[doc(hidden)]
 pub use term::Term;
@@ -231,6 +234,11 @@ impl Rules {
     /// The names and statements of the rules, in order.
     pub fn demands(&self) -> Vec<Demand> {
         self.0.iter().flat_map(|judge| judge.demands()).collect()
+    }
+
+    /// Replaces each judge.
+    pub(crate) fn map(self, wrap: impl FnMut(Box<dyn Judge>) -> Box<dyn Judge>) -> Self {
+        Self(self.0.into_iter().map(wrap).collect())
     }
 
     pub(crate) fn sees(&mut self, record: &Record) -> Result<(), Broken> {

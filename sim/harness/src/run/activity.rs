@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::horizon::Reach;
+use super::offender::Offender;
 use crate::random::Seed;
 use crate::rule::{Closest, Rules};
 use crate::world::World;
@@ -40,6 +41,15 @@ pub(crate) struct Activity {
     /// The number of runs that a client's failure ended before the rules could decide.
     #[serde(default)]
     pub(crate) aborted_runs: u64,
+    /// The number of runs with each known failure, by its index.
+    #[serde(default)]
+    pub(crate) known_runs: BTreeMap<usize, u64>,
+    /// The site of a single run's failure.
+    #[serde(skip)]
+    pub(crate) offender: Option<Offender>,
+    /// The sites of a sweep's failures, by the index of the run.
+    #[serde(default)]
+    pub(crate) offenders: BTreeMap<u64, Offender>,
     /// Whether no client's result can fail a run with a fault.
     #[serde(default)]
     pub(crate) relies_on_rules: bool,
@@ -87,6 +97,10 @@ impl Activity {
         self.core_faults += other.core_faults;
         self.follow_ups += other.follow_ups;
         self.core_results.extend(other.core_results);
+        self.offenders.extend(other.offenders);
+        for (index, runs) in other.known_runs {
+            *self.known_runs.entry(index).or_default() += runs;
+        }
         self.tolerated_runs += other.tolerated_runs;
         self.aborted_runs += other.aborted_runs;
         self.relies_on_rules |= other.relies_on_rules;

@@ -19,9 +19,11 @@ mod certificate;
 mod crash_loop;
 mod finding;
 mod horizon;
+mod offender;
 mod own_panic;
 mod quiet;
 mod same_result;
+mod triage;
 #[doc(hidden)]
 pub mod visit;
 #[doc(hidden)]
@@ -48,8 +50,10 @@ use certificate::CertificateWatch;
 pub(crate) use finding::EVERYTHING_SETTLES;
 pub(crate) use horizon::Reach;
 use horizon::Routine;
+pub(crate) use offender::Offender;
 use quiet::Quiet;
 use same_result::Purpose;
+use triage::Triage;
 
 /// The time that a run continues after the workload finishes, to catch delayed effects.
 const WATCH_FOR: Duration = Duration::from_millis(1500);
@@ -219,6 +223,8 @@ fn execute(
             Err(bug) => run = course.result(Some(bug)),
         }
     }
+    activity.offender = course.triage.offender(&run, system, &plan.work);
+    activity.known_runs = course.triage.matched.borrow().iter().map(|index| (*index, 1)).collect();
     let Course { mut world, runner, .. } = course;
     // The rules have given their verdict, and must not stop the world again.
     runner.rules.take();
@@ -281,6 +287,7 @@ impl RuleRunner {
 struct Course {
     world: World,
     runner: Rc<RuleRunner>,
+    triage: Rc<Triage>,
     has_clients: bool,
     has_programs: bool,
     settles_within: Duration,
@@ -325,8 +332,9 @@ impl Course {
         }
         let settles_within = settle_time(system, plan, &world);
         system.prepare_boots(&mut world, plan, settles_within);
+        let triage = Triage::attach(system, &mut world);
         let runner = Rc::new(RuleRunner {
-            rules: RefCell::new(rules),
+            rules: RefCell::new(triage.apply(rules, system, &plan.work)),
             broken: RefCell::default(),
             ends_when_settled: Cell::new(false),
             muted: RefCell::default(),
@@ -339,6 +347,7 @@ impl Course {
         Ok(Self {
             world,
             runner,
+            triage,
             has_clients,
             has_programs,
             settles_within,
@@ -491,7 +500,8 @@ impl Course {
         for (rule, add) in programs {
             let host = self.next_rule_host();
             add(&mut self.world, &host);
-            self.finish_command(&rule, within)?;
+            let result = self.finish_command(&rule, within);
+            self.triage.sift(&rule, result)?;
         }
         Ok(())
     }

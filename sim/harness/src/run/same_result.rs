@@ -143,14 +143,15 @@ impl Course {
                 output = later;
             }
         }
-        result.map_err(|difference| {
+        let result = result.map_err(|difference| {
             Finding::Broken(Broken {
                 rule: rule.clone(),
                 host: None,
                 explanation: format!("the output {difference}"),
                 subject: Box::default(),
             })
-        })
+        });
+        self.triage.sift(rule, result)
     }
 
     /// Runs a command on a new host. Its secrets are already masked when a watcher sees a line.

@@ -15,7 +15,9 @@ use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
 use crate::time::Instant;
 use crate::wire::{Capture, Exchange, Label, Labels};
-use crate::world::guest::{LocalRequest, OutputLine, Ready, SeveralTasks, ThreadTurn, Upgradable};
+use crate::world::guest::{
+    LocalRequest, OutputLine, Ready, SeveralTasks, ThreadTurn, Unmodelled, Upgradable,
+};
 use crate::world::{Record, Sight, SigtermHandled, Skip, Tapped, World, nanoseconds};
 
 /// tokio parks until the slot of its earliest timer starts. Slots for timers of seconds are this wide.
@@ -194,6 +196,7 @@ pub struct Census {
     pub(super) records: BTreeMap<Moment, Record>,
     /// The roles that sent requests to their own host once they were ready, with the ports.
     pub(super) local_ports: BTreeSet<(String, u16)>,
+    pub(super) unmodelled: BTreeSet<(String, Unmodelled)>,
     /// The time at which the rules began to query the final state.
     inspected_at_us: Option<u64>,
     /// The real duration of the run. Only estimates for the user may depend on it.
@@ -471,6 +474,8 @@ impl Census {
                     self.note_line(host, &line.text);
                 } else if let Some(ThreadTurn(thread)) = what.downcast_ref() {
                     self.running_threads.insert(host.to_owned(), *thread);
+                } else if let Some(used) = what.downcast_ref().filter(|_| !is_inspector(host)) {
+                    self.unmodelled.insert((role_of(host).to_owned(), *used));
                 } else if let Some(LocalRequest(port)) = what.downcast_ref()
                     && !self.unready.contains(host)
                     && !is_inspector(host)

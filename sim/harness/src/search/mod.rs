@@ -26,6 +26,7 @@
 //! assert_eq!(origins, ["cell 0 of the matrix", "seed 0", "cell 1 of the matrix"]);
 //! ```
 
+mod blind_spots;
 pub mod census;
 mod core_faults;
 mod faults;
@@ -70,6 +71,7 @@ use mix::Slot;
 use novelty::Feature;
 use schedule::{PROGRAM_ROUND, Schedule};
 
+pub(crate) use blind_spots::{BlindSpot, UndecodedLink};
 pub(crate) use core_faults::CoreSize;
 pub(crate) use core_faults::listing::{ListedSite, faults_in};
 #[doc(hidden)]

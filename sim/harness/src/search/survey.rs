@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use super::blind_spots::{self, BlindSpot};
 use super::census::{Census, Moment};
 use super::core_faults::catalogue::Catalogue;
 use super::core_faults::listing::{self, ListedSite};
@@ -61,6 +62,9 @@ pub struct Survey {
     pub(super) hung: Option<HungPlan>,
     /// The real time of a fault-free run with programs.
     pub(crate) run_time: Duration,
+    pub(crate) blind_spots: Vec<BlindSpot>,
+    /// Whether a lease or timeout may be longer than every fault.
+    pub(crate) may_miss_timeout: bool,
 }
 
 impl Survey {
@@ -95,6 +99,8 @@ impl Survey {
             busy_moments: Vec::new(),
             hung,
             run_time: Duration::ZERO,
+            blind_spots: Vec::new(),
+            may_miss_timeout: true,
         };
         let needs_timeout = is_healthy && survey.longest_us.is_none() && !system.skips_probes();
         let mut recovery_us = None;
@@ -174,8 +180,20 @@ impl Survey {
         core.first.extend(system.first_plans().map(|plan| Plan { heal_at_us, ..plan.clone() }));
         // The first run also fills the caches.
         self.run_time = all.iter().map(|(_, census)| census.wall).min().unwrap_or_default();
+        self.blind_spots = blind_spots::of(&self.baseline, &core, &catalogue.environment);
+        self.may_miss_timeout = measured_us >= long_us && self.has_rivals();
         self.core = Arc::new(core);
         self.catalogue = Some(catalogue);
+    }
+
+    /// Whether two hosts or processes use one server, so that one could take over the other's work.
+    fn has_rivals(&self) -> bool {
+        let Census { clients, threaded, .. } = &self.baseline;
+        let links = &self.observed.targets.conversations;
+        links.iter().any(|(host, server)| {
+            (threaded.contains(host) && !clients.contains(host))
+                || links.iter().any(|(other, same)| other != host && same == server)
+        })
     }
 
     /// A grace period that outlasts the workload, so that a slow shutdown meets the lease's expiry.

@@ -13,7 +13,11 @@ impl Outcome {
         let is_in_process = has_in_process_hosts(&self.sweep.system);
         let mut caveats = if is_in_process { process_caveats() } else { Vec::new() };
         caveats.extend(self.sweep.system.comparison_notes());
+        let survey = self.sweep.guide.survey();
+        let spots = survey.into_iter().flat_map(|survey| &survey.blind_spots);
+        caveats.extend(spots.map(|spot| spot.note(self.sweep.system.is_from_file())));
         if self.found_nothing()
+            && survey.is_none_or(|survey| survey.may_miss_timeout)
             && (machine::is_interposed() || !is_in_process || self.sweep.has_programs())
         {
             let setting = if self.sweep.system.is_from_file() {

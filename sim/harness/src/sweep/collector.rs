@@ -3,7 +3,7 @@
 //! Runs finish in any order, but the result must not depend on that. A run is buffered only until
 //! all earlier runs have finished.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -11,13 +11,12 @@ use sha2::{Digest, Sha256};
 
 use super::counts::Counts;
 use super::digests::RunDigests;
-use super::outcome::first_of_each_finding;
 use super::records::DivergenceRecord;
 use super::remarks::Remarks;
 use super::strikes::InjectedFaults;
 use super::{Divergence, EndsAt, Failure, Outcome, Progress, Strikes, Sweep, Tally};
 use crate::plan::Plan;
-use crate::run::{Activity, EVERYTHING_SETTLES, Finding, Run};
+use crate::run::{Activity, EVERYTHING_SETTLES, Finding, Offender, Run};
 use crate::search::novelty::Feature;
 use crate::search::{Feedback, FollowUp, Mix, NewSite, Origin, Search, Shard};
 use crate::world::{CLIENT_SUCCEEDS, machine};
@@ -139,6 +138,14 @@ pub(super) struct Collected {
 }
 
 impl Collected {
+    /// The first failure of each finding and site.
+    pub(super) fn first_failures(&self) -> Vec<(Failure, Option<Offender>)> {
+        let mut seen = BTreeSet::new();
+        let all = self.failures.iter().map(|one| (one, self.counts.situations.offender(one.run)));
+        let first = all.filter(|(failure, site)| seen.insert((failure.finding.class(), *site)));
+        first.map(|(failure, site)| (failure.clone(), site.cloned())).collect()
+    }
+
     pub(super) fn failed_runs(&self) -> usize {
         self.failures.len() + self.divergences.len()
     }
@@ -152,9 +159,9 @@ pub(super) struct Collector {
     mix: Mix,
     out_of_turn: BTreeMap<u64, Summary>,
     failed_out_of_turn: usize,
-    /// The first failure of each finding to arrive, even out of turn.
-    pub(super) first_failures: Vec<Failure>,
-    /// The number of runs that count after the first failing one, if limited.
+    /// The first failure of each finding and site to arrive, even out of turn.
+    pub(super) first_failures: Vec<(Failure, Option<Offender>)>,
+    /// The number of runs that count after the last failure at a new site, if limited.
     pub(super) runs_after_failure: Option<u64>,
     /// Whether the system has rules of its own, which a client's failure must not keep from being checked.
     pub(super) has_rules: bool,
@@ -162,6 +169,7 @@ pub(super) struct Collector {
     pub(super) is_exhausted: bool,
     /// The number of runs that count, once that limit applies.
     runs_max: Option<u64>,
+    failing_sites: BTreeSet<Option<Offender>>,
     // Only an `Outcome` uses these two, so a checkpoint omits them.
     digests: Sha256,
     divergences: Vec<Divergence>,
@@ -184,6 +192,7 @@ impl Collector {
             has_rules: false,
             is_exhausted: false,
             runs_max: None,
+            failing_sites: BTreeSet::new(),
             digests: Sha256::new(),
             divergences: Vec::new(),
         }
@@ -204,22 +213,24 @@ impl Collector {
 
     /// Continues from a checkpoint.
     pub(super) fn resume(&mut self, collected: Collected) {
-        self.first_failures =
-            first_of_each_finding(&collected.failures).into_iter().cloned().collect();
+        self.first_failures = collected.first_failures();
         self.collected = collected;
     }
 
     pub(super) fn add(&mut self, run: u64, summary: Summary) {
         if let Some(finding) = &summary.finding
-            && self.first_failures.iter().all(|first| first.finding.class() != finding.class())
+            && self.first_failures.iter().all(|(first, site)| {
+                (first.finding.class(), site) != (finding.class(), &summary.activity.offender)
+            })
         {
-            self.first_failures.push(Failure {
+            let failure = Failure {
                 run: self.shard.run_in_sweep(self.mix, run),
                 origin: summary.origin,
                 plan: summary.plan.clone(),
                 finding: finding.clone(),
                 digest: summary.digest,
-            });
+            };
+            self.first_failures.push((failure, summary.activity.offender.clone()));
         }
         self.failed_out_of_turn += usize::from(summary.is_failure());
         self.out_of_turn.insert(run, summary);
@@ -228,8 +239,11 @@ impl Collector {
         {
             self.failed_out_of_turn -= usize::from(summary.is_failure());
             if summary.is_failure() && !(self.has_rules && summary.is_client_failure()) {
-                self.runs_max =
-                    self.runs_max.or(self.runs_after_failure.map(|more| run + 1 + more));
+                // A further bug under a rule suggests that there are more.
+                let site = summary.activity.offender.clone();
+                if self.failing_sites.insert(site) {
+                    self.runs_max = self.runs_after_failure.map(|more| run + 1 + more);
+                }
             }
             self.count(run, summary);
         }
@@ -267,6 +281,7 @@ impl Collector {
         activity.core_faults = core_fault.is_some().into();
         activity.core_results.extend(core_fault.map(|index| (index, finding.is_some())));
         activity.follow_ups = feedback.is_follow_up.into();
+        activity.offenders.extend(activity.offender.take().map(|site| (run, site)));
         counts.situations.add_activity(activity);
         counts.situations.remarks.add(summary.remarks);
         self.digests.update(digest);

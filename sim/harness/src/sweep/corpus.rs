@@ -162,6 +162,7 @@ impl Replayed {
     pub fn standing(&self) -> Standing {
         match &self.shown {
             shown if shown.divergence.is_some() => Standing::Diverges,
+            shown if shown.is_known() => Standing::Same,
             shown if shown.is_stale() => Standing::HoldsNow,
             shown if shown.saved.is_handwritten() && shown.run.finding.is_none() => Standing::Same,
             shown if !shown.has_same_verdict() && shown.run.finding.is_none() => Standing::HoldsNow,
@@ -174,6 +175,7 @@ impl Replayed {
     /// The standing in a report. A handwritten plan has no saved result to compare with.
     pub(crate) fn label(&self) -> &'static str {
         match (self.standing(), self.shown.saved.is_handwritten()) {
+            (Standing::Same, _) if self.shown.is_known() => "known failure",
             (Standing::Same, true) => "handwritten, holds",
             (Standing::HoldsNow, true) => "handwritten, NOT CHECKED",
             (Standing::OtherVerdict, true) => "handwritten, FAILS",
@@ -195,7 +197,7 @@ impl Replayed {
     /// Fails if the file cannot be written.
     pub fn update(&self, system: &AnySystem) -> Result<bool, PlanError> {
         let Shown { saved, run, .. } = &self.shown;
-        if !self.standing().is_refound() || saved.is_handwritten() {
+        if !self.standing().is_refound() || saved.is_handwritten() || self.shown.is_known() {
             return Ok(false);
         }
         let has_packet_numbers =

@@ -38,6 +38,8 @@ pub enum PlanStatus {
     Fixed,
     /// The plan no longer tests anything, because a fault's site or the broken rule has gone.
     Stale,
+    /// The plan fails only in a way that the system lists as a [known failure](crate::rule::KnownFailure).
+    Known,
 }
 
 impl fmt::Display for PlanStatus {
@@ -46,6 +48,7 @@ impl fmt::Display for PlanStatus {
             Self::StillFails => "still fails",
             Self::Fixed => "fixed",
             Self::Stale => "stale",
+            Self::Known => "known",
         })
     }
 }

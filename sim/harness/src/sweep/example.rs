@@ -1,8 +1,10 @@
 //! Grouping of failures into classes, with a shrunk example of each.
 
+use std::cell::OnceCell;
+
 use super::{Divergence, Failure, Outcome, Shown, Sweep};
 use crate::plan::{Class, Plan, PlanError};
-use crate::run::{Finding, Run, watchdog};
+use crate::run::{Activity, Finding, Run, watchdog};
 use crate::search::Origin;
 use crate::shrink::{self, Effort, Shrunk, shrink};
 use crate::system::horizon::LookAhead;
@@ -11,7 +13,7 @@ use crate::system::horizon::LookAhead;
 /// remain in the sweep's list of failures.
 const SHRUNK_MAX: usize = 3;
 
-/// With programs, one failure is shrunk per finding, in at most this many runs.
+/// With programs, one failure is shown per finding and site, and shrunk in at most this many runs.
 const PROGRAM_RUNS_MAX: u64 = 30;
 
 /// The step limit of a shrinking candidate, as a multiple of the failing run's steps plus a margin.
@@ -42,33 +44,34 @@ impl Outcome {
     ///
     /// With an `effort`, the first failures of each finding are shrunk, each within that budget.
     /// The remaining faults define the class, and every failure whose plan includes them counts
-    /// towards it.
+    /// towards it. Failures at different [sites](Self::site_of) never share an example.
     pub fn examples(
         &self,
         effort: Option<Effort>,
         progress: &mut dyn FnMut(shrink::Progress),
     ) -> Vec<Example> {
         let mut examples: Vec<Example> = Vec::new();
-        let mut shrunk: Vec<String> = Vec::new();
+        let mut shown = Vec::new();
         for failure in &self.failures {
-            let finding = failure.finding.class();
+            let (finding, site) = (failure.finding.class(), self.tally.offender(failure.run));
+            let is_at_site = |example: &&mut Example| self.tally.offender(example.run) == site;
             let class = Class::new(finding, &failure.plan);
-            let known = examples.iter_mut().find(|example| class.covers(&example.class));
+            let known = examples.iter_mut().filter(is_at_site).find(|one| class.covers(&one.class));
             if let Some(known) = known {
                 known.count += 1;
                 continue;
             }
+            let is_affordable =
+                shown.iter().filter(|(other, _)| *other == finding).count() < SHRUNK_MAX;
             // After an interrupt, report at once instead of shrinking.
-            let effort = effort.filter(|_| !self.sweep.is_stopped());
-            let tries = shrunk.iter().filter(|shrunk| *shrunk == finding).count();
-            let tries_max =
-                if effort.is_none() || self.sweep.has_programs() { 1 } else { SHRUNK_MAX };
-            if tries >= tries_max {
+            let effort = effort.filter(|_| is_affordable && !self.sweep.is_stopped());
+            if shown.contains(&(finding, site)) && (effort.is_none() || self.sweep.has_programs()) {
                 continue;
             }
-            shrunk.push(finding.to_owned());
+            shown.push((finding, site));
             let example = self.example(failure, effort, progress);
-            match examples.iter_mut().find(|known| known.class == example.class) {
+            match examples.iter_mut().filter(is_at_site).find(|known| known.class == example.class)
+            {
                 Some(known) => known.count += 1,
                 None => examples.push(example),
             }
@@ -124,27 +127,31 @@ impl Sweep {
         let mut system = self.system.cached_for_one_seed();
         // Otherwise an earlier heal would turn a plain failure into one that needs skipped time.
         let prompt = Self { system: system.looking_ahead(LookAhead::ForRecovery), ..self.clone() };
-        if self.has_programs() && prompt.run_watched(plan, u64::MAX).ok()?.finding.is_some() {
+        if self.has_programs() && prompt.run_watched(plan, u64::MAX).ok()?.0.finding.is_some() {
             system = prompt.system;
         }
         let sweep = Self { system, ..self.clone() };
         let (steps_max, effort) = if self.has_programs() {
             (u64::MAX, Effort { runs_max: effort.runs_max.min(PROGRAM_RUNS_MAX), ..effort })
         } else {
-            (sweep.run_watched(plan, u64::MAX).ok()?.steps * STEPS_TIMES + STEPS_MORE, effort)
+            (sweep.run_watched(plan, u64::MAX).ok()?.0.steps * STEPS_TIMES + STEPS_MORE, effort)
         };
         // A candidate is rejected after an interrupt, or if it is invalid: a smaller workload may
         // remove a host that a fault names.
+        let first_site = OnceCell::new();
         let run = |plan: &Plan| {
-            if self.is_stopped() { None } else { sweep.run_watched(plan, steps_max).ok()?.finding }
+            let run = (!self.is_stopped()).then(|| sweep.run_watched(plan, steps_max))?;
+            let (run, Activity { offender, .. }) = run.ok()?;
+            // The first run is the failing one. A failure elsewhere is another bug.
+            run.finding.filter(|_| *first_site.get_or_init(|| offender.clone()) == offender)
         };
         let hosts = self.guide.targets().hosts;
         shrink((&self.system, &hosts), plan, finding, effort, &run, progress)
     }
 
-    fn run_watched(&self, plan: &Plan, steps_max: u64) -> Result<Run, PlanError> {
+    fn run_watched(&self, plan: &Plan, steps_max: u64) -> Result<(Run, Activity), PlanError> {
         let (hosts, of_hosts) = (self.hosts, plan.clone());
-        watchdog::run(&self.system, plan, self.hang_after, move |world| {
+        watchdog::run_with_activity(&self.system, plan, self.hang_after, move |world| {
             world.limit_steps(steps_max);
             hosts(world, &of_hosts);
         })

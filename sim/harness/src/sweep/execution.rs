@@ -8,12 +8,11 @@ use serde::{Deserialize, Serialize};
 
 use super::collector::{Collected, Collector, Summary};
 use super::digests::RunDigests;
-use super::outcome::first_of_each_finding;
 use super::results::{Definition, Ending, Results};
 use super::{Failure, Outcome, Progress, Sweep, round, save};
 use crate::plan::SavedPlan;
-use crate::run::Finding;
 use crate::run::watchdog::HungPlan;
+use crate::run::{Finding, Offender};
 use crate::search::{Learned, Origin, Search, Shard};
 use crate::system::AnySystem;
 
@@ -49,11 +48,12 @@ impl Checkpoint {
         Progress { runs: self.collected.counts.runs, failures: self.collected.failed_runs() }
     }
 
-    /// The first failing plan of each finding, unshrunk.
+    /// The first failing plan of each finding and site, unshrunk.
     pub fn failing_plans(&self, sweep: &Sweep) -> Vec<SavedPlan> {
-        first_of_each_finding(&self.collected.failures)
+        self.collected
+            .first_failures()
             .into_iter()
-            .map(|first| save(&sweep.system, &first.plan, Some(&first.finding), first.digest))
+            .map(|(first, _)| save(&sweep.system, &first.plan, Some(&first.finding), first.digest))
             .collect()
     }
 }
@@ -84,8 +84,8 @@ impl Status<'_> {
         }
     }
 
-    /// The first failure of each finding, in the order in which they were found.
-    pub fn first_failures(&self) -> &[Failure] {
+    /// The first failure of each finding and site, in the order in which they were found.
+    pub(super) fn first_failures(&self) -> &[(Failure, Option<Offender>)] {
         &self.collector.first_failures
     }
 
@@ -125,7 +125,7 @@ impl<'a> Execution<'a> {
         planned_runs(self.sweep, self.shard)
     }
 
-    /// Ends the sweep this many runs after its first failing one, as if its time had run out. If the
+    /// Ends the sweep this many runs after its last failure at a new site, as if its time had run out. If the
     /// system has rules, a client that fails or hangs after a fault does not count.
     pub fn end_after_failure(&mut self, runs: u64) {
         self.collector.has_rules = self.definition().rules.len() > Finding::always_demanded().len();

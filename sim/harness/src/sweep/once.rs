@@ -90,6 +90,7 @@ impl Once {
             system: system.name(),
             rules: rules.demands().into_iter().map(|rule| (rule.name, rule.meaning)).collect(),
             required_rules: rules.required(),
+            known: system.known_failures(),
             is_from_file: system.is_from_file(),
             ..Definition::default()
         };

@@ -95,13 +95,15 @@ impl Outcome {
 
     /// The first failure of each class of findings.
     pub fn first_of_each_class(&self) -> Vec<&Failure> {
-        first_of_each_finding(&self.failures)
+        let mut findings = BTreeSet::new();
+        self.failures.iter().filter(|failure| findings.insert(failure.finding.class())).collect()
     }
-}
 
-pub(super) fn first_of_each_finding(failures: &[Failure]) -> Vec<&Failure> {
-    let mut findings = BTreeSet::new();
-    failures.iter().filter(|failure| findings.insert(failure.finding.class())).collect()
+    /// The label of the request behind a failure, such as `POST /refund`. It exists if the system has
+    /// programs, and events are the evidence.
+    pub fn site_of(&self, failure: &Failure) -> Option<&str> {
+        self.tally.offender(failure.run).map(|site| site.label.as_str())
+    }
 }
 
 pub(super) fn per_second(runs: u64, wall: Duration) -> f64 {

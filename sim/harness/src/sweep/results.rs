@@ -14,8 +14,9 @@ use super::outcome;
 use super::records::{ClassRecord, DivergenceRecord, FailureRecord, ReplayRecord};
 use super::{EndsAt, Outcome, Replayed, Sweep};
 use crate::fault::FaultName;
-use crate::run::{Finding, Reach};
-use crate::search::{CoreSize, ListedSite, Mix, Shard, Survey};
+use crate::rule::KnownFailure;
+use crate::run::{Finding, Offender, Reach};
+use crate::search::{BlindSpot, CoreSize, ListedSite, Mix, Shard, Survey};
 use crate::system::Scope;
 
 /// The settings of a sweep, on which all of its shards agree.
@@ -32,6 +33,8 @@ pub(crate) struct Definition {
     pub(crate) sites: Arc<[ListedSite]>,
     #[serde(default)]
     pub(crate) scope: Scope,
+    #[serde(default)]
+    pub(crate) blind_spots: Vec<BlindSpot>,
     pub(crate) checks_determinism: bool,
     pub(crate) assumptions: String,
     pub(crate) allowed_faults: Vec<FaultName>,
@@ -42,6 +45,8 @@ pub(crate) struct Definition {
     pub(crate) required_rules: Vec<Vec<String>>,
     #[serde(default)]
     pub(crate) is_from_file: bool,
+    #[serde(default)]
+    pub(crate) known: Vec<KnownFailure>,
     /// The meaning of each situation.
     pub(crate) situations: BTreeMap<String, String>,
     pub(crate) required: BTreeSet<String>,
@@ -60,12 +65,18 @@ impl Definition {
             matrix_cells,
             core: sweep.core_size(),
             sites: sweep.guide.survey().map(Survey::sites).unwrap_or_default(),
+            blind_spots: sweep
+                .guide
+                .survey()
+                .map(|one| one.blind_spots.clone())
+                .unwrap_or_default(),
             scope: system.scope.clone(),
             checks_determinism: sweep.checks_determinism,
             assumptions: environment.to_string(),
             allowed_faults: FaultName::all().filter(|name| environment.has_named(*name)).collect(),
             rules: demands.map(|demand| (demand.name, demand.meaning)).collect(),
             required_rules: rules.required(),
+            known: system.known_failures(),
             is_from_file: system.is_from_file(),
             situations: sweep
                 .situations
@@ -249,6 +260,36 @@ impl Results {
     pub(crate) fn first_failures(&self) -> impl Iterator<Item = &FailureRecord> {
         let mut findings = BTreeSet::new();
         self.failures.iter().filter(move |failure| findings.insert(&failure.finding))
+    }
+
+    /// The site of the failure of the run with this index.
+    pub(crate) fn offender(&self, run: u64) -> Option<&Offender> {
+        self.counts.situations.offender(run)
+    }
+
+    /// The first failure of each finding and site.
+    pub(crate) fn bugs(&self) -> impl Iterator<Item = &FailureRecord> {
+        let mut seen = BTreeSet::new();
+        self.failures.iter().filter(move |one| seen.insert((&one.finding, self.offender(one.run))))
+    }
+
+    /// The number of failures with this finding, and with the site of the given run.
+    pub(crate) fn failures_like(&self, finding: &str, run: u64) -> usize {
+        let same = self.failures.iter().filter(|failure| failure.finding == finding);
+        same.filter(|failure| self.offender(failure.run) == self.offender(run)).count()
+    }
+
+    /// Each known failure, with the number of runs in which it occurred.
+    pub(crate) fn known(&self) -> impl Iterator<Item = (&KnownFailure, u64)> {
+        let runs = |index| self.counts.situations.activity()?.known_runs.get(&index).copied();
+        (0..).zip(&self.definition.known).map(move |(index, one)| (one, runs(index).unwrap_or(0)))
+    }
+
+    /// The known failures that occurred, if `rule` has any, with their reasons.
+    pub(crate) fn known_of(&self, rule: &str) -> Option<String> {
+        let own = self.known().filter(|(known, runs)| known.rule == rule && *runs > 0);
+        let each = own.map(|(known, _)| format!("known failure of {known}: {}", known.reason));
+        each.reduce(|all, next| format!("{all}; {next}"))
     }
 
     pub(crate) fn failures_of(&self, finding: &str) -> usize {

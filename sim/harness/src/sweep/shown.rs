@@ -10,7 +10,7 @@ use super::{Difference, Divergence, Failure, Install, Outcome, Sweep, divergence
 use crate::plan::notes::Note;
 use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
-use crate::rule::is_subscription_of;
+use crate::rule::{KnownFailure, is_subscription_of};
 use crate::run::{Finding, Run, watchdog};
 use crate::system::AnySystem;
 use crate::wire::{Capture, Site};
@@ -100,6 +100,11 @@ impl Shown {
     /// Returns whether the plan no longer tests the rule that it broke.
     pub fn is_stale(&self) -> bool {
         self.examination().is_some_and(|examination| examination.status == PlanStatus::Stale)
+    }
+
+    /// Returns whether the saved failure still occurs, and is now accepted.
+    pub(crate) fn is_known(&self) -> bool {
+        self.examination().is_some_and(|examination| examination.status == PlanStatus::Known)
     }
 
     /// Returns the name of the broken rule, another finding such as `panic`, or `none`.
@@ -193,7 +198,9 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Sho
     {
         saved.compare_programs(&world);
     }
-    if divergence.is_none() && examination::is_needed(&saved, &run) {
+    if let Some(reason) = run.finding.is_none().then(|| known_reason(examiner, &saved)).flatten() {
+        Examination { status: PlanStatus::Known, nearby_runs: 0, reason }.record_in(&mut saved);
+    } else if divergence.is_none() && examination::is_needed(&saved, &run) {
         let (examination, failing) = examiner.examine(&saved, &run);
         examination.record_in(&mut saved);
         if let Some(plan) = failing {
@@ -210,6 +217,19 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Sho
         }
     }
     Ok(Shown { saved, run, divergence })
+}
+
+/// The reason why a saved failure is accepted, if it still occurs but is now known.
+fn known_reason(examiner: &Examiner<'_>, saved: &SavedPlan) -> Option<String> {
+    let Examiner { system, hosts, hang_after, .. } = *examiner;
+    let (all, plan) = (system.known_failures(), saved.plan.clone());
+    let is_saved = |known: &&KnownFailure| known.rule == saved.expected.finding;
+    all.iter().find(is_saved)?;
+    let install = move |world: &mut World| hosts(world, &plan);
+    let (_, activity) =
+        watchdog::run_with_activity(system, &saved.plan, hang_after, install).ok()?;
+    let known = activity.known_runs.keys().map(|index| &all[*index]).find(is_saved)?;
+    Some(format!("the run still breaks {known}, which is accepted: {}", known.reason))
 }
 
 /// Returns the plan that a replay runs. Only a handwritten one differs from `saved.plan`.

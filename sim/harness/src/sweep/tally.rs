@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::remarks::Remarks;
-use crate::run::Activity;
+use crate::run::{Activity, Offender};
 use crate::search::Origin;
 use crate::situation::Situation;
 
@@ -69,6 +69,11 @@ impl Tally {
 
     pub(super) fn activity(&self) -> Option<&Activity> {
         self.activity.as_ref()
+    }
+
+    /// The site of the failure of the run with this index.
+    pub(crate) fn offender(&self, run: u64) -> Option<&Offender> {
+        self.activity()?.offenders.get(&run)
     }
 
     /// The number of independent samples among `random_runs`: those with one boot seed count once.

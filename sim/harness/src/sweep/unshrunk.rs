@@ -9,18 +9,19 @@ use std::path::{Path, PathBuf};
 use holdover_events::text::one_line;
 
 use super::records::ClassRecord;
-use super::{Failure, save};
-use crate::plan::{PlanError, SavedPlan};
+use super::{Example, Outcome, Status, save};
+use crate::plan::PlanError;
+use crate::run::Offender;
 use crate::system::AnySystem;
 
-/// The first failing plan of each finding, until a shrunk one replaces it.
+/// The first failing plan of each finding and site, until a shrunk one replaces it.
 #[non_exhaustive]
 pub struct UnshrunkPlans {
     folder: PathBuf,
     /// The files from before the sweep, which are never removed.
     earlier_files: BTreeSet<PathBuf>,
     saved_count: usize,
-    remaining: Vec<ClassRecord>,
+    remaining: Vec<(ClassRecord, Option<Offender>)>,
 }
 
 impl UnshrunkPlans {
@@ -31,10 +32,11 @@ impl UnshrunkPlans {
         Self { folder: folder.into(), earlier_files, saved_count: 0, remaining: Vec::new() }
     }
 
-    /// Saves the entries of a growing list that are new, and returns a line for each.
-    pub fn save_new(&mut self, system: &AnySystem, failures: &[Failure]) -> Vec<String> {
+    /// Saves the failures that are new, and returns a line for each.
+    pub fn save_new(&mut self, system: &AnySystem, status: &Status<'_>) -> Vec<String> {
+        let failures = status.first_failures();
         let mut lines = Vec::new();
-        for failure in &failures[self.saved_count..] {
+        for (failure, site) in &failures[self.saved_count..] {
             let saved = save(system, &failure.plan, Some(&failure.finding), failure.digest);
             let file = saved.save(&self.folder);
             let place = match &file {
@@ -42,27 +44,32 @@ impl UnshrunkPlans {
                 Err(error) => format!("not saved: {error}"),
             };
             lines.push(one_line(&format!(
-                "found {} in {}; {place}",
+                "found {} in {}{}; {place}",
                 failure.finding.class(),
-                failure.origin
+                failure.origin,
+                Offender::suffix(site.as_ref())
             )));
-            self.remaining.push(ClassRecord::unshrunk(system, failure, &saved, file.ok()));
+            let record = ClassRecord::unshrunk(system, failure, &saved, file.ok());
+            self.remaining.push((record, site.clone()));
         }
         self.saved_count = failures.len();
         lines
     }
 
-    /// Saves a final plan in place of the unshrunk one with the same finding.
+    /// Saves a final plan in place of the unshrunk one with the same finding and site.
     ///
     /// # Errors
     ///
     /// Fails if the plan cannot be written. The unshrunk one then remains.
-    pub fn replace(&mut self, saved: &SavedPlan) -> Result<PathBuf, PlanError> {
-        let is_same = |one: &ClassRecord| one.class.finding == saved.expected.finding;
+    pub fn replace(&mut self, example: &Example, outcome: &Outcome) -> Result<PathBuf, PlanError> {
+        let (saved, site) = (&example.shown.saved, outcome.tally.offender(example.run));
+        let is_same = |(one, own): &(ClassRecord, Option<Offender>)| {
+            one.class.finding == saved.expected.finding && own.as_ref() == site
+        };
         let Some(index) = self.remaining.iter().position(is_same) else {
             return saved.save(&self.folder);
         };
-        let ClassRecord { file, plan, .. } = &self.remaining[index];
+        let ClassRecord { file, plan, .. } = &self.remaining[index].0;
         let file = match file.as_ref().filter(|file| !self.earlier_files.contains(*file)) {
             // The path that was printed stays valid, unless another sweep has saved the same plan.
             Some(unshrunk) => saved.supersede((unshrunk, plan), &self.folder)?,
@@ -74,6 +81,6 @@ impl UnshrunkPlans {
 
     /// The failures that no final plan has replaced.
     pub fn into_remaining(self) -> Vec<ClassRecord> {
-        self.remaining
+        self.remaining.into_iter().map(|(record, _)| record).collect()
     }
 }

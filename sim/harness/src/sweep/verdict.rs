@@ -127,7 +127,7 @@ impl Results {
         self.decides_coverage()
             && self.counts.runs_with_faults > 0
             && activity.is_some_and(|activity| activity.relies_on_rules && !activity.has_assertion)
-            && self.held_rules().is_empty()
+            && self.own_rules().iter().all(|rule| self.unchecked_reason(rule).is_some())
     }
 
     /// The numbers of runs in which a client's failure was tolerated, and which such a failure ended.
@@ -217,7 +217,9 @@ impl Results {
 
     /// Whether a run or a saved plan broke the rule.
     pub(crate) fn is_broken(&self, rule: &str) -> bool {
-        self.failures_of(rule) > 0 || self.corpus.iter().any(|replay| replay.found == rule)
+        self.failures_of(rule) > 0
+            || self.known_of(rule).is_some()
+            || self.corpus.iter().any(|replay| replay.found == rule)
     }
 
     /// Each rule, with a name or value that it selects and the closest one that occurred.
@@ -247,6 +249,14 @@ impl Results {
             warnings.extend(self.counts.situations.remarks.warnings());
         }
         warnings.extend(self.reach().into_iter().flat_map(Reach::warnings));
+        // Another shard may meet it, and a single run is not expected to.
+        let is_whole_sweep = self.part().is_none() && self.planned_runs > 0;
+        warnings.extend(self.known().filter(|(_, runs)| *runs == 0 && is_whole_sweep).map(|(one, _)| {
+            format!(
+                "the known failure {one} matched nothing. It is fixed or misspelt, or the sweep was \
+                 too short to meet it"
+            )
+        }));
         for replay in &self.corpus {
             let stale = replay.examination.as_ref().filter(|one| one.status == PlanStatus::Stale);
             warnings.extend(stale.map(|stale| {

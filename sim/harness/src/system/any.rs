@@ -16,7 +16,7 @@ use crate::fault::{Microseconds, PlannedFault};
 use crate::plan::{DAY_US, Misfit, Plan, PlanError, SavedPlan, as_data, misfit};
 use crate::random::Seed;
 use crate::row::Row;
-use crate::rule::Rules;
+use crate::rule::{KnownFailure, Rules};
 use crate::situation::Situation;
 use crate::wire::Labels;
 use crate::world::{LinkProfile, World, WorldConfig};
@@ -62,6 +62,7 @@ trait Erased: Send + Sync {
     fn enum_variants(&self, work: &Value, pointer: &str) -> &'static [&'static str];
     fn tell(&self, work: &Value) -> Option<String>;
     fn fixed(&self) -> Vec<String>;
+    fn known_failures(&self) -> Vec<KnownFailure>;
     fn situations(&self) -> Vec<Situation>;
     fn environment(&self) -> Environment;
     fn acceptance(&self) -> Vec<Row>;
@@ -113,6 +114,10 @@ impl<S: System> Erased for S {
 
     fn fixed(&self) -> Vec<String> {
         System::fixed(self).iter().map(|field| (*field).to_owned()).collect()
+    }
+
+    fn known_failures(&self) -> Vec<KnownFailure> {
+        System::known_failures(self)
     }
 
     fn situations(&self) -> Vec<Situation> {
@@ -224,6 +229,11 @@ impl AnySystem {
     /// See [`System::environment`].
     pub fn environment(&self) -> Environment {
         self.erased.environment()
+    }
+
+    /// See [`System::known_failures`].
+    pub fn known_failures(&self) -> Vec<KnownFailure> {
+        self.erased.known_failures()
     }
 
     /// See [`System::situations`].

@@ -8,7 +8,7 @@ use proptest::strategy::{Just, Strategy};
 use serde::de::DeserializeOwned;
 
 use super::{Environment, Safeguard, System, isolation};
-use crate::rule::Rules;
+use crate::rule::{KnownFailure, Rules};
 use crate::situation::Situation;
 use crate::world::World;
 
@@ -28,6 +28,7 @@ pub fn system(name: &str, build: impl Fn(&mut World) + Send + Sync + 'static) ->
         preparations: Vec::new(),
         build: Arc::new(build),
         rules: Vec::new(),
+        known_failures: Vec::new(),
         situations: Vec::new(),
         safeguards: Vec::new(),
         environment: Environment::default(),
@@ -45,6 +46,7 @@ pub struct Closure {
     preparations: Vec<fn(&mut World)>,
     build: Build,
     rules: Vec<MakeRules>,
+    known_failures: Vec<KnownFailure>,
     situations: Vec<Situation>,
     safeguards: Vec<(String, Build)>,
     environment: Environment,
@@ -102,6 +104,13 @@ impl Closure {
         self
     }
 
+    /// Accepts a failure. Reports list it, but it does not fail a run.
+    #[must_use]
+    pub fn known_failure(mut self, known: KnownFailure) -> Self {
+        self.known_failures.push(known);
+        self
+    }
+
     /// Adds a variant whose hosts have one more safeguard. A failure report replays the plan on the
     /// variant and names it if it passes.
     #[must_use]
@@ -148,6 +157,10 @@ impl System for Closure {
 
     fn rules(&self, (): &()) -> Rules {
         self.rules.iter().fold(Rules::none(), |rules, make| rules.with(make()))
+    }
+
+    fn known_failures(&self) -> Vec<KnownFailure> {
+        self.known_failures.clone()
     }
 
     fn situations(&self) -> Vec<Situation> {

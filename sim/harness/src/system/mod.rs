@@ -65,7 +65,7 @@ pub(crate) use scope::Scope;
 
 use crate::random::Seed;
 use crate::row::Row;
-use crate::rule::Rules;
+use crate::rule::{KnownFailure, Rules};
 use crate::situation::Situation;
 use crate::world::World;
 
@@ -139,6 +139,11 @@ pub trait System: Send + Sync + 'static {
     /// The rules to check, in addition to the built-in checks.
     fn rules(&self, _work: &Self::Work) -> Rules {
         Rules::none()
+    }
+
+    /// The failures that reports list, but that do not fail a run.
+    fn known_failures(&self) -> Vec<KnownFailure> {
+        Vec::new()
     }
 
     /// The coverage goals that a sweep counts.

@@ -197,6 +197,9 @@ impl Supervisor {
         thread.wait.descriptors.clear();
         let mut call = Call::new(&mut self.machine, thread, kernel);
         let (number, arguments) = (call.number, call.arguments);
+        if let Some(used) = syscall::unmodelled::feature(number, arguments) {
+            kernel.show(&used);
+        }
         let outcome = if self.command.is_some() && self.calls.is_multiple_of(VISIT_CALLS_MAX) {
             call.machine.clock.spend(STEP_NS);
             Ok(Step::CatchUp)

@@ -30,6 +30,7 @@ mod stat;
 mod system;
 mod time;
 mod transfer;
+pub(crate) mod unmodelled;
 mod user;
 
 use crate::failure::Failure;

@@ -12,6 +12,7 @@ mod fault_name;
 mod faults;
 mod hosts;
 mod invariants;
+mod known;
 mod names;
 mod paths;
 mod preparation;

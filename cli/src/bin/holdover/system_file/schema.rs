@@ -40,6 +40,9 @@ pub(super) struct SystemFile {
     /// Properties of every run.
     #[serde(default)]
     pub(super) rules: Vec<Rule>,
+    /// Failures that reports list, but that do not fail a sweep.
+    #[serde(default)]
+    pub(super) known: Vec<Known>,
     #[serde(default)]
     pub(super) log: Log,
     /// The claims that the built-in invariants check, as in a design file.
@@ -295,6 +298,18 @@ pub(super) struct Event {
     pub(super) name: String,
     /// A regular expression whose named groups become fields, such as `Charged order (?<order>\d+)`.
     pub(super) pattern: String,
+}
+
+/// An accepted failure.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a [[known]] table")]
+pub(super) struct Known {
+    /// The name of the rule or assertion.
+    pub(super) rule: String,
+    /// The site that the failure's report names, such as "POST /mail". The default is every site.
+    pub(super) site: Option<String>,
+    /// Why the failure is acceptable.
+    pub(super) reason: String,
 }
 
 /// A name and exactly one rule form.

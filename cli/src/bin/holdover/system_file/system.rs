@@ -8,7 +8,7 @@ use holdover::events::design::guarantee::Guarantee;
 use holdover::plan::Plan;
 use holdover::proptest::sample::select;
 use holdover::proptest::strategy::{Just, Strategy};
-use holdover::rule::{Rule, Rules};
+use holdover::rule::{KnownFailure, Rule, Rules};
 use holdover::situation::Situation;
 use holdover::system::{Boots, Environment, System};
 use holdover::world::World;
@@ -25,7 +25,7 @@ use super::rules::CommandRule;
 use super::schema::SystemFile;
 use super::secrets::Variables;
 use super::start_time::StartTime;
-use super::{events, faults, preparation, rules};
+use super::{events, faults, known, preparation, rules};
 
 /// Outlasts a 60-second lease and the retry after it.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(300);
@@ -45,6 +45,7 @@ pub(super) struct ProgramSystem {
     guarantee: Guarantee,
     event_rules: Vec<Arc<EventRule>>,
     command_rules: Arc<[CommandRule]>,
+    known: Vec<KnownFailure>,
     /// The messages of the programs' own assertions, so that reports list them as rules.
     pub(super) assertions: Vec<String>,
 }
@@ -159,6 +160,7 @@ impl ProgramSystem {
         let mut mapping = rules::mapping(&file.log).map_err(|error| error.within("log"))?;
         let event_rules =
             rules::over_events(&file.rules, &mut mapping).map_err(|error| error.within("rules"))?;
+        let known = known::failures(file).map_err(|error| error.within("known"))?;
         if file.clients.values().all(|client| client.prepare) {
             let besides = if file.clients.is_empty() { "" } else { " and without `prepare`" };
             let message = format!(
@@ -208,6 +210,7 @@ impl ProgramSystem {
             guarantee: file.guarantee,
             event_rules,
             command_rules: command_rules.into(),
+            known,
             assertions: Vec::new(),
         })
     }
@@ -274,6 +277,10 @@ impl System for ProgramSystem {
         let built_in = Rules::custom(AuditedInvariants::new(self.guarantee));
         let of_agents = self.agents.iter().map(|agents| agents.rules(&work.calls, work.surveyed));
         events.chain(of_agents).chain(commands).chain(assertions).fold(built_in, Rules::with)
+    }
+
+    fn known_failures(&self) -> Vec<KnownFailure> {
+        self.known.clone()
     }
 
     fn situations(&self) -> Vec<Situation> {

@@ -117,6 +117,15 @@ pub struct ThreadTurn(pub u64);
 #[doc(hidden)]
 pub struct LocalRequest(pub u16);
 
+/// Shown to watchers when a program uses a feature whose failures the simulation lacks.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[doc(hidden)]
+pub struct Unmodelled {
+    pub feature: &'static str,
+    /// A clause that says what is not tested.
+    pub consequence: &'static str,
+}
+
 /// Shown to watchers for each line that a program prints.
 #[derive(Debug)]
 #[non_exhaustive]

@@ -7,7 +7,9 @@ use super::{sites, timeline};
 use crate::count::counted;
 use crate::fault::FaultName;
 use crate::report::markup::escaped;
+use crate::report::summary::known;
 use crate::report::{clients, core_faults};
+use crate::run::Offender;
 use crate::search::Origin;
 use crate::sweep::{ClassRecord, Example, Outcome, Results, Tried};
 use crate::trace::Trace;
@@ -34,6 +36,9 @@ pub fn of_results(results: &Results) -> String {
     let is_partial = results.holds() && results.part().is_none() && results.untried() > 0;
     let verdict = match findings.as_slice() {
         [] if is_partial => "no failure in a partial search".to_owned(),
+        [] if results.holds() && known(results).next().is_some() => {
+            "only known failures".to_owned()
+        }
         [] if results.holds() => results.part().map_or_else(
             || "all rules held".into(),
             |shard| format!("no failure in shard {shard}"),
@@ -97,7 +102,7 @@ fn summary(page: &mut String, results: &Results) {
             let _ = writeln!(page, "<p>{}.</p>", escaped(&line));
         }
     }
-    for line in clients::counts(results) {
+    for line in clients::counts(results).into_iter().chain(known(results)) {
         let _ = writeln!(page, "<p>{}</p>", escaped(&line));
     }
     if let Some(reach) = results.reach() {
@@ -139,13 +144,20 @@ fn found(page: &mut String, results: &Results) {
     page.push_str("<h2>Failures</h2>\n");
     for (index, example) in results.classes.iter().enumerate() {
         let ClassRecord { run, origin, class, count, trace, .. } = example;
+        // The class of an unshrunk failure says nothing about its faults.
+        let is_classified = example.shrinking.is_some() || example.size.faults == 0;
+        let cause = if is_classified {
+            class.to_string().replacen(&class.finding, "", 1)
+        } else {
+            String::new()
+        };
         let open = if index == 0 { " open" } else { "" };
         let _ = writeln!(
             page,
-            "<details{open}>\n<summary><strong>{}</strong> {} <span class=\"quiet\">{count} of {}; first \
+            "<details{open}>\n<summary><strong>{}</strong>{} <span class=\"quiet\">{count} of {}; first \
              after {}, in {}</span></summary>",
             escaped(&class.finding),
-            escaped(class.to_string().trim_start_matches(class.finding.as_str())),
+            escaped(&(Offender::suffix(results.offender(*run)) + &cause)),
             counted(results.failures.len(), "failure"),
             counted(run + 1, "run"),
             escaped(&origin.to_string()),

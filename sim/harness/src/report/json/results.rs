@@ -7,8 +7,9 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{ClassReport, DivergenceReport, Examined, FailureReport, ReplayedReport, SweepReport};
+use crate::rule::KnownFailure;
 use crate::run::Reach;
-use crate::search::Origin;
+use crate::search::{BlindSpot, Origin, UndecodedLink};
 use crate::sweep::Results;
 use crate::sweep::depths::Coverage;
 use crate::sweep::records::{ClassRecord, FailureRecord, ReplayRecord};
@@ -27,6 +28,8 @@ struct Report<'a> {
     /// The reason why a sweep without failures did not pass.
     shortfall: Option<String>,
     rules: Vec<RuleReport<'a>>,
+    known: Vec<KnownReport<'a>>,
+    undecoded: Vec<&'a UndecodedLink>,
     /// The number of runs in which a client that may fail did so, or hung.
     tolerated_client_failures: u64,
     /// `None` unless a run with programs and faults passed.
@@ -57,6 +60,13 @@ struct RuleReport<'a> {
     name: &'a str,
     status: &'static str,
     reason: Option<String>,
+}
+
+#[derive(Serialize)]
+struct KnownReport<'a> {
+    #[serde(flatten)]
+    entry: &'a KnownFailure,
+    runs: u64,
 }
 
 #[derive(Serialize)]
@@ -98,6 +108,8 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
     // `FailureReport` is exhaustive too.
     for (index, failure) in results.failures.iter().enumerate() {
         sweep["failures"][index]["first_failing_run"] = (results.probes + failure.run + 1).into();
+        sweep["failures"][index]["site"] =
+            results.offender(failure.run).map(|site| &*site.label).into();
     }
     let core = results.definition.core;
     pretty(&Report {
@@ -111,6 +123,8 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
         holds: Some(results.holds()).filter(|holds| !holds || results.part().is_none()),
         shortfall: results.shortfall(),
         rules: results.own_rules().into_iter().map(|name| rule(results, name)).collect(),
+        known: results.known().map(|(entry, runs)| KnownReport { entry, runs }).collect(),
+        undecoded: results.definition.blind_spots.iter().filter_map(BlindSpot::link).collect(),
         tolerated_client_failures: results.client_failures().0,
         horizon: results.reach(),
         warnings: results.warnings(),
@@ -125,7 +139,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
 
 fn rule<'a>(results: &Results, name: &'a str) -> RuleReport<'a> {
     let (status, reason) = match results.unchecked_reason(name) {
-        _ if results.is_broken(name) => ("broken", None),
+        _ if results.is_broken(name) => ("broken", results.known_of(name)),
         None => ("holds", None),
         reason => ("not-checked", reason),
     };

@@ -86,7 +86,8 @@ impl<'a> Skipper<'a> {
     }
 
     pub(super) fn rules(&self) -> Rules {
-        self.system.rules(&self.plan.work).unwrap_or_default()
+        let rules = self.system.rules(&self.plan.work).unwrap_or_default();
+        self.course.triage.apply(rules, self.system, &self.plan.work)
     }
 
     fn replayed_rules(&self) -> Rules {

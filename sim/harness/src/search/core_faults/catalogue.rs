@@ -52,7 +52,7 @@ impl CoreFault {
                 &[Self::LongPause, Self::LoseResponse, Self::ErrorAfter(500), Self::KillAfter]
             }
             Part::Record => &[Self::LongPause, Self::LoseRequest, Self::KillBefore],
-            Part::Enqueue => &[Self::LoseRequest, Self::KillBefore],
+            Part::Acknowledgement | Part::Enqueue => &[Self::LoseRequest, Self::KillBefore],
             Part::Event => &[Self::KillBefore],
             Part::Other => &[],
         };
@@ -107,6 +107,7 @@ pub(in crate::search) struct Cell {
 }
 
 /// The facts about a system that decide its core faults.
+#[derive(Clone)]
 pub(in crate::search) struct Catalogue {
     pub(in crate::search) environment: Environment,
     pub(in crate::search) targets: Targets,
@@ -143,9 +144,14 @@ impl Cells<'_> {
             faults.into_iter().map(fit).collect::<Option<Vec<_>>>().zip(at_us)
             && self.all.iter().all(|known| known.faults != faults)
         {
-            let Relation { depth, hops, .. } = self.occurrence.relation;
+            let Relation { depth, hops, part, .. } = self.occurrence.relation;
             let leads = depth == Depth::Effects && kind.leads_at(self.occurrence);
-            let rank = if leads { HOP_RANKS * hops } else { self.rank + rank };
+            // Once an effect is recorded, a second delivery of its job is usually harmless.
+            let rank = if leads {
+                HOP_RANKS * hops + usize::from(part == Part::Acknowledgement)
+            } else {
+                self.rank + rank
+            };
             let only_fails_client = kind != CoreFault::Duplicate
                 && self.census.fallible.contains(self.occurrence.site.moment.host());
             self.all.push(Cell { kind, rank, faults, at_us, depth, leads, only_fails_client });

@@ -25,7 +25,7 @@ use super::census::Census;
 use super::hold;
 use crate::fault::PlannedFault;
 use crate::plan::{DAY_US, Plan, role_of};
-use crate::system::{AnySystem, Depth};
+use crate::system::{AnySystem, Depth, Environment};
 use crate::wire::Names;
 use catalogue::{Catalogue, Cell, CoreFault, Place};
 use listing::ListedSite;
@@ -55,6 +55,8 @@ pub(super) struct CoreFaults {
     pub(super) sites: BTreeMap<SiteKey, usize>,
     /// The sites at which the fault model allows a core fault, by depth and then in the order of a run.
     pub(super) listed: Arc<[ListedSite]>,
+    /// Each role, with the faults of its effects' first plans that the user has excluded.
+    pub(super) excluded: BTreeSet<(String, String)>,
     /// The number of core faults that precede every other cell of the matrix.
     pub(super) uninterrupted: u64,
 }
@@ -74,6 +76,9 @@ impl CoreFaults {
         let mut core = Self::default();
         let mut options = BTreeMap::<(SiteKey, CoreFault), Vec<_>>::new();
         let mut places = Places::new();
+        let clients: Vec<_> = scenarios.iter().flat_map(|(_, one)| one.clients.clone()).collect();
+        let environment = Environment::default().sparing(&clients);
+        let unlimited = Catalogue { environment, ..catalogue.clone() };
         for (plan, census) in scenarios {
             if !census.has_passed {
                 core.first.push(plan.clone());
@@ -100,7 +105,13 @@ impl CoreFaults {
                 let is_landmark = landmarks.contains(&occurrence.site.scene);
                 let place =
                     Place { is_landmark, is_covered: is_covered(occurrence, &distinct, census) };
-                for cell in catalogue.cells(occurrence, census, place) {
+                let cells = catalogue.cells(occurrence, census, place);
+                core.note_excluded(
+                    occurrence,
+                    unlimited.cells(occurrence, census, place),
+                    catalogue,
+                );
+                for cell in cells {
                     let all = options.entry((occurrence.key.clone(), cell.kind)).or_default();
                     all.push((core.scenarios.len(), cell));
                 }
@@ -116,6 +127,18 @@ impl CoreFaults {
             core.uninterrupted = core.count_at_effects();
         }
         core
+    }
+
+    /// `cells` are those of an occurrence under the default fault model.
+    fn note_excluded(&mut self, occurrence: &Occurrence<'_>, cells: Vec<Cell>, model: &Catalogue) {
+        // A destination that never crashes is the usual assumption, and hides no bug of its callers.
+        let leading = cells.into_iter().filter(|cell| cell.leads && !occurrence.site.is_event());
+        for planned in leading.flat_map(|cell| cell.faults) {
+            let name = planned.fault.name().to_string();
+            if model.environment.fit(planned).is_none() {
+                self.excluded.insert((occurrence.key.role.clone(), name));
+            }
+        }
     }
 
     /// The number of core faults in the first depth.

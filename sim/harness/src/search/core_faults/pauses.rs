@@ -11,6 +11,7 @@ const ROUND_US: u64 = 500_000;
 const LATE_START_US: u64 = 25_000;
 
 /// Pause durations, derived from a system's timeouts.
+#[derive(Clone)]
 #[expect(clippy::struct_field_names, reason = "names end with their unit")]
 pub(in crate::search) struct Pauses {
     /// Long enough for other hosts to act, but well within the lease.

@@ -8,8 +8,10 @@ use crate::system::Depth;
 pub(super) enum Part {
     /// The request that has the effect.
     Effect,
-    /// A later write that records the effect or acknowledges the job.
+    /// The next write, which records the effect.
     Record,
+    /// The write that removes the job from its queue.
+    Acknowledgement,
     /// The write that hands the job to a queue.
     Enqueue,
     /// The event that a rule watches.

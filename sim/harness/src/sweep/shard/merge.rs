@@ -140,7 +140,7 @@ fn sum(shards: Vec<Results>) -> Option<Results> {
         whole.divergences.extend(part.divergences);
         whole.corpus.extend(part.corpus);
         whole.other_systems.extend(part.other_systems);
-        part.classes.into_iter().for_each(|class| keep_smallest(&mut whole.classes, class));
+        part.classes.into_iter().for_each(|class| keep_smallest(&mut whole, class));
         whole
     })?;
     whole.failures.sort_by_key(|failure| failure.run);
@@ -149,8 +149,10 @@ fn sum(shards: Vec<Results>) -> Option<Results> {
     Some(Results { shard: None, run_digests: None, digest, caveats, ..whole })
 }
 
-fn keep_smallest(classes: &mut Vec<ClassRecord>, new: ClassRecord) {
-    let Some(known) = classes.iter_mut().find(|known| known.class == new.class) else {
+fn keep_smallest(Results { classes, counts, .. }: &mut Results, new: ClassRecord) {
+    let site = |class: &ClassRecord| counts.situations.offender(class.run);
+    let is_same = |known: &&mut ClassRecord| known.class == new.class && site(known) == site(&new);
+    let Some(known) = classes.iter_mut().find(is_same) else {
         return classes.push(new);
     };
     known.count += new.count;

@@ -1,7 +1,7 @@
 //! Causes: the request whose outcome an event of the evidence reports.
 
-use super::clues::Clues;
 use super::{Conversation, effect_ns};
+use crate::rule::clues::Clues;
 use crate::world::Record;
 
 impl Conversation {

@@ -4,7 +4,6 @@
 //! the entries, and each report takes as many as fit.
 
 mod cause;
-mod clues;
 mod episode;
 mod history;
 mod noise;
@@ -15,6 +14,7 @@ mod series;
 use std::collections::BTreeSet;
 
 use crate::plan::Plan;
+use crate::rule::clues;
 use crate::run::Run;
 use crate::wire::{Call, Labels};
 use crate::world::nanoseconds;
@@ -69,7 +69,7 @@ impl Conversation {
             latency_ns_max: plan.link.latency_us_max.saturating_mul(1_000),
             end_ns: nanoseconds(run.simulated),
         };
-        let clues = clues::Clues::of(run, grounds);
+        let clues = clues::Clues::of(&run.records, grounds);
         let nearest = nearest_faults(run, grounds, &fault_ends_ns);
         let episode = |index: &usize| {
             let fired = &run.faults_fired[*index];

@@ -8,11 +8,11 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use super::clues::{Clues, essential};
 use super::episode::distance_ns;
 use super::noise::{Purpose, Speaker};
 use super::series::{has_effect, has_same_outcome};
 use super::{Conversation, effect_ns};
+use crate::rule::clues::{Clues, essential};
 use crate::run::{Finding, Run, is_inspector};
 
 /// The score of an entry that every report shows.

@@ -216,11 +216,14 @@ impl Marks<'_> {
             }
         }
         let next_write = job.after.iter().copied().find(|index| steps[*index].is_write());
-        for record in next_write.into_iter().chain(job.acknowledgement(steps)) {
-            self.mark(record, Part::Record, hops, 1);
-        }
-        if let Some(claim) = job.claim {
-            self.mark(claim, Part::Other, hops, 1);
+        for (index, part) in [
+            (next_write, Part::Record),
+            (job.acknowledgement(steps), Part::Acknowledgement),
+            (job.claim, Part::Other),
+        ] {
+            if let Some(index) = index {
+                self.mark(index, part, hops, 1);
+            }
         }
         if let Some(enqueue) = job.enqueue(steps).filter(|_| hops < HOPS_MAX) {
             self.request(enqueue, Part::Enqueue, hops + 1);

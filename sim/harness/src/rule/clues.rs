@@ -4,20 +4,20 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::rule::fields_of;
-use crate::run::Run;
+use super::fields_of;
+use crate::world::Record;
 
 /// The most events of the evidence that every report shows.
 const GROUNDS_MAX: usize = 5;
 
 /// The values of the evidence, such as a job's id.
-pub(super) struct Clues(BTreeSet<String>);
+pub(crate) struct Clues(BTreeSet<String>);
 
 impl Clues {
-    pub(super) fn of(run: &Run, grounds: &[usize]) -> Self {
+    pub(crate) fn of(records: &[Record], grounds: &[usize]) -> Self {
         let mut values = BTreeSet::new();
         for index in essential(grounds) {
-            let Value::Object(fields) = fields_of(&run.records[index]) else { continue };
+            let Value::Object(fields) = fields_of(&records[index]) else { continue };
             values.extend(fields.iter().filter(|(name, _)| *name != "event").filter_map(
                 |(_, value)| {
                     // A small number occurs everywhere.
@@ -30,12 +30,12 @@ impl Clues {
         Self(values)
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Whether some text contains a value as a whole word.
-    pub(super) fn occur_in(&self, text: &[u8]) -> bool {
+    pub(crate) fn occur_in(&self, text: &[u8]) -> bool {
         let is_letter = |at: Option<usize>| {
             at.and_then(|at| text.get(at)).is_some_and(u8::is_ascii_alphanumeric)
         };
@@ -51,7 +51,7 @@ impl Clues {
 }
 
 /// The first and the last events of the evidence.
-pub(super) fn essential(grounds: &[usize]) -> impl DoubleEndedIterator<Item = usize> {
+pub(crate) fn essential(grounds: &[usize]) -> impl DoubleEndedIterator<Item = usize> {
     let skipped = grounds.len().saturating_sub(GROUNDS_MAX);
     grounds.iter().take(1).chain(grounds.iter().skip(1 + skipped)).copied()
 }

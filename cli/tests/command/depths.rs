@@ -1,0 +1,138 @@
+//! The search from the effect outward: depths, first plans, and the choice of sites.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+use super::system_files::output;
+use super::{folder, holdover, json};
+
+/// A system of the API, a rule on its effects and `rest`, in which `JOBS` starts a command.
+pub(super) fn system(rest: &str) -> TempDir {
+    let text = format!(
+        "name = 'shop'\n[hosts.api]\ncommand = [JOBS, 'api']\nready.port = 80\n\
+         [[rules]]\nname = 'once'\nunique = {{ event = 'applied', by = 'key' }}\n{rest}\n"
+    );
+    let (folder, text) = (folder(), text.replace("JOBS", "'/usr/bin/python3', '-S', 'jobs.py'"));
+    fs::write(folder.path().join("holdover.toml"), text).unwrap();
+    fs::write(folder.path().join("jobs.py"), include_str!("depths/jobs.py")).unwrap();
+    folder
+}
+
+fn shop(order: &str, faults: &str, is_fixed: bool) -> TempDir {
+    system(&format!(
+        "[hosts.queue]\ncommand = [JOBS, 'queue']\nready.port = 80\n\
+         [hosts.worker]\ncommand = [JOBS, 'worker', '{order}']\nafter = ['queue', 'api']\n\
+         ready.line = 'ready'\nenv.FIXED = '{}'\n\
+         [clients.customer]\ncommand = [JOBS, 'customer']\nafter = 'worker'\n\
+         [faults]\nnever-crash = ['api', 'queue']\nlongest = '20s'\nonly = [{faults}]",
+        if is_fixed { "1" } else { "" }
+    ))
+}
+
+pub(super) fn report(folder: &Path, command: &str) -> Value {
+    json(&holdover(folder, &format!("{command} --json").split(' ').collect::<Vec<_>>()))
+}
+
+#[test]
+fn sites_have_the_depth_of_their_cause() {
+    let listing = report(shop("after", "'lose-request'", false).path(), "sites");
+    let labels = |depth: &str| -> Vec<_> {
+        let sites = listing["sites"].as_array().unwrap().iter();
+        sites.filter(|site| site["depth"] == depth).map(|site| site["label"].clone()).collect()
+    };
+    assert_eq!(labels("effects"), ["GET /next", "POST /charge", "POST /mark"]);
+    assert_eq!(labels("workload"), ["POST /signup", "GET /products", "POST /jobs"]);
+    assert_eq!(
+        labels("all"),
+        ["colours", "prices", "taxes"].map(|one| format!("GET /settings/{one}"))
+    );
+}
+
+#[test]
+fn the_first_plan_loses_the_write_after_the_effect() {
+    let failure =
+        output(shop("after", "'lose-request'", false).path(), "sweep --seeds 1 --no-shrink", 1);
+    assert!(failure.contains("lose a request worker -> queue at `POST /mark`"), "{failure}");
+    let pass = output(shop("after", "'lose-request'", true).path(), "sweep --depth effects", 0);
+    let verdict = "PARTIAL shop: no failure in 3 of 3 core faults at effects, 0 of 3 in the workload \
+                   and 0 of 3 others also tried";
+    assert!(pass.contains(verdict) && pass.contains(" and 0 random seeds"), "{pass}");
+}
+
+#[test]
+fn a_write_that_was_not_awaited_is_held_back_while_its_sender_dies() {
+    let folder = shop("early", "'late', 'kill'", false);
+    let failure = output(folder.path(), "sweep --seeds 3 --no-shrink", 1);
+    let plan = failure.split("what happened").next().unwrap();
+    assert!(plan.contains("at `POST /mark`") && plan.contains("kill worker"), "{failure}");
+    output(shop("early", "'late', 'kill'", true).path(), "sweep --seeds 3", 0);
+}
+
+#[test]
+fn every_report_shows_an_unfinished_search() {
+    let folder = shop("after", "'lose-request'", true);
+    let sweep = report(folder.path(), "sweep --seeds 2 --junit j.xml --html r.html");
+    let effects = serde_json::json!({ "sites": 3, "total": 3, "tried": 2 });
+    assert_eq!(
+        (&sweep["holds"], &sweep["core_faults"]["depths"]["effects"]),
+        (&true.into(), &effects)
+    );
+    let read = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap();
+    assert!(read("j.xml").contains("<skipped message=\"the search is partial: it tried 2 of 3 "));
+    let page = read("r.html");
+    assert!(page.contains("<h1>shop: no failure in a partial search"), "{page}");
+    assert!(page.contains("worker -&gt; api <code>POST /charge</code>"), "{page}");
+    assert_eq!(
+        ["held", "untried"].map(|class| page.matches(&format!("<td class=\"{class}")).count()),
+        [2, 7]
+    );
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_chosen_depth_must_be_finished_by_a_sweep_or_its_shards() {
+    let folder = shop("after", "'lose-request', 'lose-response'", true);
+    let path = folder.path();
+    assert!(
+        output(path, "sweep --depth effects --seeds 2", 1)
+            .contains("PARTIAL shop: no failure in 2 of 6")
+    );
+    for shard in ["1/2", "2/2"] {
+        output(path, &format!("sweep --depth workload --shard {shard} --store shards"), 0);
+    }
+    let merged = output(path, "merge shards", 0);
+    assert!(
+        merged.contains("6 of 6 core faults at effects, 6 of 6 in the workload and 0 of 6"),
+        "{merged}"
+    );
+    let digest = |jobs| report(path, &format!("sweep --depth effects -j {jobs}"))["digest"].clone();
+    assert_eq!(digest(1), digest(3));
+}
+
+#[test]
+fn a_focus_selects_sites_by_label_or_host() {
+    let folder = shop("after", "'lose-request'", false);
+    let path = folder.path();
+    assert!(
+        output(path, "sweep --focus Taxes", 0).contains("0 of 3 in the workload and 1 of 3 others")
+    );
+    assert_eq!(report(path, "sites --focus customer")["sites"].as_array().unwrap().len(), 3);
+    assert!(output(path, "sweep --focus refund", 2).contains("no site matches"));
+    assert!(output(path, "sweep --depth deep", 2).contains("effects, workload, all"));
+    assert!(output(path, "sweep --depth all --design highest-seen", 2).contains("with programs"));
+}
+
+#[test]
+fn faults_that_only_fail_a_test_come_last() {
+    let folder = system(
+        "[clients.tests]\ncommand = [JOBS, 'caller', 'email']\nafter = 'api'\nmay-fail = true\n\
+         [faults]\nonly = ['lose-response', 'duplicate-request']",
+    );
+    let failure = output(folder.path(), "sweep --seeds 1 --no-shrink", 1);
+    assert!(failure.contains("runs per fault: duplicate-request 1 "), "{failure}");
+}

@@ -1,0 +1,95 @@
+"""A queue, an API with effects, and their callers. FIXED=1 gives each effect an idempotency key."""
+
+import os
+import select
+import socket
+import sys
+import time
+
+KEY = "&keyed" if os.getenv("FIXED") else ""
+
+
+def serve(handle):
+    server, waiting = socket.create_server(("", 80)), []
+    while True:
+        for ready in select.select([server, *waiting], [], [])[0]:
+            if ready is server:
+                waiting.append(server.accept()[0])
+                continue
+            waiting.remove(ready)
+            with ready:
+                try:
+                    path, _, query = ready.recv(999).decode().split()[1].partition("?")
+                    ready.sendall(f"HTTP/1.0 200 OK\r\n\r\n{handle(path, query) or ''}".encode())
+                except (OSError, IndexError):
+                    pass
+
+
+def api():
+    seen = set()
+
+    def handle(path, query):
+        if not query.endswith("&keyed") or (path, query) not in seen:
+            seen.add((path, query))
+            print(f"event=applied key={path}", flush=True)
+
+    serve(handle)
+
+
+def queue():
+    """Offers its job until that is marked."""
+    state = {}
+
+    def handle(path, query):
+        state[path] = query
+        return state.get("/jobs") if path == "/next" and "/mark" not in state else None
+
+    serve(handle)
+
+
+def send(host, request):
+    connection = socket.create_connection((host.encode(), 80), timeout=5)
+    connection.sendall(f"{request} HTTP/1.1\r\n\r\n".encode())
+    return connection
+
+
+def once(host, request):
+    try:
+        with send(host, request) as connection:
+            head, _, body = connection.recv(999).decode().partition("\r\n\r\n")
+            return body if " 200 " in head else None
+    except OSError:
+        return None
+
+
+def call(host, request):
+    while (body := once(host, request)) is None:
+        time.sleep(1)
+    return body
+
+
+def worker(order):
+    """Marks a job `after` its effect, or `early` without waiting for the response."""
+    for setting in "colours", "prices", "taxes":
+        call("queue", f"GET /settings/{setting}")
+    print("ready", flush=True)
+    while True:
+        time.sleep(3)
+        if job := call("queue", "GET /next"):
+            pending = order == "early" and send("queue", f"POST /mark?{job}")
+            call("api", f"POST /charge?{job}{KEY}")
+            if not pending:
+                once("queue", f"POST /mark?{job}")
+
+
+def customer():
+    for request in "POST /signup", "GET /products", "POST /jobs?job-1":
+        call("queue", request)
+
+
+def caller(*routes):
+    for route in routes:
+        call(os.getenv("API", "api"), f"POST /{route}?{KEY}")
+
+
+globals()[sys.argv[1]](*sys.argv[2:])

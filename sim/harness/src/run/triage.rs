@@ -1,0 +1,163 @@
+//! The sorting of a run's violations: which request is behind each, and whether it is a known failure.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use serde_json::Value;
+
+use super::Run;
+use super::finding::Finding;
+use super::offender::Offender;
+use crate::rule::{
+    Absence, AddClient, Broken, Demand, Inspection, Judge, KnownFailure, ResultCommand, Rules, Term,
+};
+use crate::system::AnySystem;
+use crate::wire::Capture;
+use crate::world::{Record, World};
+
+pub(super) struct Triage {
+    known: Vec<KnownFailure>,
+    /// The traffic of a run with programs.
+    capture: Option<Capture>,
+    /// The indices of the known failures that have occurred.
+    pub(super) matched: RefCell<BTreeSet<usize>>,
+}
+
+impl Triage {
+    pub(super) fn attach(system: &AnySystem, world: &mut World) -> Rc<Self> {
+        let capture = (!world.programs().is_empty()).then(Capture::default);
+        if let Some(capture) = &capture {
+            capture.attach_at_both_ends(world);
+        }
+        let known = system.known_failures();
+        let triage = Rc::new(Self { known, capture, matched: RefCell::default() });
+        if !triage.known.is_empty() {
+            let triage = Rc::clone(&triage);
+            world.accept_assertions(move |name| triage.accepts(name, None));
+        }
+        triage
+    }
+
+    /// The site of a run's failure, if events are its evidence.
+    pub(super) fn offender(&self, run: &Run, system: &AnySystem, work: &Value) -> Option<Offender> {
+        let capture = self.capture.as_ref()?;
+        Some(Offender::of(&run.records[*run.grounds(system, work).last()?], capture))
+    }
+
+    fn has_entry(&self, rule: &str) -> bool {
+        self.known.iter().any(|known| known.rule == rule)
+    }
+
+    /// Whether a violation is known. `event` is the last of its evidence.
+    fn accepts(&self, rule: &str, event: Option<&Record>) -> bool {
+        let event = event.filter(|_| self.has_entry(rule));
+        let site = event.zip(self.capture.as_ref()).map(|(event, all)| Offender::of(event, all));
+        let is_named = |words: &String| site.as_ref().is_some_and(|site| site.is_named(words));
+        let matches = |index: &usize| {
+            self.known[*index].rule == rule && self.known[*index].site.as_ref().is_none_or(is_named)
+        };
+        let matched: Vec<_> = (0..self.known.len()).filter(matches).collect();
+        self.matched.borrow_mut().extend(&matched);
+        !matched.is_empty()
+    }
+
+    /// Drops the known failure of a rule's command.
+    pub(super) fn sift(&self, rule: &str, result: Result<(), Finding>) -> Result<(), Finding> {
+        match result {
+            Err(finding) if finding.class() == rule && self.accepts(rule, None) => Ok(()),
+            other => other,
+        }
+    }
+
+    /// Makes the rules of a workload pass over its known failures.
+    pub(super) fn apply(self: &Rc<Self>, rules: Rules, system: &AnySystem, work: &Value) -> Rules {
+        if self.known.is_empty() {
+            return rules;
+        }
+        rules.map(|inner| {
+            let (system, work) = (system.clone(), work.clone());
+            let fresh = Box::new(move || system.rules(&work).unwrap_or_default());
+            Box::new(Lenient { inner, triage: Rc::clone(self), fresh, records: Vec::new() })
+        })
+    }
+}
+
+/// A judge that reports only the violations that are not known.
+struct Lenient {
+    inner: Box<dyn Judge>,
+    triage: Rc<Triage>,
+    fresh: Box<dyn Fn() -> Rules>,
+    records: Vec<Record>,
+}
+
+impl Lenient {
+    fn sift(&self, broken: Broken, event: Option<&Record>) -> Result<(), Broken> {
+        if self.triage.accepts(&broken.rule, event) { Ok(()) } else { Err(broken) }
+    }
+}
+
+impl Judge for Lenient {
+    fn sees(&mut self, record: &Record) -> Result<(), Broken> {
+        self.records.push(record.clone());
+        self.inner.sees(record).or_else(|broken| self.sift(broken, Some(record)))
+    }
+
+    fn ends(&mut self) -> Result<(), Broken> {
+        let first = match self.inner.ends() {
+            Err(first) if self.triage.has_entry(&first.rule) => first,
+            other => return other,
+        };
+        let mut all = Rules::violations(&self.fresh, &self.records, &first.rule).peekable();
+        if all.peek().is_none() {
+            return self.sift(first.clone(), None);
+        }
+        all.try_for_each(|(broken, grounds)| {
+            self.sift(broken, grounds.last().map(|index| &self.records[*index]))
+        })
+    }
+
+    fn review(&mut self, world: &World) -> Result<(), Broken> {
+        self.inner.review(world).or_else(|broken| self.sift(broken, None))
+    }
+
+    fn wants_inspection(&self) -> bool {
+        self.inner.wants_inspection()
+    }
+
+    fn inspection(&mut self) -> Option<(String, Inspection)> {
+        self.inner.inspection()
+    }
+
+    fn final_program(&mut self) -> Option<(String, AddClient)> {
+        self.inner.final_program()
+    }
+
+    fn result_command(&mut self) -> Option<(String, ResultCommand)> {
+        self.inner.result_command()
+    }
+
+    fn is_settled(&self) -> Option<bool> {
+        self.inner.is_settled()
+    }
+
+    fn heard(&self) -> Vec<(String, bool)> {
+        self.inner.heard()
+    }
+
+    fn absence(&self) -> Absence {
+        self.inner.absence()
+    }
+
+    fn terms(&self, records: &[Record]) -> Vec<Term> {
+        self.inner.terms(records)
+    }
+
+    fn demands(&self) -> Vec<Demand> {
+        self.inner.demands()
+    }
+
+    fn can_break(&mut self, rule: &str) -> bool {
+        self.inner.can_break(rule)
+    }
+}

@@ -1,0 +1,156 @@
+//! The parts of a system with programs that its fault-free runs show the search cannot test.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::census::{Census, Moment};
+use super::core_faults::CoreFaults;
+use crate::fault::{Fault, PlannedFault, ProxyFault, ProxyFaultKind};
+use crate::plan::role_of;
+use crate::system::Environment;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum BlindSpot {
+    Undecoded(UndecodedLink),
+    /// A role sends requests to these ports of its own host.
+    Localhost {
+        role: String,
+        ports: Vec<u16>,
+    },
+    /// The fault model excludes these of the first plans for a role's effects.
+    Excluded {
+        role: String,
+        faults: Vec<String>,
+    },
+    /// A role uses a feature of Linux whose failures the simulation lacks.
+    Unmodelled {
+        role: String,
+        feature: String,
+        consequence: String,
+    },
+}
+
+/// Two roles with connections whose requests cannot be read.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct UndecodedLink {
+    from: String,
+    to: String,
+    encrypted: bool,
+    /// The faults that the link would get if it carried plain HTTP/1.
+    missed_faults: Vec<String>,
+}
+
+impl BlindSpot {
+    pub(crate) fn link(&self) -> Option<&UndecodedLink> {
+        match self {
+            Self::Undecoded(link) => Some(link),
+            Self::Localhost { .. } | Self::Excluded { .. } | Self::Unmodelled { .. } => None,
+        }
+    }
+
+    /// A name that stays the same from one sweep to the next.
+    pub(crate) fn title(&self) -> String {
+        match self {
+            Self::Undecoded(link) => format!("undecoded traffic {} -> {}", link.from, link.to),
+            Self::Localhost { role, .. } => format!("localhost traffic of {role}"),
+            Self::Excluded { role, .. } => format!("excluded faults of {role}"),
+            Self::Unmodelled { role, feature, .. } => format!("{feature} on {role}"),
+        }
+    }
+
+    /// Says what was not tested, and how to change that.
+    pub(crate) fn note(&self, is_from_file: bool) -> String {
+        match self {
+            Self::Undecoded(UndecodedLink { from, to, encrypted, missed_faults }) => {
+                let (kind, remedy) = if *encrypted {
+                    ("is encrypted with TLS", " Turn TLS off on this link to test it fully.")
+                } else {
+                    ("has a protocol that holdover does not decode", "")
+                };
+                let missed = match missed_faults.join(", ") {
+                    none if none.is_empty() => none,
+                    names => format!(", and it missed the faults {names}"),
+                };
+                format!(
+                    "the link {from} -> {to} {kind}. Its requests were told apart only by their \
+                     position{missed}.{remedy}"
+                )
+            }
+            Self::Localhost { role, ports } => {
+                let ports: Vec<_> = ports.iter().map(|port| format!("localhost:{port}")).collect();
+                let forward = if is_from_file { "`forward`" } else { "`Program::forward`" };
+                format!(
+                    "the requests of {role} to {} stayed on its host, and had no network faults. To \
+                     test them, move the server to another host and use {forward}.",
+                    ports.join(", ")
+                )
+            }
+            Self::Excluded { role, faults } => {
+                let model = if is_from_file { "`[faults]`" } else { "the `Environment`" };
+                format!(
+                    "{model} excludes faults that often repeat or lose an effect, so these were not \
+                     tried next to the effects of {role}: {}.",
+                    faults.join(", ")
+                )
+            }
+            Self::Unmodelled { role, feature, consequence } => {
+                format!("{role} uses {feature}, but {consequence}.")
+            }
+        }
+    }
+}
+
+pub(super) fn of(census: &Census, core: &CoreFaults, environment: &Environment) -> Vec<BlindSpot> {
+    let mut spots: Vec<_> = undecoded(census, environment).map(BlindSpot::Undecoded).collect();
+    spots.extend(
+        by_role(&census.local_ports).map(|(role, ports)| BlindSpot::Localhost { role, ports }),
+    );
+    spots
+        .extend(by_role(&core.excluded).map(|(role, faults)| BlindSpot::Excluded { role, faults }));
+    spots.extend(census.unmodelled.iter().map(|(role, used)| BlindSpot::Unmodelled {
+        role: role.clone(),
+        feature: used.feature.into(),
+        consequence: used.consequence.into(),
+    }));
+    spots
+}
+
+fn by_role<T: Clone>(pairs: &BTreeSet<(String, T)>) -> impl Iterator<Item = (String, Vec<T>)> {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for (role, item) in pairs.iter().cloned() {
+        groups.entry(role).or_default().push(item);
+    }
+    groups.into_iter()
+}
+
+fn undecoded(census: &Census, environment: &Environment) -> impl Iterator<Item = UndecodedLink> {
+    use ProxyFaultKind::{DuplicateRequest, HttpErrorAfter, HttpErrorBefore};
+    let mut links = BTreeMap::new();
+    for moment in census.moments.iter().filter(|moment| census.label(moment).is_none()) {
+        let (Moment::Packet { from, to, .. }, Some(exchange)) = (moment, census.exchange(moment))
+        else {
+            continue;
+        };
+        let link = links.entry((role_of(from), role_of(to))).or_insert_with(|| {
+            let allowed =
+                [HttpErrorAfter(500), HttpErrorBefore(503), DuplicateRequest].map(|kind| {
+                    let fault = Fault::from(ProxyFault::new(from, to, kind));
+                    environment.fit(PlannedFault { trigger: moment.trigger(), fault })
+                });
+            UndecodedLink {
+                from: role_of(from).into(),
+                to: role_of(to).into(),
+                encrypted: false,
+                missed_faults: allowed
+                    .iter()
+                    .flatten()
+                    .map(|one| one.fault.name().to_string())
+                    .collect(),
+            }
+        });
+        link.encrypted |= exchange.tls.is_some();
+    }
+    links.into_values()
+}
