@@ -168,20 +168,12 @@ impl Arguments {
         Self { source: source.into(), ..self }
     }
 
-    /// Ends a sweep of the default length early if it takes longer than `limit`, and shrinks each
-    /// failure for a quarter of that.
+    /// Shortens a sweep of the default length to the first plans of each effect. One that fails ends
+    /// after `limit`, and shrinks each failure for a quarter of that.
     #[doc(hidden)]
     #[must_use]
     pub fn with_default_limit(self, limit: Duration) -> Self {
         Self { default_limit: Some(DefaultLimit::new(limit)), ..self }
-    }
-
-    /// Shortens the default limit, to a third at most, after a preparation that took over half as long.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn after_preparation(self, took: Duration) -> Self {
-        let default_limit = self.default_limit.map(|limit| limit.after_preparation(took));
-        Self { default_limit, ..self }
     }
 
     /// Sets the number of runs, unless the user has chosen a length.
@@ -231,10 +223,6 @@ impl Arguments {
         self.default_limit.filter(|_| !has_length && !self.choice.is_given())
     }
 
-    fn mix(&self) -> Option<&str> {
-        self.mix.as_deref().or(self.limit_by_default().map(DefaultLimit::mix))
-    }
-
     fn shard(&self) -> Option<Shard> {
         self.shard.or(self.store.as_ref().map(|_| Shard::WHOLE))
     }
@@ -257,10 +245,12 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
         (None, Some(_)) => sweep.runs(UNLIMITED_RUNS),
         (None, None) => sweep,
     };
-    if let Some(mix) = arguments.mix() {
+    if let Some(mix) = &arguments.mix {
         sweep = sweep.mix(mix.parse().map_err(|error| format!("--mix: {error}"))?);
     }
-    if arguments.seeds.is_none() {
+    if arguments.limit_by_default().is_some() {
+        sweep = DefaultLimit::apply(sweep);
+    } else if arguments.seeds.is_none() {
         sweep = sweep.all_core_faults();
     }
     if let Some(first) = arguments.first_seed {
@@ -438,7 +428,10 @@ fn run_with_progress(
     record(&execution.status(), false);
     let is_out_of_time = execution.run(&mut |status| {
         record(status, false);
-        match arguments.duration.or(arguments.limit_by_default().map(|limit| limit.search)) {
+        match arguments
+            .duration
+            .or(arguments.limit_by_default().and_then(|limit| limit.search_time(status)))
+        {
             Some(budget) if status.elapsed >= budget => ControlFlow::Break(()),
             _ => ControlFlow::Continue(()),
         }
@@ -447,14 +440,9 @@ fn run_with_progress(
     watch.finish();
     let (outcome, results) = execution.finish(is_out_of_time);
     if ends_early && is_out_of_time && outcome.runs < total {
-        let reason = if outcome.failures.is_empty() {
-            "at the default time limit"
-        } else {
-            "to report the failures"
-        };
-        crate::note(&format!(
-            "ending early {reason}; use --seeds or --duration for a longer sweep"
-        ));
+        crate::note(
+            "ending early to report the failures; use --seeds or --duration for a longer sweep",
+        );
     }
     draft.update(|draft| draft.results = regressions.add_to(results));
     outcome

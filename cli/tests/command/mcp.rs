@@ -132,7 +132,8 @@ fn a_pass_needs_a_successful_call_and_a_comparison() {
 
 #[test]
 fn a_refusal_in_any_language_is_no_pass() {
-    let parts = ["done-once is not checked", "参数格式错误", "--argument pay.order=VALUE"];
+    let parts =
+        ["the rule done-once was not checked", "参数格式错误", "--argument pay.order=VALUE"];
     expect(with_server().path(), "mcp -- sh shop.sh rejects", 1, &parts);
 }
 
@@ -152,6 +153,14 @@ fn the_first_runs_kill_the_server_and_cut_its_power_at_a_write() {
         let command = format!("mcp --agents 1 --seeds 2 --no-shrink -- sh shop.sh once {storage}");
         expect(with_server().path(), &command, code, &[part]);
     }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_default_sweep_has_a_fixed_number_of_runs() {
+    let folder = with_server();
+    let output = holdover(folder.path(), &words("mcp --no-state-check --json -- sh shop.sh"));
+    assert_eq!(json(&output)["runs"], 40, "{}", text(&output.stderr));
 }
 
 #[test]

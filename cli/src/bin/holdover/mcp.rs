@@ -11,15 +11,15 @@ use serde_json::{Map, Value, json};
 
 use crate::{mcp_launch, system_file};
 
-/// Each connection to a stdio server starts a process, so a sweep of the usual length can take an hour.
-const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
+/// Each connection to a stdio server starts a process, so the runs after a failure can take minutes.
+const FAILING_SEARCH_TIME: Duration = Duration::from_secs(60);
 
 /// Test an MCP server in any language under injected faults.
 ///
 /// Simulated agents call the server's tools with arguments generated from their schemas, and retry
 /// after a timeout. Each response must belong to its call, and the final state must be one that the
 /// same calls produce without faults. The server cannot change real files or reach the network.
-/// Without --seeds or --duration, the search ends after one minute at most.
+/// Without --seeds or --duration, it tries the most important faults of each tool that writes.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -109,7 +109,11 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<Verdict, Problem> {
         }
         return Ok(Verdict::Holds);
     }
-    system_file::sweep_inline(&text, &given, arguments.sweep.with_default_limit(SEARCH_TIME_MAX))
+    system_file::sweep_inline(
+        &text,
+        &given,
+        arguments.sweep.with_default_limit(FAILING_SEARCH_TIME),
+    )
 }
 
 impl Arguments {

@@ -79,6 +79,13 @@ impl Results {
             format!("not checked, because no fault was injected in any run. {}", self.idle_advice())
         } else if self.checks_nothing() {
             format!("not checked, because {ONLY_FALLIBLE_CLIENTS}")
+        } else if let Some(rule) =
+            self.missing().into_iter().find(|name| self.own_rules().contains(name))
+        {
+            // A situation with a rule's name says that the rule has something to check.
+            format!(
+                "the rule {rule} was not checked, because a required situation was never reached"
+            )
         } else if !self.missing().is_empty() {
             "a required situation was never reached".into()
         } else {

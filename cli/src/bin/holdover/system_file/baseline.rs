@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use holdover::events::text::{one_line, shell_word};
-use holdover::fault::{DiskFault, Fault, PlannedFault, Trigger};
+use holdover::fault::{PlannedFault, Trigger};
 use holdover::plan::{Plan, PlanError};
 use holdover::process::{Assertion, Launcher, LauncherWatch};
 use holdover::rule::comparable_output;
@@ -23,9 +23,6 @@ use serde_json::Value;
 /// How much of each host's output is shown.
 const TAIL_LINES: usize = 20;
 const LINE_CHARS_MAX: usize = 300;
-
-const RACE_WRITE_US: u64 = 5_000;
-const RACE_US: u64 = 10_000_000;
 
 pub(super) struct Baseline {
     pub(super) system: AnySystem,
@@ -160,17 +157,10 @@ impl Baseline {
     ) -> Option<Sweep> {
         let slow = |host: &String| PlannedFault {
             trigger: Trigger::At { at_us: 0 },
-            fault: Fault::Disk(DiskFault::Slow {
-                host: host.clone(),
-                by_us: RACE_WRITE_US,
-                for_us: RACE_US,
-            }),
+            fault: Environment::ordinary_write_time(host),
         };
-        let mut plan =
+        let plan =
             Plan { work, faults: servers.iter().map(slow).collect(), ..self.first.plan.clone() };
-        if self.system.admits(&plan).is_err() {
-            plan.faults.clear();
-        }
         watchdog::run(&self.system, &plan, hang_after, |_| ()).ok()?.finding?;
         Some(self.sweep_of(plan))
     }

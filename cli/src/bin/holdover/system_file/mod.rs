@@ -24,7 +24,6 @@ mod start_time;
 mod system;
 
 use std::path::Path;
-use std::time::Instant;
 
 use holdover::process::{Assertion, AssertionKind};
 use holdover::run::watchdog::HANG_AFTER;
@@ -95,7 +94,7 @@ fn sweep_system(
     load: &dyn Fn(&Boots) -> Result<ProgramSystem, String>,
     arguments: holdover_cli::sweep::Arguments,
 ) -> Result<Verdict, Problem> {
-    let (began, hang_after) = (Instant::now(), arguments.hang_after()?);
+    let hang_after = arguments.hang_after()?;
     let (boots, jobs) = (arguments.boots(), arguments.job_count()?);
     let preparation = arguments.prepare(label)?;
     preparation.begin("loading the system and its services");
@@ -118,7 +117,9 @@ fn sweep_system(
     }
     warnings(&baseline, &system).for_each(|warning| preparation.note(&warning));
     if system.checks_nothing() && baseline.assertions().next().is_none() {
-        preparation.note("warning: nothing can be checked, because no response repeats an argument and no read shows a change");
+        preparation.note(
+            "warning: nothing can be checked, because no change of the state can be compared",
+        );
         arguments = arguments.with_default_runs(1);
     }
     if let Some((work, servers)) = system.race() {
@@ -141,7 +142,7 @@ fn sweep_system(
             sweep.situations.push(satisfied(name));
         }
     }
-    holdover_cli::sweep::run(&arguments.after_preparation(began.elapsed()), sweep)
+    holdover_cli::sweep::run(&arguments, sweep)
 }
 
 pub(crate) fn sites(
