@@ -284,3 +284,16 @@ fn the_cpu_time_of_programs_is_reported() {
     let programs_s = report.split("of which ").nth(1).and_then(|rest| rest.split(' ').next());
     assert!(programs_s.is_some_and(|time| time.parse::<f64>().unwrap() > 0.0), "{report}");
 }
+
+#[test]
+fn a_filter_selects_a_word_that_is_read_as_null() {
+    for (printed, status) in [("none", 1), ("some", 0)] {
+        let text = format!(
+            "name = 'log'\n[clients.app]\ncommand = ['echo', 'event=ended missed={printed}']\n\
+             [[rules]]\nname = 'any'\nnever = {{ event = 'ended', where = {{ missed = 'none' }} }}"
+        );
+        let folder = super::folder();
+        std::fs::write(folder.path().join("holdover.toml"), text).unwrap();
+        super::system_files::output(folder.path(), "run", status);
+    }
+}

@@ -85,10 +85,7 @@ impl Selector {
 
     pub(super) fn select<'a>(&self, record: &'a Record) -> Option<Event<'a>> {
         let event = self.candidate(record)?;
-        self.filter
-            .iter()
-            .all(|(path, value)| event.get(path).as_ref() == Some(value))
-            .then_some(event)
+        self.filter.iter().all(|(path, value)| event.has(path, value)).then_some(event)
     }
 }
 
@@ -105,6 +102,15 @@ impl fmt::Display for Selector {
 }
 
 impl Event<'_> {
+    /// Log readers turn words such as `none` into null, so a filter on such a word selects null.
+    fn has(&self, path: &str, value: &str) -> bool {
+        let means_null = ["", "none", "nan", "nil", "<nil>", "undefined", "n/a", "-"]
+            .iter()
+            .any(|word| word.eq_ignore_ascii_case(value));
+        self.get(path).is_some_and(|found| found == value)
+            || (means_null && resolve(&self.fields, path) == Some(&Value::Null))
+    }
+
     /// Returns a field as text, so that `7` from JSON equals `7` from logfmt.
     fn get(&self, path: &str) -> Option<String> {
         match resolve(&self.fields, path) {

@@ -48,9 +48,13 @@ impl CoreFault {
     fn leads_at(self, occurrence: &Occurrence<'_>) -> bool {
         let leading: &[_] = match occurrence.relation.part {
             Part::Effect if occurrence.site.is_commit => &[Self::KillBefore],
-            Part::Effect => {
-                &[Self::LongPause, Self::LoseResponse, Self::ErrorAfter(500), Self::KillAfter]
-            }
+            Part::Effect => &[
+                Self::LongPause,
+                Self::LoseResponse,
+                Self::ErrorAfter(500),
+                Self::KillAfter,
+                Self::KillBefore,
+            ],
             Part::Record => &[Self::LongPause, Self::LoseRequest, Self::KillBefore],
             Part::Acknowledgement | Part::Enqueue => &[Self::LoseRequest, Self::KillBefore],
             Part::Event => &[Self::KillBefore],

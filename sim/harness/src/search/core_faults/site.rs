@@ -174,7 +174,8 @@ impl<'a> Occurrence<'a> {
 
     /// Lower values are more promising.
     pub(super) fn promise(&self) -> ((Depth, usize, Part), bool, bool, usize) {
-        let rank = self.site.rank_as_first();
+        // The earliest effect wins a tie, because a stale write needs a later one to overwrite.
+        let rank = if self.relation.part == Part::Effect { 0 } else { self.site.rank_as_first() };
         (self.relation.remoteness(), rank >= sites::OUTSIDE_WORKLOAD, self.is_idle(), rank)
     }
 }

@@ -6,6 +6,7 @@ use super::flow::{BURST_US, Rhythm, Step};
 const EXAMINED_MAX: usize = 200;
 
 /// The requests around one step, each list starting with the nearest. A site occurs once in each.
+#[derive(Default)]
 pub(super) struct Job {
     pub(super) before: Vec<usize>,
     pub(super) after: Vec<usize>,

@@ -181,6 +181,11 @@ impl Marks<'_> {
     /// Marks a request with its job, and the requests whose retry would repeat it.
     fn request(&mut self, request: usize, part: Part, hops: usize) -> Job {
         self.mark(request, part, hops, 0);
+        // A test's other requests to the application are other jobs.
+        let is_test = self.census.fallible.contains(self.steps[request].host);
+        if is_test && self.handling(Some(request)).any(|index| self.steps[index].peer.is_some()) {
+            return Job::default();
+        }
         let job = self.job(request, hops);
         if hops == 0 {
             self.early_write(&job, request, request);
