@@ -221,14 +221,12 @@ def check_fixes(cases: list[Case], arguments: argparse.Namespace) -> bool:
         subject = Subject(case, True, arguments.holdover, arguments.jobs)
         for base in arguments.base or BASES[:1]:
             with tempfile.TemporaryDirectory() as plans:
-                flags = [f"--first-seed={base}", "--mix=matrix=1"]
-                total = subject.sweep([*flags, "--seeds=1"], [], plans).report["core_faults"]["total"]
-                # Four of every five matrix cells are core faults.
-                sweep = subject.sweep([*flags, f"--seeds={total + total // 4}"], [], plans)
+                flags = [f"--first-seed={base}", f"--depth={arguments.depth}"]
+                sweep = subject.sweep(flags, [], plans)
             report, core = sweep.report, sweep.report["core_faults"]
             if report["failures"]:
                 verdict = "breaks " + ", ".join({each["finding"] for each in report["failures"]})
-            elif report["holds"] and core["tried"] == core["total"]:
+            elif report["holds"]:
                 verdict = "holds"
             else:
                 verdict = "incomplete"
@@ -251,6 +249,7 @@ def main() -> None:
         help=f"a first seed; repeatable; the default is {BASES}, or 0 with --fixed",
     )
     parser.add_argument("--fixed", action="store_true", help="try the core faults of the fixes")
+    parser.add_argument("--depth", default="all", help="the depth of --fixed")
     parser.add_argument("--runs", type=int, default=200, help="miss a bug after this many runs")
     parser.add_argument("--jobs", type=int, default=1, help="more jobs waste runs at the stop")
     parser.add_argument("--holdover", default=os.getenv("HOLDOVER", "holdover"), help="the binary")

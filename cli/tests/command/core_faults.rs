@@ -56,11 +56,14 @@ fn the_verdict_counts_core_faults_and_names_the_budget_that_finishes_them() {
     let folder = shop(&BOOKINGS, "only = ['lose-request', 'lose-response']", true);
     let path = folder.path();
     // Anna reads and writes, and Bert only reads.
-    let report = output(path, "sweep --seeds 4", 0);
-    assert!(report.contains("HOLDS shop: 2 of 6 core faults at 3 sites, "), "{report}");
-    assert!(report.contains("NOT TRIED: 4 core faults. --seeds 12 would try them all"), "{report}");
+    let report = output(path, "sweep --seeds 1", 0);
+    assert!(
+        report.contains("PARTIAL shop: no failure in 1 of 4 core faults at effects"),
+        "{report}"
+    );
+    assert!(report.contains("NOT TRIED: 5 core faults. --seeds 6 would try them all"), "{report}");
     let tried = |report: Value| report["core_faults"]["tried"].clone();
-    assert_eq!(tried(sweep(path, "--seeds 11 --first-seed 7")), 5);
+    assert_eq!(tried(sweep(path, "--seeds 5 --first-seed 7")), 5);
 
     for shard in ["1/2", "2/2"] {
         output(path, &format!("sweep --seeds 12 --shard {shard} --store shards"), 0);
@@ -69,7 +72,10 @@ fn the_verdict_counts_core_faults_and_names_the_budget_that_finishes_them() {
     assert!(report.contains("HOLDS shop: all 6 core faults at 3 sites"), "{report}");
     assert!(!report.contains("NOT TRIED"), "{report}");
     let merged = json(&holdover(path, &["merge", "shards", "--json"]));
-    assert_eq!(merged["core_faults"], serde_json::json!({ "sites": 3, "total": 6, "tried": 6 }));
+    assert_eq!(
+        ["sites", "total", "tried"].map(|key| merged["core_faults"][key].clone()),
+        [3, 6, 6]
+    );
 
     assert!(output(path, "sweep --seeds 0..4", 0).contains("NOT TRIED: 6 core faults. With the"));
     assert!(output(path, "sweep --seeds 0..4 --first-seed 1", 2).contains("use --seeds N"));
@@ -79,7 +85,7 @@ fn the_verdict_counts_core_faults_and_names_the_budget_that_finishes_them() {
 fn the_budget_names_a_mix_that_is_not_the_default() {
     let folder = shop(&BOOKINGS, "only = ['lose-request', 'lose-response']", true);
     let report = output(folder.path(), "sweep --seeds 2 --mix matrix=1", 0);
-    let budget = "--seeds 7 --mix matrix=1,swarm=0,mutation=0";
+    let budget = "--seeds 6 --mix matrix=1,swarm=0,mutation=0";
     assert!(report.contains(&format!("{budget} would try them all")), "{report}");
     let report = output(folder.path(), &format!("sweep {budget}"), 0);
     assert!(report.contains("HOLDS shop: all 6 core faults"), "{report}");

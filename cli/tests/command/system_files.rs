@@ -79,7 +79,7 @@ fn each_rule_form_passes_and_fails() {
             "FAILED mine",
         ),
     ] {
-        sweep(&rule(form), right, 0, "HOLDS shop");
+        sweep(&rule(form), right, 0, "PARTIAL shop");
         sweep(&rule(form), &format!("{right}; {wrong}"), 1, explanation);
     }
 }
@@ -91,7 +91,7 @@ fn a_follow_up_from_another_host_may_come_first() {
         &(late.to_owned() + &rule("eventually = { event = 'paid', then = 'sent' }")),
         "sent",
         0,
-        "HOLDS",
+        "PARTIAL",
     );
 }
 
@@ -249,7 +249,7 @@ fn init_writes_a_schema_and_replaces_no_system_file() {
 #[test]
 fn a_spent_time_budget_is_a_normal_end() {
     let folder = folder();
-    assert!(output(folder.path(), "sweep --duration 1s --mix swarm=1", 0).contains("HOLDS"));
+    assert!(output(folder.path(), "sweep --duration 1s --mix swarm=1", 0).contains("PARTIAL"));
     assert!(output(folder.path(), "sweep --duration 1h --seeds 0..2", 0).contains(" 2 runs"));
     is_refused(folder.path(), &["sweep", "--duration", "10"], &["such as 500ms"]);
 }
@@ -267,7 +267,7 @@ fn shards_of_an_edited_system_do_not_merge() {
         fs::write(path.join(edited), fs::read_to_string(path.join(edited)).unwrap() + "\n")
             .unwrap();
         output(path, "sweep --seeds 0..2 --shard 2/2 --store after", 0);
-        assert!(output(path, "merge first before", 0).contains("HOLDS shop"));
+        assert!(output(path, "merge first before", 0).contains("PARTIAL shop"));
         assert!(output(path, "merge first after", 1).contains("another sweep"));
     }
 }

@@ -48,7 +48,7 @@ fn the_verdict_lists_its_rules() {
     sweep("", "paid", 0, &["no rule was declared"]);
     let rare = "[[rules]]\nname = 'rare'\nunique.event = 'refunded'\nallow-absent = true";
     let rules = rule("unique.event = 'paid'") + rare;
-    sweep(&rules, "paid", 0, &["rules checked without a failure: mine HOLDS", "rare: refunded"]);
+    sweep(&rules, "paid", 0, &["rules checked without a failure: mine PARTIAL", "rare: refunded"]);
     let report =
         json(&holdover(system(&rules, "paid").path(), &["sweep", "--seeds", "2", "--json"]));
     let status = |index: usize| {
@@ -92,7 +92,7 @@ fn a_rare_event_or_value_is_only_named() {
     ];
     sweep(&rules, "paid status=200", 0, &expected);
     // A similar name is no mistake if a rule selects it too.
-    sweep(&rule("unique.event = ['refused', 'reused']"), "reused", 0, &["HOLDS"]);
+    sweep(&rule("unique.event = ['refused', 'reused']"), "reused", 0, &["PARTIAL"]);
 }
 
 #[test]
