@@ -297,7 +297,9 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
         crate::say(&headline);
     }
     if sweep.mix.matrix > 0 {
-        sites::estimates(&sweep).iter().for_each(|line| crate::note(line));
+        for line in sites::estimates(&sweep) {
+            crate::note(&line);
+        }
     }
     let watch = Watch::telling();
     watch.tell("replaying saved plans".into());

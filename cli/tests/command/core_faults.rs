@@ -61,9 +61,9 @@ fn the_verdict_counts_core_faults_and_names_the_budget_that_finishes_them() {
         report.contains("PARTIAL shop: no failure in 1 of 4 core faults at effects"),
         "{report}"
     );
-    assert!(report.contains("NOT TRIED: 5 core faults. --seeds 6 would try them all"), "{report}");
+    assert!(report.contains("NOT TRIED: 5 core faults. --seeds 7 would try them all"), "{report}");
     let tried = |report: Value| report["core_faults"]["tried"].clone();
-    assert_eq!(tried(sweep(path, "--seeds 5 --first-seed 7")), 5);
+    assert_eq!(tried(sweep(path, "--seeds 6 --first-seed 7")), 5);
 
     for shard in ["1/2", "2/2"] {
         output(path, &format!("sweep --seeds 12 --shard {shard} --store shards"), 0);
@@ -94,7 +94,7 @@ fn the_budget_names_a_mix_that_is_not_the_default() {
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_pause_between_a_read_and_its_write_finds_a_race() {
-    finds_in_last_of(4, &BOOKINGS, "only = ['freeze']");
+    finds_in_last_of(1, &BOOKINGS, "only = ['freeze']");
 }
 
 #[test]

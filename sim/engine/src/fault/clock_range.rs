@@ -22,8 +22,8 @@ impl ClockRange {
     /// The range of a fault-free run whose clocks were set at its start. Some may be exempt from a
     /// step back.
     pub fn shifted(by_us: i64, duration: Duration) -> Self {
-        let by_s = by_us / 1_000_000;
-        Self { earliest_s: by_s, latest_s: by_s.max(0).saturating_add(seconds(duration)) }
+        let offset_s = by_us / 1_000_000;
+        Self { earliest_s: offset_s, latest_s: offset_s.max(0).saturating_add(seconds(duration)) }
     }
 
     /// The range of a run with these faults.

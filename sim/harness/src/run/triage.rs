@@ -54,10 +54,10 @@ impl Triage {
         let event = event.filter(|_| self.has_entry(rule));
         let site = event.zip(self.capture.as_ref()).map(|(event, all)| Offender::of(event, all));
         let is_named = |words: &String| site.as_ref().is_some_and(|site| site.is_named(words));
-        let matches = |index: &usize| {
+        let applies = |index: &usize| {
             self.known[*index].rule == rule && self.known[*index].site.as_ref().is_none_or(is_named)
         };
-        let matched: Vec<_> = (0..self.known.len()).filter(matches).collect();
+        let matched: Vec<_> = (0..self.known.len()).filter(applies).collect();
         self.matched.borrow_mut().extend(&matched);
         !matched.is_empty()
     }

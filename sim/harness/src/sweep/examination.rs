@@ -113,7 +113,7 @@ impl Examiner<'_> {
             let runs = parallel::map(jobs, batch, |nearby| {
                 let copy = nearby.plan.clone();
                 watchdog::run_with_activity(system, &nearby.plan, hang_after, move |world| {
-                    hosts(world, &copy)
+                    hosts(world, &copy);
                 })
             });
             // A move may be outside the fault model.
@@ -139,16 +139,14 @@ impl Examiner<'_> {
             return still_fails(nearby, nearby_runs);
         }
         let finding = &saved.expected.finding;
-        let (status, reason) = match reach.rule_gap(system).or_else(|| reach.site_gap()) {
-            Some(gap) => {
-                (PlanStatus::Stale, format!("{gap}, so the plan no longer tests `{finding}`"))
-            }
-            None => {
-                let mut clauses = horizon.warnings();
-                clauses
-                    .insert(0, format!("{}, and {nearby_runs} nearby runs hold", reach.summary()));
-                (PlanStatus::Fixed, clauses.join("; "))
-            }
+        let (status, reason) = if let Some(gap) =
+            reach.rule_gap(system).or_else(|| reach.site_gap())
+        {
+            (PlanStatus::Stale, format!("{gap}, so the plan no longer tests `{finding}`"))
+        } else {
+            let mut clauses = horizon.warnings();
+            clauses.insert(0, format!("{}, and {nearby_runs} nearby runs hold", reach.summary()));
+            (PlanStatus::Fixed, clauses.join("; "))
         };
         (Examination { status, nearby_runs, reason }, None)
     }

@@ -77,8 +77,8 @@ impl EventReader {
             let text = String::from_utf8_lossy(line);
             let matches = self.match_patterns(kernel, *stream, &text);
             self.streams[*stream].history.push(text.into_owned());
-            let matched: Vec<_> = matches.iter().map(|(name, _)| name.as_str()).collect();
-            self.decode(kernel, *stream, Some(line), &matched, &mut batch);
+            let names: Vec<_> = matches.iter().map(|(name, _)| name.as_str()).collect();
+            self.decode(kernel, *stream, Some(line), &names, &mut batch);
             for (name, fields) in matches {
                 batch.add(self.event_of_match(kernel, &name, fields));
             }

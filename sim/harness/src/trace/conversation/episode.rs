@@ -58,8 +58,8 @@ pub(crate) fn nearest_faults(run: &Run, grounds: &[usize], ends_ns: &[u64]) -> V
         let period_ns = *at_ns..=*ends_ns.get(*index).unwrap_or(at_ns);
         // A mild fault that lasts all run spans any evidence, so only its start and end count.
         let has_ended = *period_ns.end() < nanoseconds(run.simulated);
-        let end_ns = if has_ended { *period_ns.end() } else { *at_ns };
-        let to_edge_ns = |time_ns: u64| time_ns.abs_diff(*at_ns).min(time_ns.abs_diff(end_ns));
+        let until_ns = if has_ended { *period_ns.end() } else { *at_ns };
+        let to_edge_ns = |time_ns: u64| time_ns.abs_diff(*at_ns).min(time_ns.abs_diff(until_ns));
         let to_evidence_ns = evidence.iter().map(|record| to_edge_ns(record.at_ns)).min();
         let distance_ns =
             to_evidence_ns.unwrap_or_else(|| distance_ns(&period_ns, nanoseconds(run.simulated)));
