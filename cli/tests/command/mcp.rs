@@ -90,8 +90,7 @@ fn a_failure_replays_without_a_system_file() {
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_lost_response_needs_deduplication() {
     let folder = with_server();
-    for (flaw, code, verdict) in
-        [("twice", 1, "took effect more than once"), ("once", 0, "PARTIAL")]
+    for (flaw, code, verdict) in [("twice", 1, "took effect more than once"), ("once", 0, "HOLDS")]
     {
         let printed = holdover(
             folder.path(),
