@@ -160,5 +160,7 @@ fn a_server_that_keeps_exiting_at_once_is_named() {
     );
     let report = output(project(&system, &[]).path(), "sweep --seeds 3", 0);
     assert_has(&report, "warning: the server daemon exits with 0 as soon as it starts");
-    assert_eq!(report.matches("warning:").count(), 1, "{report}");
+    // The restarts also use up the budget for looking ahead.
+    assert_has(&report, "runs looked less than 24 h ahead");
+    assert_eq!(report.matches("warning:").count(), 2, "{report}");
 }

@@ -1,6 +1,7 @@
 //! Discovery of the moments in a run at which a fault can be injected.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -192,8 +193,8 @@ pub struct Census {
     /// The thread of a program that acted at each moment, and the one that each is running.
     pub(super) threads: BTreeMap<Moment, u64>,
     running_threads: BTreeMap<String, u64>,
-    /// The events of a run with programs.
-    pub(super) records: BTreeMap<Moment, Record>,
+    /// The events of a run with programs. They never change, so the census stays unwind-safe.
+    pub(super) records: BTreeMap<Moment, Arc<AssertUnwindSafe<Record>>>,
     /// The roles that sent requests to their own host once they were ready, with the ports.
     pub(super) local_ports: BTreeSet<(String, u16)>,
     pub(super) unmodelled: BTreeSet<(String, Unmodelled)>,
@@ -444,7 +445,7 @@ impl Census {
                 let nth = self.count(&host, kind.as_str());
                 let moment = Moment::Event { host, kind, nth };
                 if self.has_programs() {
-                    self.records.insert(moment.clone(), record.clone());
+                    self.records.insert(moment.clone(), Arc::new(AssertUnwindSafe(record.clone())));
                 }
                 self.add(record.at_ns, moment);
             }

@@ -103,7 +103,7 @@ impl Marks<'_> {
         let record = |index: &usize| census.records.get(steps[*index].one.site.moment);
         let printed = self.sample(|index| record(&index).is_some());
         let mut events = printed.clone();
-        events.retain(|index| record(index).is_some_and(is_watched));
+        events.retain(|index| record(index).is_some_and(|record| is_watched(record)));
         let has_server_event = events.iter().any(|index| !self.is_client(*index));
         if !has_server_event {
             self.writes();
