@@ -127,7 +127,8 @@ fn sweep_with_edit(command: &str, file: &str, content: &'static str) -> Results 
             }
         });
     });
-    let sweep = system.sweep().runs(6);
+    // A parallel run could see the file while it is truncated.
+    let sweep = system.sweep().runs(6).jobs(1);
     let mut execution = Execution::new(&sweep, None);
     is_sweeping.store(true, Ordering::Relaxed);
     execution.run(&mut |_| ControlFlow::Continue(()));
