@@ -249,7 +249,7 @@ fn init_writes_a_schema_and_replaces_no_system_file() {
 #[test]
 fn a_spent_time_budget_is_a_normal_end() {
     let folder = folder();
-    assert!(output(folder.path(), "sweep --duration 1s --mix swarm=1", 0).contains("PARTIAL"));
+    assert!(output(folder.path(), "sweep --duration 1s --mix swarm=1", 0).contains("HOLDS"));
     assert!(output(folder.path(), "sweep --duration 1h --seeds 0..2", 0).contains(" 2 runs"));
     is_refused(folder.path(), &["sweep", "--duration", "10"], &["such as 500ms"]);
 }

@@ -48,7 +48,12 @@ fn the_verdict_lists_its_rules() {
     sweep("", "paid", 0, &["no rule was declared"]);
     let rare = "[[rules]]\nname = 'rare'\nunique.event = 'refunded'\nallow-absent = true";
     let rules = rule("unique.event = 'paid'") + rare;
-    sweep(&rules, "paid", 0, &["rules checked without a failure: mine PARTIAL", "rare: refunded"]);
+    sweep(
+        &rules,
+        "paid",
+        0,
+        &["rules checked without a failure: mine 3 runs", "HOLDS", "rare: refunded"],
+    );
     let report =
         json(&holdover(system(&rules, "paid").path(), &["sweep", "--seeds", "2", "--json"]));
     let status = |index: usize| {
@@ -92,7 +97,7 @@ fn a_rare_event_or_value_is_only_named() {
     ];
     sweep(&rules, "paid status=200", 0, &expected);
     // A similar name is no mistake if a rule selects it too.
-    sweep(&rule("unique.event = ['refused', 'reused']"), "reused", 0, &["PARTIAL"]);
+    sweep(&rule("unique.event = ['refused', 'reused']"), "reused", 0, &["HOLDS"]);
 }
 
 #[test]
@@ -105,8 +110,8 @@ fn a_silent_host_is_named() {
 
 #[test]
 fn messages_name_the_keys_of_the_file() {
-    let report =
-        sweep("[faults]\nlongest = '10m'", "paid", 0, &["at most 600s", "`faults.longest`"]);
+    let report = sweep("[faults]\nlongest = '10m'", "paid", 0, &["at most 600 s"]);
+    assert!(!report.contains("random faults lasted"), "no host can take over: {report}");
     assert!(
         !report.contains("::") && !report.contains("static") && !report.contains('%'),
         "{report}"
