@@ -461,7 +461,9 @@ fn an_isolated_host_has_the_function_that_sent_a_request() {
 fn an_idle_tokio_runtime_is_not_attributed_to_the_line_that_started_it() {
     if std::env::var_os("ROLE").is_some() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        return runtime.block_on(tokio_client());
+        // Whether the client is inlined must not depend on the build settings.
+        let client: Pin<Box<dyn Future<Output = ()>>> = Box::pin(tokio_client());
+        return runtime.block_on(black_box(client));
     }
     require!();
     let (faults, lines) =
