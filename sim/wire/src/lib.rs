@@ -1,0 +1,34 @@
+//! The protocol layer of holdover. It does no I/O, and has no stable API: use the `holdover` crate.
+//!
+//! * A `Codec` turns the bytes of one protocol into frames. `protocols` has the table of codecs.
+//! * A `Connection` detects the protocol and pairs responses with requests, in bounded memory.
+//! * A `Transcript` arranges a recorded connection into turns and transactions.
+//! * `RequestFault` is the table of what a proxy can do to a request.
+
+mod buffer;
+mod codec;
+mod connection;
+mod fault;
+mod http;
+mod json_rpc;
+mod names;
+mod protocols;
+mod request;
+mod response;
+mod sql;
+mod transaction;
+mod transcript;
+mod words;
+
+#[doc(hidden)]
+pub use self::{
+    codec::{Codec, Frame, FrameKind, Side, StreamId},
+    connection::{Connection, Paired},
+    fault::{Harm, RETRY_AFTER, RequestFault},
+    names::{Names, SHAPE_MARK},
+    protocols::{Protocol, http1, postgres, redis},
+    request::{Boundary, Request, SHAPE_HASH_BYTES},
+    response::{Fingerprint, Response, ResponseClass},
+    transaction::TransactionFacts,
+    transcript::{Answer, Segment, Transcript, Turn},
+};

@@ -1,0 +1,168 @@
+//! A decoded request, without its parameter values.
+
+use std::cmp::Ordering;
+use std::sync::Arc;
+
+use holdover_events::text::one_line;
+use sha2::{Digest as _, Sha256};
+
+/// The most characters in a label.
+const CHARS_MAX: usize = 64;
+
+/// The length of [`Request::shape_hash`] before it is encoded.
+pub const SHAPE_HASH_BYTES: usize = 3;
+
+/// An operation. Requests that are equal are occurrences of one site, so no field may hold a value.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
+pub struct Request {
+    /// The label, such as `UPDATE jobs`.
+    pub text: String,
+    /// Increasingly detailed labels, for a run in which different requests share `text`.
+    pub longer_texts: [String; 3],
+    /// Distinguishes requests with one label. It is the text of a statement or script without its values, or
+    /// else a path or key, which is never shown.
+    pub shape: String,
+    /// The table, key prefix or route that it addresses, if that is known.
+    pub target: String,
+    /// Whether it only sets up a connection or a schema.
+    pub is_setup: bool,
+    /// Whether it may change the server's data.
+    pub writes: bool,
+    /// The last start or end of a transaction in it.
+    pub boundary: Option<Boundary>,
+    /// Whether the server holds it until there is data, as with `BLPOP`.
+    pub blocks: bool,
+    /// Whether it combines requests with different labels.
+    pub(crate) is_compound: bool,
+    pub(crate) released: Released,
+}
+
+/// The same request as release 84503030 labelled it, if that differs. Plans store labels, so it must still be
+/// found that way. It is not a part of a request's identity.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct Released(Option<Arc<Request>>);
+
+impl PartialEq for Released {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for Released {}
+
+impl PartialOrd for Released {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for Released {
+    fn cmp(&self, _: &Self) -> Ordering {
+        Ordering::Equal
+    }
+}
+
+/// The start or end of a transaction.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Boundary {
+    /// It starts.
+    Begin,
+    /// Its writes take effect.
+    Commit,
+    /// Its writes are discarded.
+    Rollback,
+}
+
+impl Request {
+    /// A request with only a label. It counts as a write, unless it is set-up.
+    pub fn new(text: impl Into<String>, is_setup: bool) -> Self {
+        let text = text.into();
+        Self {
+            longer_texts: std::array::from_fn(|_| text.clone()),
+            text,
+            shape: String::new(),
+            target: String::new(),
+            is_setup,
+            writes: !is_setup,
+            boundary: None,
+            blocks: false,
+            is_compound: false,
+            released: Released::default(),
+        }
+    }
+
+    /// Sets the label for a run in which different requests share this one's.
+    pub(crate) fn with_longer_text(self, text: &str) -> Self {
+        Self { longer_texts: std::array::from_fn(|_| text.into()), ..self }
+    }
+
+    /// Changes the labels or the shape, and keeps the released ones for stored plans.
+    pub(crate) fn refined(self, refine: impl FnOnce(&mut Self)) -> Self {
+        let mut refined = self.clone();
+        refine(&mut refined);
+        if refined != self {
+            refined.released.0.get_or_insert_with(|| Arc::new(self));
+        }
+        refined
+    }
+
+    /// The request with the labels and shape that released plans have for it.
+    pub fn released(&self) -> &Self {
+        self.released.0.as_deref().unwrap_or(self)
+    }
+
+    /// Combines requests that were sent together, and makes the labels printable.
+    pub fn pipeline(parts: Vec<Self>) -> Option<Self> {
+        let is_refined = parts.iter().any(|part| part.released.0.is_some());
+        let released = parts.iter().filter(|_| is_refined).map(|part| part.released().clone());
+        let released = Released(Self::join(released.collect()).map(Arc::new));
+        Some(Self { released, ..Self::join(parts)? })
+    }
+
+    fn join(mut parts: Vec<Self>) -> Option<Self> {
+        if parts.iter().any(|part| !part.is_setup) {
+            parts.retain(|part| !part.is_setup);
+        }
+        parts.dedup();
+        let is_setup = parts.first()?.is_setup;
+        let label = |text: &dyn Fn(&Self) -> &str| {
+            let mut texts: Vec<_> = parts.iter().map(text).collect();
+            texts.dedup();
+            let mut text = texts.join("; ");
+            if let Some((end, _)) = text.char_indices().nth(CHARS_MAX) {
+                text.replace_range(end.., "...");
+            }
+            one_line(&text)
+        };
+        let shapes: Vec<_> = parts.iter().map(|part| &*part.shape).collect();
+        let mut targets = parts.iter().map(|part| &part.target);
+        Some(Self {
+            text: label(&|part| &part.text),
+            longer_texts: std::array::from_fn(|level| label(&|part| &part.longer_texts[level])),
+            shape: shapes.join("; "),
+            target: targets.find(|target| !target.is_empty()).cloned().unwrap_or_default(),
+            is_setup,
+            writes: parts.iter().any(|part| part.writes),
+            boundary: parts.iter().rev().find_map(|part| part.boundary),
+            blocks: parts.iter().any(|part| part.blocks),
+            is_compound: parts.iter().any(|part| part.is_compound || part.text != parts[0].text),
+            released: Released::default(),
+        })
+    }
+
+    /// Whether it does more than set up a connection or delimit a transaction.
+    pub fn is_work(&self) -> bool {
+        !self.is_setup && !self.is_boundary()
+    }
+
+    /// Whether it only starts or ends a transaction.
+    pub fn is_boundary(&self) -> bool {
+        self.boundary.is_some() && !self.is_compound && !self.writes && self.target.is_empty()
+    }
+
+    /// A short hash that tells apart requests with one label.
+    pub fn shape_hash(&self) -> String {
+        hex::encode(&Sha256::digest(&self.shape)[..SHAPE_HASH_BYTES])
+    }
+}
