@@ -130,11 +130,11 @@ fn a_condition_is_as_true_as_in_its_language() {
 }
 
 #[test]
-fn a_buffered_assertion_is_delivered_or_missed_with_a_warning() {
+fn a_buffered_assertion_is_delivered_or_reported_as_not_checked() {
     let stdio = "c = ctypes.CDLL(None); c.fopen.restype = ctypes.c_void_p
 file = ctypes.c_void_p(c.fopen(path.encode(), b'w')); c.fputs(line.encode(), file)";
     let python = "file = open(path, 'w'); file.write(line)";
-    for (write, condition, code) in [(stdio, "False", 1), (stdio, "True", 0), (python, "False", 0)]
+    for (write, condition, code) in [(stdio, "False", 1), (stdio, "True", 0), (python, "False", 1)]
     {
         let server = format!("import ctypes, json, os, time
 fields = dict(message='rows', hit=True, must_hit=True, assert_type='always', condition={condition})
@@ -144,7 +144,8 @@ line, path = json.dumps(dict(antithesis_assert=fields)) + '\\n', os.environ['ANT
             clients.till.command = ['echo', 'event=done']";
         let report =
             output(project(system, &[("api.py", &server)]).path(), "sweep --seeds 3", code);
-        assert_eq!(report.contains("FAILED rows"), code == 1, "{report}");
+        assert_eq!(report.contains("FAILED rows"), code == 1 && write == stdio, "{report}");
+        assert_eq!(report.contains("its assertions never arrived"), write == python, "{report}");
         assert_eq!(report.contains("but wrote nothing to it"), write == python, "{report}");
     }
 }

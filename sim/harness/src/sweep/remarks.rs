@@ -47,6 +47,11 @@ impl Remarks {
         (!named.is_empty()).then(|| format!("{}{more} changed during the sweep, so its runs may have tested different versions. Run it again", named.join(", ")))
     }
 
+    /// Whether servers opened the stream for assertions, and none wrote to it.
+    pub(super) fn lacks_assertions(&self) -> bool {
+        self.assertion_streams.values().max() == Some(&false)
+    }
+
     /// Describes the evidence that may be missing from a sweep without failures.
     pub(super) fn warnings(&self) -> Vec<String> {
         let patterns = never_true(&self.patterns)

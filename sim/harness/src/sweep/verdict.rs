@@ -79,6 +79,8 @@ impl Results {
             format!("not checked, because no fault was injected in any run. {}", self.idle_advice())
         } else if self.checks_nothing() {
             format!("not checked, because {ONLY_FALLIBLE_CLIENTS}")
+        } else if self.awaits_assertions() {
+            "not checked, because the system has no rule, and its assertions never arrived".into()
         } else if let Some(rule) =
             self.missing().into_iter().find(|name| self.own_rules().contains(name))
         {
@@ -135,6 +137,15 @@ impl Results {
             && self.counts.runs_with_faults > 0
             && activity.is_some_and(|activity| activity.relies_on_rules && !activity.has_assertion)
             && self.own_rules().iter().all(|rule| self.unchecked_reason(rule).is_some())
+    }
+
+    /// Whether the only checks are assertions that may have stayed in a buffer.
+    fn awaits_assertions(&self) -> bool {
+        let situations = &self.counts.situations;
+        self.decides_coverage()
+            && situations.remarks.lacks_assertions()
+            && situations.activity().is_some_and(|activity| !activity.has_assertion)
+            && self.own_rules().is_empty()
     }
 
     /// The numbers of runs in which a client's failure was tolerated, and which such a failure ended.
