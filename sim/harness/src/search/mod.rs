@@ -423,6 +423,7 @@ impl Search {
         for plan in [&mut parent, &mut other] {
             let quiet_us = self.guide.survey().and_then(|survey| survey.quiet_us);
             self.swarm.system.set_boot_seed(&mut plan.work, Some(boots::block_of(seed)));
+            self.swarm.system.set_client_seed(&mut plan.work, Seed(!seed.0));
             self.swarm.system.set_quiet_us(&mut plan.work, quiet_us);
         }
         let mutant = self.swarm.mutate(parent, &other, seed, &mut random);
