@@ -75,6 +75,29 @@ fn a_write_that_was_not_awaited_is_held_back_while_its_sender_dies() {
 }
 
 #[test]
+fn the_first_plans_hold_back_the_write_that_a_later_one_supersedes() {
+    let sweep = |variant: &str, command: &str, code| {
+        let folder = system(&format!(
+            "[hosts.index]\ncommand = [JOBS, 'index']\nready.port = 80\nenv.{variant} = '1'\n\
+             [hosts.edits]\ncommand = [JOBS, 'edits']\nready.port = 80\n\
+             [clients.indexer-1]\ncommand = [JOBS, 'indexer', '1', '1']\n\
+             [clients.indexer-2]\ncommand = [JOBS, 'indexer', '9']\n\
+             [clients.tests]\ncommand = [JOBS, 'caller', 'email']\nmay-fail = true\n\
+             [[rules]]\nname = 'newest'\nmonotonic = {{ event = 'stored', field = 'revision', by = 'page' }}\n\
+             [faults]\nlongest = '20s'\nonly = ['freeze']"
+        ));
+        output(folder.path(), command, code)
+    };
+    for (variant, moment) in
+        [("PLAIN", "before `PUT /page`"), ("TIMED", "before the response to `POST /next`")]
+    {
+        let failure = sweep(variant, "sweep --seeds 3 --no-shrink", 1);
+        assert!(failure.contains(&format!("freeze indexer-1 for 20 s {moment}")), "{failure}");
+    }
+    sweep("FIXED", "sweep --seeds 3", 0);
+}
+
+#[test]
 fn every_report_shows_an_unfinished_search() {
     let folder = shop("after", "'lose-request'", true);
     let sweep = report(folder.path(), "sweep --seeds 2 --junit j.xml --html r.html");

@@ -36,6 +36,33 @@ def api():
     serve(handle)
 
 
+def index():
+    """Stores the revision of each page. FIXED=1 rejects an old one, and TIMED=1 a slow request."""
+    revisions = {}
+
+    def handle(_, query):
+        page, revision, began = query.split("=")
+        if os.getenv("TIMED") and time.time() > float(began) + 5:
+            return
+        if not KEY or revision >= revisions.get(page, ""):
+            revisions[page] = revision
+            print(f"event=stored page={page} revision={revision}", flush=True)
+
+    serve(handle)
+
+
+def edits():
+    """Offers three edits, of which only the second is overwritten."""
+    pending = ["news=2", "news=1", "home=1"]
+    serve(lambda *_: pending and pending.pop())
+
+
+def indexer(*sleeps):
+    for seconds in sleeps:
+        time.sleep(int(seconds))
+        once("index", f"PUT /page?{call('edits', 'POST /next')}={time.time()}")
+
+
 def queue():
     """Offers its job until that is marked."""
     state = {}

@@ -313,6 +313,11 @@ impl Rules {
         is_named || record.event.known().is_some() || ground::quietly(reacts).unwrap_or(true)
     }
 
+    /// Whether these events break a rule. The rules must have seen no other.
+    pub(crate) fn reject(mut self, records: &[&Record]) -> bool {
+        ground::quietly(|| records.iter().any(|record| self.sees(record).is_err())).unwrap_or(false)
+    }
+
     /// Groups of rules. A sweep must check at least one rule of each.
     pub(crate) fn required(&self) -> Vec<Vec<String>> {
         let mut groups = Vec::new();

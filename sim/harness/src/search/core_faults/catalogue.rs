@@ -17,6 +17,9 @@ use crate::system::{Depth, Environment};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(in crate::search) enum CoreFault {
     LongPause,
+    /// A long pause at the response that precedes an effect. The effect's timeout has not started yet,
+    /// so it cannot cancel the request.
+    PauseAfterCheck,
     ShortPause,
     ErrorAfter(u16),
     LoseResponse,
@@ -46,10 +49,20 @@ pub(in crate::search) enum CoreFault {
 impl CoreFault {
     /// Whether it is among the few faults that break most systems at this occurrence.
     fn leads_at(self, occurrence: &Occurrence<'_>) -> bool {
-        let leading: &[_] = match occurrence.relation.part {
+        let Relation { part, is_superseded, distance, .. } = occurrence.relation;
+        // A transaction's first write locks its rivals out, so a pause must precede that one.
+        if let Some(exchange) =
+            occurrence.exchange.filter(|one| one.is_uncommitted || one.follows_write)
+            && occurrence.writes()
+            && self == Self::LongPause
+        {
+            return !exchange.follows_write && distance <= NEAR_STEPS;
+        }
+        let leading: &[_] = match part {
             Part::Effect if occurrence.site.is_commit => &[Self::KillBefore],
             Part::Effect => &[
                 Self::LongPause,
+                Self::PauseAfterCheck,
                 Self::LoseResponse,
                 Self::ErrorAfter(500),
                 Self::KillAfter,
@@ -61,13 +74,16 @@ impl CoreFault {
             Part::Other => &[],
         };
         let is_unawaited = occurrence.early_write.as_ref().is_some_and(|write| write.is_unawaited);
-        leading.contains(&self) || (self == Self::HeldWrite && is_unawaited)
+        leading.contains(&self)
+            || (self == Self::LongDelay && part == Part::Effect && is_superseded)
+            || (self == Self::HeldWrite && is_unawaited)
     }
 
     /// The heading of its column in reports.
     pub(super) fn heading(self) -> &'static str {
         match self {
             Self::LongPause => "long pause",
+            Self::PauseAfterCheck => "pause after the check",
             Self::ShortPause => "short pause",
             Self::ErrorAfter(_) => "error after the work",
             Self::LoseResponse => "response lost",
@@ -94,6 +110,9 @@ impl CoreFault {
 
 /// The ranks by which each service or queue between a job and its effect postpones the job's faults.
 const HOP_RANKS: usize = 2;
+
+/// The faults of steps that are further from the middle of their job run later.
+const NEAR_STEPS: usize = 2;
 
 /// A core fault at one occurrence.
 pub(in crate::search) struct Cell {
@@ -148,14 +167,18 @@ impl Cells<'_> {
             faults.into_iter().map(fit).collect::<Option<Vec<_>>>().zip(at_us)
             && self.all.iter().all(|known| known.faults != faults)
         {
-            let Relation { depth, hops, part, .. } = self.occurrence.relation;
+            let Relation { depth, hops, part, is_superseded, .. } = self.occurrence.relation;
             let leads = depth == Depth::Effects && kind.leads_at(self.occurrence);
-            // Once an effect is recorded, a second delivery of its job is usually harmless.
-            let rank = if leads {
-                HOP_RANKS * hops + usize::from(part == Part::Acknowledgement)
-            } else {
-                self.rank + rank
-            };
+            // Once an effect is recorded, a second delivery of its job is usually harmless. Unless its
+            // order matters, a pause at the effect usually shows all that one after the check does.
+            let is_minor = part == Part::Acknowledgement
+                || (kind == CoreFault::PauseAfterCheck && !is_superseded);
+            let rank =
+                if leads { HOP_RANKS * hops + usize::from(is_minor) } else { self.rank + rank };
+            // No other host takes over the work of the only client.
+            let is_unrivalled = matches!(kind, CoreFault::LongPause | CoreFault::PauseAfterCheck)
+                && self.census.clients.iter().eq([self.occurrence.site.moment.host()]);
+            let rank = rank + if is_unrivalled { HOP_RANKS } else { 0 };
             let only_fails_client = kind != CoreFault::Duplicate
                 && self.census.fallible.contains(self.occurrence.site.moment.host());
             self.all.push(Cell { kind, rank, faults, at_us, depth, leads, only_fails_client });
@@ -174,7 +197,7 @@ impl Catalogue {
         let site = &occurrence.site;
         let rank = match occurrence.relation {
             Relation { depth: Depth::Effects, hops, distance, .. } => {
-                HOP_RANKS * hops + usize::from(distance > 2)
+                HOP_RANKS * hops + usize::from(distance > NEAR_STEPS)
             }
             _ => site.rank_as_first(),
         };
@@ -234,6 +257,9 @@ impl Catalogue {
         let effect = if writes && !is_uncommitted { 0 } else { 4 };
         let long = if writes && !holds_locks { 0 } else { 2 };
         self.pauses_of_host(cells, request, long);
+        if let Some(checked) = occurrence.checked.as_ref().filter(|_| !holds_locks) {
+            cells.add(CoreFault::PauseAfterCheck, long, checked, freeze(from, self.pauses.long_us));
+        }
         self.races(cells, occurrence, to);
 
         let late = |extra_us| Fault::Late { from: from.into(), to: to.into(), extra_us };

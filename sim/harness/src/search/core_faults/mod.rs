@@ -86,9 +86,7 @@ impl CoreFaults {
             }
             let mut counts = BTreeMap::new();
             let mut all: Vec<_> = site::occurrences(census).collect();
-            let is_watched =
-                |record: &_| system.rules(&plan.work).is_ok_and(|all| all.watch(record));
-            depth::assign(&mut all, census, &is_watched);
+            depth::assign(&mut all, census, &|| system.rules(&plan.work).unwrap_or_default());
             let distinct = site::distinct(all.into_iter().inspect(|occurrence| {
                 *counts.entry(occurrence.key.clone()).or_insert(0) +=
                     usize::from(!occurrence.is_idle());

@@ -37,16 +37,18 @@ pub(super) struct Relation {
     pub(super) part: Part,
     /// The number of steps from the middle of its job.
     pub(super) distance: usize,
+    /// Whether the effect would break a rule if it landed after the later ones.
+    pub(super) is_superseded: bool,
 }
 
 impl Relation {
     /// The relation of a step that belongs to no effect's job.
     pub(super) fn at(depth: Depth) -> Self {
-        Self { depth, hops: 0, part: Part::Other, distance: 0 }
+        Self { depth, hops: 0, part: Part::Other, distance: 0, is_superseded: false }
     }
 
     /// Lower values are closer to an effect.
-    pub(super) fn remoteness(&self) -> (Depth, usize, Part) {
-        (self.depth, self.hops, self.part)
+    pub(super) fn remoteness(&self) -> (Depth, usize, Part, bool) {
+        (self.depth, self.hops, self.part, !self.is_superseded)
     }
 }

@@ -85,6 +85,8 @@ pub(in crate::search) struct Occurrence<'a> {
     pub(super) may_block: bool,
     pub(super) relation: Relation,
     pub(super) early_write: Option<EarlyWrite>,
+    /// For an effect, the last response that its sender received before it.
+    pub(super) checked: Option<Moment>,
     /// The packets of the response that precede the request's effect, such as a session ticket.
     pub(super) interim_packets: usize,
 }
@@ -120,6 +122,7 @@ impl<'a> Occurrence<'a> {
             may_block: false,
             relation: Relation::at(Depth::Workload),
             early_write: None,
+            checked: None,
             interim_packets: 0,
         };
         let answered_us = one.response().and_then(|response| census.times_us.get(&response));
@@ -173,7 +176,7 @@ impl<'a> Occurrence<'a> {
     }
 
     /// Lower values are more promising.
-    pub(super) fn promise(&self) -> ((Depth, usize, Part), bool, bool, usize) {
+    pub(super) fn promise(&self) -> ((Depth, usize, Part, bool), bool, bool, usize) {
         // The earliest effect wins a tie, because a stale write needs a later one to overwrite.
         let rank = if self.relation.part == Part::Effect { 0 } else { self.site.rank_as_first() };
         (self.relation.remoteness(), rank >= sites::OUTSIDE_WORKLOAD, self.is_idle(), rank)

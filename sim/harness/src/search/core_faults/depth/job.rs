@@ -36,8 +36,11 @@ impl Job {
                 let step = &steps[index];
                 let is_adjacent =
                     step.at_us.max(last.at_us) <= step.end_us.min(last.end_us) + BURST_US;
+                // A script's response may not show whether it has claimed a job.
+                let may_claim =
+                    index < middle && is_adjacent && step.thread == own.thread && step.is_write();
                 let is_background = step.rhythm == Rhythm::Periodic
-                    && (own.rhythm != Rhythm::Periodic || step.one.is_idle());
+                    && (own.rhythm != Rhythm::Periodic && !may_claim || step.one.is_idle());
                 let is_next_job = step.rhythm == Rhythm::Claim && index > middle;
                 let is_linked = is_adjacent || step.thread == own.thread;
                 if !is_named(step) && (is_background || is_next_job || !is_linked) {
@@ -56,13 +59,12 @@ impl Job {
         Self { before, after, claim }
     }
 
-    /// The last write that names the claimed job, or the claim's table or key.
+    /// The last write that names the claimed job, or the claim's table or key, or else goes to its host.
     pub(super) fn acknowledgement(&self, steps: &[Step<'_>]) -> Option<usize> {
         let claim = &steps[self.claim?];
-        self.after.iter().copied().rfind(|index| {
-            let step = &steps[*index];
-            let is_related = step.shares_value(claim) || step.shares_target(claim);
-            step.is_write() && step.peer == claim.peer && is_related
+        let to_queue = |index: &usize| steps[*index].is_write() && steps[*index].peer == claim.peer;
+        self.after.iter().copied().filter(to_queue).max_by_key(|index| {
+            steps[*index].shares_value(claim) || steps[*index].shares_target(claim)
         })
     }
 
@@ -70,11 +72,15 @@ impl Job {
     pub(super) fn enqueue(&self, steps: &[Step<'_>]) -> Option<usize> {
         let claim = &steps[self.claim?];
         let earlier = steps.iter().enumerate().take_while(|(_, step)| step.at_us < claim.end_us);
+        // A blocking read returns as soon as the job arrives, though perhaps without naming it.
+        let wakes = |step: &Step<'_>| {
+            claim.at_us + BURST_US < step.at_us && claim.end_us <= step.at_us + BURST_US
+        };
         let writes = earlier.filter(|(_, step)| {
             step.peer == claim.peer
                 && step.one.key.role != claim.one.key.role
                 && step.is_write()
-                && (step.shares_value(claim) || step.shares_target(claim))
+                && (step.shares_value(claim) || step.shares_target(claim) || wakes(step))
         });
         let likeness = |step: &Step<'_>| step.values.intersection(&claim.values).count();
         writes.max_by_key(|(_, step)| likeness(step)).map(|(index, _)| index)

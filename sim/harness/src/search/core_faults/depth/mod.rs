@@ -12,7 +12,8 @@ use std::collections::BTreeMap;
 
 use super::relation::{EarlyWrite, Part, Relation};
 use super::site::Occurrence;
-use crate::search::census::Census;
+use crate::rule::Rules;
+use crate::search::census::{Census, Moment};
 use crate::search::sites::TRAILING_US;
 use crate::system::Depth;
 use crate::world::Record;
@@ -30,24 +31,26 @@ const NEAR_WRITES: usize = 4;
 /// Effects with the same site and cause are followed this often, in case their jobs differ.
 const ALIKE_MAX: usize = 3;
 
-/// Sets the relation of every occurrence of a run.
-pub(super) fn assign(
-    all: &mut [Occurrence<'_>],
-    census: &Census,
-    is_watched: &dyn Fn(&Record) -> bool,
-) {
+/// Only this many events are tested for the importance of their order, because each test replays them all.
+const REORDERED_MAX: usize = 64;
+
+/// Sets the relation of every occurrence of a run. `rules` returns rules that have seen no event.
+pub(super) fn assign(all: &mut [Occurrence<'_>], census: &Census, rules: &dyn Fn() -> Rules) {
     let steps = flow::steps(all, census);
     let mut marks = Marks {
         steps: &steps,
         census,
         relations: outer_depths(&steps, census).into_iter().map(Relation::at).collect(),
         early_writes: BTreeMap::new(),
+        checks: BTreeMap::new(),
         interim_packets: BTreeMap::new(),
+        is_superseded: false,
     };
-    marks.effects(is_watched);
-    let Marks { relations, mut early_writes, interim_packets, .. } = marks;
+    marks.effects(rules);
+    let Marks { relations, mut early_writes, mut checks, interim_packets, .. } = marks;
     for (index, (one, relation)) in all.iter_mut().zip(relations).enumerate() {
         (one.relation, one.early_write) = (relation, early_writes.remove(&index));
+        one.checked = checks.remove(&index);
         one.interim_packets = interim_packets.get(&index).copied().unwrap_or(0);
     }
 }
@@ -90,7 +93,10 @@ struct Marks<'a> {
     census: &'a Census,
     relations: Vec<Relation>,
     early_writes: BTreeMap<usize, EarlyWrite>,
+    checks: BTreeMap<usize, Moment>,
     interim_packets: BTreeMap<usize, usize>,
+    /// See [`Relation::is_superseded`], for the effect that is being followed.
+    is_superseded: bool,
 }
 
 impl Marks<'_> {
@@ -98,20 +104,41 @@ impl Marks<'_> {
         self.census.clients.contains(self.steps[index].host)
     }
 
-    fn effects(&mut self, is_watched: &dyn Fn(&Record) -> bool) {
+    fn effects(&mut self, rules: &dyn Fn() -> Rules) {
         let (steps, census) = (self.steps, self.census);
         let record = |index: &usize| census.records.get(steps[*index].one.site.moment);
         let printed = self.sample(|index| record(&index).is_some());
         let mut events = printed.clone();
-        events.retain(|index| record(index).is_some_and(|record| is_watched(record)));
+        events.retain(|index| record(index).is_some_and(|record| rules().watch(record)));
         let has_server_event = events.iter().any(|index| !self.is_client(*index));
         if !has_server_event {
             self.writes();
         }
+        let superseded = self.superseded(rules);
+        events.extend(superseded.iter().filter(|index| !printed.contains(index)));
         // The event of a `never` rule is absent, so the others are the only landmarks.
         for event in if events.is_empty() { printed } else { events } {
+            self.is_superseded = superseded.contains(&event);
             self.event(event, usize::from(has_server_event && self.is_client(event)));
         }
+    }
+
+    /// A sample of the events that break a rule if they are moved to the end. Only those can be stale.
+    fn superseded(&self, rules: &dyn Fn() -> Rules) -> Vec<usize> {
+        let records = self.steps.iter().map(|step| self.census.records.get(step.one.site.moment));
+        let (indices, records): (Vec<_>, Vec<&Record>) = records
+            .enumerate()
+            .filter_map(|(index, record)| Some((index, &record?.0)))
+            .take(REORDERED_MAX)
+            .unzip();
+        let is_stale_when_last = |place: &usize| {
+            let mut reordered = records.clone();
+            reordered[*place..].rotate_left(1);
+            rules().reject(&reordered) && !rules().reject(&reordered[..reordered.len() - 1])
+        };
+        let found: Vec<_> =
+            (0..records.len()).filter(is_stale_when_last).map(|place| indices[place]).collect();
+        self.sample(|index| found.contains(&index))
     }
 
     /// The first few selected steps of each site and cause.
@@ -165,6 +192,9 @@ impl Marks<'_> {
             self.mark(write, Part::Effect, hops, 0);
             self.handler(write, hops + 1);
             self.early_write(&job, write, event);
+            if hops == 0 {
+                self.check(&job, write);
+            }
         }
         self.early_write(&job, event, event);
         if let Some(parent) = step.parent {
@@ -189,6 +219,7 @@ impl Marks<'_> {
         let job = self.job(request, hops);
         if hops == 0 {
             self.early_write(&job, request, request);
+            self.check(&job, request);
         }
         // A test that may fail does not retry.
         let retries = |parent: &usize| !self.census.fallible.contains(self.steps[*parent].host);
@@ -240,6 +271,19 @@ impl Marks<'_> {
         job
     }
 
+    /// Notes the last response of the job before the effect was sent.
+    fn check(&mut self, job: &Job, effect: usize) {
+        let is_answered = |index: &&usize| {
+            let (step, effect) = (&self.steps[**index], &self.steps[effect]);
+            // An undecoded request to the same host may be a part of the effect's.
+            let is_same_stream = step.one.key.is_undecoded() && step.peer == effect.peer;
+            step.one.response().is_some() && step.end_us <= effect.at_us && !is_same_stream
+        };
+        let check = job.before.iter().chain(&job.claim).find(is_answered);
+        let response = check.and_then(|check| self.steps[*check].one.response());
+        self.checks.extend(response.map(|response| (effect, response)));
+    }
+
     /// Marks the writes with which the recipient of a request handles it.
     fn handler(&mut self, request: usize, hops: usize) {
         for index in self.handling(Some(request)) {
@@ -287,7 +331,13 @@ impl Marks<'_> {
 
     fn mark(&mut self, index: usize, part: Part, hops: usize, distance: usize) {
         let is_start_up = self.census.is_booting(self.steps[index].one.site.moment);
-        let new = Relation { depth: Depth::Effects, hops, part, distance };
+        let new = Relation {
+            depth: Depth::Effects,
+            hops,
+            part,
+            distance,
+            is_superseded: self.is_superseded,
+        };
         let known = &mut self.relations[index];
         if (new.remoteness(), distance) < (known.remoteness(), known.distance) && !is_start_up {
             *known = new;
