@@ -27,8 +27,11 @@ pub(super) fn clauses(conversation: &Conversation) -> Vec<(Option<u64>, String)>
     let calls = &conversation.calls;
     let sent = |verb: &str, indices: &[usize], remark: &str| {
         let (first, end) = (&calls[indices[0]], ending(conversation, indices));
-        let clause =
-            format!("{} {verb} {}{remark}{end}", first.client, listed(conversation, indices));
+        let (client, requests) = (&first.client, listed(conversation, indices));
+        let clause = match first.packets {
+            Some(_) => format!("{client} {verb} {requests}{remark}{end}"),
+            None => format!("a proxy repeated {client}'s {requests}"),
+        };
         (Some(effect_ns(first)), clause)
     };
     let (mut clauses, mut described) = (Vec::new(), Vec::new());

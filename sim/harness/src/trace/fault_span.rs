@@ -83,7 +83,7 @@ pub(super) fn injections(notes: &[(Place, Note)]) -> Vec<Injection> {
     let mut injections: Vec<Injection> = Vec::new();
     // Stalls whose point no task has reached yet.
     let mut waiting: Vec<&Fault> = Vec::new();
-    for (place, note) in notes {
+    for (index, (place, note)) in notes.iter().enumerate() {
         let place = *place;
         let mut end = |is_match: &dyn Fn(&Injection) -> bool| {
             if let Some(over) = injections.iter_mut().find(|injection| is_match(injection)) {
@@ -123,13 +123,18 @@ pub(super) fn injections(notes: &[(Place, Note)]) -> Vec<Injection> {
                     injection.span.ends.is_none() && injection.fault.as_ref() == Some(fault)
                 });
             }
-            Note::Down { host } => {
+            Note::Down { host, has_succeeded } => {
                 for injection in &mut injections {
                     if injection.is_open(Effect::Frozen, host)
                         || injection.is_open(Effect::Stalled, host)
                     {
                         injection.span.ends = Some(place);
                     }
+                }
+                // A client that a fault has terminated may exit with 0 too, but it starts again.
+                let restarts = |(_, later): &(Place, Note)| matches!(later, Note::Up { host: up } if up == host);
+                if *has_succeeded && !notes[index..].iter().any(restarts) {
+                    continue;
                 }
                 let (effect, hosts, text) =
                     (Effect::Down, vec![host.clone()], format!("{host} is down"));

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::conversation::Recorder;
 use super::output::PrintedLine;
 use crate::fault::Fault;
-use crate::world::{Record, Sight, World};
+use crate::world::{ProcessExit, Record, Sight, World};
 
 /// One observation.
 #[derive(Clone)]
@@ -18,6 +18,8 @@ pub(super) enum Note {
     Ended(Fault),
     Down {
         host: String,
+        /// Whether it is a client that has exited with 0.
+        has_succeeded: bool,
     },
     Up {
         host: String,
@@ -58,8 +60,15 @@ impl Journal {
     pub(super) fn keep(&self, world: &mut World) {
         let journal = self.clone();
         self.recorder.attach(world);
+        let (clients, mut succeeded) = (world.busy_clients(), None);
         world.watch(move |sight| {
-            if let Some((at_ns, what)) = note(sight) {
+            if let Sight::Shown { host, what, .. } = *sight
+                && let Some(ProcessExit(0)) = what.downcast_ref()
+            {
+                succeeded = clients.iter().find(|client| *client == host).cloned();
+            }
+
+            if let Some((at_ns, what)) = note(sight, &mut succeeded) {
                 journal.note(at_ns, what);
             }
         });
@@ -100,13 +109,17 @@ fn log(PrintedLine { at_ns, host, text, is_error, .. }: PrintedLine) -> (u64, No
     (at_ns, Note::Log { host, level, text, spans: Vec::new() })
 }
 
-fn note(sight: &Sight<'_>) -> Option<(u64, Note)> {
+/// `succeeded` is the client that is about to go down because it has exited with 0.
+fn note(sight: &Sight<'_>, succeeded: &mut Option<String>) -> Option<(u64, Note)> {
     let owned = str::to_owned;
     Some(match *sight {
         Sight::Event(record) => (record.at_ns, Note::Event(record.clone())),
         Sight::Struck { at_ns, fault } => (at_ns, Note::Injected(fault.clone())),
         Sight::Ended { at_ns, fault } => (at_ns, Note::Ended(fault.clone())),
-        Sight::Down { at_ns, host } => (at_ns, Note::Down { host: owned(host) }),
+        Sight::Down { at_ns, host } => {
+            let has_succeeded = succeeded.take().as_deref() == Some(host);
+            (at_ns, Note::Down { host: owned(host), has_succeeded })
+        }
         Sight::Up { at_ns, host } => (at_ns, Note::Up { host: owned(host) }),
         Sight::Held { at_ns, host, point, is_alone: true } => {
             (at_ns, Note::Stalls { host: owned(host), point: owned(point) })

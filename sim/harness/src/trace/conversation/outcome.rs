@@ -40,6 +40,8 @@ impl Conversation {
         };
         if self.has_outlived_client(call) {
             format!("{kind}, but {client} had stopped")
+        } else if received.is_none() && self.has_copy(index) {
+            format!("{kind}, which a proxy discarded")
         } else if self.has_lost_response(call) {
             format!("{kind}, but the response was lost{end}")
         } else if self.has_changed_value(index) {
@@ -140,6 +142,16 @@ impl Conversation {
     fn has_lost_response(&self, call: &Call) -> bool {
         let is_due = call.response.as_ref().is_some_and(|sent| !self.is_in_flight(sent.at_ns));
         is_due && call.received.is_none() && call.packets.is_some()
+    }
+
+    /// Whether a proxy, and not the client, was the next to send this request.
+    fn has_copy(&self, index: usize) -> bool {
+        let call = &self.calls[index];
+        let next = self.calls[index + 1..].iter().find(|other| {
+            (&other.client, &other.server, &other.request)
+                == (&call.client, &call.server, &call.request)
+        });
+        next.is_some_and(|next| next.packets.is_none())
     }
 
     /// Whether the client's process ended while it was waiting for the response.
