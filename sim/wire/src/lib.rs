@@ -3,6 +3,7 @@
 //! * A `Codec` turns the bytes of one protocol into frames. `protocols` has the table of codecs.
 //! * A `Connection` detects the protocol and pairs responses with requests, in bounded memory.
 //! * A `Transcript` arranges a recorded connection into turns and transactions.
+//! * A `Vocabulary` learns from all requests of a run which of them are one operation.
 //! * `RequestFault` is the table of what a proxy can do to a request.
 
 mod buffer;
@@ -18,6 +19,7 @@ mod response;
 mod sql;
 mod transaction;
 mod transcript;
+mod vocabulary;
 mod words;
 
 #[doc(hidden)]
@@ -31,4 +33,5 @@ pub use self::{
     response::{Fingerprint, Response, ResponseClass},
     transaction::TransactionFacts,
     transcript::{Answer, Segment, Transcript, Turn},
+    vocabulary::Vocabulary,
 };

@@ -1,10 +1,14 @@
 //! A decoded request, without its parameter values.
 
 use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::Arc;
 
 use holdover_events::text::one_line;
 use sha2::{Digest as _, Sha256};
+
+use crate::response::Fingerprint;
 
 /// The most characters in a label.
 const CHARS_MAX: usize = 64;
@@ -35,29 +39,78 @@ pub struct Request {
     pub blocks: bool,
     /// Whether it combines requests with different labels.
     pub(crate) is_compound: bool,
-    pub(crate) released: Released,
+    pub(crate) aside: Aside,
 }
 
-/// The same request as release 84503030 labelled it, if that differs. Plans store labels, so it must still be
-/// found that way. It is not a part of a request's identity.
-#[derive(Clone, Default, Debug)]
-pub(crate) struct Released(Option<Arc<Request>>);
+/// The facts about a request that are not a part of its identity.
+#[derive(Clone, Default)]
+pub(crate) struct Aside {
+    /// The request as release 84503030 labelled it, if that differs. Plans store labels, so it must still be found
+    /// that way.
+    released: Option<Arc<Request>>,
+    pub(crate) address: Option<Arc<Address>>,
+    pub(crate) parameters: Option<Arc<Parameters>>,
+}
 
-impl PartialEq for Released {
+/// The path or key with which a request's shape starts. Other requests may show that a part is a value.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Address {
+    /// The method or command.
+    pub(crate) verb: String,
+    /// Each part, with the separator after it.
+    pub(crate) parts: Vec<(String, Option<char>)>,
+    pub(crate) is_route: bool,
+}
+
+impl Address {
+    pub(crate) fn new(verb: &str, shape: &str, is_route: bool) -> Arc<Self> {
+        const PARTS_MAX: usize = 16;
+        let is_separator = |c: char| c == '/' || (!is_route && ":_-.|".contains(c));
+        let mut separators = shape.chars().filter(|c| is_separator(*c));
+        let parts = shape.split(is_separator).map(|part| (part.into(), separators.next()));
+        Arc::new(Self { verb: verb.into(), parts: parts.take(PARTS_MAX).collect(), is_route })
+    }
+
+    /// The text of its first parts.
+    pub(crate) fn join(&self, count: usize) -> String {
+        self.parts[..count]
+            .iter()
+            .flat_map(|(part, separator)| part.chars().chain(*separator))
+            .collect()
+    }
+}
+
+/// The query and body of a request that names its operation in no known way.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Parameters {
+    /// The names of the top-level fields, each with its value if that is a word.
+    pub(crate) fields: BTreeMap<String, Option<String>>,
+    /// Tells a retry from another request.
+    pub(crate) content: Fingerprint,
+}
+
+// The search fingerprints a site by its debug output.
+impl fmt::Debug for Aside {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("..")
+    }
+}
+
+impl PartialEq for Aside {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-impl Eq for Released {}
+impl Eq for Aside {}
 
-impl PartialOrd for Released {
+impl PartialOrd for Aside {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Ord for Released {
+impl Ord for Aside {
     fn cmp(&self, _: &Self) -> Ordering {
         Ordering::Equal
     }
@@ -88,7 +141,7 @@ impl Request {
             boundary: None,
             blocks: false,
             is_compound: false,
-            released: Released::default(),
+            aside: Aside::default(),
         }
     }
 
@@ -102,22 +155,22 @@ impl Request {
         let mut refined = self.clone();
         refine(&mut refined);
         if refined != self {
-            refined.released.0.get_or_insert_with(|| Arc::new(self));
+            refined.aside.released.get_or_insert_with(|| Arc::new(self));
         }
         refined
     }
 
     /// The request with the labels and shape that released plans have for it.
     pub fn released(&self) -> &Self {
-        self.released.0.as_deref().unwrap_or(self)
+        self.aside.released.as_deref().unwrap_or(self)
     }
 
     /// Combines requests that were sent together, and makes the labels printable.
     pub fn pipeline(parts: Vec<Self>) -> Option<Self> {
-        let is_refined = parts.iter().any(|part| part.released.0.is_some());
+        let is_refined = parts.iter().any(|part| part.aside.released.is_some());
         let released = parts.iter().filter(|_| is_refined).map(|part| part.released().clone());
-        let released = Released(Self::join(released.collect()).map(Arc::new));
-        Some(Self { released, ..Self::join(parts)? })
+        let released = Self::join(released.collect()).map(Arc::new);
+        Some(Self { aside: Aside { released, ..Aside::default() }, ..Self::join(parts)? })
     }
 
     fn join(mut parts: Vec<Self>) -> Option<Self> {
@@ -147,7 +200,7 @@ impl Request {
             boundary: parts.iter().rev().find_map(|part| part.boundary),
             blocks: parts.iter().any(|part| part.blocks),
             is_compound: parts.iter().any(|part| part.is_compound || part.text != parts[0].text),
-            released: Released::default(),
+            aside: Aside::default(),
         })
     }
 

@@ -14,6 +14,7 @@ use crate::protocols::Protocol;
 use crate::request::Request;
 use crate::response::{Response, ResponseClass};
 use crate::transaction::{Session, TransactionFacts};
+use crate::vocabulary::Vocabulary;
 
 /// The data of one packet. A transcript refers to segments by their index.
 #[derive(Clone, Debug)]
@@ -118,8 +119,18 @@ impl Transcript {
         }
         transcript.protocol = connection.protocol();
         transcript.arrange();
-        transcript.add_outcomes();
+        transcript.add_outcomes(|request| request);
         transcript
+    }
+
+    /// Each request and push, before they are combined into turns.
+    pub fn requests(&self) -> impl Iterator<Item = &Request> {
+        self.messages.iter().map(|message| &message.request)
+    }
+
+    /// Labels the turns again, with what a whole run has shown.
+    pub fn relabel(&mut self, vocabulary: &Vocabulary) {
+        self.add_outcomes(|request| vocabulary.operation(request));
     }
 
     /// The segments with some bytes of a side. An empty range counts as the byte before it.
@@ -260,11 +271,11 @@ impl Transcript {
         self.turns = turns;
     }
 
-    fn add_outcomes(&mut self) {
+    fn add_outcomes(&mut self, label: impl Fn(Request) -> Request) {
         let mut sessions = BTreeMap::<_, Session>::new();
         for turn in &mut self.turns {
             let messages = turn.messages.iter().map(|id| &self.messages[self.indices[id]]);
-            let parts = messages.clone().map(|message| message.request.clone());
+            let parts = messages.clone().map(|message| label(message.request.clone()));
             turn.request = Request::pipeline(parts.collect()).map(Arc::new);
             let (Some(request), Some(last)) = (&turn.request, messages.clone().next_back()) else {
                 continue;

@@ -6,6 +6,8 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use holdover_wire::{Harm, RequestFault};
+
 use super::{Fault, FaultKind};
 
 const PREFIX: &str = "proxy: ";
@@ -57,35 +59,55 @@ impl ProxyFaultKind {
         Self::ALL.iter().copied().find(|kind| kind.name() == name)
     }
 
-    /// Whether it applies only to HTTP/1 requests.
+    /// Its entry in the table of request faults. `None` for the fault of a whole connection.
+    #[doc(hidden)]
+    pub fn request_fault(self) -> Option<RequestFault> {
+        match self {
+            Self::HttpErrorBefore(status) => Some(RequestFault::Reject(status)),
+            Self::HttpErrorAfter(status) => Some(RequestFault::Replace(status)),
+            Self::DuplicateRequest => Some(RequestFault::Duplicate),
+            Self::ForgetConnection => None,
+        }
+    }
+
+    /// The inverse of [`request_fault`](Self::request_fault).
+    #[doc(hidden)]
+    pub fn of_request(fault: RequestFault) -> Self {
+        match fault {
+            RequestFault::Reject(status) => Self::HttpErrorBefore(status),
+            RequestFault::Replace(status) => Self::HttpErrorAfter(status),
+            RequestFault::Duplicate => Self::DuplicateRequest,
+        }
+    }
+
+    /// Whether it applies only to HTTP requests.
     pub fn is_http(self) -> bool {
-        self != Self::ForgetConnection
+        self.request_fault().is_some()
     }
 
     /// The kinds of which this is a special case. A fault model that excludes one also excludes this.
     pub fn general_kinds(self) -> &'static [FaultKind] {
-        match self {
-            Self::HttpErrorBefore(_) => &[FaultKind::LoseRequest],
-            Self::HttpErrorAfter(_) => &[FaultKind::LoseResponse],
-            Self::DuplicateRequest => &[FaultKind::Redeliver],
-            Self::ForgetConnection => &[FaultKind::Reset, FaultKind::Partition],
+        match self.request_fault().map(RequestFault::harm) {
+            Some(Harm::LostRequest) => &[FaultKind::LoseRequest],
+            Some(Harm::LostResponse) => &[FaultKind::LoseResponse],
+            Some(Harm::Redelivery) => &[FaultKind::Redeliver],
+            None => &[FaultKind::Reset, FaultKind::Partition],
         }
     }
 
     /// The name in system files and reports, such as `http-error-after`.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::HttpErrorBefore(_) => "http-error-before",
-            Self::HttpErrorAfter(_) => "http-error-after",
-            Self::DuplicateRequest => "duplicate-request",
-            Self::ForgetConnection => "forget-connection",
-        }
+        self.request_fault().map_or("forget-connection", RequestFault::name)
+    }
+
+    fn status(self) -> Option<u16> {
+        self.request_fault()?.status()
     }
 }
 
 impl ProxyFault {
     /// The value of `Retry-After` in the response of [`ProxyFaultKind::HttpErrorBefore`].
-    pub const RETRY_AFTER: Duration = Duration::from_secs(1);
+    pub const RETRY_AFTER: Duration = holdover_wire::RETRY_AFTER;
 
     /// Creates a fault for the next request of the client `from` to the server `to`.
     pub fn new(from: impl Into<String>, to: impl Into<String>, kind: ProxyFaultKind) -> Self {
@@ -95,19 +117,9 @@ impl ProxyFault {
     /// See [`Fault::past`].
     pub(super) fn past(&self) -> String {
         let Self { from, to, kind } = self;
-        match kind {
-            ProxyFaultKind::HttpErrorBefore(status) => {
-                format!("a proxy rejected the request from {from} to {to} with HTTP {status}")
-            }
-            ProxyFaultKind::HttpErrorAfter(status) => format!(
-                "{to} processed the request from {from}, but a proxy responded with HTTP {status}"
-            ),
-            ProxyFaultKind::DuplicateRequest => {
-                format!("a proxy delivered the request from {from} to {to} twice")
-            }
-            ProxyFaultKind::ForgetConnection => {
-                format!("the connection from {from} to {to} was dropped without notice")
-            }
+        match kind.request_fault() {
+            Some(fault) => fault.past(from, to),
+            None => format!("the connection from {from} to {to} was dropped without notice"),
         }
     }
 }
@@ -115,26 +127,18 @@ impl ProxyFault {
 impl fmt::Display for ProxyFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { from, to, kind } = self;
-        match kind {
-            ProxyFaultKind::HttpErrorBefore(status) => {
-                write!(f, "reject a request {from} -> {to} with HTTP {status}")
-            }
-            ProxyFaultKind::HttpErrorAfter(status) => {
-                write!(f, "replace a response {to} -> {from} with HTTP {status}")
-            }
-            ProxyFaultKind::DuplicateRequest => write!(f, "duplicate a request {from} -> {to}"),
-            ProxyFaultKind::ForgetConnection => write!(f, "forget a connection {from} -> {to}"),
+        match kind.request_fault() {
+            Some(fault) => f.write_str(&fault.imperative(from, to)),
+            None => write!(f, "forget a connection {from} -> {to}"),
         }
     }
 }
 
 impl From<ProxyFault> for Fault {
     fn from(ProxyFault { from, to, kind }: ProxyFault) -> Self {
-        let kind = match kind {
-            ProxyFaultKind::HttpErrorBefore(status) | ProxyFaultKind::HttpErrorAfter(status) => {
-                format!("{PREFIX}{} {status}", kind.name())
-            }
-            _ => format!("{PREFIX}{}", kind.name()),
+        let kind = match kind.status() {
+            Some(status) => format!("{PREFIX}{} {status}", kind.name()),
+            None => format!("{PREFIX}{}", kind.name()),
         };
         Self::LoseMessage { from, to, kind, times: 1 }
     }
@@ -146,13 +150,10 @@ impl Fault {
         let Self::LoseMessage { from, to, kind, .. } = self else { return None };
         let text = kind.strip_prefix(PREFIX)?;
         let kind = match text.split_once(' ') {
-            Some(("http-error-before", code)) => {
-                ProxyFaultKind::HttpErrorBefore(code.parse().ok()?)
+            Some((name, status)) => {
+                ProxyFaultKind::of_request(RequestFault::named(name, Some(status.parse().ok()?))?)
             }
-            Some(("http-error-after", code)) => ProxyFaultKind::HttpErrorAfter(code.parse().ok()?),
-            None if text == "duplicate-request" => ProxyFaultKind::DuplicateRequest,
-            None if text == "forget-connection" => ProxyFaultKind::ForgetConnection,
-            _ => return None,
+            None => ProxyFaultKind::named(text).filter(|kind| kind.status().is_none())?,
         };
         Some(ProxyFault::new(from, to, kind))
     }
@@ -160,18 +161,14 @@ impl Fault {
     /// Like [`as_proxy`](Self::as_proxy), but fails if a reserved message kind is invalid.
     #[doc(hidden)]
     pub fn check_proxy(&self) -> Result<Option<ProxyFault>, String> {
-        use ProxyFaultKind::{HttpErrorAfter, HttpErrorBefore};
-
         let Self::LoseMessage { kind, times, .. } = self else { return Ok(None) };
         let (min, max) = ERROR_STATUSES.into_inner();
-        match self.as_proxy().map(|proxy| proxy.kind) {
+        match self.as_proxy().map(|proxy| proxy.kind.status()) {
             None if kind.starts_with(PREFIX) => Err(format!(
                 "unknown proxy fault `{kind}`; expected `{PREFIX}` followed by `http-error-before \
                  STATUS`, `http-error-after STATUS`, `duplicate-request` or `forget-connection`"
             )),
-            Some(HttpErrorBefore(status) | HttpErrorAfter(status))
-                if !ERROR_STATUSES.contains(&status) =>
-            {
+            Some(Some(status)) if !ERROR_STATUSES.contains(&status) => {
                 Err(format!("invalid status in `{kind}`; expected {min} to {max}"))
             }
             Some(_) if *times != 1 => Err(format!("`times` must be 1 for `{kind}`")),

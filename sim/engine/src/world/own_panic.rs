@@ -8,12 +8,13 @@ use std::panic::PanicHookInfo;
 pub const HOLDOVER_BUG: &str = "holdover-bug";
 
 /// Parts of the source paths of holdover's crates, in a checkout or a registry.
-const OWN_PATHS: [&str; 7] = [
+const OWN_PATHS: [&str; 8] = [
     "/holdover-engine-",
     "sim/engine/src/",
     "sim/harness/src/",
     "sim/logs/src/",
     "sim/process/src/",
+    "sim/wire/src/",
     "mcp/agents/src/",
     "cli/src/",
 ];

@@ -5,11 +5,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::rule::clues::Clues;
-use crate::wire::{Call, Capture, Labels, ResponseClass, role_of};
+use crate::wire::{AFTER_RESPONSE_US, Call, Capture, Handling, ResponseClass, site_role};
 use crate::world::Record;
-
-/// A handler that responds first prints its event within this time.
-const AFTER_RESPONSE_NS: u64 = 1_000_000;
 
 /// The site of a failure.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -24,18 +21,23 @@ impl Offender {
     /// The request that an event's host was handling, or else its own last write. Later traffic does not
     /// change the result, so a run and its report agree.
     pub(super) fn of(event: &Record, capture: &Capture) -> Self {
-        let calls = capture.calls(&Labels::default());
+        let calls = capture.calls_of(&event.host);
         let clues = Clues::of(std::slice::from_ref(event), &[0]);
         let work = || calls.iter().filter(|call| call.request.is_work());
         let answered_ns = |call: &Call| call.response.as_ref().map_or(u64::MAX, |one| one.at_ns);
         let handled = work().filter(|call| {
             call.server == event.host
                 && call.arrived_ns.is_some_and(|at_ns| at_ns <= event.at_ns)
-                && answered_ns(call).saturating_add(AFTER_RESPONSE_NS) >= event.at_ns
+                && answered_ns(call).saturating_add(AFTER_RESPONSE_US * 1_000) >= event.at_ns
         });
         let handled = handled.max_by_key(|call| {
-            let is_pending = answered_ns(call) >= event.at_ns;
-            (clues.occur_in(&call.data), is_pending, call.request.writes, call.arrived_ns)
+            let evidence = Handling {
+                shares_thread: false,
+                shares_value: clues.occur_in(&call.data),
+                is_pending: answered_ns(call) >= event.at_ns,
+                writes: call.request.writes,
+            };
+            (evidence, call.arrived_ns)
         });
         let sent = work().filter(|call| {
             let mut response = call.received.iter().filter(|one| one.at_ns <= event.at_ns);
@@ -47,7 +49,7 @@ impl Offender {
         match call.filter(|call| call.protocol.is_some()) {
             Some(call) => Self {
                 label: call.request.text.clone(),
-                server: Some(role_of(&call.server).into()),
+                server: Some(site_role(&call.server).into()),
             },
             None => Self { label: format!("event {}", event.event.kind()), server: None },
         }

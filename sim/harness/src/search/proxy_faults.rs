@@ -79,7 +79,8 @@ impl Draw<'_> {
 
 /// The first packet of each HTTP request in a run.
 fn http_requests(census: &Census) -> Vec<&Moment> {
-    let is_http =
-        |moment: &&Moment| census.exchange(moment).is_some_and(|exchange| exchange.is_http);
+    let is_http = |moment: &&Moment| {
+        census.exchange(moment).is_some_and(|exchange| !exchange.faults.is_empty())
+    };
     census.moments.iter().filter(is_http).collect()
 }

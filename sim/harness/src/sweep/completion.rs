@@ -150,6 +150,11 @@ fn locate(
     {
         return Ok((trigger, None));
     }
+    if let Some(faulty) = faulty.filter(|faulty| faulty.sites.depends_on_run(site, fault))
+        && fault_free.sites.depends_on_run(site, fault)
+    {
+        return faulty.find(site, fault);
+    }
     match (fault_free.find(site, fault), faulty) {
         (Err(Miss::Unknown(_)), Some(faulty)) => faulty.find(site, fault),
         (found, _) => found,

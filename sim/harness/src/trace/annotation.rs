@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::conversation::{Conversation, Entry};
 use super::excerpt::shortened;
 use super::{Log, Place, Trace};
-use crate::wire::{PacketId, Protocol};
+use crate::wire::{PacketId, http1};
 
 /// The level of a mark. Its text is a remark on the entry.
 pub(crate) const RELEVANT: &str = "RELEVANT";
@@ -63,7 +63,7 @@ pub(super) fn annotate(
         };
         let response = &mut trace.messages[response];
         // The label of an HTTP response is its status already.
-        if call.protocol.is_some_and(|protocol| protocol != Protocol::Http) {
+        if call.protocol.is_some_and(|protocol| *protocol != http1::PROTOCOL) {
             response.label = format!("response to {}: {}", call.name, sent.kind);
         }
         marks.extend(is_relevant.then(|| mark(response.sent, &call.server, String::new())));

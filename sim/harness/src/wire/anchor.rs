@@ -1,73 +1,105 @@
 //! Translation between packet numbers and [sites](Site).
 //!
 //! A trigger cannot wait for later packets, so a packet's site depends only on the bytes so far.
-//! Saving and replaying use the same tracker, and therefore agree.
+//! Saving and replaying find it in the same way, and therefore agree.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 use std::sync::Arc;
 
-use bytes::Bytes;
+use holdover_wire::{Connection, FrameKind, Paired, Request, Side};
 
-use super::decoder::Decoder;
-use super::{Label, PacketId, Request, Site};
+use super::call::ConnectionId;
+use super::site::{SentSite, Site};
+use super::{Label, PacketId, sender};
 use crate::evidence::Secrets;
 use crate::fault::{PlannedFault, Trigger};
 use crate::world::{SentPacket, UnknownHost, World};
 
-/// Decoding gives up on a request, or on a stream without a known protocol, of this size.
-const REQUEST_BYTES_MAX: usize = 1 << 20;
+/// The number of a multiplexed connection's latest messages whose further packets have a site.
+const MESSAGES_MAX: usize = 1 << 10;
 
 /// Finds the site of each packet as it is sent.
 #[derive(Default)]
-struct Tracker(BTreeMap<(SocketAddr, SocketAddr, u32), Connection>);
+struct LiveSites(BTreeMap<ConnectionId, LiveLabels>);
 
 #[derive(Default)]
-struct Connection {
-    decoder: Decoder,
-    /// The client's stream, from the start of its latest decoded request on.
-    stream: Vec<u8>,
-    has_request: bool,
-    /// The request that the server responds to.
-    current: Option<Arc<Request>>,
-    has_responded: bool,
+struct LiveLabels {
+    connection: Connection,
+    /// The recent requests and pushes, by their numbers.
+    messages: BTreeMap<usize, Message>,
+    /// The last message in the client's latest packet.
+    latest: Option<usize>,
 }
 
-impl Tracker {
-    fn site(&mut self, packet: &SentPacket) -> Option<Site> {
-        let connection = self.0.entry(packet.connection?).or_default();
-        let is_continuation = if packet.is_from_client {
-            connection.receive(&packet.data)
-        } else {
-            std::mem::replace(&mut connection.has_responded, true)
-        };
-        let (request, is_response) = (connection.current.clone()?, !packet.is_from_client);
-        Some(Site::new(&packet.from, &packet.to, &Label { request, is_response, is_continuation }))
+struct Message {
+    request: Request,
+    /// The label of the server's next packet for it.
+    next_from_server: Option<Label>,
+}
+
+impl LiveSites {
+    fn site(&mut self, packet: &SentPacket) -> Option<SentSite> {
+        let label =
+            self.0.entry(packet.connection?).or_default().label(sender(packet), &packet.data)?;
+        Some(SentSite { from: Arc::clone(&packet.from), to: Arc::clone(&packet.to), label })
     }
 }
 
-impl Connection {
-    /// Decodes a packet of the client. Returns whether it only continues an earlier request.
-    fn receive(&mut self, data: &[u8]) -> bool {
-        (self.current, self.has_responded) = (None, false);
-        let known_bytes = self.stream.len();
-        if known_bytes > REQUEST_BYTES_MAX {
-            return false;
+impl LiveLabels {
+    fn label(&mut self, from: Side, data: &[u8]) -> Option<Label> {
+        let (mut numbers, continued) = self.read(from, data);
+        let continued = || continued.or_else(|| self.connection.unfinished(from)?.message);
+        let is_multiplexed = self.connection.protocol()?.is_multiplexed;
+        let (is_continuation, is_request) = (numbers.is_empty(), from == Side::Client);
+        if is_continuation && !is_request {
+            // Released plans name a server's packet after the latest request, even if it answers an earlier one.
+            let number = if is_multiplexed { continued() } else { self.latest }?;
+            let next = self.messages.get_mut(&number)?.next_from_server.as_mut()?;
+            let is_continuation = std::mem::replace(&mut next.is_continuation, true);
+            return Some(Label { is_continuation, ..next.clone() });
         }
-        self.stream.extend(data);
-        let mut requests = self.decoder.decode(&Bytes::copy_from_slice(&self.stream));
-        let Some((latest, _)) = requests.last().cloned() else { return false };
-        self.stream.drain(..latest.start);
-        let had_request = std::mem::replace(&mut self.has_request, true);
-        let is_continuation = had_request && requests.len() == 1;
-        if had_request && !is_continuation {
-            requests.remove(0);
+        if is_continuation {
+            numbers.extend(continued());
         }
-        if latest.end > known_bytes {
-            let parts = requests.into_iter().map(|(_, request)| request).collect();
-            self.current = Request::pipeline(parts).map(Arc::new);
+        if is_request {
+            self.latest = numbers.last().copied();
         }
-        is_continuation
+        let parts =
+            numbers.iter().filter_map(|number| Some(self.messages.get(number)?.request.clone()));
+        let request = Arc::new(Request::pipeline(parts.collect())?);
+        let label = Label { request, is_response: false, is_continuation };
+        for number in &numbers {
+            self.messages.get_mut(number)?.next_from_server = Some(Label {
+                is_response: is_request,
+                is_continuation: !is_request,
+                ..label.clone()
+            });
+        }
+        while self.messages.len() > if is_multiplexed { MESSAGES_MAX } else { 1 } {
+            self.messages.pop_first();
+        }
+        Some(label)
+    }
+
+    /// Returns the messages that a packet starts, and the first other one that it concerns.
+    fn read(&mut self, from: Side, data: &[u8]) -> (Vec<usize>, Option<usize>) {
+        let (mut started, mut continued) = (Vec::new(), None);
+        for Paired { from: side, message, frame } in self.connection.feed(from, data) {
+            let Some(number) = message.filter(|_| side == from) else { continue };
+            match frame.kind {
+                FrameKind::Request { request, .. } | FrameKind::Push(request) => {
+                    self.messages.insert(number, Message { request, next_from_server: None });
+                    started.push(number);
+                    continue;
+                }
+                FrameKind::Relabel(request) => {
+                    self.messages.entry(number).and_modify(|message| message.request = request);
+                }
+                _ => {}
+            }
+            continued = continued.or(message);
+        }
+        (started, continued)
     }
 }
 
@@ -75,23 +107,24 @@ impl Connection {
 pub(crate) fn schedule(world: &mut World, planned: &PlannedFault) -> Result<usize, UnknownHost> {
     let Some((site, nth)) = Site::of(&planned.trigger) else { return world.plan(planned.clone()) };
     let trigger = Trigger::BeforePacket { from: site.from.clone(), to: site.to.clone(), nth };
-    let mut tracker = Tracker::default();
+    let mut sites = LiveSites::default();
     world.plan_with_filter(PlannedFault { trigger, fault: planned.fault.clone() }, move |packet| {
-        tracker.site(packet).is_some_and(|sent| site.includes(&sent))
+        sites.site(packet).is_some_and(|sent| site.includes(&sent))
     })
 }
 
 /// The sites of a run's packets.
 #[derive(Default)]
-pub(crate) struct Anchors(BTreeMap<PacketId, Site>);
+pub(crate) struct Anchors(BTreeMap<PacketId, SentSite>);
 
 impl Anchors {
     /// A site is left out if its label contains a secret, because plans are committed.
     pub(super) fn of(packets: &[SentPacket], secrets: &Secrets) -> Self {
-        let mut tracker = Tracker::default();
+        let mut sites = LiveSites::default();
         let site = |(nth, packet): (u64, &SentPacket)| {
-            let site =
-                tracker.site(packet).filter(|site| !may_show_secret(&site.request, secrets))?;
+            let site = sites
+                .site(packet)
+                .filter(|site| !may_show_secret(&site.label.request.text, secrets))?;
             Some(((packet.from.clone(), packet.to.clone(), nth), site))
         };
         Self(super::numbered(packets).filter_map(site).collect())
@@ -103,13 +136,13 @@ impl Anchors {
     }
 
     /// The site of the packet that a trigger names by number.
-    pub(crate) fn site(&self, trigger: &Trigger) -> Option<&Site> {
+    pub(crate) fn site(&self, trigger: &Trigger) -> Option<&SentSite> {
         let Trigger::BeforePacket { from, to, nth } = trigger else { return None };
         self.0.get(&(from.as_str().into(), to.as_str().into(), *nth))
     }
 
     /// The number and site of each decoded packet, in order on each link.
-    pub(super) fn packets(&self) -> impl Iterator<Item = (u64, &Site)> {
+    pub(super) fn packets(&self) -> impl Iterator<Item = (u64, &SentSite)> {
         self.0.iter().map(|((.., number), site)| (*number, site))
     }
 
@@ -123,13 +156,15 @@ impl Anchors {
     }
 
     fn site_trigger(&self, trigger: &Trigger) -> Option<Trigger> {
-        let (exact, Trigger::BeforePacket { nth, .. }) = (self.site(trigger)?, trigger) else {
+        let (own, Trigger::BeforePacket { nth, .. }) = (self.site(trigger)?, trigger) else {
             return None;
         };
+        let exact = Site::new(&own.from, &own.to, &own.label);
         // A label alone survives an edit of its statement, so the shape is added only if needed.
         let general = Site { shape: None, ..exact.clone() };
-        let is_ambiguous = self.0.values().any(|sent| general.includes(sent) && sent != exact);
-        let site = if is_ambiguous { exact.clone() } else { general };
+        let is_ambiguous =
+            self.0.values().any(|sent| general.includes(sent) && !exact.includes(sent));
+        let site = if is_ambiguous { exact } else { general };
         let so_far =
             self.0.iter().filter(|((.., number), sent)| number <= nth && site.includes(sent));
         let occurrence = so_far.count() as u64;

@@ -3,11 +3,8 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use holdover_wire::{Request, RequestFault, ResponseClass, Side, TransactionFacts, Transcript};
 
-use super::Label;
-use super::decoder::Protocol;
-use super::request::{Boundary, Request};
-use super::response::{Reply, ResponseClass};
 use crate::world::SentPacket;
 
 /// A request and its response. In undecoded traffic, each turn of the client is a request.
@@ -17,6 +14,8 @@ pub(crate) struct Exchange {
     /// The number of earlier requests on its connection.
     pub(crate) position: usize,
     pub(crate) is_http: bool,
+    /// The faults that a proxy can inject into it.
+    pub(crate) faults: &'static [RequestFault],
     /// The numbers of the response's packets.
     pub(crate) response_nths: Vec<u64>,
     /// The packets of both directions. They contain values, so they are compared but never shown.
@@ -51,61 +50,32 @@ impl TlsRecord {
     }
 }
 
-/// A packet with its number and label.
-pub(super) type Labelled<'a> = (u64, &'a SentPacket, Option<&'a Label>);
-
-/// The exchanges of one connection, each after the number of its request's first packet.
-pub(super) fn of(packets: &[Labelled<'_>], protocol: Option<Protocol>) -> Vec<(u64, Exchange)> {
-    let starts_request = |(_, previous, _): &Labelled<'_>, (_, packet, label): &Labelled<'_>| {
-        let is_new_turn = !previous.is_from_client || previous.at_ns != packet.at_ns;
-        packet.is_from_client && label.map_or(is_new_turn, |label| !label.is_continuation)
-    };
-    let turns = packets.chunk_by(|previous, next| !starts_request(previous, next));
-    // The writes of the open transaction.
-    let mut transaction = None::<Vec<Arc<Request>>>;
-    let (mut exchanges, mut has_read) = (Vec::new(), false);
-    for (position, turn) in turns.filter(|turn| turn[0].1.is_from_client).enumerate() {
-        let (nth, first, label) = turn[0];
-        let responses = || turn.iter().filter(|(_, packet, _)| !packet.is_from_client);
-        let response_nths: Vec<_> = responses().map(|(nth, ..)| *nth).collect();
-        let protocol = protocol.filter(|_| label.is_some());
-        let class = protocol.filter(|_| !response_nths.is_empty()).map(|protocol| {
-            let parts: Vec<_> = responses().map(|(_, packet, _)| &*packet.data).collect();
-            Reply::class_of(&protocol.replies(&parts.concat().into(), |_| false))
-        });
-        let follows_write = transaction.as_ref().is_some_and(|writes| !writes.is_empty());
-        let (mut commits, follows_read) = (Vec::new(), has_read);
-        if let Some(Label { request, .. }) = label {
-            match request.boundary {
-                Some(Boundary::Begin) => transaction = Some(Vec::new()),
-                Some(Boundary::Commit) => commits = transaction.take().unwrap_or_default(),
-                Some(Boundary::Rollback) => transaction = None,
-                None => {}
-            }
-            let is_read = !(request.writes || request.is_setup || request.boundary.is_some());
-            has_read = is_read || (has_read && transaction.is_some() && request.boundary.is_none());
-            if let Some(writes) = &mut transaction
-                && request.writes
-                && class != Some(ResponseClass::Empty)
-                && !writes.contains(request)
-            {
-                writes.push(Arc::clone(request));
-            }
-        }
-        let (is_http, is_uncommitted) = (protocol == Some(Protocol::Http), transaction.is_some());
-        let exchange = Exchange {
+impl Exchange {
+    /// The exchange of a turn. `packets` are the transcript's segments, with their numbers.
+    pub(super) fn new(
+        transcript: &Transcript,
+        position: usize,
+        packets: &[(u64, &SentPacket)],
+    ) -> Self {
+        let turn = &transcript.turns[position];
+        let TransactionFacts { is_uncommitted, follows_write, follows_read, commits } =
+            turn.transaction.clone();
+        let protocol =
+            transcript.protocol.filter(|_| turn.request.is_some() && turn.from == Side::Client);
+        let faults = protocol.map_or(&[][..], |protocol| protocol.faults);
+        let data = |index: &usize| packets[*index].1.data.clone();
+        Self {
             position,
-            is_http,
-            response_nths,
-            data: turn.iter().map(|(_, packet, _)| packet.data.clone()).collect(),
-            tls: TlsRecord::of(&first.data).filter(|_| label.is_none()),
-            class,
+            is_http: !faults.is_empty(),
+            faults,
+            response_nths: turn.response_segments.iter().map(|index| packets[*index].0).collect(),
+            data: turn.segments.iter().chain(&turn.response_segments).map(data).collect(),
+            tls: TlsRecord::of(&data(&turn.segments[0])).filter(|_| turn.request.is_none()),
+            class: turn.class.clone(),
             is_uncommitted,
             follows_write,
             follows_read,
             commits,
-        };
-        exchanges.push((nth, exchange));
+        }
     }
-    exchanges
 }

@@ -4,9 +4,10 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::site::{SHAPE, shape_hash};
+use holdover_wire::SHAPE_MARK;
+
 use super::words::WrittenSite;
-use super::{Anchors, Capture, Labels, Request, Site, role_of};
+use super::{Anchors, Capture, Label, Labels, Names, Request, Site, role_of};
 use crate::fault::{Fault, Trigger};
 
 /// The most sites in a message.
@@ -16,9 +17,29 @@ const LISTED_MAX: usize = 40;
 pub(crate) struct KnownSites {
     anchors: Anchors,
     labels: Labels,
+    /// As released plans name them. This takes precedence, so that their words keep their meaning.
+    released: Index,
+    /// As reports name them, which may depend on later packets and on the rest of the run.
+    reported: Index,
+    /// As new plans name them.
+    anchored: Index,
+}
+
+/// The decoded packets of a run, under one way to name them.
+struct Index {
+    /// The number and site of each packet, in order on each link.
+    packets: Vec<(u64, Site)>,
     distinct: BTreeSet<Site>,
     /// Each request, by its label and the hash of its shape.
     requests: BTreeMap<(String, Option<String>), Arc<Request>>,
+    names: Names,
+}
+
+/// What a user's words select.
+enum Selection<'a> {
+    Site(&'a Site),
+    /// The occurrence of a site that is nearest to the written packet number.
+    Packet(&'a Site, u64),
 }
 
 /// The reason why words do not name one site, with the sites that they could name.
@@ -29,15 +50,119 @@ pub(crate) enum Miss {
 
 impl KnownSites {
     pub(crate) fn of(capture: &Capture) -> Self {
-        let anchors = capture.anchors();
-        let distinct = anchors.packets().map(|(_, site)| site.clone()).collect();
-        let labels = capture.labels_for(&[]);
-        let requests: BTreeSet<_> = labels.decoded.values().map(|label| &label.request).collect();
-        let keyed = |request: &Arc<Request>| {
-            ((request.text.clone(), Some(shape_hash(request))), Arc::clone(request))
+        let (anchors, labels) = (capture.anchors(), capture.labels());
+        let index = |form: fn(&Request) -> &Request| {
+            let whole = labels.decoded.values().map(|label| form(&label.request));
+            Index::new(
+                Names::of(whole),
+                anchors.packets().map(|(nth, sent)| {
+                    let request = Arc::new(form(&sent.label.request).clone());
+                    ((&*sent.from, &*sent.to, nth), Label { request, ..sent.label })
+                }),
+            )
         };
-        let requests = requests.into_iter().map(keyed).collect();
-        Self { anchors, labels, distinct, requests }
+        let (released, anchored) = (index(Request::released), index(|request| request));
+        // A response is one occurrence, even if it is sent in several bursts.
+        let response_starts: BTreeSet<_> = labels
+            .exchanges
+            .iter()
+            .filter_map(|((from, to, _), exchange)| {
+                Some((to, from, exchange.response_nths.first()?))
+            })
+            .collect();
+        let reported = labels.decoded.iter().map(|((from, to, nth), label)| {
+            let is_continuation = if label.is_response {
+                !response_starts.contains(&(from, to, nth))
+            } else {
+                label.is_continuation
+            };
+            ((&**from, &**to, *nth), Label { is_continuation, ..label.clone() })
+        });
+        let reported = Index::new(anchored.names.clone(), reported);
+        Self { anchors, labels, released, reported, anchored }
+    }
+
+    /// The trigger of the numbered packet, if it is the named request in this run too.
+    pub(crate) fn exact_packet(&self, written: &WrittenSite) -> Option<Trigger> {
+        let ((from, to), nth) = (written.link.as_ref()?, written.packet?);
+        let label = self.labels.get(from, to, nth)?;
+        let site = Site::new(from, to, label);
+        let released = Label { request: Arc::new(label.request.released().clone()), ..*label };
+        let fits = self.reported.fits(&site, written)
+            || self.released.fits(&Site::new(from, to, &released), written);
+        fits.then(|| self.packet_trigger(&site, nth))
+    }
+
+    fn packet_trigger(&self, Site { from, to, .. }: &Site, nth: u64) -> Trigger {
+        self.anchors.anchor(&Trigger::BeforePacket { from: from.clone(), to: to.clone(), nth })
+    }
+
+    /// Whether these words are resolved by counting this run's packets, which other faults may shift.
+    pub(crate) fn depends_on_run(&self, written: &WrittenSite, fault: &Fault) -> bool {
+        self.released.select(written, fault).is_err()
+            && self.reported.select(written, fault).is_ok()
+    }
+
+    /// Finds the site at which `fault` is meant to be injected. A packet number of another run selects
+    /// the nearest occurrence, and a note says so.
+    pub(crate) fn find(
+        &self,
+        written: &WrittenSite,
+        fault: &Fault,
+    ) -> Result<(Trigger, Option<String>), Miss> {
+        let is_counted = self.depends_on_run(written, fault);
+        let index = if is_counted {
+            &self.reported
+        } else {
+            let mut stored = [&self.released, &self.anchored].into_iter();
+            stored.find(|index| index.select(written, fault).is_ok()).unwrap_or(&self.reported)
+        };
+        match index.select(written, fault)? {
+            Selection::Packet(site, nth) => {
+                let note = |wanted| {
+                    format!(
+                        "packet {wanted} is another request in this run, so the fault is at the nearest {}, \
+                         packet {nth}. To repeat a reported run exactly, replay its plan",
+                        index.name(site)
+                    )
+                };
+                Ok((
+                    self.packet_trigger(site, nth),
+                    written.packet.filter(|wanted| *wanted != nth).map(note),
+                ))
+            }
+            Selection::Site(site) if is_counted => Ok((
+                self.packet_trigger(site, index.packet_number(site, written.occurrence)?),
+                None,
+            )),
+            Selection::Site(site) => Ok((index.shortest(site).trigger(written.occurrence), None)),
+        }
+    }
+
+    /// The number of packets at a site.
+    pub(crate) fn occurrences(&self, site: &Site) -> u64 {
+        self.anchors.packets().filter(|(_, sent)| site.includes(sent)).count() as u64
+    }
+
+    /// See [`Index::list`].
+    pub(crate) fn list(&self, label: &str) -> String {
+        self.reported.list(label)
+    }
+}
+
+impl Index {
+    fn new<'a>(
+        names: Names,
+        labelled: impl Iterator<Item = ((&'a str, &'a str, u64), Label)>,
+    ) -> Self {
+        let (mut packets, mut requests) = (Vec::new(), BTreeMap::new());
+        for ((from, to, nth), label) in labelled {
+            let site = Site::new(from, to, &label);
+            requests.insert((site.request.clone(), site.shape.clone()), label.request);
+            packets.push((nth, site));
+        }
+        let distinct = packets.iter().map(|(_, site)| site.clone()).collect();
+        Self { packets, distinct, requests, names }
     }
 
     fn request(&self, site: &Site) -> Option<&Request> {
@@ -46,13 +171,13 @@ impl KnownSites {
 
     /// Whether a user's words name a site: as reports do, or by any of its labels, with or without its hash.
     fn is_named(&self, site: &Site, words: &str) -> bool {
-        let is_reported = |request: &Request| self.labels.name(request).eq_ignore_ascii_case(words);
+        let is_reported = |request: &Request| self.names.get(request).eq_ignore_ascii_case(words);
         if let Some(own) = self.request(site)
             && self.requests.values().any(|request| is_reported(request))
         {
             return is_reported(own);
         }
-        let label = match words.rsplit_once(SHAPE) {
+        let label = match words.rsplit_once(SHAPE_MARK) {
             Some((label, hash)) if site.shape.as_deref() == Some(hash) => label,
             _ => words,
         };
@@ -66,21 +191,7 @@ impl KnownSites {
             && self.is_named(site, &written.label)
     }
 
-    /// The trigger of the numbered packet, if it is the named request in this run too.
-    pub(crate) fn exact_packet(&self, written: &WrittenSite) -> Option<Trigger> {
-        let ((from, to), nth) = (written.link.clone()?, written.packet?);
-        let site = Site::new(&from, &to, self.labels.get(&from, &to, nth)?);
-        self.fits(&site, written)
-            .then(|| self.anchors.anchor(&Trigger::BeforePacket { from, to, nth }))
-    }
-
-    /// Finds the site at which `fault` is meant to be injected. A packet number of another run selects
-    /// the nearest occurrence, and a note says so.
-    pub(crate) fn find(
-        &self,
-        written: &WrittenSite,
-        fault: &Fault,
-    ) -> Result<(Trigger, Option<String>), Miss> {
+    fn select(&self, written: &WrittenSite, fault: &Fault) -> Result<Selection<'_>, Miss> {
         let mut sites: Vec<_> =
             self.distinct.iter().filter(|site| self.fits(site, written)).collect();
         if written.link.is_none() {
@@ -88,13 +199,15 @@ impl KnownSites {
             sites.retain(|site| best.is_some() && relevance(site, fault) == best);
         }
         let has_one_link = sites.windows(2).all(|two| link(two[0]) == link(two[1]));
-        let packet = written.packet.filter(|_| has_one_link);
-        if let Some(nearest) = packet.and_then(|packet| self.nearest(&sites, packet)) {
-            return Ok(nearest);
+        if let Some(wanted) = written.packet.filter(|_| has_one_link) {
+            let packets = self.packets.iter().filter(|(_, site)| sites.contains(&site));
+            if let Some((nth, site)) = packets.min_by_key(|(nth, _)| nth.abs_diff(wanted)) {
+                return Ok(Selection::Packet(site, *nth));
+            }
         }
         match sites[..] {
             [] => Err(Miss::Unknown(self.absence(written, fault))),
-            [site] => Ok((self.shortest(site).trigger(written.occurrence), None)),
+            [site] => Ok(Selection::Site(site)),
             _ => {
                 let choices: Vec<_> =
                     sites.iter().take(LISTED_MAX).map(|site| self.with_link(site)).collect();
@@ -104,26 +217,17 @@ impl KnownSites {
         }
     }
 
-    fn nearest(&self, sites: &[&Site], wanted: u64) -> Option<(Trigger, Option<String>)> {
-        let packets = self.anchors.packets().filter(|(_, site)| sites.contains(site));
-        let (nth, site) = packets.min_by_key(|(nth, _)| nth.abs_diff(wanted))?;
-        let (from, to) = (site.from.clone(), site.to.clone());
-        let note = format!(
-            "packet {wanted} is another request in this run, so the fault is at the nearest {}, packet \
-             {nth}. To repeat a reported run exactly, replay its plan",
-            self.name(site)
-        );
-        let trigger = self.anchors.anchor(&Trigger::BeforePacket { from, to, nth });
-        Some((trigger, (nth != wanted).then_some(note)))
-    }
-
-    /// The number of packets at a site.
-    pub(crate) fn occurrences(&self, site: &Site) -> u64 {
-        self.anchors.packets().filter(|(_, sent)| site.includes(sent)).count() as u64
+    fn packet_number(&self, site: &Site, occurrence: u64) -> Result<u64, Miss> {
+        let numbers = || self.packets.iter().filter(|(_, sent)| sent == site).map(|(nth, _)| *nth);
+        let found = numbers().zip(1..).find(|(_, count)| *count == occurrence);
+        found.map(|(nth, _)| nth).ok_or_else(|| {
+            let (name, count) = (self.with_link(site), numbers().count());
+            Miss::Unknown(format!("{name} has no occurrence {occurrence}; expected 1 to {count}"))
+        })
     }
 
     /// Lists the requests by their hosts. If there are too many, those most like `label` are kept.
-    pub(crate) fn list(&self, label: &str) -> String {
+    fn list(&self, label: &str) -> String {
         let mut requests: Vec<_> = self
             .distinct
             .iter()
@@ -169,18 +273,18 @@ impl KnownSites {
     /// The site without its hash, unless another statement has its label.
     fn shortest(&self, site: &Site) -> Site {
         let general = Site { shape: None, ..site.clone() };
-        let is_shared = self.distinct.iter().any(|other| general.includes(other) && other != site);
+        let is_shared = self
+            .distinct
+            .iter()
+            .any(|other| other != site && general == Site { shape: None, ..other.clone() });
         if is_shared { site.clone() } else { general }
     }
 
     fn name(&self, site: &Site) -> String {
-        if let Some(request) = self.request(site) {
-            return format!("`{}`", self.labels.name(request));
-        }
-        match self.shortest(site) {
-            Site { request, shape: Some(hash), .. } => format!("`{request}{SHAPE}{hash}`"),
-            Site { request, .. } => format!("`{request}`"),
-        }
+        format!(
+            "`{}`",
+            self.request(site).map_or(&*site.request, |request| self.names.get(request))
+        )
     }
 
     fn with_link(&self, site: &Site) -> String {

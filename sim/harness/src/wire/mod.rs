@@ -1,23 +1,15 @@
-//! Labels for packets: the HTTP request, Redis command, SQL statement or MCP tool that they carry.
+//! A run's packets, seen through `holdover_wire`: labels and exchanges for the search, anchors for plans, and
+//! calls for reports.
 //!
-//! Connections are decoded after the run, because a request's first packet may not identify it. The
-//! protocol is recognised from the client's bytes, on any port.
+//! Labels are assigned after the run, because a request's first packet may not identify it.
 
 mod anchor;
 mod call;
-mod decoder;
 mod exchange;
-mod http;
-mod json_rpc;
+mod handling;
 mod lookup;
-mod names;
-pub(crate) mod postgres;
-mod request;
-mod resp;
-mod response;
 mod role;
 mod site;
-mod sql;
 #[cfg(test)]
 mod tests;
 mod words;
@@ -26,21 +18,21 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
-use bytes::Bytes;
+pub(crate) use holdover_wire::{
+    Boundary, Names, Request, RequestFault, ResponseClass, http1, postgres,
+};
+use holdover_wire::{Segment, Side, Transcript, Vocabulary};
 
 use crate::evidence::Secrets;
 use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::world::{ArrivedPacket, SentPacket, Tapped, World};
 pub(crate) use anchor::{Anchors, schedule};
 pub(crate) use call::{Call, ConnectionId};
-use decoder::Decoder;
-pub(crate) use decoder::Protocol;
 pub(crate) use exchange::{Exchange, TlsRecord};
+pub(crate) use handling::{AFTER_RESPONSE_US, Handling};
 pub(crate) use lookup::{KnownSites, Miss};
-pub(crate) use names::Names;
-pub(crate) use request::{Boundary, Request};
-pub(crate) use response::ResponseClass;
 pub use role::role_of;
+pub(crate) use role::site_role;
 pub(crate) use site::Site;
 pub(crate) use words::{When, WrittenFault, WrittenSite};
 
@@ -48,7 +40,8 @@ pub(crate) use words::{When, WrittenFault, WrittenSite};
 #[derive(Clone, Default)]
 pub(crate) struct Capture {
     packets: Arc<Mutex<Vec<SentPacket>>>,
-    arrivals: Arc<Mutex<Vec<ArrivedPacket>>>,
+    /// Each arrival, after the number of packets that had been sent by then.
+    arrivals: Arc<Mutex<Vec<(usize, ArrivedPacket)>>>,
     secrets: Arc<Mutex<Secrets>>,
 }
 
@@ -66,9 +59,13 @@ impl Capture {
     /// Like [`attach`](Self::attach), and also records what [`calls`](Self::calls) needs.
     pub(crate) fn attach_at_both_ends(&self, world: &mut World) {
         self.attach(world);
-        let arrivals = Arc::clone(&self.arrivals);
+        let (packets, arrivals) = (Arc::clone(&self.packets), Arc::clone(&self.arrivals));
         world.tap_arrivals(move |arrival| {
-            arrivals.lock().expect("the lock is never poisoned").push(arrival.clone());
+            let sent_count = packets.lock().expect("the lock is never poisoned").len();
+            arrivals
+                .lock()
+                .expect("the lock is never poisoned")
+                .push((sent_count, arrival.clone()));
         });
     }
 
@@ -89,10 +86,25 @@ impl Capture {
 
     /// The calls of the run, named as in `labels`.
     pub(crate) fn calls(&self, labels: &Labels) -> Vec<Call> {
+        self.selected_calls(labels, |_| true)
+    }
+
+    /// The calls from or to one host, with labels that no other traffic affects. Only those are decoded.
+    pub(crate) fn calls_of(&self, host: &str) -> Vec<Call> {
+        self.selected_calls(&Labels::default(), |packet| {
+            *packet.from == *host || *packet.to == *host
+        })
+    }
+
+    fn selected_calls(
+        &self,
+        labels: &Labels,
+        is_wanted: impl Fn(&SentPacket) -> bool,
+    ) -> Vec<Call> {
         let mut arrivals = self.arrivals.lock().expect("the lock is never poisoned").clone();
-        self.mask(arrivals.iter_mut().map(|arrival| &mut arrival.packet));
+        self.mask(arrivals.iter_mut().map(|(_, arrival)| &mut arrival.packet));
         let (mut calls, secrets) =
-            (call::of(&self.masked_packets(), &arrivals, &labels.names), self.secrets());
+            (call::of(&self.masked_packets(), &arrivals, labels, is_wanted), self.secrets());
         for call in &mut calls {
             for response in call.response.iter_mut().chain(&mut call.received) {
                 response.kind = secrets.mask(&response.kind).into_owned();
@@ -133,10 +145,24 @@ fn numbered(packets: &[SentPacket]) -> impl Iterator<Item = (u64, &SentPacket)> 
     })
 }
 
+fn sender(packet: &SentPacket) -> Side {
+    if packet.is_from_client { Side::Client } else { Side::Server }
+}
+
+/// Decodes the numbered packets of one connection.
+fn transcribe(packets: &[(u64, &SentPacket)]) -> Transcript {
+    let segment = |(_, packet): &(u64, &SentPacket)| Segment {
+        from: sender(packet),
+        at_ns: packet.at_ns,
+        data: packet.data.clone(),
+    };
+    Transcript::of(packets.iter().map(segment).collect())
+}
+
 /// The role of one packet.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Label {
-    /// For a response, the latest request on its connection.
+    /// For a response, the request that it answers.
     pub(crate) request: Arc<Request>,
     pub(crate) is_response: bool,
     /// Whether an earlier packet started this request or response.
@@ -156,6 +182,7 @@ pub(crate) struct Labels {
     /// The packet number of each trigger that names a site.
     anchored: BTreeMap<Trigger, u64>,
     names: Names,
+    vocabulary: Vocabulary,
 }
 
 impl Labels {
@@ -166,66 +193,42 @@ impl Labels {
                 connections.entry(connection).or_default().push((nth, packet));
             }
         }
-        let mut labels = Self::default();
-        for packets in connections.values() {
-            let protocol = labels.add_connection(packets);
-            labels.add_exchanges(packets, protocol);
+        let transcripts: Vec<_> = connections.values().map(|packets| transcribe(packets)).collect();
+        let vocabulary = Vocabulary::learn(transcripts.iter().flat_map(Transcript::requests));
+        let mut labels = Self { vocabulary, ..Self::default() };
+        for (packets, mut transcript) in connections.values().zip(transcripts) {
+            transcript.relabel(&labels.vocabulary);
+            labels.add_connection(packets, &transcript);
         }
         labels
     }
 
-    fn add_exchanges(&mut self, packets: &[(u64, &SentPacket)], protocol: Option<Protocol>) {
-        let Some((_, first)) = packets.iter().find(|(_, packet)| packet.is_from_client) else {
-            return;
+    fn add_connection(&mut self, packets: &[(u64, &SentPacket)], transcript: &Transcript) {
+        let id = |index: usize| {
+            let (nth, packet) = packets[index];
+            (Arc::clone(&packet.from), Arc::clone(&packet.to), nth)
         };
-        let labelled = packets
-            .iter()
-            .map(|(nth, packet)| (*nth, *packet, self.get(&packet.from, &packet.to, *nth)));
-        for (nth, exchange) in exchange::of(&labelled.collect::<Vec<_>>(), protocol) {
-            self.exchanges.insert((Arc::clone(&first.from), Arc::clone(&first.to), nth), exchange);
-        }
-    }
-
-    /// Labels the packets of a connection, and returns its protocol.
-    fn add_connection(&mut self, packets: &[(u64, &SentPacket)]) -> Option<Protocol> {
-        let sent = packets.iter().filter(|(_, packet)| packet.is_from_client);
-        self.from_clients.extend(
-            sent.clone().map(|(nth, packet)| (packet.from.clone(), packet.to.clone(), *nth)),
-        );
-        let stream =
-            Bytes::from(sent.map(|(_, packet)| &*packet.data).collect::<Vec<_>>().concat());
-        let mut decoder = Decoder::default();
-        let requests = decoder.decode(&stream);
-        let decoded_bytes = requests.last().map_or(0, |(bytes, _)| bytes.end);
-        let mut requests = requests.into_iter().peekable();
-        let (mut offset, mut current) = (0, None);
-        let bursts = packets
-            .chunk_by(|(_, a), (_, b)| (a.at_ns, a.is_from_client) == (b.at_ns, b.is_from_client));
-        for burst in bursts {
-            let is_response = !burst[0].1.is_from_client;
-            let mut is_continuation = false;
-            if !is_response {
-                if offset >= decoded_bytes {
-                    // The connection has switched to TLS or another protocol.
-                    break;
-                }
-                offset += burst.iter().map(|(_, packet)| packet.data.len()).sum::<usize>();
-                let started =
-                    std::iter::from_fn(|| requests.next_if(|(bytes, _)| bytes.start < offset));
-                match Request::pipeline(started.map(|(_, request)| request).collect()) {
-                    Some(request) => current = Some(Arc::new(request)),
-                    None => is_continuation = true,
-                }
+        self.from_clients
+            .extend((0..packets.len()).filter(|index| packets[*index].1.is_from_client).map(id));
+        for (position, turn) in transcript.turns.iter().enumerate() {
+            self.exchanges
+                .insert(id(turn.segments[0]), Exchange::new(transcript, position, packets));
+            let Some(request) = &turn.request else { continue };
+            let label = |is_response, is_continuation| Label {
+                request: Arc::clone(request),
+                is_response,
+                is_continuation,
+            };
+            // A packet with parts of several turns has the label of the one that it starts, or else of the first.
+            self.decoded.insert(id(turn.segments[0]), label(false, false));
+            for index in &turn.segments[1..] {
+                self.decoded.entry(id(*index)).or_insert_with(|| label(false, true));
             }
-            let Some(request) = &current else { continue };
-            for (nth, packet) in burst {
-                let label = Label { request: Arc::clone(request), is_response, is_continuation };
-                self.decoded
-                    .insert((Arc::clone(&packet.from), Arc::clone(&packet.to), *nth), label);
-                is_continuation = true;
+            for (place, index) in turn.response_segments.iter().enumerate() {
+                let is_continuation = place > 0 && transcript.continues_burst(*index);
+                self.decoded.entry(id(*index)).or_insert_with(|| label(true, is_continuation));
             }
         }
-        decoder.protocol
     }
 
     /// The exchange whose request starts with this packet.
@@ -260,12 +263,13 @@ impl Labels {
     pub(crate) fn position(&self, planned: &PlannedFault) -> Option<String> {
         let label =
             self.packet(&planned.trigger).and_then(|(from, to, nth)| self.get(&from, &to, nth));
-        let Site { request: text, is_response, is_continuation, .. } = match &planned.trigger {
+        let site = match &planned.trigger {
             Trigger::BeforePacket { from, to, .. } => Site::new(from, to, label?),
             trigger => Site::of(trigger)?.0,
         };
-        let request = label.map(|label| &label.request).filter(|request| request.text == text);
-        let text = request.map_or(&*text, |request| self.name(request));
+        let Site { is_response, is_continuation, .. } = site;
+        // The label knows the whole request, whereas the site knew only the bytes up to its packet.
+        let text = label.map_or_else(|| site.name(), |label| self.name(&label.request).to_owned());
         let hits_packet = planned.fault.as_proxy().is_some()
             || matches!(
                 planned.fault,

@@ -1,4 +1,4 @@
-//! The roles of hosts. Replicas have the same role, and share their sites.
+//! The roles of hosts. Replicas have the same role.
 
 /// Returns a host's role: its name without a trailing number or one-letter suffix.
 ///
@@ -9,5 +9,12 @@ pub fn role_of(host: &str) -> &str {
         Some((role, rest)) if rest.chars().count() <= 1 => role,
         _ => role,
     };
+    if role.is_empty() { host } else { role }
+}
+
+/// The role whose sites a host shares. Only numbered hosts share them, because `service-a` and `service-b` may be
+/// different programs that receive the same requests.
+pub(crate) fn site_role(host: &str) -> &str {
+    let role = host.trim_end_matches(|c: char| c.is_ascii_digit()).trim_end_matches('-');
     if role.is_empty() { host } else { role }
 }

@@ -4,16 +4,15 @@
 //! exhaustive, so a site is a `Trigger::Point` with a reserved name.
 
 use std::fmt;
+use std::sync::Arc;
 
-use sha2::{Digest as _, Sha256};
+use holdover_wire::{SHAPE_HASH_BYTES, SHAPE_MARK};
 
 use super::{Label, Request};
 use crate::fault::Trigger;
 
 const PREFIX: &str = "site: ";
 const REST: &str = "rest of ";
-pub(super) const SHAPE: &str = " #";
-const SHAPE_BYTES: usize = 3;
 
 /// A kind of packet from one host to another.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -34,7 +33,7 @@ impl Site {
             from: from.into(),
             to: to.into(),
             request: label.request.text.clone(),
-            shape: Some(shape_hash(&label.request)),
+            shape: Some(label.request.shape_hash()),
             is_response: label.is_response,
             is_continuation: label.is_continuation,
         }
@@ -52,8 +51,9 @@ impl Site {
             _ => return None,
         };
         let (to, name) = name.split_once(": ")?;
-        let is_hash = |text: &str| hex::decode(text).is_ok_and(|hash| hash.len() == SHAPE_BYTES);
-        let (request, shape) = match name.rsplit_once(SHAPE) {
+        let is_hash =
+            |text: &str| hex::decode(text).is_ok_and(|hash| hash.len() == SHAPE_HASH_BYTES);
+        let (request, shape) = match name.rsplit_once(SHAPE_MARK) {
             Some((request, shape)) if is_hash(shape) => (request, Some(shape.to_owned())),
             _ => (name, None),
         };
@@ -66,30 +66,46 @@ impl Site {
     pub(crate) fn trigger(&self, nth: u64) -> Trigger {
         let rest = if self.is_continuation { REST } else { "" };
         let direction = if self.is_response { "response" } else { "request" };
-        let mut name = format!("{PREFIX}{rest}{direction} to {}: {}", self.to, self.request);
-        if let Some(shape) = &self.shape {
-            name.extend([SHAPE, shape]);
-        }
+        let name = format!("{PREFIX}{rest}{direction} to {}: {}", self.to, self.name());
         Trigger::Point { host: self.from.clone(), name, nth }
     }
 
-    /// Whether both are the same part of requests with one label, on any hosts.
-    pub(crate) fn has_label_of(&self, other: &Self) -> bool {
-        (&self.request, self.is_response, self.is_continuation)
-            == (&other.request, other.is_response, other.is_continuation)
+    /// The current and released forms of a packet's request that have this label, if it is the same part.
+    fn forms<'a>(&self, SentSite { label, .. }: &'a SentSite) -> impl Iterator<Item = &'a Request> {
+        let is_same_part =
+            (self.is_response, self.is_continuation) == (label.is_response, label.is_continuation);
+        [&*label.request, label.request.released()]
+            .into_iter()
+            .filter(move |form| is_same_part && form.text == self.request)
     }
 
-    /// Whether a packet at the site `sent` is an occurrence of this one.
-    pub(crate) fn includes(&self, sent: &Self) -> bool {
-        (&self.from, &self.to) == (&sent.from, &sent.to)
-            && self.has_label_of(sent)
-            && (self.shape.is_none() || self.shape == sent.shape)
+    /// Whether both are the same part of requests with one label, on any hosts.
+    pub(crate) fn has_label_of(&self, sent: &SentSite) -> bool {
+        self.forms(sent).next().is_some()
+    }
+
+    /// Whether a packet is an occurrence of this site.
+    pub(crate) fn includes(&self, sent: &SentSite) -> bool {
+        let has_shape =
+            |form: &Request| self.shape.as_ref().is_none_or(|hash| *hash == form.shape_hash());
+        (&*self.from, &*self.to) == (&*sent.from, &*sent.to) && self.forms(sent).any(has_shape)
+    }
+
+    /// The label, with the hash if there is one.
+    pub(super) fn name(&self) -> String {
+        match &self.shape {
+            Some(hash) => format!("{}{SHAPE_MARK}{hash}", self.request),
+            None => self.request.clone(),
+        }
     }
 }
 
-/// A short hash that tells apart requests with one label.
-pub(super) fn shape_hash(request: &Request) -> String {
-    hex::encode(&Sha256::digest(&request.shape)[..SHAPE_BYTES])
+/// The site of a packet that was sent.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct SentSite {
+    pub(super) from: Arc<str>,
+    pub(super) to: Arc<str>,
+    pub(super) label: Label,
 }
 
 impl fmt::Display for Site {

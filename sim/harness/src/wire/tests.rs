@@ -1,5 +1,7 @@
 //! Labels of handwritten and corrupted conversations.
 
+use bytes::Bytes;
+
 use super::*;
 use crate::random::{Seed, between};
 
@@ -116,11 +118,11 @@ fn inline_redis_commands_are_decoded() {
 
 #[test]
 fn a_redis_name_has_at_most_the_prefix_of_a_key() {
-    let stream = Bytes::from(
-        "PING\r\nGET session:ann\r\nGET jobs\r\nGET ann.smith\r\nAUTH one\r\nAUTH two\r\n",
-    );
+    let commands =
+        "PING\r\nGET session:ann\r\nGET jobs\r\nGET ann.smith\r\nAUTH one\r\nAUTH two\r\n";
+    let parts: Vec<_> = commands.split_inclusive('\n').map(|line| (0, line.as_bytes())).collect();
     let requests: Vec<_> =
-        resp::decode(&stream, false).into_iter().map(|(_, request)| request).collect();
+        labels(&parts).into_iter().map(|label| (*label.unwrap().request).clone()).collect();
     let names = Names::of(&requests);
     let found: Vec<_> = requests.iter().map(|request| names.get(request)).collect();
     assert_eq!(found, ["PING", "GET session:*", "GET jobs", "GET {id}", "AUTH", "AUTH"]);
@@ -261,7 +263,7 @@ fn responses_are_classified_without_their_values() {
     assert_eq!(class(&[TRANSACTION, aborted]), Some(ResponseClass::Empty));
     assert_eq!(class(&[TRANSACTION, b"-WRONGTYPE job:7\r\n"]), error("WRONGTYPE"));
     let (query, failure) = (message(b'Q', "COMMIT\0"), ready(b'E', "SERROR\0C40001\0Mretry\0\0"));
-    assert_eq!(class(&[STARTUP, b"R", &query, &failure]), error("40001"));
+    assert_eq!(class(&[STARTUP, &ready(b'R', "\0\0\0\0"), &query, &failure]), error("40001"));
 }
 
 #[test]

@@ -3,10 +3,9 @@
 //! The work behind a streamed response may follow its head, and servers cancel that work when their
 //! client disconnects. The connection therefore stays open until the response is complete.
 
-use bytes::Bytes;
+use holdover_wire::http1::{Message, Method, Reader};
 
 use super::flow::{FIN, Flow, credit};
-use super::http::{Message, Method, Reader};
 use crate::kernel::packet::{Packet, Signal};
 
 /// The remainder of a discarded response.
@@ -30,7 +29,7 @@ impl Drain {
         match signal {
             Signal::Data { bytes, is_last } => {
                 out.extend(credit(bytes.len()).map(|credit| self.flow.to_server(credit)));
-                if *is_last || self.is_complete_after(bytes.clone()) {
+                if *is_last || self.is_complete_after(bytes) {
                     self.close(out);
                 }
             }
@@ -39,7 +38,7 @@ impl Drain {
         }
     }
 
-    fn is_complete_after(&mut self, mut bytes: Bytes) -> bool {
+    fn is_complete_after(&mut self, mut bytes: &[u8]) -> bool {
         let Some(response) = &mut self.response else { return false };
         while !(bytes.is_empty() || response.has_finished()) {
             response.read(&mut bytes, Message::ResponseTo(Method::Other));

@@ -5,7 +5,6 @@
 
 mod drain;
 mod flow;
-mod http;
 mod nat;
 mod relay;
 
@@ -111,9 +110,10 @@ impl Proxies {
         if segment.is_from_opener {
             if !self.armed.is_empty()
                 && relay.can_take(packet.data())
-                && let Some(kind) = self.take_armed(now_ns, hosts, |kind| !is_forget(kind))
+                && let Some(kind) = self.take_armed(now_ns, hosts, ProxyFaultKind::is_http)
+                && let Some(fault) = kind.request_fault()
             {
-                relay.take(kind, &mut out);
+                relay.take(fault, &mut out);
             }
             relay.receive_from_client(segment.signal.clone(), &mut out);
         } else {

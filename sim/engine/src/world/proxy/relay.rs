@@ -1,16 +1,14 @@
-//! One client connection through an HTTP proxy.
+//! One client connection through an HTTP/1 proxy.
 //!
 //! A relay follows its connection from the start and forwards it unchanged, until a fault takes a
 //! request. Only a request on an idle connection is taken, so the next response belongs to it.
 
-use std::collections::VecDeque;
-
 use bytes::Bytes;
+use holdover_wire::RequestFault;
+use holdover_wire::http1::{Framer, Piece, Reader};
 
 use super::drain::Drain;
 use super::flow::{FIN, Flow, credit, data};
-use super::http::{Head, Message, Method, Reader, error_response, starts_request};
-use crate::fault::ProxyFaultKind;
 use crate::kernel::packet::{Packet, Signal};
 
 pub(super) struct Relay {
@@ -19,10 +17,7 @@ pub(super) struct Relay {
     /// The connection as the server knows it, which differs after a duplicate.
     upstream: Flow,
     mode: Mode,
-    requests: Reader,
-    responses: Reader,
-    /// The requests that await the head of their final response.
-    pending: VecDeque<Method>,
+    framer: Framer,
     /// The connection on which the server receives the taken request, while that is incomplete.
     unfinished: Option<Flow>,
     /// The client's segments that a new upstream connection will receive once it is open.
@@ -63,9 +58,7 @@ impl Relay {
             client: flow,
             upstream: flow,
             mode: Mode::Forward,
-            requests: Reader::default(),
-            responses: Reader::default(),
-            pending: VecDeque::new(),
+            framer: Framer::default(),
             unfinished: None,
             backlog: None,
             withheld: Vec::new(),
@@ -86,25 +79,21 @@ impl Relay {
 
     /// Whether a fault can take the request that these bytes of the client start.
     pub(super) fn can_take(&self, bytes: &[u8]) -> bool {
-        self.mode == Mode::Forward
-            && self.pending.is_empty()
-            && self.requests.is_between_messages()
-            && self.responses.is_between_messages()
-            && starts_request(bytes)
+        self.mode == Mode::Forward && self.framer.starts_only_request(bytes)
     }
 
     /// Applies a fault to the request that starts with the client's next segment.
-    pub(super) fn take(&mut self, kind: ProxyFaultKind, out: &mut Output) {
+    pub(super) fn take(&mut self, fault: RequestFault, out: &mut Output) {
         self.unfinished = Some(self.upstream);
-        self.mode = match kind {
-            ProxyFaultKind::HttpErrorBefore(status) => {
+        self.mode = match fault {
+            RequestFault::Reject(status) => {
                 let mut drain = Drain::new(self.upstream, Reader::default());
                 drain.close(&mut out.packets);
                 self.drains.push(drain);
                 Mode::Reject(status)
             }
-            ProxyFaultKind::HttpErrorAfter(status) => Mode::Replace(status),
-            _ => {
+            RequestFault::Replace(status) => Mode::Replace(status),
+            RequestFault::Duplicate => {
                 self.backlog = Some(Vec::new());
                 Mode::Duplicate
             }
@@ -142,7 +131,7 @@ impl Relay {
             None => {}
         }
         if let Mode::Reject(status) = self.mode
-            && (!self.pending.is_empty() || self.unfinished.is_none())
+            && (self.framer.has_pending() || self.unfinished.is_none())
         {
             self.fail(status, true, out);
         }
@@ -155,13 +144,13 @@ impl Relay {
 
     /// Follows the client's stream, and returns the part that belongs to the taken request.
     fn read_requests(&mut self, bytes: &Bytes) -> Bytes {
-        let (mut rest, mut taken) = (bytes.clone(), 0);
+        let (mut rest, mut taken) = (&**bytes, 0);
         while !rest.is_empty() {
-            let head = self.requests.read(&mut rest, Message::Request);
-            self.pending.extend(head.map(|head| head.method));
+            self.framer.read_request(&mut rest);
             if self.unfinished.is_some() {
                 taken = bytes.len() - rest.len();
-                self.unfinished = self.unfinished.filter(|_| !self.requests.is_between_messages());
+                self.unfinished =
+                    self.unfinished.filter(|_| !self.framer.requests.is_between_messages());
             }
         }
         bytes.slice(..taken)
@@ -189,23 +178,16 @@ impl Relay {
             }
             signal => {
                 if let Signal::Data { bytes, .. } = &signal {
-                    self.read_responses(bytes.clone());
+                    self.read_responses(bytes);
                 }
                 out.packets.push(self.client.to_client(signal));
             }
         }
     }
 
-    fn read_response(&mut self, bytes: &mut Bytes) -> Option<Head> {
-        let method = self.pending.front().copied().unwrap_or_default();
-        self.responses.read(bytes, Message::ResponseTo(method))
-    }
-
-    fn read_responses(&mut self, mut bytes: Bytes) {
+    fn read_responses(&mut self, mut bytes: &[u8]) {
         while !bytes.is_empty() {
-            if self.read_response(&mut bytes).is_some_and(|head| !head.is_interim) {
-                self.pending.pop_front();
-            }
+            self.framer.read_response(&mut bytes);
         }
     }
 
@@ -214,20 +196,25 @@ impl Relay {
         out.packets.extend(credit(bytes.len()).map(|credit| self.upstream.to_server(credit)));
         while !bytes.is_empty() {
             let mut piece = bytes.clone();
-            let head = self.read_response(&mut bytes);
-            let is_final = head.as_ref().is_some_and(|head| !head.is_interim);
+            let mut rest = &*bytes;
+            let read = match self.mode {
+                Mode::Retry => self.framer.read_response(&mut rest),
+                _ => self.framer.read_discarded_response(&mut rest),
+            };
+            let is_final = read.is_final_head();
+            let ends_head = is_final || matches!(read, Piece::Head(_));
+            bytes = bytes.slice_ref(rest);
             if is_final && self.mode != Mode::Retry {
                 self.withheld.clear();
                 return self.discard_response(&Signal::Data { bytes, is_last }, spare, out);
             }
             if is_final {
                 self.mode = Mode::Forward;
-                self.pending.pop_front();
-                self.read_responses(std::mem::take(&mut bytes));
+                self.read_responses(&std::mem::take(&mut bytes));
             }
             piece.truncate(piece.len() - bytes.len());
             self.withheld.push(piece);
-            if head.is_some() {
+            if ends_head {
                 // The client has already received the first delivery's `100 Continue`.
                 let pieces = self.withheld.drain(..).filter(|_| self.mode != Mode::Retry);
                 out.packets
@@ -241,7 +228,7 @@ impl Relay {
 
     /// Detaches the server's connection after the head of its response. `rest` followed that head.
     fn discard_response(&mut self, rest: &Signal, spare: Flow, out: &mut Output) {
-        let mut drain = Drain::new(self.upstream, std::mem::take(&mut self.responses));
+        let mut drain = Drain::new(self.upstream, std::mem::take(&mut self.framer.responses));
         drain.receive(rest, &mut out.packets);
         out.abort = drain.is_open().then(|| self.upstream.to_server(Signal::Reset));
         self.drains.push(drain);
@@ -257,14 +244,14 @@ impl Relay {
     }
 
     fn fail(&mut self, status: u16, has_retry_after: bool, out: &mut Output) {
-        let method = self.pending.front().copied().unwrap_or_default();
-        let bytes = error_response(status, method, has_retry_after);
+        let bytes = self.framer.error_response(status, has_retry_after);
         out.packets.push(self.client.to_client(Signal::Data { bytes, is_last: false }));
         self.mode = Mode::Failed;
     }
 
     fn close_if_done(&mut self, out: &mut Output) {
-        if self.mode == Mode::Failed && (self.unfinished.is_none() || self.requests.has_finished())
+        if self.mode == Mode::Failed
+            && (self.unfinished.is_none() || self.framer.requests.has_finished())
         {
             self.mode = Mode::Closed;
             out.packets.push(self.client.to_client(FIN));

@@ -8,6 +8,7 @@ use crate::plan::role_of;
 use crate::search::census::{Census, Moment};
 use crate::search::sites::{OUTSIDE_WORKLOAD, Site};
 use crate::search::survey::Survey;
+use crate::wire::RequestFault;
 
 /// For programs, the rank by which the general faults follow those of this module.
 pub(super) const GENERAL_RANK: usize = 4;
@@ -81,13 +82,8 @@ fn of_proxy(site: &Site<'_>, census: &Census) -> Vec<(usize, Fault)> {
         return Vec::new();
     };
     let mut kinds = vec![(6, ProxyFaultKind::ForgetConnection)];
-    if exchange.is_http {
-        kinds.extend([
-            (1, ProxyFaultKind::HttpErrorAfter(500)),
-            (3, ProxyFaultKind::DuplicateRequest),
-            (4, ProxyFaultKind::HttpErrorBefore(503)),
-        ]);
-    }
+    let faults = RequestFault::one_of_each_name(exchange.faults);
+    kinds.extend(faults.map(|fault| (1 + fault.rank(), ProxyFaultKind::of_request(fault))));
     kinds.into_iter().map(|(rank, kind)| (rank, ProxyFault::new(from, to, kind).into())).collect()
 }
 

@@ -3,9 +3,7 @@
 //! Only reports need them. They follow both ends of a connection, because a fault can make the server
 //! answer one thing and the client receive another.
 
-mod pairing;
 mod script;
-mod stream;
 #[cfg(test)]
 mod tests;
 
@@ -15,25 +13,24 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use holdover_wire::{Answer, Fingerprint, Protocol, Request, ResponseClass, Side, Turn, postgres};
 
-use super::decoder::Protocol;
-use super::response::{Fingerprint, ResponseClass};
-use super::{Names, Request, numbered, postgres};
+use super::{Labels, numbered, sender, transcribe};
 use crate::world::{ArrivedPacket, SentPacket, StreamEnd};
-use stream::Stream;
 
 /// The client's address, the server's address and a serial number.
 pub(crate) type ConnectionId = (SocketAddr, SocketAddr, u32);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Call {
+    /// The sender. For a push, such as a delivery, it is the end that accepted the connection.
     pub(crate) client: Arc<str>,
     pub(crate) server: Arc<str>,
     pub(crate) connection: ConnectionId,
     /// `None` if the traffic is not decoded.
-    pub(crate) protocol: Option<Protocol>,
+    pub(crate) protocol: Option<&'static Protocol>,
     pub(crate) request: Arc<Request>,
-    /// The [name](Names) of the request.
+    /// The [name](super::Names) of the request.
     pub(crate) name: String,
     /// The opening comment of a Redis script.
     pub(crate) title: Option<String>,
@@ -66,55 +63,62 @@ pub(crate) struct Response {
 impl Call {
     /// The text of an SQL statement, without its values.
     pub(crate) fn statement(&self) -> Option<&str> {
-        let is_sql = self.protocol == Some(Protocol::Postgres) && !self.request.is_setup;
+        let is_sql = self.protocol?.has_statements && !self.request.is_setup;
         Some(&*self.request.shape).filter(|shape| is_sql && !shape.is_empty())
     }
 
     /// Whether it is the message that starts a PostgreSQL session.
     pub(crate) fn starts_session(&self) -> bool {
-        self.protocol == Some(Protocol::Postgres) && postgres::is_startup(&self.data)
+        self.protocol == Some(&postgres::PROTOCOL) && postgres::is_startup(&self.data)
     }
 
-    /// Whether it is a blocking read of Redis, such as `BLPOP`.
+    /// Whether it is a blocking read, such as `BLPOP`.
     pub(crate) fn waits_for_data(&self) -> bool {
-        let is_blocking =
-            ["BL", "BR", "BZ", "XREAD"].iter().any(|start| self.request.text.starts_with(start));
-        self.protocol == Some(Protocol::Resp) && is_blocking
+        self.request.blocks
     }
 
     /// Whether the server only stores data.
     pub(crate) fn is_to_database(&self) -> bool {
-        matches!(self.protocol, Some(Protocol::Postgres | Protocol::Resp))
+        self.protocol.is_some_and(|protocol| protocol.is_store)
     }
 }
 
-/// The packets of one connection, each with its number.
+/// The packets of one connection.
 #[derive(Default)]
 struct Traffic<'a> {
-    sent: Vec<(u64, &'a SentPacket)>,
-    arrived: Vec<(u64, &'a SentPacket)>,
+    /// Those that each side has sent, with their numbers, and received, in the order in which it saw them.
+    seen: [Vec<(u64, &'a SentPacket)>; 2],
     /// The first end that reached the client.
     end: Option<(u64, StreamEnd)>,
 }
 
-/// The calls of a run, in the order in which they were sent.
-pub(super) fn of(sent: &[SentPacket], arrived: &[ArrivedPacket], names: &Names) -> Vec<Call> {
+/// The calls of a run, in the order in which they were sent. Each arrival follows a number of sent packets.
+pub(super) fn of(
+    sent: &[SentPacket],
+    arrived: &[(usize, ArrivedPacket)],
+    labels: &Labels,
+    is_wanted: impl Fn(&SentPacket) -> bool,
+) -> Vec<Call> {
+    let arrivals = arrived.iter().map(|(sent_count, ArrivedPacket { packet, end })| {
+        (*sent_count, peer(sender(packet)), (0, packet), *end)
+    });
+    let departures = numbered(sent)
+        .enumerate()
+        .map(|(index, (nth, packet))| (index, sender(packet), (nth, packet), None));
+    let mut sightings: Vec<_> = arrivals.chain(departures).collect();
+    sightings.sort_by_key(|(sent_count, ..)| *sent_count);
     let mut connections = BTreeMap::<_, Traffic<'_>>::new();
-    for (nth, packet) in numbered(sent) {
-        if let Some(connection) = packet.connection {
-            connections.entry(connection).or_default().sent.push((nth, packet));
+    for (_, observer, (nth, packet), end) in sightings {
+        let Some(connection) = packet.connection.filter(|_| is_wanted(packet)) else { continue };
+        let traffic = connections.entry(connection).or_default();
+        if !packet.data.is_empty() {
+            traffic.seen[observer].push((nth, packet));
+        }
+        if observer == Side::Client {
+            traffic.end = traffic.end.or(end.map(|end| (packet.at_ns, end)));
         }
     }
-    for ArrivedPacket { packet, end } in arrived {
-        if let Some(connection) = packet.connection {
-            let traffic = connections.entry(connection).or_default();
-            traffic.arrived.push((0, packet));
-            if !packet.is_from_client {
-                traffic.end = traffic.end.or(end.map(|end| (packet.at_ns, end)));
-            }
-        }
-    }
-    let calls = connections.iter().flat_map(|(id, traffic)| traffic.calls(*id, names));
+    let calls = connections.iter().flat_map(|(id, traffic)| traffic.calls(*id, labels));
     let mut calls: Vec<_> = calls.collect();
     calls.sort_by_key(|call| (call.sent_ns, call.packets.as_ref().map(|packets| *packets.start())));
     join_relayed(&mut calls);
@@ -123,48 +127,76 @@ pub(super) fn of(sent: &[SentPacket], arrived: &[ArrivedPacket], names: &Names) 
 }
 
 impl Traffic<'_> {
-    fn calls(&self, connection: ConnectionId, names: &Names) -> Vec<Call> {
-        let stream = |packets: &[(u64, &SentPacket)], is_from_client| {
-            Stream::of(packets.iter().filter(|(_, packet)| packet.is_from_client == is_from_client))
-        };
-        let (sent, received) = (stream(&self.sent, true), stream(&self.arrived, false));
-        let (arrived, answered) = (stream(&self.arrived, true), stream(&self.sent, false));
-        let mut all = self.sent.iter().chain(&self.arrived);
-        let Some((_, first)) = all.find(|(_, packet)| packet.is_from_client) else {
-            return Vec::new();
-        };
-        // Only the server sees a connection that a proxy has opened.
-        let is_relayed = sent.bytes.is_empty();
-        let written = if is_relayed { &arrived } else { &sent };
-        let (protocol, turns) = pairing::turns(written, &received);
-        let responses = pairing::responses(protocol, &turns, &arrived, &answered);
-        let receipts = pairing::responses(protocol, &turns, &sent, &received);
-        let calls = turns.into_iter().zip(responses.into_iter().zip(receipts));
-        let calls = calls.filter_map(|(turn, (response, received))| {
-            let expects_response = turn.expects_response();
-            let protocol = protocol.filter(|_| turn.request.is_some());
-            let undecoded = || Request::new(format!("{} bytes", turn.bytes.len()), false);
-            let request = turn.request.clone().unwrap_or_else(undecoded);
-            Some(Call {
-                client: Arc::clone(&first.from),
-                server: Arc::clone(&first.to),
-                connection,
-                protocol,
-                name: names.get(&request).into(),
-                title: None,
-                request: Arc::new(request),
-                packets: sent.numbers(&turn.bytes),
-                sent_ns: written.time_ns(turn.bytes.start)?,
-                arrived_ns: arrived.time_ns(turn.bytes.start),
-                data: written.bytes.slice(turn.bytes),
-                expects_response,
-                end: self.end.filter(|_| expects_response && received.is_none()),
-                response,
-                received,
-            })
+    fn calls(&self, connection: ConnectionId, labels: &Labels) -> Vec<Call> {
+        let transcripts = self.seen.each_ref().map(|packets| {
+            let mut transcript = transcribe(packets);
+            transcript.relabel(&labels.vocabulary);
+            transcript
         });
-        calls.collect()
+        // Only the server sees a connection that a proxy has opened.
+        let is_relayed = self.seen[Side::Client].is_empty();
+        let mut calls = Vec::new();
+        for from in [Side::Client, Side::Server] {
+            let observer = if is_relayed { Side::Server } else { from };
+            let (own, packets) = (&transcripts[observer], &self.seen[observer]);
+            for turn in joined(own.turns.iter().filter(|turn| turn.from == from)) {
+                let response_at = |side: Side| {
+                    let Answer { response, at_ns, segments } = transcripts[side].answer(&turn)?;
+                    let packets =
+                        self.seen[side][*segments.start()].0..=self.seen[side][*segments.end()].0;
+                    let (kind, class, content) = (response.kind, response.class, response.content);
+                    Some(Response { at_ns, kind, class, content, packets })
+                };
+                let undecoded =
+                    || Request::new(format!("{} bytes", turn.bytes.len()), false).into();
+                let request = turn.request.clone().unwrap_or_else(undecoded);
+                let (first_nth, first) = packets[turn.segments[0]];
+                let (last_nth, _) = packets[turn.segments[turn.segments.len() - 1]];
+                let received = response_at(Side::Client);
+                calls.push(Call {
+                    client: Arc::clone(&first.from),
+                    server: Arc::clone(&first.to),
+                    connection,
+                    protocol: own.protocol.filter(|_| turn.request.is_some()),
+                    name: labels.name(&request).into(),
+                    title: None,
+                    request,
+                    packets: (observer == from).then_some(first_nth..=last_nth),
+                    sent_ns: first.at_ns,
+                    arrived_ns: transcripts[peer(from)].start_ns(&turn),
+                    data: own.data(&turn),
+                    expects_response: turn.expects_response,
+                    end: self.end.filter(|_| turn.expects_response && received.is_none()),
+                    response: response_at(Side::Server),
+                    received,
+                });
+            }
+        }
+        calls
     }
+}
+
+fn peer(side: Side) -> Side {
+    match side {
+        Side::Client => Side::Server,
+        Side::Server => Side::Client,
+    }
+}
+
+/// In undecoded traffic, a call lasts until the client has received something.
+fn joined<'a>(turns: impl Iterator<Item = &'a Turn>) -> Vec<Turn> {
+    let mut turns: Vec<_> = turns.cloned().collect();
+    turns.dedup_by(|next, open| {
+        let continues =
+            open.request.is_none() && next.request.is_none() && open.response_segments.is_empty();
+        if continues {
+            open.bytes.end = next.bytes.end;
+            open.segments.append(&mut next.segments);
+            open.response_segments.append(&mut next.response_segments);
+        }
+        continues
+    });
+    turns
 }
 
 /// Joins the two halves of each call that a proxy has forwarded on a connection of its own.

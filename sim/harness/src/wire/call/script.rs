@@ -2,19 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use holdover_wire::redis;
 use sha1::{Digest as _, Sha1};
 
 use super::Call;
-use crate::wire::decoder::Protocol;
-use crate::wire::resp;
 
 const TITLE_CHARS_MAX: usize = 36;
 
 /// Gives each call of a script the script's opening comment, if some client has sent its text.
 pub(super) fn add_titles(calls: &mut [Call]) {
     let mut by_label = BTreeMap::new();
-    for call in calls.iter_mut().filter(|call| call.protocol == Some(Protocol::Resp)) {
-        if let Some(script) = resp::script(&call.data) {
+    for call in calls.iter_mut().filter(|call| call.protocol == Some(&redis::PROTOCOL)) {
+        if let Some(script) = redis::script(&call.data) {
             call.title = title(&String::from_utf8_lossy(&script));
             let hash = hex::encode(Sha1::digest(&script));
             by_label.insert(format!("EVALSHA {hash:.7}"), call.title.clone());

@@ -22,8 +22,9 @@ fn calls(parts: &[&[u8]]) -> Vec<String> {
         }
     });
     let packets: Vec<_> = packets.collect();
-    let arrivals: Vec<_> =
-        packets.iter().map(|packet| ArrivedPacket { packet: packet.clone(), end: None }).collect();
+    let arrivals: Vec<_> = (1..)
+        .zip(packets.iter().map(|packet| ArrivedPacket { packet: packet.clone(), end: None }))
+        .collect();
     let describe = |call: Call| {
         assert_eq!(call.response.is_some(), call.received.is_some());
         let title = call.title.map_or(String::new(), |title| format!(" ({title})"));
@@ -33,7 +34,7 @@ fn calls(parts: &[&[u8]]) -> Vec<String> {
             call.response.map_or("-".into(), |response| response.kind)
         )
     };
-    of(&packets, &arrivals, &Names::default()).into_iter().map(describe).collect()
+    of(&packets, &arrivals, &Labels::default(), |_| true).into_iter().map(describe).collect()
 }
 
 #[test]
@@ -113,6 +114,55 @@ fn a_statement_has_its_command_tag_or_error_code() {
     let expected =
         ["UPDATE jobs: UPDATE 0", "SELECT jobs: error 40001", "COMMIT: ROLLBACK", "DELETE jobs: -"];
     assert_eq!(found[2..], expected);
+}
+
+#[test]
+fn a_pipeline_or_cursor_has_results_before_it_is_synchronised() {
+    let execute = |sql: &str| {
+        [
+            b">".to_vec(),
+            message(b'P', &format!("\0{sql}\0")),
+            message(b'B', "\0\0"),
+            message(b'E', "\0"),
+        ]
+        .concat()
+    };
+    let sent = |tag| [&b">"[..], &message(tag, "\0")].concat();
+    let row = message(b'D', "row");
+    let parts = [
+        [b">", STARTUP].concat(),
+        ready(b'R', "\0\0\0\0"),
+        execute("UPDATE jobs SET a = 1"),
+        message(b'C', "UPDATE 3\0"),
+        execute("SELECT a FROM jobs"),
+        [row.repeat(2), message(b's', "")].concat(),
+        sent(b'E'),
+        [row, message(b'C', "SELECT 1\0")].concat(),
+        execute("DELETE FROM jobs"),
+        execute("DELETE FROM locks"),
+        sent(b'S'),
+        ready(b'E', "SERROR\0C40001\0\0"),
+    ];
+    let expected = [
+        "UPDATE jobs: UPDATE 3",
+        "SELECT jobs: 2 rows, 1 row",
+        "DELETE jobs: error 40001",
+        "DELETE locks: skipped",
+    ];
+    assert_eq!(calls(&parts.each_ref().map(Vec::as_slice))[1..], expected);
+}
+
+#[test]
+fn a_subscription_has_one_confirmation_for_each_channel() {
+    let confirmation = b"*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n";
+    let found = calls(&[
+        b">SUBSCRIBE a b\r\n",
+        b">SUBSCRIBE c\r\n",
+        b">PING\r\n",
+        &confirmation.repeat(3),
+        b"+PONG\r\n",
+    ]);
+    assert_eq!(found[2], "PING: PONG");
 }
 
 #[test]

@@ -5,8 +5,8 @@ use resp_rs::resp3::parse_frame;
 
 use crate::buffer::take_line;
 use crate::codec::Detection;
-use crate::request::{Boundary, Request};
-use crate::words::{ID, is_name, without_ids};
+use crate::request::{Address, Boundary, Request};
+use crate::words::{around_ids, key_prefix, without_ids};
 
 const SETUP: [&str; 10] =
     ["AUTH", "CLIENT", "COMMAND", "CONFIG", "HELLO", "INFO", "PING", "QUIT", "SCRIPT", "SELECT"];
@@ -98,13 +98,16 @@ pub(super) fn request(words: &[Bytes]) -> Option<Request> {
         }
     };
     let blocks = BLOCKING.iter().any(|start| name.starts_with(start));
-    Some(Request { writes, boundary, blocks, ..request })
-}
-
-/// The first segment of a key. Later ones are often values.
-fn key_prefix(key: &str) -> String {
-    let (prefix, rest) = key.split_once(':').map_or((key, ""), |(prefix, _)| (prefix, ":*"));
-    format!("{}{rest}", if is_name(prefix) { prefix } else { ID })
+    let request = Request { writes, boundary, blocks, ..request };
+    if request.target.is_empty() {
+        return Some(request);
+    }
+    Some(request.refined(|request| {
+        request.shape = around_ids(first, ":");
+        request.target = key_prefix(&request.shape);
+        request.longer_texts.fill(format!("{name} {}", request.target));
+        request.aside.address = Some(Address::new(&name, &request.shape, false));
+    }))
 }
 
 /// The Lua script that a command carries, if any.

@@ -6,13 +6,11 @@ use super::values::{self, Values};
 use crate::rule::fields_of;
 use crate::search::census::Census;
 use crate::search::core_faults::site::Occurrence;
+use crate::wire::{AFTER_RESPONSE_US, Handling};
 
 /// Steps of one host that are at most this far apart follow from each other. It exceeds the round trip
 /// of every scenario.
 pub(super) const BURST_US: u64 = 50_000;
-
-/// A handler that responds first prints its event within this time.
-const AFTER_RESPONSE_US: u64 = 1_000;
 
 /// A site is periodic if it occurs this often, over this long a time, and into the run's last third.
 const PERIODIC_COUNT_MIN: usize = 3;
@@ -86,9 +84,12 @@ pub(super) fn steps<'a>(all: &'a [Occurrence<'a>], census: &'a Census) -> Vec<St
         let handled = requests.iter().copied().filter(|request| steps[*request].spans(step));
         let parent = handled.max_by_key(|request| {
             let request = &steps[*request];
-            let is_pending = request.end_us >= step.at_us;
-            let is_own = request.responder.is_some() && request.responder == step.thread;
-            (is_own, is_pending, request.shares_value(step), request.one.writes())
+            Handling {
+                shares_thread: request.responder.is_some() && request.responder == step.thread,
+                shares_value: request.shares_value(step),
+                is_pending: request.end_us >= step.at_us,
+                writes: request.one.writes(),
+            }
         });
         if let Some(peer) = step.peer {
             open.entry(peer).or_default().push(index);
