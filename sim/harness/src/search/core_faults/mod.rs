@@ -215,7 +215,8 @@ fn order(cells: &mut [Choices], places: &Places) {
     }
     cells.sort_by_key(|(_, options)| {
         let cell = &options[0].1;
-        (group(cell), cell.rank, !cell.leads, cell.kind)
+        // A short pause has a low rank only where the run has shown the window of a race.
+        (group(cell), cell.rank, !cell.leads && cell.kind != CoreFault::ShortPause, cell.kind)
     });
 }
 

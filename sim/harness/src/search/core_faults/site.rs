@@ -217,7 +217,8 @@ pub(in crate::search) fn distinct<'a>(
     best
 }
 
-/// The occurrences at which a role is in the middle of its work: its events, or else its best request.
+/// The occurrences at which a role is in the middle of its work: its events, and its best request
+/// if that is in an earlier depth.
 pub(super) fn landmarks(distinct: &[Occurrence<'_>]) -> BTreeSet<usize> {
     let mut by_role = BTreeMap::<_, Vec<_>>::new();
     for occurrence in distinct {
@@ -231,7 +232,8 @@ pub(super) fn landmarks(distinct: &[Occurrence<'_>]) -> BTreeSet<usize> {
         };
         let events: Vec<_> = steps.iter().filter(|step| step.site.is_event()).collect();
         scenes.extend(events.iter().map(|event| event.site.scene));
-        scenes.extend(events.is_empty().then_some(best.site.scene));
+        let are_remote = events.iter().all(|event| event.relation.depth > best.relation.depth);
+        scenes.extend(are_remote.then_some(best.site.scene));
     }
     scenes
 }

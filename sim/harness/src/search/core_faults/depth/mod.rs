@@ -8,7 +8,7 @@ mod flow;
 mod job;
 mod values;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::relation::{EarlyWrite, Part, Relation};
 use super::site::Occurrence;
@@ -47,6 +47,7 @@ pub(super) fn assign(all: &mut [Occurrence<'_>], census: &Census, rules: &dyn Fn
         is_superseded: false,
     };
     marks.effects(rules);
+    marks.progress_events();
     let Marks { relations, mut early_writes, mut checks, interim_packets, .. } = marks;
     for (index, (one, relation)) in all.iter_mut().zip(relations).enumerate() {
         (one.relation, one.early_write) = (relation, early_writes.remove(&index));
@@ -120,6 +121,26 @@ impl Marks<'_> {
         for event in if events.is_empty() { printed } else { events } {
             self.is_superseded = superseded.contains(&event);
             self.event(event, usize::from(has_server_event && self.is_client(event)));
+        }
+    }
+
+    /// Marks a role's first event during its work, if no rule watches any. It often announces a job,
+    /// and is then the moment at which to pause the role's stores.
+    fn progress_events(&mut self) {
+        let marked = self.steps.iter().zip(&self.relations);
+        let watched = marked.filter(|(_, relation)| relation.part == Part::Event);
+        let mut roles: BTreeSet<_> = watched.map(|(step, _)| &step.one.key.role).collect();
+        let mut working = BTreeSet::new();
+        for (index, step) in self.steps.iter().enumerate() {
+            let Relation { depth, hops, .. } = self.relations[index];
+            if depth == Depth::Effects && hops == 0 && !self.is_client(index) {
+                working.insert(step.host);
+            } else if step.one.site.is_event()
+                && working.contains(step.host)
+                && roles.insert(&step.one.key.role)
+            {
+                self.mark(index, Part::Other, 0, 1);
+            }
         }
     }
 
