@@ -43,6 +43,8 @@ mod same_result;
 mod shards;
 mod start_times;
 mod system_files;
+mod tls;
+mod unknown_names;
 mod usage;
 mod verdicts;
 

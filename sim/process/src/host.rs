@@ -9,13 +9,14 @@ use std::io;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Command, ExitStatus};
 use std::rc::Rc;
+use std::sync::Arc;
 
 use holdover_engine::world::guest::{
     FrozenPart, Guest, IntoGuest, Kernel, OutputLine, SeveralTasks, SourceLine, Upgradable,
     Visitable,
 };
 use holdover_engine::world::isolation::Main;
-use holdover_engine::world::{World, nanoseconds};
+use holdover_engine::world::{TlsTerminator, World, nanoseconds};
 
 use crate::affinity::Pin;
 use crate::cache::{BootCache, Station};
@@ -104,6 +105,10 @@ impl Guest for ProgramHost {
 
     fn visitable(&mut self) -> Option<&mut dyn Visitable> {
         if self.is_program() { Some(self) } else { None }
+    }
+
+    fn tls(&self) -> Option<Arc<dyn TlsTerminator>> {
+        self.program.tls.clone()
     }
 
     fn set_name(&mut self, name: &str) {

@@ -4,7 +4,7 @@ use std::ffi::{CString, OsStr, OsString};
 use std::path::{Component, Path, PathBuf};
 use std::{env, fs};
 
-use holdover_engine::world::guest::Kernel;
+use holdover_engine::world::guest::{Kernel, TLS_AUTHORITY_PATH};
 use holdover_engine::world::isolation::Main;
 
 use crate::container::Image;
@@ -12,6 +12,9 @@ use crate::fingerprint;
 use crate::isolated::Entry;
 use crate::program::{Program, Readiness};
 use crate::sandbox::{Boot, Command, Layout, Owners, Payload, Reads, Stream, VOLATILE, identity};
+
+/// Runtimes with compiled-in roots read further ones from these files.
+const EXTRA_ROOT_VARIABLES: [&str; 2] = ["DENO_CERT", "NODE_EXTRA_CA_CERTS"];
 
 /// A command that will visit the host.
 pub(crate) struct Visitor {
@@ -42,6 +45,15 @@ pub(crate) fn plan(
     files.extend(
         image.is_none().then(|| identity::accounts(&home.to_string_lossy())).into_iter().flatten(),
     );
+    if let Some(terminator) = kernel.tls() {
+        files.push((TLS_AUTHORITY_PATH, terminator.authority_pem().into()));
+        // An image's bundle may hold private authorities. The machine's would make runs depend on it.
+        for name in
+            EXTRA_ROOT_VARIABLES.into_iter().chain(image.is_none().then_some("SSL_CERT_FILE"))
+        {
+            environment.entry(name.into()).or_insert_with(|| TLS_AUTHORITY_PATH.into());
+        }
+    }
     let layout = Layout {
         owners: Owners::of(mounts.iter().map(|(source, _)| &**source).chain(project)),
         container: program.container.clone(),

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{env, fmt, fs};
 
+use holdover_engine::world::TlsTerminator;
 use holdover_logs::Mapping;
 
 use crate::container::{Container, Overrides};
@@ -68,6 +69,7 @@ pub struct Program {
     pub(crate) stdio_port: Option<u16>,
     /// The host that stands in for each port of `localhost`.
     pub(crate) forwards: BTreeMap<u16, String>,
+    pub(crate) tls: Option<Arc<dyn TlsTerminator>>,
     pub(crate) after: Vec<String>,
     pub(crate) stop_signal: i32,
     pub(crate) limits: Limits,
@@ -156,6 +158,7 @@ impl Program {
             readiness: Readiness::Started,
             stdio_port: None,
             forwards: BTreeMap::new(),
+            tls: None,
             after: Vec::new(),
             stop_signal: libc::SIGTERM,
             limits: Limits::default(),
@@ -274,6 +277,12 @@ impl Program {
     pub fn forward(mut self, port: u16, host: &str) -> Self {
         self.forwards.insert(port, host.into());
         self
+    }
+
+    /// Lets the program's clients use TLS, as `World::tls` does, but also in a preparation.
+    /// `terminator` is `holdover_tls::Tls`.
+    pub fn tls(self, terminator: impl TlsTerminator + 'static) -> Self {
+        Self { tls: Some(Arc::new(terminator)), ..self }
     }
 
     /// Delays the first start until `host` is ready. Restarts do not wait.

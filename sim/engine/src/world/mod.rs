@@ -144,7 +144,9 @@ mod tap;
 mod teardown;
 mod threads;
 mod timers;
+mod tls;
 mod trace;
+mod unknown_name;
 mod watch;
 
 use std::cell::RefCell;
@@ -158,6 +160,9 @@ use process::{Boot, Process};
 
 pub use crate::kernel::file::Filesystem;
 pub use crate::kernel::socket::Capacity;
+pub use crate::kernel::socket::tls::TlsTerminator;
+#[doc(hidden)]
+pub use crate::kernel::socket::tls::{TlsEnd, TlsSession};
 pub use active::Delivery;
 pub use by_hand::{ByHand, by_hand, connections, lookup};
 #[doc(hidden)]
@@ -202,6 +207,8 @@ pub use status::{HalfOpen, HostStatus, OpenConnection};
 #[doc(hidden)]
 pub use tap::{ArrivedPacket, SentPacket, StreamEnd, Tapped};
 pub use trace::{Moment, What};
+#[doc(hidden)]
+pub use unknown_name::UnknownName;
 
 /// A simulated world. See the [module documentation](self).
 ///

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::engine::Core;
 use super::host::Host;
 use super::network::Alias;
+use super::unknown_name::UnknownName;
 use super::{World, nanoseconds};
 use crate::fault::Fault;
 use crate::kernel::packet::{Packet, Payload};
@@ -22,6 +23,9 @@ const FAILURE_DELAY: Duration = Duration::from_millis(10);
 /// Response codes (RFC 1035, 4.1.1).
 const SERVER_FAILURE: u16 = 2;
 const NO_SUCH_NAME: u16 = 3;
+
+/// A program may generate names without end.
+const UNKNOWN_NAMES_MAX: usize = 64;
 
 /// The result of a name lookup.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -56,12 +60,21 @@ impl World {
         }
         let random = core.seed.stream(&format!("alias {name}"));
         core.network.aliases.insert(name.to_owned(), Alias { hosts: targets, random });
+        core.publish_tls_servers();
     }
 
     /// Whether a host has looked up a name that does not exist.
     #[doc(hidden)]
     pub fn has_missed_name(&self) -> bool {
-        self.core.borrow().network.has_missed_name
+        !self.core.borrow().network.unknown_names.is_empty()
+    }
+
+    /// The names of servers that hosts have looked up in vain, in order.
+    #[doc(hidden)]
+    pub fn unknown_names(&self) -> Vec<UnknownName> {
+        let core = self.core.borrow();
+        let all = core.network.unknown_names.iter();
+        all.filter_map(|(host, name)| core.unknown_name(*host, name)).collect()
     }
 }
 
@@ -85,8 +98,31 @@ impl Core {
             return Resolution { delay: delay.saturating_add(FAILURE_DELAY), addresses: None };
         }
         let addresses = self.addresses_of(name);
-        self.network.has_missed_name |= addresses.is_empty();
+        if addresses.is_empty() {
+            self.note_unknown_name(host, name);
+        }
         Resolution { delay, addresses: Some(addresses) }
+    }
+
+    fn note_unknown_name(&mut self, host: usize, name: &str) {
+        let (all, entry) = (&mut self.network.unknown_names, (host, name.to_owned()));
+        if all.len() < UNKNOWN_NAMES_MAX && !all.contains(&entry) {
+            all.push(entry);
+            if let Some(unknown) = self.unknown_name(host, name) {
+                self.show(host, &unknown);
+            }
+        }
+    }
+
+    /// Returns `None` for a reverse lookup, a service record or a malformed name, which no host can answer.
+    fn unknown_name(&self, host: usize, name: &str) -> Option<UnknownName> {
+        let is_server = name.starts_with(|first: char| first.is_ascii_alphanumeric())
+            && name.chars().all(|part| part.is_ascii_alphanumeric() || "-_.".contains(part))
+            && name.rsplit('.').next() != Some("arpa");
+        is_server.then(|| UnknownName {
+            host: self.hosts[host].name.to_string(),
+            name: self.settings.secrets.mask(name).into_owned(),
+        })
     }
 
     /// The addresses of a host or an alias.

@@ -10,6 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::Arc;
 
 use rand_chacha::ChaCha8Rng;
 
@@ -17,6 +18,7 @@ use super::link::{DatagramFate, Link, LinkProfile};
 use super::order::{Order, Sent, Strategy};
 use super::proxy::Proxies;
 use crate::kernel::packet::{Packet, Payload};
+use crate::kernel::socket::tls::TlsTerminator;
 use crate::random::{Seed, between};
 
 /// The hosts with packets that have yet to be collected from their sockets.
@@ -45,8 +47,12 @@ pub(super) struct Network {
     /// The time until which a late segment blocks its connection, by source and target.
     held_up: BTreeMap<(SocketAddr, SocketAddr), u64>,
     pub(super) aliases: BTreeMap<String, Alias>,
-    /// Whether a host has looked up a name that does not exist.
-    pub(super) has_missed_name: bool,
+    /// Each host with a name that it has looked up in vain, in order.
+    pub(super) unknown_names: Vec<(usize, String)>,
+    /// The hosts that accept TLS.
+    pub(super) terminators: BTreeMap<usize, Arc<dyn TlsTerminator>>,
+    /// Whether a client has sent data to such a host, as opposed to only shaking hands.
+    pub(super) tls_use: BTreeMap<(usize, usize), bool>,
     pub(super) proxies: Proxies,
 }
 
@@ -117,7 +123,9 @@ impl Network {
             late: Vec::new(),
             held_up: BTreeMap::new(),
             aliases: BTreeMap::new(),
-            has_missed_name: false,
+            unknown_names: Vec::new(),
+            terminators: BTreeMap::new(),
+            tls_use: BTreeMap::new(),
             proxies: Proxies::default(),
         }
     }

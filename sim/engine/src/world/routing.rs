@@ -64,6 +64,9 @@ impl Core {
             self.mark_unsent(host);
         }
         self.schedule_socket_timers(host);
+        if !self.hosts[host].sockets.tls_outcomes.is_empty() {
+            self.collect_tls_outcomes(host);
+        }
         while let Some(index) = self.hosts[host].sockets.next_changed() {
             self.readiness_changed(host, index);
         }

@@ -189,6 +189,7 @@ impl World {
         self.pulse.add_host(host.name.clone());
         core.hosts.push(host);
         core.scheduler.add_host();
+        core.publish_tls_servers();
         self.machines.push(Machine { boot, process: None, guest: None });
         if core.scheduler.has_started {
             core.mark_ready(index);

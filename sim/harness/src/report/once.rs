@@ -13,6 +13,7 @@ use crate::search::Origin;
 use crate::sweep::{Once, system_caveats};
 use crate::system::AnySystem;
 use crate::wire::Labels;
+use crate::world::UnknownName;
 
 /// Names the run and its faults, and says which of them last until everything heals.
 pub fn header(system: &AnySystem, plan: &Plan, remarks: &[String]) -> String {
@@ -44,7 +45,7 @@ fn open_end(fault: &Fault, heal_at: Microseconds) -> Option<String> {
 
 /// Reports the failure, if any, and then the verdict. `again` says how to replay the run.
 pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> String {
-    let Once { shown, missed, results } = once;
+    let Once { shown, missed, results, unknown_names } = once;
     let (name, run, plan) = (system.name(), &shown.run, &shown.saved.plan);
     let mut lines = Vec::new();
     let mut text = match (&run.finding, &shown.divergence) {
@@ -55,6 +56,10 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         (None, None) => page.lines(again),
     };
     text += &page.lines(&notes(&system_caveats(system)));
+    // The finding of a fault-free run already has this advice.
+    if run.finding.is_none() || !run.faults_fired.is_empty() {
+        text += &page.lines(UnknownName::advice(unknown_names, system.is_from_file()).trim_start());
+    }
     lines.extend(missed.iter().map(|fault| format!("NOT INJECTED: {fault}")));
     // A failure ends the run, so the other rules have no verdict.
     if run.finding.is_none() {

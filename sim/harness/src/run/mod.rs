@@ -15,7 +15,7 @@
 //! ```
 
 mod activity;
-mod certificate;
+mod connection_advice;
 mod crash_loop;
 mod finding;
 mod horizon;
@@ -46,7 +46,7 @@ use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
 use crate::wire;
 use crate::world::{self, FiredFault, HostFacts, Moment, Record, RunEnd, World, WorldConfig};
-use certificate::CertificateWatch;
+use connection_advice::ConnectionAdvice;
 pub(crate) use finding::EVERYTHING_SETTLES;
 pub(crate) use horizon::Reach;
 use horizon::Routine;
@@ -208,12 +208,12 @@ fn execute(
     epilogue: impl FnOnce(&mut World, &Run),
 ) -> Result<(Run, Activity), PlanError> {
     let mut course = Course::new(system, plan, prepare)?;
-    let certificates = CertificateWatch::new(&mut course.world);
+    let advice = ConnectionAdvice::new(&mut course.world);
     let ignores_client_results = course.world.ignores_client_results();
     let needs_verdict = matches!(purpose, Purpose::Compare);
     let finding = own_panic::catch(|| course.take(system, plan, purpose)).err();
-    let mut run =
-        course.result(finding.map(|finding| certificates.advise(finding, system.is_from_file())));
+    let finding = finding.map(|one| advice.advise(one, &course.world, system.is_from_file()));
+    let mut run = course.result(finding);
     let so_far = || Activity::of(&course.world, &course.runner.rules.borrow());
     let mut activity = course.activity.take().unwrap_or_else(so_far);
     activity.relies_on_rules = ignores_client_results;

@@ -65,9 +65,14 @@ impl BlindSpot {
         match self {
             Self::Undecoded(UndecodedLink { from, to, encrypted, missed_faults }) => {
                 let (kind, remedy) = if *encrypted {
-                    ("is encrypted with TLS", " Turn TLS off on this link to test it fully.")
+                    let key =
+                        if is_from_file { "set `tls = true` on it" } else { "use `Program::tls`" };
+                    (
+                        "is encrypted with TLS",
+                        format!(" To test it fully, let {to} listen in plaintext and {key}."),
+                    )
                 } else {
-                    ("has a protocol that holdover does not decode", "")
+                    ("has a protocol that holdover does not decode", String::new())
                 };
                 let missed = match missed_faults.join(", ") {
                     none if none.is_empty() => none,

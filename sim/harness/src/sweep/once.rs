@@ -1,5 +1,7 @@
 //! A single run with the faults that a user asks for, as `holdover run` makes it.
 
+use std::sync::mpsc;
+
 use super::completion::Completer;
 use super::counts::Counts;
 use super::divergence::origin::Recorder;
@@ -14,7 +16,7 @@ use crate::run::watchdog::{self, HANG_AFTER};
 use crate::search::quiet;
 use crate::system::AnySystem;
 use crate::wire::WrittenFault;
-use crate::world::World;
+use crate::world::{Sight, SightKind, UnknownName, Watches, World};
 
 /// A finished run, and the evidence for its verdict.
 #[non_exhaustive]
@@ -25,6 +27,7 @@ pub struct Once {
     pub(crate) missed: Vec<String>,
     /// The run as a sweep of one, which decides whether a rule was checked.
     pub(crate) results: Results,
+    pub(crate) unknown_names: Vec<UnknownName>,
 }
 
 impl Once {
@@ -65,10 +68,18 @@ impl Once {
     ) -> Result<Self, PlanError> {
         let (injections, recorder) = (Injections::default(), Recorder::default());
         let observers = (injections.clone(), recorder.clone());
+        let (name_sender, names) = mpsc::channel();
         let (run, mut activity) =
             watchdog::run_with_activity(system, plan, HANG_AFTER, move |world| {
                 observers.0.attach(world);
                 observers.1.attach(world);
+                world.watch_only(Watches::of(&[SightKind::Shown]), move |sight| {
+                    if let Sight::Shown { what, .. } = *sight
+                        && let Some(name) = what.downcast_ref::<UnknownName>()
+                    {
+                        let _ = name_sender.send(name.clone());
+                    }
+                });
                 watch(world);
             })?;
         let missed = injections.missed(plan, &run).into_values().collect();
@@ -103,7 +114,7 @@ impl Once {
             (run, None)
         };
         let shown = Shown { saved: save_run(system, &plan, &run), run, divergence };
-        Ok(Self { shown, missed, results })
+        Ok(Self { shown, missed, results, unknown_names: names.try_iter().collect() })
     }
 
     /// Whether the run passed, every fault took effect and every required rule was checked.

@@ -82,7 +82,8 @@ pub(super) fn describe(program: &Program) -> Result<String, String> {
         .map_err(|reason| format!("cannot start `{}`: {reason}", arguments[0].display()))?;
     let paths = (executable, program.resolve_directory()?, mounts, volumes);
     let order = (readiness, after, program.stop_signal, &program.container, &program.forwards);
-    Ok(format!("{:?}", (arguments, environment, paths, limits, order)))
+    let tls = if program.tls.is_some() { " with TLS" } else { "" };
+    Ok(format!("{:?}{tls}", (arguments, environment, paths, limits, order)))
 }
 
 /// Servers such as `MariaDB` list their temporary directory, and the machine's changes all the time.

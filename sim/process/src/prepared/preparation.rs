@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use holdover_engine::fault::{FOR_EVER_US, Fault, PlannedFault, Trigger};
-use holdover_engine::world::{RestartPolicy, World, nanoseconds};
+use holdover_engine::world::{RestartPolicy, UnknownName, World, nanoseconds};
 
 use super::job::{self, Failed};
 use crate::export::Export;
@@ -70,6 +70,25 @@ impl Preparation {
     }
 
     pub(super) fn run(
+        &self,
+        world: &mut World,
+        members: Vec<Member>,
+        duration: Duration,
+    ) -> Result<(), Failed> {
+        self.run_members(world, members, duration).map_err(|mut failed| {
+            let is_from_file = self.members.iter().any(|member| member.program.is_from_file);
+            let names = world.unknown_names();
+            failed.reason += &UnknownName::advice(&names, is_from_file);
+            if is_from_file && !names.is_empty() {
+                failed.reason +=
+                    "\nA preparation runs only the programs that its clients' `after` leads to.";
+            }
+            failed.reason.extend(world.tls_advice().iter().flat_map(|advice| ["\n", advice]));
+            failed
+        })
+    }
+
+    fn run_members(
         &self,
         world: &mut World,
         members: Vec<Member>,

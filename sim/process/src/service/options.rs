@@ -15,6 +15,7 @@ pub(super) struct Options {
     pub(super) executable: Option<PathBuf>,
     pub(super) init: Vec<Init>,
     pub(super) settings: Vec<(String, String)>,
+    pub(super) mounts: Vec<(PathBuf, PathBuf)>,
 }
 
 #[derive(Clone, Debug)]
@@ -44,6 +45,11 @@ impl Options {
         };
         let found = found.map_err(ServiceError::not_installed)?;
         path::absolute(&found).map_err(ServiceError::unreadable(&found))
+    }
+
+    /// A [`shell`] script that runs the server, whose settings may name mounted files.
+    pub(super) fn server_shell(&self, script: &str) -> Program {
+        Program { mounts: self.mounts.clone(), ..shell(script) }
     }
 
     /// The `defaults` that were not overridden, followed by the user's settings.

@@ -87,6 +87,12 @@ impl Postgres {
         self
     }
 
+    /// Like [`Program::mount`], but also while the data is prepared, for files that settings or scripts name.
+    pub fn mount(mut self, source: impl Into<PathBuf>, target: impl Into<PathBuf>) -> Self {
+        self.0.mounts.push((source.into(), target.into()));
+        self
+    }
+
     /// Uses this `postgres` executable instead of searching for one.
     pub fn executable(mut self, path: impl Into<PathBuf>) -> Self {
         self.0.executable = Some(path.into());
@@ -131,10 +137,14 @@ impl Postgres {
         };
         let create = shell(CREATE).arg(beside(server, "initdb")?);
         let empty = Box::new(recipe(None, create, Vec::new()));
-        let initialize =
-            shell(INITIALIZE).arg(beside(server, "psql")?).arg(server).args(settings());
+        let initialize = self
+            .0
+            .server_shell(INITIALIZE)
+            .arg(beside(server, "psql")?)
+            .arg(server)
+            .args(settings());
         let program = recipe(Some(empty), initialize, scripts)
-            .mount(DATA, shell(START))?
+            .mount(DATA, self.0.server_shell(START))?
             .arg(server)
             .args(settings())
             .env("PGDATA", DATA)

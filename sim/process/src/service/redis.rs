@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::error::ServiceError;
-use super::options::{Init, Options, beside, shell};
+use super::options::{Init, Options, beside};
 use super::recipe::Recipe;
 use crate::program::Program;
 
@@ -79,6 +79,12 @@ impl Redis {
         self
     }
 
+    /// Like [`Program::mount`], but also while the data is prepared, for files that settings or scripts name.
+    pub fn mount(mut self, source: impl Into<PathBuf>, target: impl Into<PathBuf>) -> Self {
+        self.0.mounts.push((source.into(), target.into()));
+        self
+    }
+
     /// Uses this `redis-server` executable instead of searching for one.
     pub fn executable(mut self, path: impl Into<PathBuf>) -> Self {
         self.0.executable = Some(path.into());
@@ -107,12 +113,16 @@ impl Redis {
                 .settings_over(SETTINGS)
                 .flat_map(|(name, value)| [format!("--{name}"), value.into()])
         };
-        let program =
-            shell(INITIALIZE).arg(beside(server, "redis-cli")?).arg(server).args(settings());
+        let program = self
+            .0
+            .server_shell(INITIALIZE)
+            .arg(beside(server, "redis-cli")?)
+            .arg(server)
+            .args(settings());
         let recipe =
             Recipe { service: "redis", server: server.clone(), base: None, program, scripts };
         let program = recipe
-            .mount(DATA, shell(START))?
+            .mount(DATA, self.0.server_shell(START))?
             .arg(beside(server, "redis-check-aof")?)
             .arg(server)
             .args(settings())

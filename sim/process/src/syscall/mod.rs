@@ -30,6 +30,7 @@ mod stat;
 mod system;
 mod time;
 mod transfer;
+mod trust_store;
 pub(crate) mod unmodelled;
 mod user;
 

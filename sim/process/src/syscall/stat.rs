@@ -8,7 +8,7 @@ use nix::sys::stat::{FileStat, fstat};
 use super::call::{Call, Outcome, SUCCESS, has};
 use super::path::resolve;
 use super::user::{UNCHANGED, credentials};
-use super::{assertion_stream, sources};
+use super::{assertion_stream, sources, trust_store};
 use crate::machine::Machine;
 use crate::machine::clock::SCRATCH;
 use crate::sandbox::Owners;
@@ -105,6 +105,9 @@ fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Re
         let file = call.borrow(directory)?;
         let mut status = fstat(&file)?;
         sources::note_descriptor(call, &file, &status);
+        // Only the size changes, because `cp` checks that it has opened the inode that it looked up.
+        status.st_size =
+            trust_store::extend(call, directory, &file, &status)?.unwrap_or(status.st_size);
         assertion_stream::disguise(call, directory, &file, &mut status);
         call.machine.owners.translate_real(&mut status);
         status

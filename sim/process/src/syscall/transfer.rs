@@ -10,7 +10,9 @@ use nix::sys::uio::pread;
 use nix::unistd::{Whence, lseek};
 
 use super::call::{Call, Descriptor, Effect, Kind, Outcome, Step, has};
-use super::{address, assertion_stream, banner, channel, file, socket, sources, system, time};
+use super::{
+    address, assertion_stream, banner, channel, file, socket, sources, system, time, trust_store,
+};
 use crate::failure::Failure;
 use crate::machine::engine::ask;
 use crate::machine::stand_in::{PEER_CLOSED, readiness};
@@ -113,6 +115,11 @@ fn read(call: &mut Call<'_>) -> Outcome {
         _ => call.effect = Effect::Local,
     }
     sources::note_descriptor(call, &descriptor.file, &descriptor.status);
+    if trust_store::extend(call, call.arguments[0], &descriptor.file, &descriptor.status)?.is_some()
+    {
+        let arguments = call.arguments;
+        return call.execute(call.number, &arguments).map(Step::Return);
+    }
     let machine = &mut *call.machine;
     match descriptor.kind {
         Kind::Random => system::fill_random(call, &request.buffers),

@@ -240,6 +240,7 @@ fn reject_program_keys(host: &Host) -> Result<(), Invalid> {
         ("setup", host.setup.is_some()),
         ("prepare", host.prepare),
         ("may-fail", host.may_fail),
+        ("tls", host.tls),
         ("aliases", !host.aliases.is_empty()),
         ("stop-signal", host.stop_signal.is_some()),
         ("stop-grace", host.stop_grace.is_some()),

@@ -44,6 +44,7 @@ impl Group {
         let server_keys = [
             ("service", host.service.is_some()),
             ("ready", host.ready.is_some()),
+            ("tls", host.tls),
             ("upgrade", host.upgrade.is_some()),
             ("stop-signal", host.stop_signal.is_some()),
             ("stop-grace", host.stop_grace.is_some()),
@@ -169,15 +170,20 @@ impl Context<'_> {
             ));
         }
         let settings = host.settings.iter().map(|(name, value)| (name, value.to_string()));
+        let mounts = paths::mounts(host, self.directory, &mut Vec::new())?.into_iter();
         let prepared = match service {
             Service::Postgres => {
                 let server = init.iter().fold(Postgres::new(), Postgres::init_file);
+                let server =
+                    mounts.fold(server, |server, (source, target)| server.mount(source, target));
                 settings
                     .fold(server, |server, (name, value)| server.setting(name, &value))
                     .prepare()
             }
             Service::Redis => {
                 let server = init.iter().fold(Redis::new(), Redis::init_file);
+                let server =
+                    mounts.fold(server, |server, (source, target)| server.mount(source, target));
                 settings
                     .fold(server, |server, (name, value)| server.setting(name, &value))
                     .prepare()
@@ -222,6 +228,13 @@ impl Context<'_> {
             }
             let (executable, arguments) = split("setup", setup)?;
             program = program.setup(executable, arguments);
+        }
+        if host.tls {
+            if host.ready.as_ref().and_then(|ready| ready.port) == NonZeroU16::new(443) {
+                let message = "with `tls`, connections to port 443 arrive on port 80; make the program listen there, in plaintext";
+                return Err(Invalid::at("ready", message));
+            }
+            program = program.tls(holdover_tls::Tls);
         }
         if let Some(signal) = host.stop_signal {
             program = program.stop_signal(signal_number(signal));

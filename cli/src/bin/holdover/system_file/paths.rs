@@ -1,6 +1,6 @@
 //! The keys that lay out a host's files: `cwd`, `volumes` and `mounts`.
 
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
 
 use holdover::process::Program;
 use holdover_cli::near;
@@ -26,15 +26,11 @@ pub(super) fn apply(
         }
         program = program.volume(volume);
     }
-    for (target, source) in &host.mounts {
-        let locate = |problem| Invalid::at(target, problem).within("mounts");
-        add_target(&mut targets, Path::new(target)).map_err(locate)?;
-        let source = directory.join(source);
-        if !source.is_dir() && !source.is_file() {
-            let (source, near) = (source.display(), near::file(&source));
-            return Err(locate(format!("`mounts`: {source} is not a file or directory{near}")));
-        }
-        program = program.mount(source, target);
+    let mounts = mounts(host, directory, &mut targets)?;
+    // A service has received them for the preparation of its data.
+    if host.service.is_none() {
+        program =
+            mounts.into_iter().fold(program, |all, (source, target)| all.mount(source, target));
     }
     if let Some(cwd) = host.cwd.as_ref().filter(|_| host.image.is_some()) {
         program = program.current_dir(cwd);
@@ -48,6 +44,26 @@ pub(super) fn apply(
         program = program.current_dir(cwd);
     }
     Ok(program)
+}
+
+/// The source and target of each mount. None may overlap `targets`, to which they are added.
+pub(super) fn mounts<'a>(
+    host: &'a Host,
+    directory: &Path,
+    targets: &mut Vec<&'a Path>,
+) -> Result<Vec<(PathBuf, &'a Path)>, Invalid> {
+    let mut mounts = Vec::new();
+    for (target, source) in &host.mounts {
+        let locate = |problem| Invalid::at(target, problem).within("mounts");
+        add_target(targets, Path::new(target)).map_err(locate)?;
+        let source = directory.join(source);
+        if !source.is_dir() && !source.is_file() {
+            let (source, near) = (source.display(), near::file(&source));
+            return Err(locate(format!("`mounts`: {source} is not a file or directory{near}")));
+        }
+        mounts.push((source, Path::new(target)));
+    }
+    Ok(mounts)
 }
 
 fn add_target<'a>(targets: &mut Vec<&'a Path>, target: &'a Path) -> Result<(), String> {

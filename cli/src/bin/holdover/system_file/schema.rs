@@ -54,6 +54,7 @@ pub(super) struct SystemFile {
 /// A program or service on a simulated machine of its own.
 #[derive(Deserialize, JsonSchema, Default)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case", expecting = "a table")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a key")]
 pub(super) struct Host {
     /// A container image as the root file system: an OCI layout, a `docker save` archive, or an image that docker or podman has.
     pub(super) image: Option<String>,
@@ -104,6 +105,9 @@ pub(super) struct Host {
     /// Further DNS names, which resolve to all replicas.
     #[serde(default)]
     pub(super) aliases: Names,
+    /// Lets clients use TLS, with a certificate that they trust. The program receives plaintext on the same port, or on 80 for 443.
+    #[serde(default)]
+    pub(super) tls: bool,
     /// The signal that asks the program to stop. The default is "SIGTERM".
     pub(super) stop_signal: Option<StopSignal>,
     /// The time between the stop signal and a kill.

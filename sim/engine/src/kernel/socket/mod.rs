@@ -10,7 +10,7 @@
 //!
 //! * [`timeout`]: giving up on a silent peer.
 //! * [`stream`]: connections. [`datagram`]: messages. [`binding`]: addresses and ports.
-//! * [`local`]: Unix sockets.
+//! * [`local`]: Unix sockets. [`tls`]: encryption that ends in the socket.
 //!
 //! A [`SocketId`] can outlive its socket, because sending or failing may remove a closed one. Every
 //! lookup must therefore allow for a missing socket.
@@ -25,6 +25,7 @@ mod stream;
 #[cfg(test)]
 mod tests;
 mod timeout;
+pub(crate) mod tls;
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
@@ -44,6 +45,7 @@ use self::option::Options;
 pub use self::stream::Ended;
 use self::stream::{Listener, Stream};
 pub(crate) use self::timeout::Expiry;
+use self::tls::{TlsOutcome, TlsServers};
 use super::error;
 use super::packet::{Packet, Payload};
 
@@ -112,6 +114,9 @@ pub(crate) struct Sockets {
     requested_timers: Vec<(u64, SocketId)>,
     now_ns: u64,
     has_short_writes: bool,
+    pub(crate) tls_servers: TlsServers,
+    /// The outcomes that the world has yet to collect, each with its server.
+    pub(crate) tls_outcomes: Vec<(usize, TlsOutcome)>,
 }
 
 /// The two ends of a connection. The ports come first, because they usually decide a comparison.
@@ -224,12 +229,17 @@ impl Sockets {
     /// Drops all sockets without notifying their peers.
     pub(crate) fn lose_power(&mut self) {
         let Self { next_port, next_connection, .. } = *self;
-        let addresses = std::mem::take(&mut self.addresses);
         // Keep the counters and slot versions, so that later ports, connections and ids differ from
         // earlier ones.
         let mut all = std::mem::take(&mut self.all);
         all.clear();
-        *self = Self { all, next_port, next_connection, ..Self::new(addresses, self.capacity) };
+        *self = Self { all, next_port, next_connection, ..self.emptied() };
+    }
+
+    /// A table with the same settings and no sockets.
+    fn emptied(&self) -> Self {
+        let tls_servers = self.tls_servers.clone();
+        Self { tls_servers, ..Self::new(self.addresses.clone(), self.capacity) }
     }
 
     /// `socket`.
@@ -264,7 +274,7 @@ impl Sockets {
 
     /// Removes the whole table, and leaves an empty one.
     pub(crate) fn take(&mut self) -> Self {
-        std::mem::replace(self, Self::new(self.addresses.clone(), self.capacity))
+        std::mem::replace(self, self.emptied())
     }
 
     /// Closes every socket, as the kernel does when their process ends.
@@ -331,7 +341,10 @@ impl Sockets {
             State::Datagrams(_) => true,
             State::Unconnected | State::Listener(_) | State::Local(_) => false,
         };
-        let peer = socket.peer.filter(|_| is_open).ok_or_else(|| error(ENOTCONN))?;
+        let mut peer = socket.peer.filter(|_| is_open).ok_or_else(|| error(ENOTCONN))?;
+        if let State::Stream(stream) = &socket.state {
+            peer.set_port(stream.dialled_port().unwrap_or(peer.port()));
+        }
         Ok(socket.to_user_address(peer))
     }
 

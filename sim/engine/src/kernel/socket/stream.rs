@@ -1,5 +1,6 @@
 //! TCP connections.
 
+mod edge;
 mod listener;
 mod timer;
 
@@ -9,13 +10,15 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use bytes::Bytes;
 use libc::{
-    EADDRNOTAVAIL, EAGAIN, EALREADY, ECONNABORTED, ECONNREFUSED, ECONNRESET, EHOSTUNREACH,
+    EADDRNOTAVAIL, EAGAIN, EALREADY, EBADF, ECONNABORTED, ECONNREFUSED, ECONNRESET, EHOSTUNREACH,
     EINPROGRESS, EINVAL, EISCONN, ENOTCONN, EPIPE, ETIMEDOUT,
 };
 
+use self::edge::Edge;
 pub(super) use self::listener::Listener;
 use super::buffer::{fill, take};
 use super::timeout::Timeouts;
+use super::tls::TlsOutcome;
 use super::{Capacity, Direction, Ends, Ready, Socket, SocketId, Sockets, State, error};
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 
@@ -48,6 +51,8 @@ pub(super) struct Stream {
     /// Whether the process has closed the socket.
     is_abandoned: bool,
     timeouts: Timeouts,
+    /// Exists if this end has connected to a host that accepts TLS.
+    edge: Option<Box<Edge>>,
 }
 
 /// The state of a connection.
@@ -104,6 +109,7 @@ impl Stream {
             peer_has_ended: false,
             is_abandoned: false,
             timeouts: Timeouts::default(),
+            edge: None,
         }
     }
 
@@ -114,6 +120,34 @@ impl Stream {
     /// Returns whether there was any unread data.
     pub(super) fn discard_unread(&mut self) -> bool {
         !std::mem::take(&mut self.received).is_empty()
+    }
+
+    /// Whether data from the peer is unread, as opposed to the closing alert of TLS.
+    fn has_unread_data(&self) -> bool {
+        !self.received.is_empty() && self.edge.as_ref().is_none_or(|edge| edge.unread_bytes > 0)
+    }
+
+    /// The peer's port as the process knows it, if the network may use another.
+    pub(super) fn dialled_port(&self) -> Option<u16> {
+        self.edge.as_ref().map(|edge| edge.dialled_port)
+    }
+
+    /// Queues the first `length` bytes of the buffers for the network.
+    fn queue(&mut self, buffers: &[IoSlice<'_>], length: usize) {
+        if self.written.is_empty() {
+            // An exact capacity lets the buffer become `Bytes` without a copy.
+            self.written.reserve_exact(length);
+        }
+        let mut left = length;
+        for buffer in buffers {
+            let piece = &buffer[..buffer.len().min(left)];
+            self.written.extend_from_slice(piece);
+            left -= piece.len();
+        }
+        self.in_flight += length;
+        if let Some(edge) = &mut self.edge {
+            edge.last_write_bytes = length;
+        }
     }
 
     /// Whether both ends have sent their `FIN`. Linux then treats the socket as closed.
@@ -165,6 +199,9 @@ impl Sockets {
             State::Stream(_) => return self.finish_connect(id),
             State::Listener(_) | State::Local(_) => return Err(error(EISCONN)),
         }
+        let server = self.tls_servers.get(&target.ip()).cloned();
+        let edge = server.map(|server| Box::new(Edge::new(server, target.port())));
+        target.set_port(edge.as_ref().map_or(target.port(), |edge| edge.server_port()));
         let source = self.bind_towards(id, target)?;
         if let Some(earlier) = self.connections.get(&Ends::new(source, target)).copied() {
             if self.stream(earlier).is_some_and(|stream| stream.holds_address()) {
@@ -176,7 +213,8 @@ impl Sockets {
         self.next_connection = connection.wrapping_add(1);
         let socket = self.get(id)?;
         (socket.local, socket.peer, socket.error) = (Some(source), Some(target), None);
-        socket.state = State::Stream(Stream::new(connection, true, Phase::Opening));
+        socket.state =
+            State::Stream(Stream { edge, ..Stream::new(connection, true, Phase::Opening) });
         self.connections.insert(Ends::new(source, target), id);
         self.signal(id, Signal::Open);
         self.arm_timer(id);
@@ -267,7 +305,7 @@ impl Sockets {
             return Ok(length);
         }
         take(&mut stream.received, length);
-        stream.unreported += length;
+        stream.unreported += stream.edge.as_mut().map_or(length, |edge| edge.note_read(length));
         // Updates are rare enough to be cheap, and frequent enough not to stall the writer.
         if stream.is_open() && !stream.peer_has_ended && stream.unreported >= capacity.div_ceil(4) {
             let read_bytes =
@@ -281,7 +319,7 @@ impl Sockets {
     pub(crate) fn send(&mut self, id: SocketId, buffers: &[IoSlice<'_>]) -> io::Result<usize> {
         let capacity = self.capacity.stream_bytes;
         let Self { now_ns, has_short_writes, .. } = *self;
-        let socket = self.get(id)?;
+        let socket = self.all.get_mut(id).ok_or_else(|| error(EBADF))?;
         if let Some(code) = socket.error.take() {
             return Err(error(code));
         }
@@ -295,18 +333,21 @@ impl Sockets {
         if !stream.is_open() || room == 0 && wanted > 0 {
             return Err(error(EAGAIN));
         }
-        let length = room.min(if has_short_writes { wanted.div_ceil(2) } else { wanted });
-        if stream.written.is_empty() {
-            // An exact capacity lets the buffer become `Bytes` without a copy.
-            stream.written.reserve_exact(length);
+        let mut length = room.min(if has_short_writes { wanted.div_ceil(2) } else { wanted });
+        let mut has_response = false;
+        if let Some(edge) = &mut stream.edge
+            && let Some(written) =
+                edge.write(buffers, length, &mut stream.received, stream.peer_has_ended)
+        {
+            for outcome in written.outcomes {
+                stream.writes_ended |= matches!(outcome, TlsOutcome::Ended(_));
+                self.tls_outcomes.push((edge.server.host, outcome));
+            }
+            stream.queue(&[IoSlice::new(&written.plaintext)], written.plaintext.len());
+            (length, has_response) = (written.accepted_bytes, !stream.received.is_empty());
+        } else {
+            stream.queue(buffers, length);
         }
-        let mut left = length;
-        for buffer in buffers {
-            let piece = &buffer[..buffer.len().min(left)];
-            stream.written.extend_from_slice(piece);
-            left -= piece.len();
-        }
-        stream.in_flight += length;
         if stream.in_flight >= capacity {
             stream.timeouts.window_closed_since_ns.get_or_insert(now_ns);
             self.arm_timer(id);
@@ -314,8 +355,19 @@ impl Sockets {
             // An edge-triggered caller takes a short write for a full buffer, and waits.
             self.notify(id, &[Direction::Write]);
         }
+        if has_response {
+            self.notify(id, &[Direction::Read]);
+        }
         self.mark_unsent(id);
         Ok(length)
+    }
+
+    /// The peer and the length of a socket's latest write on the network, if TLS may have changed them.
+    pub(crate) fn last_plain_write(&self, id: SocketId) -> Option<(SocketAddr, usize)> {
+        let Socket { peer, state: State::Stream(stream), .. } = self.all.get(id)? else {
+            return None;
+        };
+        peer.zip(stream.edge.as_ref().map(|edge| edge.last_write_bytes))
     }
 
     /// `shutdown`.
@@ -358,12 +410,15 @@ impl Sockets {
         let resets_on_close = socket.options.resets_on_close();
         let State::Stream(stream) = &mut socket.state else { return };
         stream.is_abandoned = true;
+        if let Some(edge) = stream.edge.as_ref().filter(|edge| edge.is_unused()) {
+            self.tls_outcomes.push((edge.server.host, TlsOutcome::Unused));
+        }
         if !stream.is_open() {
             return self.remove(id);
         }
         // Unread data causes a reset (RFC 2525, 2.17), unless both directions have ended already.
         let has_ended = stream.peer_has_ended && stream.writes_ended;
-        if (!stream.received.is_empty() || resets_on_close) && !has_ended {
+        if (stream.has_unread_data() || resets_on_close) && !has_ended {
             self.send_written(id);
             self.signal(id, Signal::Reset);
             return self.remove(id);
@@ -515,7 +570,10 @@ impl Sockets {
                 self.arm_timer(id);
                 self.finish_handshake(listener, id);
             }
-            (Phase::Open, Signal::Data { bytes, is_last }) => {
+            (Phase::Open, Signal::Data { mut bytes, is_last }) => {
+                if let Some(edge) = &mut stream.edge {
+                    bytes = edge.deliver(bytes, is_last);
+                }
                 if !bytes.is_empty() {
                     stream.received.push_back(bytes);
                 }

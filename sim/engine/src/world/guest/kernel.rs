@@ -15,7 +15,7 @@ use crate::evidence::{Evidence, Unsaid};
 use crate::fault::ExecutionUnit;
 use crate::world::engine::Core;
 use crate::world::sight::see;
-use crate::world::{CLIENT_SUCCEEDS, Pulse, RunEnd, context, nanoseconds, request};
+use crate::world::{CLIENT_SUCCEEDS, Pulse, RunEnd, TlsTerminator, context, nanoseconds, request};
 
 /// The simulated kernel of the host that is running.
 pub struct Kernel {
@@ -97,6 +97,11 @@ impl Kernel {
     /// The value that was passed to `World::set_guest_cache`.
     pub fn guest_cache(&self) -> Option<Arc<dyn Any + Send + Sync>> {
         self.core.borrow().guest_settings.cache.clone()
+    }
+
+    /// The terminator that the guest must trust, if any host accepts TLS.
+    pub fn tls(&self) -> Option<Arc<dyn TlsTerminator>> {
+        self.core.borrow().network.terminators.values().next().cloned()
     }
 
     /// The wall-clock time at which the run started.

@@ -15,7 +15,8 @@ use super::host::Workload;
 pub use super::names::SERVER as NAME_SERVER;
 pub use super::network::LOOPBACK_NS;
 pub use super::readiness::Ready;
-use super::{HostOptions, World};
+pub use super::tls::TLS_AUTHORITY_PATH;
+use super::{HostOptions, TlsTerminator, World};
 use crate::random::Seed;
 pub use kernel::{Clocks, Kernel};
 pub(super) use settings::Settings;
@@ -62,6 +63,11 @@ pub trait Guest {
 
     /// Receives the world's start time when the host is added.
     fn set_start_time(&mut self, _unix_ns: u64) {}
+
+    /// The terminator, if the host's clients may use [TLS](World::tls).
+    fn tls(&self) -> Option<Arc<dyn TlsTerminator>> {
+        None
+    }
 
     /// Whether it has printed a line. `None` if it is not expected to print events.
     fn has_printed(&self) -> Option<bool> {
@@ -260,6 +266,9 @@ impl World {
         let start_unix_ns = self.core.borrow().settings.start_unix_ns;
         guest.set_name(&self.core.borrow().hosts[host].name);
         guest.set_start_time(start_unix_ns);
+        if let Some(terminator) = guest.tls() {
+            self.core.borrow_mut().accept_tls(host, terminator);
+        }
         let state = &mut self.core.borrow_mut().hosts[host];
         (state.is_guest, state.plain_timers) = (true, false);
         state.lifecycle.is_program = guest.is_program();

@@ -3,6 +3,8 @@
 mod line;
 pub(super) mod locator;
 
+use std::net::SocketAddr;
+
 use super::kernel::Kernel;
 use crate::fault::{Fault, GoneFault, Trigger};
 use crate::kernel::packet::Packet;
@@ -89,6 +91,7 @@ impl Kernel {
         let peer = target.cloned().or_else(|| self.call(|| syscall::peer_address(socket)?.ok()));
         if let Some((Address::Network(own), Address::Network(peer))) = own.zip(peer)
             && !peer.ip().is_loopback()
+            && let (peer, length @ 1..) = self.last_plain_write(socket).unwrap_or((peer, length))
         {
             let is_needed = self.core.borrow().plans.awaits_packet(self.host);
             let line = is_needed.then(line).flatten();
@@ -96,6 +99,12 @@ impl Kernel {
                 locator.note_write(self.host, (own, peer), length, line);
             }
         }
+    }
+
+    fn last_plain_write(&self, socket: i32) -> Option<(SocketAddr, usize)> {
+        let core = &mut *self.core.borrow_mut();
+        let id = core.socket_of(self.host, socket).ok()?;
+        core.hosts[self.host].sockets.last_plain_write(id)
     }
 }
 

@@ -254,7 +254,11 @@ fn blocks_after_shutdown(sockets: &Sockets, id: SocketId, failure: &io::Error) -
 }
 
 impl Core {
-    fn socket_of(&mut self, host: usize, descriptor: i32) -> io::Result<SocketId> {
+    pub(in crate::world) fn socket_of(
+        &mut self,
+        host: usize,
+        descriptor: i32,
+    ) -> io::Result<SocketId> {
         match self.hosts[host].descriptors.get(descriptor)?.object {
             Open::Socket(id) => Ok(id),
             _ => Err(error(ENOTSOCK)),

@@ -1,11 +1,12 @@
-//! Advice for a run that fails because its clocks start before a certificate is valid.
+//! Advice for a run that fails because a client cannot connect: a name is unknown, or a certificate is
+//! distrusted or not yet valid.
 
 use std::cell::RefCell;
 use std::rc::Rc;
 
 use super::finding::Finding;
 use crate::world::guest::OutputLine;
-use crate::world::{Sight, SightKind, Watches, World};
+use crate::world::{Sight, SightKind, UnknownName, Watches, World};
 
 const WORDINGS: [&str; 7] = [
     // OpenSSL, and so Python, Node and curl.
@@ -27,10 +28,10 @@ fn is_not_yet_valid(text: &str) -> bool {
     WORDINGS.iter().any(|wording| text.contains(wording)) && !text.contains(" is after ")
 }
 
-/// The first program that printed the error. A failure may quote neither that host nor that line.
-pub(super) struct CertificateWatch(Rc<RefCell<Option<String>>>);
+/// The first program that printed an error about validity. A failure may quote neither that host nor that line.
+pub(super) struct ConnectionAdvice(Rc<RefCell<Option<String>>>);
 
-impl CertificateWatch {
+impl ConnectionAdvice {
     pub(super) fn new(world: &mut World) -> Self {
         let first = Rc::new(RefCell::new(None));
         if !world.guests().is_empty() {
@@ -48,7 +49,12 @@ impl CertificateWatch {
     }
 
     /// Adds the advice to a finding if it applies.
-    pub(super) fn advise(&self, mut finding: Finding, is_from_file: bool) -> Finding {
+    pub(super) fn advise(
+        &self,
+        mut finding: Finding,
+        world: &World,
+        is_from_file: bool,
+    ) -> Finding {
         let text = match &mut finding {
             Finding::Broken(broken) => &mut broken.explanation,
             Finding::Panic { message, .. } => message,
@@ -63,6 +69,13 @@ impl CertificateWatch {
         };
         if let Some(host) = host {
             text.extend(["\n", &host, " rejected a certificate as not yet valid. ", advice]);
+        }
+        // After a fault, neither is the likely cause.
+        if world.faults_fired().is_empty() {
+            text.extend(world.tls_advice().iter().flat_map(|advice| ["\n", advice]));
+            if !world.programs().is_empty() {
+                *text += &UnknownName::advice(&world.unknown_names(), is_from_file);
+            }
         }
         finding
     }

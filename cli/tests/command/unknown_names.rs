@@ -1,0 +1,32 @@
+//! The advice for a name that no host has.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+
+use super::host_keys::{assert_has, project};
+use super::system_files::output;
+
+const TABLE: &str = r#"[hosts.api-pay-example] service = "http" aliases = ["api.pay.example"]"#;
+
+fn client(status: i32) -> String {
+    format!(
+        "[[rules]]\nname = 'once'\nunique.event = 'done'\n[clients.app]\ncommand = ['sh', '-c', \
+         'getent hosts api.pay.example 10.1.2.3; echo event=done; exit {status}']"
+    )
+}
+
+#[test]
+fn a_run_prints_the_table_once_whether_or_not_the_program_fails() {
+    for status in [0, 1] {
+        let report = output(project(&client(status), &[]).path(), "run", status);
+        assert_has(&report, TABLE);
+        assert_eq!(report.matches("app looked up").count(), 1, "{report}");
+    }
+}
+
+#[test]
+fn a_failed_preparation_prints_the_table() {
+    let system = "[hosts.db]\ncommand = ['sleep', 'infinity']\nvolumes = '/data'\n\
+                  [clients.seed]\ncommand = ['getent', 'hosts', 'api.pay.example']\nafter = 'db'\n\
+                  prepare = true\n[clients.app]\ncommand = ['echo', 'started']";
+    assert_has(&output(project(system, &[]).path(), "run", 1), TABLE);
+}

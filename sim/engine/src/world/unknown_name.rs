@@ -1,0 +1,54 @@
+//! Names that no host has, and the advice on adding them.
+
+/// The most names for which advice is given.
+const ADVISED_MAX: usize = 5;
+
+/// A name that a host has looked up in vain. Watchers are shown its first lookup.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct UnknownName {
+    pub host: String,
+    pub name: String,
+}
+
+impl UnknownName {
+    /// Whether it has a domain, unlike the usual name of one of the system's own hosts.
+    pub fn is_outside(&self) -> bool {
+        self.name.contains('.')
+    }
+
+    /// The name of a host that stands in for it.
+    pub fn stand_in_name(&self) -> String {
+        let name = self.name.to_ascii_lowercase().replace(['.', '_'], "-");
+        if name.starts_with(|first: char| first.is_ascii_alphabetic()) {
+            name
+        } else {
+            format!("api-{name}")
+        }
+    }
+
+    /// One paragraph for each distinct name, each after a line break.
+    pub fn advice(all: &[Self], is_from_file: bool) -> String {
+        let is_first = |one: &&Self| all.iter().find(|first| first.name == one.name) == Some(one);
+        all.iter()
+            .filter(is_first)
+            .take(ADVISED_MAX)
+            .map(|one| one.paragraph(is_from_file))
+            .collect()
+    }
+
+    fn paragraph(&self, is_from_file: bool) -> String {
+        let (Self { host, name }, stand_in) = (self, self.stand_in_name());
+        let remedy = match (is_from_file, self.is_outside()) {
+            (true, true) => format!(
+                "Add it to the `aliases` of a host or, if it is an outside API, add this table:\n    \
+                 [hosts.{stand_in}]\n    service = \"http\"\n    aliases = [\"{name}\"]"
+            ),
+            (true, false) => {
+                format!("Add it to the `aliases` of a host, or add a table [hosts.{name}].")
+            }
+            (false, _) => "Add a host or a `StandIn` of that name, or call `World::alias`.".into(),
+        };
+        format!("\n{host} looked up {name}, but no host has that name. {remedy}")
+    }
+}
