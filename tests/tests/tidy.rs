@@ -395,6 +395,7 @@ const REQUIRED_CRATES: &[(&str, &[&str])] = &[
     ("sim/logs", &["holdover-events"]),
     ("sim/wire", &["holdover-events"]),
     ("sim/engine", &["holdover-events", "holdover-wire"]),
+    ("sim/tls", &["holdover-engine"]),
     ("unchanged", &["holdover-engine"]),
     ("sim/harness", &["holdover-engine", "holdover-events", "holdover-process", "holdover-wire"]),
     ("mcp/agents", &["holdover"]),

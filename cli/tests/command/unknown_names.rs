@@ -24,6 +24,12 @@ fn a_run_prints_the_table_once_whether_or_not_the_program_fails() {
 }
 
 #[test]
+fn a_sweep_warns_of_the_untested_requests() {
+    let sweep = super::holdover(project(&client(0), &[]).path(), &["sweep", "--seeds", "2"]);
+    assert_has(&super::text(&sweep.stdout), "no host is named api.pay.example");
+}
+
+#[test]
 fn a_failed_preparation_prints_the_table() {
     let system = "[hosts.db]\ncommand = ['sleep', 'infinity']\nvolumes = '/data'\n\
                   [clients.seed]\ncommand = ['getent', 'hosts', 'api.pay.example']\nafter = 'db'\n\

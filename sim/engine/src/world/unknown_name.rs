@@ -3,6 +3,9 @@
 /// The most names for which advice is given.
 const ADVISED_MAX: usize = 5;
 
+/// Leaves room for a prefix and a suffix in a DNS label.
+const HOST_NAME_CHARS_MAX: usize = 48;
+
 /// A name that a host has looked up in vain. Watchers are shown its first lookup.
 #[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -19,7 +22,8 @@ impl UnknownName {
 
     /// The name of a host that stands in for it.
     pub fn stand_in_name(&self) -> String {
-        let name = self.name.to_ascii_lowercase().replace(['.', '_'], "-");
+        let name = self.name.replace(|part: char| !part.is_ascii_alphanumeric(), "-");
+        let name = format!("{:.HOST_NAME_CHARS_MAX$}", name.trim_matches('-')).to_ascii_lowercase();
         if name.starts_with(|first: char| first.is_ascii_alphabetic()) {
             name
         } else {

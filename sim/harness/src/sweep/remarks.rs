@@ -10,6 +10,7 @@ use crate::world::World;
 
 /// A change of branch can touch thousands of files.
 const NAMED_FILES_MAX: usize = 5;
+const NAMED_HOSTS_MAX: usize = 5;
 
 /// The remarks of one or more runs.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
@@ -21,6 +22,8 @@ pub(super) struct Remarks {
     assertion_streams: BTreeMap<String, bool>,
     /// The servers that keep exiting with 0 as soon as they start.
     pub(super) exit_loops: BTreeSet<String>,
+    /// The names that were looked up, and that no host has.
+    unknown_names: BTreeSet<String>,
     /// The files that changed after a program had read them.
     changed_files: BTreeSet<String>,
 }
@@ -28,6 +31,7 @@ pub(super) struct Remarks {
 impl Remarks {
     pub(super) fn add(&mut self, other: Self) {
         self.exit_loops.extend(other.exit_loops);
+        self.unknown_names.extend(other.unknown_names);
         self.changed_files.extend(other.changed_files);
         for (host, is_used) in other.assertion_streams {
             *self.assertion_streams.entry(host).or_default() |= is_used;
@@ -58,7 +62,8 @@ impl Remarks {
             .map(|pattern| format!("no line matched the event pattern `{pattern}`"));
         let loops = self.exit_loops.iter().map(|host| format!("the server {host} exits with 0 as soon as it starts, again and again. Run it in the foreground, because a host ends with its main process; if it is a one-off task, make it a client"));
         let streams = never_true(&self.assertion_streams).map(|host| format!("{host} opened /dev/stderr (ANTITHESIS_SDK_LOCAL_OUTPUT) but wrote nothing to it. Assertions that stay in a buffer are not checked; flush each one"));
-        loops.chain(patterns).chain(streams).collect()
+        let names = self.unknown_names.iter().take(NAMED_HOSTS_MAX).map(|name| format!("no host is named {name}, so the requests to it were not tested. Add a host, an alias or a stand-in"));
+        loops.chain(patterns).chain(streams).chain(names).collect()
     }
 }
 
@@ -81,7 +86,7 @@ impl RemarkWatch {
     pub(super) fn attach(&self, world: &mut World) {
         use holdover_process::Remark;
 
-        use crate::world::{Sight, SightKind, Watches};
+        use crate::world::{Sight, SightKind, UnknownName, Watches};
 
         if world.programs().is_empty() {
             return;
@@ -89,6 +94,13 @@ impl RemarkWatch {
         let seen = Arc::clone(&self.0);
         world.watch_only(Watches::of(&[SightKind::Shown]), move |sight| {
             let Sight::Shown { host, what, .. } = *sight else { return };
+            if let Some(UnknownName { name, .. }) = what.downcast_ref() {
+                seen.lock()
+                    .unwrap_or_else(PoisonError::into_inner)
+                    .remarks
+                    .unknown_names
+                    .insert(name.clone());
+            }
             let Some(remark) = what.downcast_ref::<Remark>() else { return };
             let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
             match remark {
