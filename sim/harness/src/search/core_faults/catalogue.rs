@@ -23,6 +23,8 @@ pub(in crate::search) enum CoreFault {
     ShortPause,
     ErrorAfter(u16),
     LoseResponse,
+    /// It precedes the kills, whose job may be delivered again only after an hour.
+    LoseRequest,
     Forget,
     Terminate,
     KillAfter,
@@ -39,7 +41,6 @@ pub(in crate::search) enum CoreFault {
     /// The pause with this index, of every replica of the host's role.
     ReplicasPause(usize),
     Isolate,
-    LoseRequest,
     ProcessPause,
     PowerLoss,
     /// The request is delayed, and its sender is killed once a later effect has landed.
