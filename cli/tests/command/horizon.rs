@@ -100,6 +100,15 @@ fn a_retry_after_a_day_says_that_it_needed_a_skip() {
 
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
+fn a_poller_that_acts_on_every_tenth_tick_is_caught_in_any_phase() {
+    for backoff in [3_600, 14_900] {
+        let jobs = Jobs::new(&format!("backoff={backoff} ticks=10 pings=8"), &[UNIQUE]);
+        jobs.run(ERROR_AFTER, 1, &["FAILED rule-1"]);
+    }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_cron_job_a_ttl_and_a_lease_raise_no_alarm_and_hide_no_bug() {
     let rules = [ONE_REPORT, ONE_LEADER, EXACTLY_ONE, SAME_RESULT, EVENTUALLY, UNIQUE];
     let dropped = ["rule-1 breaks even", "rule-2 breaks even", "rule-3 breaks", "rule-4 breaks"];

@@ -71,9 +71,15 @@ def store():
 
 
 def worker():
+    """With `ticks`, it looks for a retry only once in that many polls, and sends `pings` otherwise."""
+    polls = 0
     while True:
         time.sleep(5)
-        if ask("/claim"):
+        polls += 1
+        if (polls - 1) % SETTINGS.get("ticks", 1):
+            for _ in range(int(SETTINGS["pings"])):
+                ask("/ping")
+        elif ask("/claim"):
             time.sleep(2)
             while (response := ask("/charge")) is None and "sleep" in SETTINGS:
                 time.sleep(SETTINGS["sleep"])

@@ -13,10 +13,13 @@ use crate::system::AnySystem;
 use crate::system::horizon::{Control, Rerun};
 use crate::world::{Order, Pulse};
 
-/// The steps that a rerun takes before it starts to skip. They cost a few seconds of CPU time.
+/// The most steps that a rerun takes without skipping.
 const UNSKIPPED_STEPS_MAX: u64 = 30_000;
 
-/// After that, each skip is this share of the time so far.
+/// A rerun starts to skip after this time, if its pace shows that those steps will not suffice.
+const PACE_KNOWN_AFTER: Duration = Duration::from_secs(120);
+
+/// Each skip is this share of the time so far.
 const SKIP_SHARE: u32 = 32;
 
 /// A skip wakes all pollers at once. Without it, they may take this much longer.
@@ -45,6 +48,13 @@ fn continue_run<T: Send>(
         let _ = course.take(system, plan, Purpose::Compare);
         Some(then(Skipper::new(&mut course, system, plan)))
     })
+}
+
+/// Whether a rerun that has taken `steps` in the time `waited` can afford the time that is `left`.
+fn can_wait(steps: u64, waited: Duration, left: Duration) -> bool {
+    let expected =
+        if waited < PACE_KNOWN_AFTER { 0 } else { steps * left.as_secs() / waited.as_secs() };
+    steps + expected < UNSKIPPED_STEPS_MAX
 }
 
 impl Skipper<'_> {
@@ -108,14 +118,21 @@ impl Skipper<'_> {
 
     /// Whether this run's plan breaks `rule` by now if less time is skipped. `digest` is the run's before
     /// its first skip.
-    pub(super) fn rerun(&self, rule: &str, digest: [u8; 32]) -> Rerun {
+    pub(super) fn rerun(&self, rule: &str, digest: [u8; 32], checks_state: bool) -> Rerun {
         let (world, until) = (&self.course.world, self.now());
         let Plan { seed, link, order, work, .. } = self.plan;
-        let key = format!("{rule} {until:?} {seed} {link:?} {order} {work} {:?}", world.digest());
+        // A poller that acts on every tenth tick is in another phase there, and may need all ten.
+        let expiry = self.control(checks_state).broken_at.get(rule).map(|at| *at / 2);
+        let latest = (until + until / 2).min(expiry.unwrap_or(Duration::MAX)).max(until);
+        let key = format!(
+            "{rule} {until:?} {latest:?} {seed} {link:?} {order} {work} {:?}",
+            world.digest()
+        );
         *self.system.horizon().reruns.get(key, &world.pulse(), |pulse| {
             let result = continue_run((self.system, self.plan), pulse, |skipper| {
                 // The caller may have changed its world in a way that the plan does not record.
-                (skipper.course.world.digest() == digest).then(|| skipper.into_rerun(rule, until))
+                (skipper.course.world.digest() == digest)
+                    .then(|| skipper.into_rerun(rule, until, latest))
             });
             result.flatten().unwrap_or(Rerun::Inconclusive)
         })
@@ -127,40 +144,52 @@ impl Skipper<'_> {
         let until = Duration::from_secs((until.as_secs() + 5).next_multiple_of(30));
         let key = format!("{rule} {until:?} {}", system.calibration_key(plan.work.clone()));
         *system.horizon().reruns.get(key, &self.course.world.pulse(), |pulse| {
-            continue_run((system, plan), pulse, |skipper| skipper.into_rerun(rule, until))
+            continue_run((system, plan), pulse, |skipper| skipper.into_rerun(rule, until, until))
                 .unwrap_or(Rerun::Inconclusive)
         })
     }
 
-    fn into_rerun(mut self, rule: &str, until: Duration) -> Rerun {
+    /// Checks the state at `until` and just after it, and the events up to `latest`.
+    fn into_rerun(mut self, rule: &str, until: Duration, latest: Duration) -> Rerun {
         let names = self.rules().demands().into_iter().map(|demand| demand.name);
         for other in names.filter(|name| name != rule) {
             self.mute(&other);
         }
-        let skips_from_step = self.course.world.steps() + UNSKIPPED_STEPS_MAX;
+        let (began, first_step) = (self.now(), self.course.world.steps());
         self.steps_max += 2 * UNSKIPPED_STEPS_MAX;
         let mut has_skipped = false;
-        let result = [until, until + POLL_MARGIN].into_iter().try_for_each(|until| {
-            while self.now() < until {
-                let left = until.saturating_sub(self.now());
-                if self.course.world.steps() < skips_from_step {
-                    self.run(|world| world.wait_for(left.min(Duration::from_secs(10))))?;
-                    continue;
+        let mut is_extra = false;
+        let result = [until, until + POLL_MARGIN, latest + POLL_MARGIN]
+            .into_iter()
+            .enumerate()
+            .try_for_each(|(index, until)| {
+                is_extra = index == 2;
+                while self.now() < until {
+                    let left = until.saturating_sub(self.now());
+                    let steps = self.course.world.steps() - first_step;
+                    if !has_skipped && can_wait(steps, self.now().saturating_sub(began), left) {
+                        self.run(|world| world.wait_for(left.min(Duration::from_secs(10))))?;
+                        continue;
+                    }
+                    // A skip must not spoil a run that has held without one.
+                    if is_extra && !has_skipped {
+                        break;
+                    }
+                    if !std::mem::replace(&mut has_skipped, true) {
+                        self.routine.borrow_mut().forget_workload(self.now());
+                    }
+                    self.advance(self.now() + left.min(self.now() / SKIP_SHARE))?;
                 }
-                if !std::mem::replace(&mut has_skipped, true) {
-                    self.routine.borrow_mut().forget_workload(self.now());
+                if is_extra || !self.course.world.busy_clients().is_empty() {
+                    return Ok(());
                 }
-                self.advance(self.now() + left.min(self.now() / SKIP_SHARE))?;
-            }
-            if !self.course.world.busy_clients().is_empty() {
-                return Ok(());
-            }
-            self.check_state()?.pop().map_or(Ok(()), |broken| Err(Stop::Broken(broken)))
-        });
+                self.check_state()?.pop().map_or(Ok(()), |broken| Err(Stop::Broken(broken)))
+            });
         match result {
             Ok(()) => Rerun::Holds,
             Err(Stop::Broken(broken)) if broken.rule == rule => Rerun::Breaks { has_skipped },
             Err(Stop::Failed(finding)) if finding.class() == rule => Rerun::Breaks { has_skipped },
+            Err(_) if is_extra => Rerun::Holds,
             Err(_) => Rerun::Inconclusive,
         }
     }

@@ -201,7 +201,7 @@ impl Scout<'_> {
         }
         if self.is_due_to_time(rule) {
             self.reach.expired_at_s.insert(rule.into(), self.skipper.now().as_secs());
-        } else if self.skipper.rerun(rule, self.digest) == Rerun::Holds {
+        } else if self.skipper.rerun(rule, self.digest, self.has_checked_state) == Rerun::Holds {
             self.is_distorted = true;
         } else {
             return false;
@@ -227,11 +227,12 @@ impl Scout<'_> {
 
     /// Makes a violation the run's result, unless the skips have caused it.
     fn report(&mut self, finding: Finding) {
-        let is_confirmed = match self.skipper.rerun(finding.class(), self.digest) {
-            Rerun::Holds => return,
-            Rerun::Breaks { has_skipped } => !has_skipped,
-            Rerun::Inconclusive => false,
-        };
+        let is_confirmed =
+            match self.skipper.rerun(finding.class(), self.digest, self.has_checked_state) {
+                Rerun::Holds => return,
+                Rerun::Breaks { has_skipped } => !has_skipped,
+                Rerun::Inconclusive => false,
+            };
         let remark = reach::remark(self.skipper.now(), is_confirmed);
         let finding = match finding {
             Finding::Broken(broken) => Finding::Broken(broken.after_skip(&remark)),
