@@ -165,3 +165,14 @@ fn a_server_that_keeps_exiting_at_once_is_named() {
     assert_has(&report, "runs looked less than 24 h ahead");
     assert_eq!(report.matches("warning:").count(), 2, "{report}");
 }
+
+#[test]
+fn a_saved_plan_does_not_change_the_directory_that_its_programs_list() {
+    let system =
+        "clients.app.command = ['sh', '-c', 'echo event=listed names=$(ls | tr -d \"\\n\")']";
+    let folder = project(system, &[]);
+    output(folder.path(), "run --save seeds", 0);
+    assert!(output(folder.path(), "run", 0).contains("names=holdover.toml "));
+    fs::write(folder.path().join("seeds/users.toml"), "name = 'ann'").unwrap();
+    assert!(output(folder.path(), "run", 0).contains("names=holdover.tomlseeds "));
+}

@@ -1,7 +1,7 @@
 //! The files of the real machine on which prepared data depends.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::os::unix::ffi::OsStringExt as _;
 use std::os::unix::fs::MetadataExt as _;
@@ -84,6 +84,23 @@ impl Inputs {
     }
 }
 
+/// Whether an entry of a directory is the `seeds` in which sweeps save their plans. Listings omit it,
+/// because saving a failure would otherwise change the run that it replays.
+pub(crate) fn is_corpus(directory: &Path, name: &OsStr) -> bool {
+    let has_plans = |entries: fs::ReadDir| {
+        // A plan is written under a hidden name first.
+        let visible = entries
+            .flatten()
+            .filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
+        visible.map(|entry| entry.path()).all(|path| {
+            path.extension() == Some("toml".as_ref())
+                && path.is_file()
+                && fs::read_to_string(path).is_ok_and(|text| text.contains("\n[plan]"))
+        })
+    };
+    name == "seeds" && fs::read_dir(directory.join(name)).is_ok_and(has_plans)
+}
+
 fn state(path: &Path, depth: Depth) -> Hash {
     let status = fs::metadata(path).map_err(|error| error.raw_os_error()).map(|real| {
         // A program cannot set the change time, so it also reveals an edit that keeps the other time.
@@ -94,6 +111,7 @@ fn state(path: &Path, depth: Depth) -> Hash {
     let names = (depth == Depth::Names).then(|| {
         let entries = fs::read_dir(path).into_iter().flatten().flatten();
         let mut names: Vec<_> = entries.map(|entry| entry.file_name()).collect();
+        names.retain(|name| !is_corpus(path, name));
         names.sort();
         names
     });

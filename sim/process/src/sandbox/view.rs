@@ -28,7 +28,8 @@ impl AsRef<Path> for Entry {
     }
 }
 
-fn link_to(descriptor: impl AsFd) -> PathBuf {
+/// A path that leads to the open file.
+pub(crate) fn link_to(descriptor: impl AsFd) -> PathBuf {
     format!("/proc/thread-self/fd/{}", descriptor.as_fd().as_raw_fd()).into()
 }
 

@@ -4,9 +4,10 @@
 //! from the run's seed, and an unchanged one from the boot seed, which keeps boot images valid. Without a
 //! boot seed it keeps its real order, on which saved plans depend. `/tmp` usually lists only the host's files.
 
-use std::ffi::CStr;
+use std::ffi::{CStr, OsStr};
 use std::ops::Range;
 use std::os::fd::{AsRawFd as _, OwnedFd};
+use std::os::unix::ffi::OsStrExt as _;
 
 use holdover_engine::random::Seed;
 use nix::errno::Errno;
@@ -17,8 +18,9 @@ use rand_core::Rng as _;
 
 use super::call::{Call, Outcome, Step};
 use crate::fingerprint;
+use crate::inputs::is_corpus;
 use crate::machine::disk::stamp;
-use crate::sandbox::path_of;
+use crate::sandbox::{link_to, path_of};
 
 /// The offsets in the listings of changed and unchanged directories. File systems accept them, but do not use them.
 const CHANGED: Range<i64> = 2 << 30..3 << 30;
@@ -70,7 +72,12 @@ fn list(call: &mut Call<'_>) -> Outcome {
         [c".", c".."].contains(&name_of(record))
             || status_of(record).is_ok_and(|real| stamp::is_set(&real))
     };
-    records.retain(|(offset, record)| *offset > start && (!is_unlisted || is_own(record)));
+    let path = link_to(&directory);
+    let is_hidden = |record: &[u8]| {
+        let name = OsStr::from_bytes(name_of(record).to_bytes());
+        (is_unlisted || is_corpus(&path, name)) && !is_own(record)
+    };
+    records.retain(|(offset, record)| *offset > start && !is_hidden(record));
     records.sort_by(|one, other| (one.0, name_of(&one.1)).cmp(&(other.0, name_of(&other.1))));
 
     let (mut listing, mut end) = (Vec::<u8>::new(), start);
