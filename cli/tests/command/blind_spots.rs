@@ -58,3 +58,10 @@ fn local_traffic_excluded_faults_and_unmodelled_features_are_named() {
         assert!(notes.contains(part), "{notes}");
     }
 }
+
+#[test]
+fn pipelined_requests_are_named() {
+    let code = r"create_connection((b'api', 80)).send(2 * b'PUT /a HTTP/1.1\r\n\r\n')";
+    let notes = sweep(code, "")["caveats"].to_string();
+    assert!(notes.contains("other pipelines its requests to api"), "{notes}");
+}

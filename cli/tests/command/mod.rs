@@ -27,6 +27,7 @@ mod mcp;
 mod mcp_launch;
 mod mcp_protocol;
 mod mcp_state;
+mod operations;
 mod outputs;
 mod patterns;
 mod pictures;

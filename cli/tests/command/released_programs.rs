@@ -88,13 +88,22 @@ fn json_keys_of_programs_shards_and_analyses_are_printed() {
     );
 }
 
-/// The system's rule is broken only if each of the 46 faults delays its own exchange.
 #[test]
 fn site_labels_find_their_requests() {
-    let anchored = assert_replays("84503030/sites", "anchored", Some("a-fault-misses"));
+    assert_each_fault_finds_its_site("84503030/sites");
+}
+
+#[test]
+fn labels_that_were_refined_since_find_their_requests() {
+    assert_each_fault_finds_its_site("84503030/operations");
+}
+
+/// The system's rule is broken only if each fault delays its own exchange.
+fn assert_each_fault_finds_its_site(directory: &str) {
+    let anchored = assert_replays(directory, "anchored", Some("a-fault-misses"));
     assert_eq!(anchored["nearby_runs"], 0);
 
-    let folder = copy_of(&["84503030/sites"]);
+    let folder = copy_of(&[directory]);
     let output = holdover(folder.path(), &["replay", "seeds/words.toml", "--json"]);
     assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
     assert_eq!(json_of(&output)["finding"], "a-fault-misses");

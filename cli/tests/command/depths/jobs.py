@@ -41,7 +41,7 @@ def index():
     revisions = {}
 
     def handle(_, query):
-        page, revision, began = query.split("=")
+        _, page, revision, began = query.split("=")
         if os.getenv("TIMED") and time.time() > float(began) + 5:
             return
         if not KEY or revision >= revisions.get(page, ""):
@@ -60,7 +60,7 @@ def edits():
 def indexer(*sleeps):
     for seconds in sleeps:
         time.sleep(int(seconds))
-        once("index", f"PUT /page?{call('edits', 'POST /next')}={time.time()}")
+        once("index", f"PUT /page?edit={call('edits', 'POST /next')}={time.time()}")
 
 
 def queue():

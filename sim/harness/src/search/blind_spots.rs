@@ -6,14 +6,20 @@ use serde::{Deserialize, Serialize};
 
 use super::census::{Census, Moment};
 use super::core_faults::CoreFaults;
-use crate::fault::{Fault, PlannedFault, ProxyFault, ProxyFaultKind};
+use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind};
 use crate::plan::role_of;
 use crate::system::Environment;
+use crate::wire::RequestFault;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum BlindSpot {
     Undecoded(UndecodedLink),
+    /// A role sends HTTP/1 requests before earlier ones are answered.
+    Pipelined {
+        from: String,
+        to: String,
+    },
     /// A role sends requests to these ports of its own host.
     Localhost {
         role: String,
@@ -46,7 +52,10 @@ impl BlindSpot {
     pub(crate) fn link(&self) -> Option<&UndecodedLink> {
         match self {
             Self::Undecoded(link) => Some(link),
-            Self::Localhost { .. } | Self::Excluded { .. } | Self::Unmodelled { .. } => None,
+            Self::Pipelined { .. }
+            | Self::Localhost { .. }
+            | Self::Excluded { .. }
+            | Self::Unmodelled { .. } => None,
         }
     }
 
@@ -54,6 +63,7 @@ impl BlindSpot {
     pub(crate) fn title(&self) -> String {
         match self {
             Self::Undecoded(link) => format!("undecoded traffic {} -> {}", link.from, link.to),
+            Self::Pipelined { from, to } => format!("pipelined requests {from} -> {to}"),
             Self::Localhost { role, .. } => format!("localhost traffic of {role}"),
             Self::Excluded { role, .. } => format!("excluded faults of {role}"),
             Self::Unmodelled { role, feature, .. } => format!("{feature} on {role}"),
@@ -83,6 +93,10 @@ impl BlindSpot {
                      position{missed}.{remedy}"
                 )
             }
+            Self::Pipelined { from, to } => format!(
+                "{from} pipelines its requests to {to}. Those sent before an earlier one was answered got no \
+                 HTTP errors or duplicates. To test them, turn off pipelining in the client."
+            ),
             Self::Localhost { role, ports } => {
                 let ports: Vec<_> = ports.iter().map(|port| format!("localhost:{port}")).collect();
                 let forward = if is_from_file { "`forward`" } else { "`Program::forward`" };
@@ -109,6 +123,7 @@ impl BlindSpot {
 
 pub(super) fn of(census: &Census, core: &CoreFaults, environment: &Environment) -> Vec<BlindSpot> {
     let mut spots: Vec<_> = undecoded(census, environment).map(BlindSpot::Undecoded).collect();
+    spots.extend(pipelined(census, environment));
     spots.extend(
         by_role(&census.local_ports).map(|(role, ports)| BlindSpot::Localhost { role, ports }),
     );
@@ -130,30 +145,39 @@ fn by_role<T: Clone>(pairs: &BTreeSet<(String, T)>) -> impl Iterator<Item = (Str
     groups.into_iter()
 }
 
+/// The names of those of a request's faults that the fault model allows.
+fn allowed(faults: &[RequestFault], moment: &Moment, environment: &Environment) -> Vec<String> {
+    let Moment::Packet { from, to, .. } = moment else { return Vec::new() };
+    let fits = |fault: &RequestFault| {
+        let fault = ProxyFault::new(from, to, ProxyFaultKind::of_request(*fault)).into();
+        environment.fit(PlannedFault { trigger: moment.trigger(), fault }).is_some()
+    };
+    RequestFault::one_of_each_name(faults).filter(fits).map(|fault| fault.name().into()).collect()
+}
+
+fn pipelined(census: &Census, environment: &Environment) -> impl Iterator<Item = BlindSpot> {
+    let misses_faults = |moment: &&Moment| {
+        census.exchange(moment).is_some_and(|one| {
+            one.is_pipelined && !allowed(one.faults, moment, environment).is_empty()
+        })
+    };
+    let hosts = census.moments.iter().filter(misses_faults).map(Moment::hosts);
+    let links: BTreeSet<_> = hosts.map(|hosts| (role_of(hosts[0]), role_of(hosts[1]))).collect();
+    links.into_iter().map(|(from, to)| BlindSpot::Pipelined { from: from.into(), to: to.into() })
+}
+
 fn undecoded(census: &Census, environment: &Environment) -> impl Iterator<Item = UndecodedLink> {
-    use ProxyFaultKind::{DuplicateRequest, HttpErrorAfter, HttpErrorBefore};
     let mut links = BTreeMap::new();
     for moment in census.moments.iter().filter(|moment| census.label(moment).is_none()) {
         let (Moment::Packet { from, to, .. }, Some(exchange)) = (moment, census.exchange(moment))
         else {
             continue;
         };
-        let link = links.entry((role_of(from), role_of(to))).or_insert_with(|| {
-            let allowed =
-                [HttpErrorAfter(500), HttpErrorBefore(503), DuplicateRequest].map(|kind| {
-                    let fault = Fault::from(ProxyFault::new(from, to, kind));
-                    environment.fit(PlannedFault { trigger: moment.trigger(), fault })
-                });
-            UndecodedLink {
-                from: role_of(from).into(),
-                to: role_of(to).into(),
-                encrypted: false,
-                missed_faults: allowed
-                    .iter()
-                    .flatten()
-                    .map(|one| one.fault.name().to_string())
-                    .collect(),
-            }
+        let link = links.entry((role_of(from), role_of(to))).or_insert_with(|| UndecodedLink {
+            from: role_of(from).into(),
+            to: role_of(to).into(),
+            encrypted: false,
+            missed_faults: allowed(RequestFault::HTTP, moment, environment),
         });
         link.encrypted |= exchange.tls.is_some();
     }

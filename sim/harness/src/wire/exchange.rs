@@ -13,9 +13,10 @@ use crate::world::SentPacket;
 pub(crate) struct Exchange {
     /// The number of earlier requests on its connection.
     pub(crate) position: usize,
-    pub(crate) is_http: bool,
     /// The faults that a proxy can inject into it.
     pub(crate) faults: &'static [RequestFault],
+    /// Whether it has a request that those faults cannot take, because an earlier one was still unanswered.
+    pub(crate) is_pipelined: bool,
     /// The numbers of the response's packets.
     pub(crate) response_nths: Vec<u64>,
     /// The packets of both directions. They contain values, so they are compared but never shown.
@@ -66,7 +67,7 @@ impl Exchange {
         let data = |index: &usize| packets[*index].1.data.clone();
         Self {
             position,
-            is_http: !faults.is_empty(),
+            is_pipelined: turn.pipelined_count > 0 && !faults.is_empty(),
             faults,
             response_nths: turn.response_segments.iter().map(|index| packets[*index].0).collect(),
             data: turn.segments.iter().chain(&turn.response_segments).map(data).collect(),

@@ -197,6 +197,15 @@ fn statements_with_one_label_get_different_sites() {
 }
 
 #[test]
+fn a_plan_describes_a_site_with_its_hash() {
+    let name = "site: request to db: UPDATE jobs #01ae04".into();
+    let trigger = Trigger::Point { host: "worker".into(), name, nth: 2 };
+    let fault = Fault::LoseRequest { from: "worker".into(), to: "db".into() };
+    let position = Labels::default().position(&PlannedFault { trigger, fault });
+    assert_eq!(position.unwrap(), "at `UPDATE jobs #01ae04`");
+}
+
+#[test]
 fn a_site_depends_only_on_earlier_bytes() {
     let head = format!("POST /mcp HTTP/1.1\r\ncontent-length: {}\r\n\r\n", CALL.len());
     let expected = [

@@ -12,6 +12,7 @@ use crate::search::sites::OUTSIDE_WORKLOAD;
 use crate::search::targets::Targets;
 use crate::search::ways::{Ways, freeze};
 use crate::system::{Depth, Environment};
+use crate::wire::RequestFault;
 
 /// A kind of core fault. Ties in rank are broken in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -289,21 +290,17 @@ impl Catalogue {
         // A client that expects long waits rarely has a read timeout.
         let forget = if occurrence.may_block { 0 } else { 6 };
         cells.add(CoreFault::Forget, forget, request, proxy(ProxyFaultKind::ForgetConnection));
-        if exchange.is_http {
-            // Clients treat the statuses of one kind differently, so each has a cell.
-            for (place, status) in [500, 504, 502].into_iter().enumerate() {
-                let fault = proxy(ProxyFaultKind::HttpErrorAfter(status));
-                cells.add(CoreFault::ErrorAfter(status), effect + 3 * place, request, fault);
-            }
-            for (place, status) in [503, 429].into_iter().enumerate() {
-                let fault = proxy(ProxyFaultKind::HttpErrorBefore(status));
-                cells.add(CoreFault::ErrorBefore(status), effect + 3 + 2 * place, request, fault);
-            }
+        for fault in exchange.faults {
+            let kind = match *fault {
+                RequestFault::Reject(status) => CoreFault::ErrorBefore(status),
+                RequestFault::Replace(status) => CoreFault::ErrorAfter(status),
+                RequestFault::Duplicate => CoreFault::Duplicate,
+            };
             cells.add(
-                CoreFault::Duplicate,
-                effect + 2,
+                kind,
+                effect + fault.rank(),
                 request,
-                proxy(ProxyFaultKind::DuplicateRequest),
+                proxy(ProxyFaultKind::of_request(*fault)),
             );
         }
     }

@@ -24,9 +24,9 @@ use serde::{Deserialize, Serialize};
 use super::census::Census;
 use super::hold;
 use crate::fault::PlannedFault;
-use crate::plan::{DAY_US, Plan, role_of};
+use crate::plan::{DAY_US, Plan};
 use crate::system::{AnySystem, Depth, Environment};
-use crate::wire::Names;
+use crate::wire::{Names, site_role};
 use catalogue::{Catalogue, Cell, CoreFault, Place};
 use listing::ListedSite;
 use site::{Occurrence, SiteKey};
@@ -225,7 +225,7 @@ fn list(cells: &[Choices], places: &Places, hosts: &[String]) -> Arc<[ListedSite
     let mut sites = BTreeMap::new();
     for (index, (key, options)) in (0..).zip(cells) {
         let is_involved =
-            |host: &&String| key.peer.iter().chain([&key.role]).any(|role| role == role_of(host));
+            |host: &&String| key.peer.iter().chain([&key.role]).any(|role| role == site_role(host));
         let site = sites.entry(places[key]).or_insert_with(|| ListedSite {
             depth: places[key].0,
             role: key.role.clone(),

@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::relation::{EarlyWrite, Part, Relation};
-use crate::plan::role_of;
 use crate::search::census::{Census, Likeness, Moment};
 use crate::search::sites::{self, Site};
 use crate::system::Depth;
-use crate::wire::{Exchange, Names, Request, ResponseClass, TlsRecord};
+use crate::wire::{Exchange, Names, Request, ResponseClass, TlsRecord, site_role};
 
 /// The requests of an undecoded connection from this position on are one site.
 const POSITION_MAX: usize = 16;
@@ -112,8 +111,8 @@ impl<'a> Occurrence<'a> {
             (Likeness::Event(kind), _) => Step::Named(format!("event {kind}")),
             (Likeness::Point(_, name) | Likeness::Message(.., name), _) => Step::Named(name.into()),
         };
-        let peer = moment.hosts().get(1).map(|host| role_of(host).to_owned());
-        let key = SiteKey { role: role_of(moment.host()).into(), peer, step };
+        let peer = moment.hosts().get(1).map(|host| site_role(host).to_owned());
+        let key = SiteKey { role: site_role(moment.host()).into(), peer, step };
         let mut one = Self {
             key,
             site,

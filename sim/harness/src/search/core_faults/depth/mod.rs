@@ -188,7 +188,8 @@ impl Marks<'_> {
         });
         for index in writes {
             let step = &steps[index];
-            let is_call = step.one.exchange.is_some_and(|one| one.is_http || one.tls.is_some());
+            let is_call =
+                step.one.exchange.is_some_and(|one| !one.faults.is_empty() || one.tls.is_some());
             if is_call && !self.is_client(index) {
                 // No transaction can undo a call to another service.
                 self.request(index, Part::Effect, 0);
