@@ -112,6 +112,17 @@ pub(crate) enum Detection {
     NeedMore,
 }
 
+impl Detection {
+    /// Whether `bytes` start with `prefix`.
+    pub(crate) fn of_prefix(prefix: &[u8], bytes: &[u8]) -> Self {
+        if bytes.len() < prefix.len() && prefix.starts_with(bytes) {
+            Self::NeedMore
+        } else {
+            bytes.starts_with(prefix).into()
+        }
+    }
+}
+
 impl From<bool> for Detection {
     fn from(is_match: bool) -> Self {
         if is_match { Self::Yes } else { Self::No }

@@ -5,13 +5,19 @@
 //! * A `Transcript` arranges a recorded connection into turns and transactions.
 //! * A `Vocabulary` learns from all requests of a run which of them are one operation.
 //! * `RequestFault` is the table of what a proxy can do to a request.
+//! * An `Interceptor` does that on a connection that must stay open.
 
+mod bounded_map;
 mod buffer;
 mod codec;
 mod connection;
 mod fault;
 mod http;
+mod identifier;
+mod interceptor;
+mod interceptor_detector;
 mod json_rpc;
+mod length_prefixed;
 mod names;
 mod protocols;
 mod request;
@@ -27,6 +33,8 @@ pub use self::{
     codec::{Codec, Frame, FrameKind, Side, StreamId},
     connection::{Connection, Paired},
     fault::{Harm, RETRY_AFTER, RequestFault},
+    interceptor::{Intercepted, Interceptor},
+    interceptor_detector::InterceptorDetector,
     names::{Names, SHAPE_MARK},
     protocols::{Protocol, http1, postgres, redis},
     request::{Boundary, Request, SHAPE_HASH_BYTES},

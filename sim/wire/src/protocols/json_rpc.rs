@@ -21,6 +21,7 @@ pub(super) const PROTOCOL: Protocol = Protocol {
         _ => Detection::No,
     },
     codec: || Box::<JsonRpc>::default(),
+    interceptor: None,
 };
 
 #[derive(Default)]

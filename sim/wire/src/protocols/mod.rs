@@ -1,12 +1,17 @@
 //! The table of protocols. A protocol is recognised from the first bytes of a connection, on any port.
 
+mod amqp;
 pub mod http1;
+mod http2;
 mod json_rpc;
+mod mongodb;
+mod mysql;
 pub mod postgres;
 pub mod redis;
 
 use crate::codec::{Codec, Detection};
 use crate::fault::RequestFault;
+use crate::interceptor::Interceptor;
 
 /// The facts about a protocol on which the search and the reports depend.
 #[derive(Debug)]
@@ -26,13 +31,23 @@ pub struct Protocol {
     detect: fn(client: &[u8], server: &[u8]) -> Detection,
     /// Creates the decoder of a connection, which is fed from the first byte on.
     pub codec: fn() -> Box<dyn Codec>,
+    /// Creates the proxy that injects `faults`, unless they end the connection as in HTTP/1.
+    pub interceptor: Option<fn() -> Box<dyn Interceptor>>,
 }
 
 impl Protocol {
     /// Every protocol. Each is considered only when all earlier ones are ruled out, so one whose server speaks
     /// first must precede those that wait for the client.
-    pub const ALL: &[&Self] =
-        &[&http1::PROTOCOL, &postgres::PROTOCOL, &json_rpc::PROTOCOL, &redis::PROTOCOL];
+    pub const ALL: &[&Self] = &[
+        &mysql::PROTOCOL,
+        &mongodb::PROTOCOL,
+        &amqp::PROTOCOL,
+        &http2::PROTOCOL,
+        &http1::PROTOCOL,
+        &postgres::PROTOCOL,
+        &json_rpc::PROTOCOL,
+        &redis::PROTOCOL,
+    ];
 
     /// The first protocol that these bytes do not rule out, and whether they confirm it.
     pub(crate) fn candidate(client: &[u8], server: &[u8]) -> Option<(&'static Self, bool)> {

@@ -4,7 +4,7 @@
 //! small lexer crates follow other dialects there.
 
 /// Stands for a literal.
-const VALUE: &str = "?";
+pub(super) const VALUE: &str = "?";
 
 /// Splits a query into words and punctuation, without comments and with `?` for each literal. A qualified
 /// name is one word.
@@ -103,7 +103,7 @@ fn literal_length(text: &str, has_escapes: bool) -> Option<usize> {
 }
 
 /// The length of the text between the first byte and its next undoubled occurrence, with both.
-fn quoted_length(bytes: &[u8], has_escapes: bool) -> usize {
+pub(super) fn quoted_length(bytes: &[u8], has_escapes: bool) -> usize {
     let (quote, mut at) = (bytes[0], 1);
     while let Some(byte) = bytes.get(at) {
         let is_doubled = *byte == quote && bytes.get(at + 1) == Some(&quote);

@@ -1,6 +1,7 @@
 //! SQL statements, labelled by verb and table.
 
 mod lexer;
+pub(crate) mod mysql;
 #[cfg(test)]
 mod tests;
 

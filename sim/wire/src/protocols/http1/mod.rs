@@ -27,6 +27,7 @@ pub const PROTOCOL: Protocol = Protocol {
         None => Detection::No,
     },
     codec: || Box::<Http1>::default(),
+    interceptor: None,
 };
 
 #[derive(Default)]

@@ -39,6 +39,7 @@ pub const PROTOCOL: Protocol = Protocol {
         _ => Detection::No,
     },
     codec: || Box::<Postgres>::default(),
+    interceptor: None,
 };
 
 #[derive(Default)]

@@ -24,6 +24,7 @@ pub const PROTOCOL: Protocol = Protocol {
     faults: &[],
     detect: |client, _| command::detect(client),
     codec: || Box::<Redis>::default(),
+    interceptor: None,
 };
 
 #[derive(Default)]

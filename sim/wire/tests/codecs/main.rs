@@ -1,0 +1,9 @@
+//! Every codec, on conversations between real drivers and real servers.
+
+mod chunks;
+mod edge_cases;
+mod messages;
+mod properties;
+mod recordings;
+mod splitting;
+mod transcripts;
