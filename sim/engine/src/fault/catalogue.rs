@@ -498,14 +498,14 @@ const GONE_STALL: Entry = Entry {
 };
 
 const HTTP_ERROR_BEFORE: Entry = Entry {
-    meaning: "Responds to the next HTTP/1 request with an error status and `Retry-After: 1`. The \
+    meaning: "Responds to the next HTTP request with an error status and `Retry-After: 1`. The \
               server never sees the request. Generated plans use 429 and 503.",
     ranges: &[],
     real_case: "A rate limiter, or a load balancer without a healthy backend.",
 };
 
 const HTTP_ERROR_AFTER: Entry = Entry {
-    meaning: "Delivers the next HTTP/1 request, and replaces its response with an error status. \
+    meaning: "Delivers the next HTTP request, and replaces its response with an error status. \
               The server has processed the request. Generated plans use 500, 502 and 504.",
     ranges: &[],
     real_case: "A gateway that times out or loses its backend's response, or a handler that fails \
@@ -513,7 +513,7 @@ const HTTP_ERROR_AFTER: Entry = Entry {
 };
 
 const DUPLICATE_REQUEST: Entry = Entry {
-    meaning: "Delivers the next HTTP/1 request, discards its response, and delivers the request \
+    meaning: "Delivers the next HTTP request, discards its response, and delivers the request \
               again over a new connection. The client receives only the second response.",
     ranges: &[],
     real_case: "The automatic retry of a reverse proxy or service mesh.",

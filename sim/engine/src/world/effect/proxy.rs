@@ -4,10 +4,7 @@ use super::{Cause, Core, ScheduledEvent};
 use crate::fault::{Fault, ProxyFault, ProxyFaultKind, Trigger};
 use crate::kernel::packet::Packet;
 use crate::world::RunEnd;
-use crate::world::proxy::{Flow, Output};
-
-/// The time for which a proxy reads a response that it discards. An event stream may never end.
-const DRAIN_NS: u64 = 60_000_000_000;
+use crate::world::proxy::{DRAIN_NS, Flow, Output};
 
 impl Core {
     /// Places an HTTP proxy on the link of a fault that needs one.

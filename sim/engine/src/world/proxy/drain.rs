@@ -8,6 +8,9 @@ use holdover_wire::http1::{Message, Method, Reader};
 use super::flow::{FIN, Flow, credit};
 use crate::kernel::packet::{Packet, Signal};
 
+/// The time for which a proxy reads a response that it discards. An event stream may never end.
+pub(in crate::world) const DRAIN_NS: u64 = 60_000_000_000;
+
 /// The remainder of a discarded response.
 pub(super) struct Drain {
     pub(super) flow: Flow,

@@ -7,13 +7,18 @@ mod drain;
 mod flow;
 mod nat;
 mod relay;
+mod shared_relay;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use holdover_wire::{InterceptorDetector, RequestFault, Side};
+
+pub(super) use self::drain::DRAIN_NS;
 pub(super) use self::flow::Flow;
 use self::nat::{Nat, Verdict};
 pub(super) use self::relay::Output;
 use self::relay::Relay;
+use self::shared_relay::SharedRelay;
 use crate::fault::ProxyFaultKind;
 use crate::kernel::packet::{Packet, Signal};
 
@@ -29,6 +34,9 @@ pub(super) struct Proxies {
     pub(super) armed: Vec<((usize, usize), ProxyFaultKind)>,
     /// By the client's connection.
     relays: BTreeMap<Flow, Relay>,
+    /// These replace the relay of a connection whose protocol turns out to have an interceptor.
+    shared_relays: BTreeMap<Flow, SharedRelay>,
+    detectors: BTreeMap<Flow, InterceptorDetector>,
     /// The client's connection for each one that a relay has opened.
     opened: BTreeMap<Flow, Flow>,
     nat: Nat,
@@ -66,9 +74,14 @@ impl Proxies {
 
     /// Whether a relay, and not the peer, has the other end of a host's connection.
     pub(super) fn ends(&self, flow: Flow, is_client: bool) -> bool {
-        self.relays.get(&self.client_flow(flow)).is_some_and(|relay| {
-            relay.terminates(flow, is_client) || relay.upstream() != self.client_flow(flow)
-        })
+        self.is_shared_retry(flow)
+            || self.relays.get(&self.client_flow(flow)).is_some_and(|relay| {
+                relay.terminates(flow, is_client) || relay.upstream() != self.client_flow(flow)
+            })
+    }
+
+    fn is_shared_retry(&self, flow: Flow) -> bool {
+        self.opened.get(&flow).is_some_and(|client| self.shared_relays.contains_key(client))
     }
 
     fn client_flow(&self, flow: Flow) -> Flow {
@@ -106,12 +119,14 @@ impl Proxies {
                 return Some(out);
             }
         }
+        if let Some(packets) = self.pass_shared_relay(now_ns, hosts, packet) {
+            return Some(Output { packets, abort: None });
+        }
         let mut relay = self.relays.remove(&client_flow).unwrap_or_else(|| Relay::new(flow));
         if segment.is_from_opener {
             if !self.armed.is_empty()
                 && relay.can_take(packet.data())
-                && let Some(kind) = self.take_armed(now_ns, hosts, ProxyFaultKind::is_http)
-                && let Some(fault) = kind.request_fault()
+                && let Some(fault) = self.take_request_fault(now_ns, hosts)
             {
                 relay.take(fault, &mut out);
             }
@@ -125,6 +140,38 @@ impl Proxies {
         }
         self.relays.insert(client_flow, relay);
         Some(out)
+    }
+
+    /// `None` if the packet's connection has no such relay.
+    fn pass_shared_relay(
+        &mut self,
+        now_ns: u64,
+        hosts: (usize, usize),
+        packet: &Packet,
+    ) -> Option<Vec<Packet>> {
+        let (flow, segment) = Flow::of(packet)?;
+        let client_flow = self.client_flow(flow);
+        let from = if segment.is_from_opener { Side::Client } else { Side::Server };
+        let mut relay = self.shared_relays.remove(&client_flow).or_else(|| {
+            let interceptor =
+                self.detectors.entry(client_flow).or_default().detect(from, packet.data())?;
+            self.relays.remove(&client_flow);
+            Some(SharedRelay::new(client_flow, interceptor))
+        })?;
+        if segment.is_from_opener && !self.armed.is_empty() {
+            relay.offer(packet.data(), || self.take_request_fault(now_ns, hosts));
+        }
+        let packets = relay.receive(now_ns, (flow, from), &segment.signal, || {
+            let spare = self.spare(client_flow);
+            self.opened.insert(spare, client_flow);
+            spare
+        });
+        self.shared_relays.insert(client_flow, relay);
+        Some(packets)
+    }
+
+    fn take_request_fault(&mut self, now_ns: u64, link: (usize, usize)) -> Option<RequestFault> {
+        self.take_armed(now_ns, link, ProxyFaultKind::is_http)?.request_fault()
     }
 
     fn take_armed(
@@ -155,6 +202,7 @@ impl Proxies {
         }
         let signal = segment.signal.clone();
         match self.relays.get(&client_flow) {
+            None if self.is_shared_retry(flow) => Probe::Answered,
             None => Probe::Forwarded(probe.clone()),
             Some(relay) if relay.terminates(flow, segment.is_from_opener) => Probe::Answered,
             Some(relay) if segment.is_from_opener => {

@@ -43,7 +43,7 @@ impl Outbox {
         }
     }
 
-    /// Lets the peer send `bytes` more, in place of a part of `unit` that nobody will read.
+    /// Lets the peer send `bytes` more, in place of a part of `unit` that the proxy discards.
     pub(super) fn refund(&mut self, unit: &Unit, bytes: i64) {
         self.push(framing::window_update(0, bytes));
         if !unit.ends_stream {
