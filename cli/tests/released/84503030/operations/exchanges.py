@@ -40,7 +40,7 @@ CONNECTIONS = [
         http("PUT /articles/_doc/2"),
         http("POST /rpc", '{"op": "pay"}'),
         http("POST /rpc", '{"undo": 1}'),
-        *(http(f"PUT /users/{name}") for name in "ann bob cy dee eve fay gil hal".split()),
+        *(http(f"PUT /users/{name}") for name in ["ann", "bob", "cy", "dee", "eve", "fay", "gil", "hal"]),
     ],
     [redis("SET lock_42 a"), redis("SET stock_42 a"), redis("SET jobs a"), redis("DEL lock_1", "DEL stock_1"), redis("DEL jobs")],
     [postgres(frame("", "\0\3\0\0user\0postgres\0\0"), frame("R", "\0" * 4)), sql("SAVEPOINT s1"), sql("SAVEPOINT s2")],
