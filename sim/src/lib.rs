@@ -96,7 +96,7 @@ pub use holdover_events as events;
 #[doc(hidden)]
 pub use holdover_harness::{report, search, shrink};
 #[doc(inline)]
-pub use holdover_harness::{rule, sweep, system};
+pub use holdover_harness::{rule, stand_in, sweep, system};
 #[doc(hidden)]
 pub use holdover_harness::{run, trace};
 /// Designs and the model checker.

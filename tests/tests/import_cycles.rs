@@ -31,6 +31,7 @@ const CRATES: &[(&str, Parents)] = &[
     ("sim/logs/src", Parents::Ignore),
     ("sim/process/src", Parents::Ignore),
     ("sim/src", Parents::Ignore),
+    ("sim/standin/src", Parents::Ignore),
     ("sim/wire/src", Parents::Ignore),
     ("unchanged/src", Parents::Ignore),
 ];

@@ -42,6 +42,8 @@ mod run_once;
 mod runs;
 mod same_result;
 mod shards;
+mod stand_in_rules;
+mod stand_ins;
 mod start_times;
 mod system_files;
 mod tls;

@@ -15,7 +15,6 @@ pub mod input;
 mod lifecycle;
 mod link;
 mod options;
-mod pattern;
 mod placeholder;
 mod response;
 mod schema;

@@ -7,10 +7,9 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::RangeInclusive;
 
+use holdover_standin::schema::pattern;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
-
-use crate::pattern;
 
 pub(crate) const NIL_UUID: &str = "00000000-0000-0000-0000-000000000000";
 const UUID_PREFIX: &str = "00000000-0000-4000-8";

@@ -10,19 +10,14 @@ use holdover::proptest::collection::vec;
 use holdover::proptest::option;
 use holdover::proptest::strategy::{BoxedStrategy, Just, Strategy, Union, ValueTree as _};
 use holdover::proptest::test_runner::TestRunner;
+use holdover_standin::schema::pattern::{self, LENGTH_MAX};
+use holdover_standin::schema::{Shape, count, formatted, merged};
 use serde_json::{Map, Value, json};
 
-use crate::pattern::{self, LENGTH_MAX};
-use crate::placeholder::{self, CALL, CallId, NIL_UUID};
+use crate::placeholder::{self, CALL, CallId};
 
 /// The maximum length of a generated array, unless the schema requires more.
 const ITEMS_MAX: usize = 3;
-
-/// The number of values of a number without a practical maximum.
-const SPAN: f64 = 100.0;
-
-/// A wider range only describes the type, such as JavaScript's safe integers.
-const RANGE_MAX: f64 = 1e6;
 
 const DEPTH_MAX: usize = 12;
 
@@ -120,22 +115,6 @@ pub(crate) fn choices(root: &Value, part: &Value) -> Vec<Value> {
     found
 }
 
-/// Approximates the conjunction of two schemas.
-fn merged(base: Value, other: &Value) -> Value {
-    let (Value::Object(mut base), Value::Object(keywords)) = (base, other) else {
-        return other.clone();
-    };
-    for (keyword, value) in keywords {
-        match (base.entry(keyword).or_insert(Value::Null), value) {
-            (Value::Array(names), Value::Array(more)) if keyword == "required" => {
-                names.extend_from_slice(more);
-            }
-            (slot, _) => *slot = merged(slot.take(), value),
-        }
-    }
-    base.into()
-}
-
 struct Generator<'a> {
     root: &'a Value,
     visited: Cell<usize>,
@@ -151,48 +130,27 @@ impl<'a> Generator<'a> {
         if depth > DEPTH_MAX || depth > 3 && self.visited.get() > SUBSCHEMAS_MAX {
             return Err(format!("`{at}` is recursive or too deeply nested"));
         }
-        let constants = schema.get("const").map(std::slice::from_ref);
-        if let Some(values) = constants.or(schema["enum"].as_array().map(Vec::as_slice)) {
-            // A plan is TOML, which has no null. Optional fields are omitted instead.
-            let values = values.iter().filter(|value| !value.is_null());
-            return one_of(values.map(|value| Ok(Just(value.clone()).boxed())), at);
-        }
-        let siblings = |keyword: &str| {
-            let keywords =
-                schema.as_object().into_iter().flatten().filter(|(name, _)| *name != keyword);
-            keywords.map(|(name, value)| (name.clone(), value.clone())).collect::<Value>()
-        };
-        if let Some(reference) = schema["$ref"].as_str() {
-            let target = reference.strip_prefix('#').and_then(|pointer| self.root.pointer(pointer));
-            let target = target
-                .ok_or_else(|| format!("`{at}` has the unsupported reference `{reference}`"))?;
-            return self.any(&merged(siblings("$ref"), target), at, depth + 1);
-        }
-        if let Some(parts) = schema["allOf"].as_array() {
-            return self.any(&parts.iter().fold(siblings("allOf"), merged), at, depth + 1);
-        }
-        for keyword in ["oneOf", "anyOf"] {
-            if let Some(branches) = schema[keyword].as_array() {
-                let branch = |branch| self.any(&merged(siblings(keyword), branch), at, depth + 1);
-                return one_of(branches.iter().map(branch), at);
+        match Shape::of(self.root, schema) {
+            Shape::Constants(values) => {
+                // A plan is TOML, which has no null. Optional fields are omitted instead.
+                let values = values.iter().filter(|value| !value.is_null());
+                one_of(values.map(|value| Ok(Just(value.clone()).boxed())), at)
             }
-        }
-        let kind = match &schema["type"] {
-            Value::Array(kinds) => {
-                kinds.iter().find(|kind| **kind != "null").and_then(Value::as_str)
+            Shape::Same(schema) => self.any(&schema, at, depth + 1),
+            Shape::Alternatives(all) => {
+                one_of(all.iter().map(|one| self.any(one, at, depth + 1)), at)
             }
-            kind => kind.as_str(),
-        };
-        match kind {
-            Some("object") => self.object(schema, at, depth),
-            None if schema.get("properties").is_some() => self.object(schema, at, depth),
-            Some("array") => self.array(schema, at, depth),
-            Some(kind @ ("integer" | "number")) => number(schema, kind == "integer", at),
-            Some("boolean") => Ok((0..2_u8).prop_map(|number| json!(number == 1)).boxed()),
-            Some("string") | None if schema.as_bool() != Some(false) => {
-                Ok(Just(string(schema, at)?).boxed())
+            Shape::Object => self.object(schema, at, depth),
+            Shape::Array => self.array(schema, at, depth),
+            Shape::Number(grid) => {
+                Ok((0..=grid.span).prop_map(move |offset| grid.value(offset)).boxed())
             }
-            _ => one_of([], at),
+            Shape::Boolean => Ok((0..2_u8).prop_map(|number| json!(number == 1)).boxed()),
+            Shape::String => Ok(Just(string(schema, at)?).boxed()),
+            Shape::Nothing => one_of([], at),
+            Shape::UnknownReference(reference) => {
+                Err(format!("`{at}` has the unsupported reference `{reference}`"))
+            }
         }
     }
 
@@ -240,10 +198,6 @@ impl<'a> Generator<'a> {
     }
 }
 
-fn count(schema: &Value, keyword: &str) -> Option<usize> {
-    schema[keyword].as_u64()?.try_into().ok()
-}
-
 /// Chooses among the alternatives that can be generated.
 fn one_of(alternatives: impl IntoIterator<Item = Values>, at: &str) -> Values {
     let (usable, failed): (Vec<_>, Vec<_>) = alternatives.into_iter().partition(Result::is_ok);
@@ -255,20 +209,7 @@ fn one_of(alternatives: impl IntoIterator<Item = Values>, at: &str) -> Values {
 
 /// Prefers a placeholder that names the call, because rules can recognise it in any response.
 fn string(schema: &Value, at: &str) -> Result<Value, String> {
-    let formatted = match schema["format"].as_str().unwrap_or_default() {
-        "uuid" | "uuid4" => NIL_UUID,
-        "date-time" => "2026-01-01T00:00:00Z",
-        "date" => "2026-01-01",
-        "time" => "12:00:00Z",
-        "duration" => "PT1H",
-        "email" | "idn-email" => "{call}@example.com",
-        "uri" | "url" | "iri" => "https://example.com/{call}",
-        "ipv4" => "192.0.2.1",
-        "ipv6" => "2001:db8::1",
-        "json-pointer" => "/{call}",
-        _ => "",
-    };
-    if !formatted.is_empty() {
+    if let Some(formatted) = formatted(schema, CALL) {
         return Ok(formatted.into());
     }
     let min = count(schema, "minLength").unwrap_or(0).min(LENGTH_MAX);
@@ -293,41 +234,12 @@ fn string(schema: &Value, at: &str) -> Result<Value, String> {
     }
 }
 
-/// Generates multiples of the coarsest step that fits, and positive ones if possible. Servers round
-/// fractions, and refuse an amount of zero.
-#[expect(clippy::cast_possible_truncation, reason = "the values are whole, and validated later")]
-fn number(schema: &Value, is_integer: bool, at: &str) -> Values {
-    let steps = match schema["multipleOf"].as_f64() {
-        Some(step) => vec![step],
-        None => {
-            [1.0, 0.1, 0.01, 1e-4, 1e-8].into_iter().take(if is_integer { 1 } else { 5 }).collect()
-        }
-    };
-    let grid = steps.into_iter().find_map(|step| {
-        let bound = |keyword: &str, absent: f64| schema[keyword].as_f64().unwrap_or(absent) / step;
-        let min = bound("minimum", f64::NEG_INFINITY)
-            .ceil()
-            .max(bound("exclusiveMinimum", f64::NEG_INFINITY).floor() + 1.0);
-        let max = bound("maximum", f64::INFINITY)
-            .floor()
-            .min(bound("exclusiveMaximum", f64::INFINITY).ceil() - 1.0);
-        let min = min.max(if max >= 1.0 { 1.0 } else { max - SPAN });
-        let span = if max - min > RANGE_MAX { SPAN } else { max - min };
-        (span >= 0.0).then_some((step, min, span as i32))
-    });
-    let Some((step, min, span)) = grid else { return one_of([], at) };
-    let value = move |offset| {
-        let value = (min + f64::from(offset)) * step;
-        if value.fract() == 0.0 { json!(value as i64) } else { json!((value * 1e9).round() / 1e9) }
-    };
-    Ok((0..=span).prop_map(value).boxed())
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+    use crate::placeholder::NIL_UUID;
 
     fn drawn(schema: &Value) -> Result<Vec<Value>, String> {
         Ok(samples(&Schema::new(schema)?.values(&Map::new())?).collect())

@@ -15,6 +15,7 @@ pub mod run;
 pub mod search;
 pub mod shrink;
 pub mod situation;
+pub mod stand_in;
 pub mod sweep;
 pub mod system;
 pub mod trace;

@@ -33,6 +33,7 @@ pub use self::{
     codec::{Codec, Frame, FrameKind, Side, StreamId},
     connection::{Connection, Paired},
     fault::{Harm, RETRY_AFTER, RequestFault},
+    http::graphql,
     interceptor::{Intercepted, Interceptor},
     interceptor_detector::InterceptorDetector,
     names::{Names, SHAPE_MARK},

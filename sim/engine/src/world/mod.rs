@@ -80,6 +80,7 @@
 mod active;
 mod alignment;
 mod budget;
+mod built_in;
 mod by_hand;
 mod caller;
 mod channel;
@@ -164,6 +165,8 @@ pub use crate::kernel::socket::tls::TlsTerminator;
 #[doc(hidden)]
 pub use crate::kernel::socket::tls::{TlsEnd, TlsSession};
 pub use active::Delivery;
+#[doc(hidden)]
+pub use built_in::emit_evidence;
 pub use by_hand::{ByHand, by_hand, connections, lookup};
 #[doc(hidden)]
 pub use client::CLIENT_SUCCEEDS;

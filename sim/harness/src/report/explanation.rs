@@ -125,6 +125,11 @@ impl<'a> Explanation<'a> {
     fn sentences(&self) -> Vec<String> {
         let mut sentences: Vec<_> = self.wanted().into_iter().collect();
         sentences.extend(self.course());
+        for (number, sender) in (1..).zip(&self.transcript.senders) {
+            if let Some((host, line)) = sender {
+                sentences.push(format!("{host} sent request {number} at {}.", race::code(line)));
+            }
+        }
         sentences.push(self.demanded());
         sentences.extend(clients::advice(self.system, self.run));
         sentences.extend(filesystem::needed(self.system, self.plan, self.run, HANG_AFTER));

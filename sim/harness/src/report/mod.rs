@@ -38,6 +38,7 @@ mod race;
 pub mod receipts;
 #[doc(hidden)]
 pub mod sites;
+mod stand_ins;
 #[doc(hidden)]
 pub mod stream;
 mod stuck;

@@ -61,6 +61,7 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         text += &page.lines(UnknownName::advice(unknown_names, system.is_from_file()).trim_start());
     }
     lines.extend(missed.iter().map(|fault| format!("NOT INJECTED: {fault}")));
+    lines.extend(super::stand_ins::lines(results));
     // A failure ends the run, so the other rules have no verdict.
     if run.finding.is_none() {
         lines.extend(clients::counts(results));

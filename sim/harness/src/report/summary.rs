@@ -13,7 +13,8 @@ impl Results {
     /// Summarises the injected faults, the coverage, the caveats and the verdict.
     pub fn summary(&self) -> String {
         let (notes, warnings) = (notes(&self.caveats), warnings(self));
-        let clients = clients::counts(self).iter().map(|line| one_line(line) + "\n").collect();
+        let lines = clients::counts(self).into_iter().chain(super::stand_ins::summary(self));
+        let clients = lines.map(|line| one_line(&line) + "\n").collect();
         let parts =
             [faults(self), situations(self), clients, notes, warnings, problems(self), rules(self)];
         let reach = self.reach().map(|reach| reach.summary() + "\n").unwrap_or_default();
@@ -23,7 +24,7 @@ impl Results {
 
 /// Coverage: the number of runs that reached each situation.
 fn situations(results: &Results) -> String {
-    if results.counts.situations.iter().next().is_none() && results.counts.unheard().is_empty() {
+    if results.counts.situations.iter().next().is_none() && results.unheard_events().is_empty() {
         return String::new();
     }
     let counts: Vec<_> =
@@ -51,11 +52,11 @@ fn situations(results: &Results) -> String {
     if !unreached.is_empty() {
         let _ = write!(text, "never reached:\n{}", wrapped(&unreached));
     }
-    if !results.counts.unheard().is_empty() {
+    if !results.unheard_events().is_empty() {
         let _ = write!(
             text,
             "not checked, because the rule never received the event:\n{}",
-            wrapped(&results.counts.unheard())
+            wrapped(&results.unheard_events())
         );
     }
     let (missing, unknown): (Vec<_>, Vec<_>) = results

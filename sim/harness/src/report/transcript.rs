@@ -4,6 +4,7 @@
 use super::stuck::Standstill;
 use crate::plan::Plan;
 use crate::run::{Finding, Run, watchdog};
+use crate::stand_in::log::call_of;
 use crate::sweep::Shown;
 use crate::system::AnySystem;
 use crate::trace::conversation::{Conversation, Recorder};
@@ -23,6 +24,8 @@ pub(super) struct Transcript {
     /// The labelled position of each planned fault.
     positions: Vec<Option<String>>,
     locations: Vec<FaultLocation>,
+    /// For each event of the evidence that is a stand-in's write, its sender and the line that sent it.
+    pub(super) senders: Vec<Option<(String, SourceLine)>>,
 }
 
 impl Transcript {
@@ -49,6 +52,14 @@ impl Transcript {
                     (history.fault_ends_ns.clone(), history.has_content());
                 let conversation = Conversation::new(history, &own_plan, run, &grounds, &labels);
                 let locations = world.fault_locations();
+                let sender = |index: &usize| {
+                    let call = call_of(run.records.get(*index)?, &conversation.calls)?;
+                    Some((
+                        call.client.to_string(),
+                        world.request_line(call.connection.0, call.sent_ns)?,
+                    ))
+                };
+                let senders = grounds.iter().map(sender).collect();
                 let stuck = open_rules.map(|open_rules| {
                     Standstill::inspect(world, &conversation).describe(run, &open_rules)
                 });
@@ -60,6 +71,7 @@ impl Transcript {
                     conversation: has_content.then_some(conversation),
                     stuck: stuck.unwrap_or_default(),
                     locations,
+                    senders,
                 }
             }
         });

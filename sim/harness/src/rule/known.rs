@@ -33,7 +33,7 @@ impl KnownFailure {
     }
 
     /// Accepts only the failures that a report places at this site, such as `POST /mail`. To name the
-    /// server too, write `POST /mail to api`. Only the failures of systems with programs have sites.
+    /// server too, write `POST /mail to api`. Only the failures of systems with programs or stand-ins have sites.
     #[must_use]
     pub fn at(self, site: &str) -> Self {
         Self { site: Some(site.into()), ..self }

@@ -23,7 +23,7 @@
 //! ```
 
 pub(crate) mod clues;
-mod comparison;
+pub(crate) mod comparison;
 mod fields;
 mod ground;
 mod invariants;
@@ -310,7 +310,11 @@ impl Rules {
         let before = self.heard();
         // A rule may panic at an event that lacks its predecessors, which shows that it reads it.
         let reacts = || self.sees(record).is_err() || self.heard() != before;
-        is_named || record.event.known().is_some() || ground::quietly(reacts).unwrap_or(true)
+        let is_write = record.event.get::<holdover_standin::Write>().is_some();
+        is_write
+            || is_named
+            || record.event.known().is_some()
+            || ground::quietly(reacts).unwrap_or(true)
     }
 
     /// Whether these events break a rule. The rules must have seen no other.

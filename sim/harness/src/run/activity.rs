@@ -8,6 +8,7 @@ use super::horizon::Reach;
 use super::offender::Offender;
 use crate::random::Seed;
 use crate::rule::{Closest, Rules};
+use crate::stand_in::facts::Facts;
 use crate::world::World;
 
 /// The activity of the system's hosts in one or more runs.
@@ -55,6 +56,8 @@ pub(crate) struct Activity {
     pub(crate) relies_on_rules: bool,
     #[serde(default)]
     pub(crate) has_assertion: bool,
+    #[serde(default, skip_serializing_if = "Facts::is_empty")]
+    pub(crate) stand_ins: Facts,
 }
 
 impl Activity {
@@ -92,6 +95,7 @@ impl Activity {
 
     pub(crate) fn add(&mut self, other: Self) {
         self.reach.add(other.reach);
+        self.stand_ins.extend(other.stand_ins);
         self.boot_seeds.extend(other.boot_seeds);
         self.runs_with_boot_seed += other.runs_with_boot_seed;
         self.core_faults += other.core_faults;

@@ -23,6 +23,7 @@ mod offender;
 mod own_panic;
 mod quiet;
 mod same_result;
+mod stand_ins;
 mod triage;
 #[doc(hidden)]
 pub mod visit;
@@ -53,6 +54,7 @@ use horizon::Routine;
 pub(crate) use offender::Offender;
 use quiet::Quiet;
 use same_result::Purpose;
+use stand_ins::StandIns;
 use triage::Triage;
 
 /// The time that a run continues after the workload finishes, to catch delayed effects.
@@ -113,7 +115,8 @@ impl Run {
         let Some(Finding::Broken(broken)) = &self.finding else { return Vec::new() };
         // An invalid workload could not have run.
         let rules = || system.rules(work).unwrap_or_default();
-        Rules::grounds(&rules, &self.records, broken)
+        crate::stand_in::rules::evidence(broken, &self.records)
+            .unwrap_or_else(|| Rules::grounds(&rules, &self.records, broken))
     }
 
     /// The rules whose liveness goal is open at the end, if this is a liveness failure.
@@ -211,7 +214,11 @@ fn execute(
     let advice = ConnectionAdvice::new(&mut course.world);
     let ignores_client_results = course.world.ignores_client_results();
     let needs_verdict = matches!(purpose, Purpose::Compare);
-    let finding = own_panic::catch(|| course.take(system, plan, purpose)).err();
+    let finding = own_panic::catch(|| match course.take(system, plan, purpose) {
+        Err(finding) if needs_verdict => Err(course.root_cause(finding, system, plan)),
+        other => other,
+    })
+    .err();
     let finding = finding.map(|one| advice.advise(one, &course.world, system.is_from_file()));
     let mut run = course.result(finding);
     let so_far = || Activity::of(&course.world, &course.runner.rules.borrow());
@@ -222,6 +229,9 @@ fn execute(
             Ok(reach) => activity.reach = reach,
             Err(bug) => run = course.result(Some(bug)),
         }
+    }
+    if let Some(stand_ins) = &course.stand_ins {
+        activity.stand_ins = stand_ins.facts(&course.world, run.finding.as_ref());
     }
     activity.offender = course.triage.offender(&run, system, &plan.work);
     activity.known_runs = course.triage.matched.borrow().iter().map(|index| (*index, 1)).collect();
@@ -288,6 +298,7 @@ struct Course {
     world: World,
     runner: Rc<RuleRunner>,
     triage: Rc<Triage>,
+    stand_ins: Option<Rc<StandIns>>,
     has_clients: bool,
     has_programs: bool,
     settles_within: Duration,
@@ -344,10 +355,12 @@ impl Course {
         let has_clients = !world.busy_clients().is_empty();
         let has_programs = !world.programs().is_empty();
         let routine = if has_programs { Routine::watch(&mut world) } else { Rc::default() };
+        let stand_ins = StandIns::attach(system, &mut world);
         Ok(Self {
             world,
             runner,
             triage,
+            stand_ins,
             has_clients,
             has_programs,
             settles_within,
@@ -433,6 +446,10 @@ impl Course {
             self.settled_at = finished_at.unwrap_or(self.settled_at);
             return self.part(|world| world.run_for(WATCH_FOR));
         }
+        if let Purpose::CollectWrites { until, log } = purpose {
+            *log = self.collect_writes(until)?;
+            return Ok(());
+        }
         let programs = self.runner.rules.borrow_mut().final_programs();
         let commands = self.runner.rules.borrow_mut().result_commands();
         let watch_for = if programs.is_empty() && commands.is_empty() || is_quiet {
@@ -450,6 +467,9 @@ impl Course {
         }
         self.settled_at = finished_at.unwrap_or(self.settled_at);
         self.activity = Some(Activity::of(&self.world, &self.runner.rules.borrow()));
+        if matches!(purpose, Purpose::Compare) {
+            self.check_stand_ins(system, plan)?;
+        }
         if self.runner.rules.borrow().want_inspection() {
             *self.inspections.borrow_mut() = self.runner.rules.borrow_mut().inspections();
             self.world.switch_on(INSPECTOR);

@@ -45,6 +45,7 @@ impl Offender {
                 && call.request.writes
                 && response.any(|one| one.class != ResponseClass::Empty)
         });
+        let handled = crate::stand_in::log::call_of(event, &calls).or(handled);
         let call = handled.or_else(|| sent.max_by_key(|call| clues.occur_in(&call.data)));
         match call.filter(|call| call.protocol.is_some()) {
             Some(call) => Self {

@@ -9,18 +9,19 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::finding::Finding;
-use super::{Course, execute, watchdog};
+use super::{Course, Run, execute, watchdog};
 use crate::fault::{ClockRange, Fault, PlannedFault, Trigger};
 use crate::plan::Plan;
 use crate::random::Seed;
 use crate::rule::{Broken, Reference, ResultCommand, comparable_output};
+use crate::stand_in::log::Log;
 use crate::system::AnySystem;
 use crate::system::calibrations::{Calibration, gap};
 use crate::world::guest::OutputLine;
 use crate::world::{HostFacts, LinkProfile, Order, Pulse, Sight, SightKind, Watches, World};
 
 /// The time that a fault-free run gives jobs which outlast their clients.
-const WAIT: Duration = Duration::from_secs(60);
+pub(super) const WAIT: Duration = Duration::from_secs(60);
 
 /// The longer time for systems whose output still changes after that. The settle timeout limits both.
 const LONG_WAIT: Duration = Duration::from_secs(300);
@@ -62,6 +63,11 @@ pub(super) enum Purpose<'a> {
         wait: Duration,
         outputs: &'a mut Outputs,
     },
+    /// Collects the writes to stand-ins instead, at least until this time.
+    CollectWrites {
+        until: Duration,
+        log: &'a mut Option<Log>,
+    },
 }
 
 impl Course {
@@ -78,7 +84,7 @@ impl Course {
         // Only a part of the workload was submitted, so a correct system has another result.
         if self.world.has_failed_client() {
             return match purpose {
-                Purpose::Compare => Ok(()),
+                Purpose::Compare | Purpose::CollectWrites { .. } => Ok(()),
                 Purpose::Collect { .. } => Err(Finding::Broken(Broken {
                     rule: crate::world::CLIENT_SUCCEEDS.into(),
                     host: None,
@@ -179,11 +185,11 @@ impl Course {
 
 /// The fault-free runs of one workload. Of the plan and its hosts, they use only what the workload
 /// determines.
-struct Runs<'a> {
-    system: AnySystem,
-    plan: &'a Plan,
-    hosts: &'a [HostFacts],
-    pulse: &'a Pulse,
+pub(super) struct Runs<'a> {
+    pub(super) system: AnySystem,
+    pub(super) plan: &'a Plan,
+    pub(super) hosts: &'a [HostFacts],
+    pub(super) pulse: &'a Pulse,
 }
 
 fn calibrate(runs: &Runs<'_>, rules: &[String], settles_within: Duration) -> Calibration {
@@ -204,7 +210,7 @@ impl Runs<'_> {
         // Different waits reveal values that keep changing, such as a heartbeat.
         let run = |index: u8| self.run(index, wait + Duration::from_millis(1_300) * index.into());
         let runs: Vec<_> = (0..).zip(TIMINGS).map(|(index, timing)| (timing, run(index))).collect();
-        let replicas = self.replicas();
+        let replicas = replicas(self.hosts);
         let learn = |rule: &String| {
             let outputs = |is_shifted: bool| {
                 let runs = runs
@@ -235,23 +241,18 @@ impl Runs<'_> {
         rules.iter().map(|rule| (rule.clone(), learn(rule))).collect()
     }
 
-    /// The servers with names such as `worker-1` and `worker-2`. Clients are not interchangeable.
-    fn replicas(&self) -> Vec<String> {
-        let servers = || self.hosts.iter().filter(|host| !host.is_client).map(|host| &host.name);
-        let role = |name: &str| {
-            name.rsplit_once('-')
-                .filter(|(_, number)| number.parse::<u32>().is_ok())
-                .map(|(role, _)| role.to_owned())
-        };
-        let has_twin = |name: &&String| {
-            role(name).is_some()
-                && servers().any(|other| other != *name && role(other) == role(name))
-        };
-        servers().filter(has_twin).cloned().collect()
-    }
-
     /// Returns the outputs and the clocks, or the rule that the run broke.
     fn run(&self, index: u8, wait: Duration) -> Result<(Outputs, ClockRange), String> {
+        let mut outputs = Outputs::new();
+        let run =
+            self.execute(&self.plan(index), Purpose::Collect { wait, outputs: &mut outputs })?;
+        let by_us =
+            if let Timing::Clocks { by_us } = TIMINGS[usize::from(index)] { by_us } else { 0 };
+        Ok((outputs, ClockRange::shifted(by_us, run.simulated)))
+    }
+
+    /// The plan for the timing with this index.
+    pub(super) fn plan(&self, index: u8) -> Plan {
         // Seeds this far apart share no boot seed.
         let (seed, timing) = (Seed(u64::from(index) * 1_000), TIMINGS[usize::from(index)]);
         let mut work: Value = self.plan.work.clone();
@@ -259,18 +260,23 @@ impl Runs<'_> {
         self.system.set_boot_seed(&mut work, Some(seed));
         let latency_us_max = if let Timing::Latency(us) = timing { us } else { 5_000 };
         let faults = self.shifts(timing);
-        let plan = Plan {
+        Plan {
             seed,
             // Healing would end a delay early.
             heal_at_us: faults.iter().map(delay_us).max().unwrap_or(0) + 1,
             order: if index.is_multiple_of(2) { Order::Uniform } else { Order::Race },
             link: LinkProfile { latency_us_min: latency_us_max / 10, latency_us_max },
             work,
-            faults: Vec::new(),
-        };
+            faults,
+        }
+    }
+
+    /// Fails with the rule that the run broke. The faults of a timing need not be in the fault model.
+    pub(super) fn execute(&self, plan: &Plan, purpose: Purpose<'_>) -> Result<Run, String> {
+        let mut plan = plan.clone();
+        let faults = std::mem::take(&mut plan.faults);
         // A thread has one world at a time, and the caller's is still alive.
         watchdog::on_another_thread(|| {
-            let mut outputs = Outputs::new();
             let prepare = |world: &mut World| {
                 self.pulse.follow(Some(world.pulse()));
                 for fault in faults {
@@ -278,13 +284,12 @@ impl Runs<'_> {
                     let _ = world.plan(fault);
                 }
             };
-            let purpose = Purpose::Collect { wait, outputs: &mut outputs };
             let (run, _) = execute(&self.system, &plan, prepare, purpose, |_, _| ())
                 .map_err(|error| error.to_string())?;
-            let by_us = if let Timing::Clocks { by_us } = timing { by_us } else { 0 };
-            let clocks = ClockRange::shifted(by_us, run.simulated);
-            run.finding
-                .map_or(Ok((outputs, clocks)), |finding| Err(format!("`{}`", finding.class())))
+            match &run.finding {
+                Some(finding) => Err(format!("`{}`", finding.class())),
+                None => Ok(run),
+            }
         })
     }
 
@@ -319,6 +324,20 @@ impl Runs<'_> {
             }
         }
     }
+}
+
+/// The servers with names such as `worker-1` and `worker-2`. Clients are not interchangeable.
+pub(super) fn replicas(hosts: &[HostFacts]) -> Vec<String> {
+    let servers = || hosts.iter().filter(|host| !host.is_client).map(|host| &host.name);
+    let role = |name: &str| {
+        name.rsplit_once('-')
+            .filter(|(_, number)| number.parse::<u32>().is_ok())
+            .map(|(role, _)| role.to_owned())
+    };
+    let has_twin = |name: &&String| {
+        role(name).is_some() && servers().any(|other| other != *name && role(other) == role(name))
+    };
+    servers().filter(has_twin).cloned().collect()
 }
 
 fn delay_us(planned: &PlannedFault) -> u64 {

@@ -13,12 +13,12 @@ use crate::rule::{
     Absence, AddClient, Broken, Demand, Inspection, Judge, KnownFailure, ResultCommand, Rules, Term,
 };
 use crate::system::AnySystem;
-use crate::wire::Capture;
+use crate::wire::{Call, Capture, Labels};
 use crate::world::{Record, World};
 
 pub(super) struct Triage {
     known: Vec<KnownFailure>,
-    /// The traffic of a run with programs.
+    /// The traffic of a run with programs or stand-ins.
     capture: Option<Capture>,
     /// The indices of the known failures that have occurred.
     pub(super) matched: RefCell<BTreeSet<usize>>,
@@ -26,7 +26,8 @@ pub(super) struct Triage {
 
 impl Triage {
     pub(super) fn attach(system: &AnySystem, world: &mut World) -> Rc<Self> {
-        let capture = (!world.programs().is_empty()).then(Capture::default);
+        let has_sites = !world.programs().is_empty() || !system.stand_ins().is_empty();
+        let capture = has_sites.then(Capture::default);
         if let Some(capture) = &capture {
             capture.attach_at_both_ends(world);
         }
@@ -45,12 +46,16 @@ impl Triage {
         Some(Offender::of(&run.records[*run.grounds(system, work).last()?], capture))
     }
 
+    pub(super) fn calls(&self) -> Vec<Call> {
+        self.capture.iter().flat_map(|capture| capture.calls(&Labels::default())).collect()
+    }
+
     fn has_entry(&self, rule: &str) -> bool {
         self.known.iter().any(|known| known.rule == rule)
     }
 
     /// Whether a violation is known. `event` is the last of its evidence.
-    fn accepts(&self, rule: &str, event: Option<&Record>) -> bool {
+    pub(super) fn accepts(&self, rule: &str, event: Option<&Record>) -> bool {
         let event = event.filter(|_| self.has_entry(rule));
         let site = event.zip(self.capture.as_ref()).map(|(event, all)| Offender::of(event, all));
         let is_named = |words: &String| site.as_ref().is_some_and(|site| site.is_named(words));

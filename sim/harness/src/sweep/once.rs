@@ -83,7 +83,8 @@ impl Once {
                 watch(world);
             })?;
         let missed = injections.missed(plan, &run).into_values().collect();
-        if run.heard.iter().all(|(_, was_received)| *was_received) {
+        let is_default = |entry| crate::stand_in::DefaultRule::subscribed_as(entry).is_some();
+        if run.heard.iter().all(|(entry, was_received)| *was_received || is_default(entry)) {
             // A silent host deserves a warning only if an event is missing.
             activity.has_printed.clear();
         }

@@ -67,7 +67,7 @@ impl Tally {
         }
     }
 
-    pub(super) fn activity(&self) -> Option<&Activity> {
+    pub(crate) fn activity(&self) -> Option<&Activity> {
         self.activity.as_ref()
     }
 

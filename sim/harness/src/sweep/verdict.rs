@@ -8,6 +8,7 @@ use super::{Outcome, PlanStatus};
 use crate::rule::{Closest, comparable_output, is_subscription_of};
 use crate::run::Finding;
 use crate::run::Reach;
+use crate::stand_in::DefaultRule;
 
 /// The rule of three bounds nothing with fewer seeds.
 const BOUND_SEEDS_MIN: u64 = 4;
@@ -173,6 +174,13 @@ impl Results {
         let groups = self.definition.required_rules.iter();
         let unchecked = groups.filter(|group| group.iter().all(is_unchecked)).flatten();
         let mut rules: Vec<_> = unchecked.map(String::as_str).collect();
+        // The default rules of stand-ins are optional only if something else could have failed.
+        let has_assertion = self.counts.situations.activity().is_some_and(|all| all.has_assertion);
+        if !has_assertion
+            && self.own_rules().iter().all(|rule| self.unchecked_reason(rule).is_some())
+        {
+            rules.extend(self.inapplicable_rules().map(DefaultRule::name).collect::<Vec<_>>());
+        }
         // A rule that holds because its event is absent has no other requirement.
         for (rule, ..) in self.terms() {
             if self.misspelling(rule).is_some() && !rules.contains(&rule) {
@@ -180,6 +188,20 @@ impl Results {
             }
         }
         rules
+    }
+
+    /// The default rules of stand-ins that had nothing to compare.
+    pub(crate) fn inapplicable_rules(&self) -> impl Iterator<Item = DefaultRule> {
+        DefaultRule::ALL
+            .into_iter()
+            .filter(|rule| self.counts.subscriptions.get(&rule.subscription()) == Some(&false))
+    }
+
+    /// The events that other rules never received.
+    pub(crate) fn unheard_events(&self) -> Vec<String> {
+        let mut events = self.counts.unheard();
+        events.retain(|event| self.inapplicable_rules().all(|rule| rule.subscription() != *event));
+        events
     }
 
     /// The reason why a rule could not have failed, if so.
@@ -205,6 +227,8 @@ impl Results {
             Some("a client failed in every run with a fault, so no result was comparable".into())
         } else if self.counts.subscriptions.get(&comparable_output(rule)) == Some(&false) {
             Some("its command had no stable output to compare".into())
+        } else if let Some(default) = self.inapplicable_rules().find(|one| one.name() == rule) {
+            Some(default.unchecked_reason().into())
         } else if has_event == Some(false) {
             Some("it never received its event".into())
         } else if self.counts.runs == 0 {
@@ -296,6 +320,11 @@ impl Results {
     }
 
     fn silent_hosts(&self) -> Option<String> {
+        // The default rules of stand-ins need no output.
+        let mut entries = self.counts.subscriptions.keys();
+        if entries.len() > 0 && entries.all(|entry| DefaultRule::subscribed_as(entry).is_some()) {
+            return None;
+        }
         let hosts = self.counts.situations.activity()?.has_printed.iter();
         let silent: Vec<_> = hosts
             .filter(|(_, has_printed)| !**has_printed)

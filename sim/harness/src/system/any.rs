@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::boots::RunSettings;
 use super::calibrations::Calibrations;
 use super::horizon::Horizon;
+use super::memo::Memo;
 use super::{Environment, Scope, System, isolation, probe};
 use crate::fault::{Microseconds, PlannedFault};
 use crate::plan::{DAY_US, Misfit, Plan, PlanError, SavedPlan, as_data, misfit};
@@ -18,6 +19,9 @@ use crate::random::Seed;
 use crate::row::Row;
 use crate::rule::{KnownFailure, Rules};
 use crate::situation::Situation;
+use crate::stand_in::StandIn;
+use crate::stand_in::reference::Reference;
+use crate::stand_in::rules::Declaration;
 use crate::wire::Labels;
 use crate::world::{LinkProfile, World, WorldConfig};
 
@@ -30,6 +34,8 @@ pub struct AnySystem {
     pub(super) shares_boots: bool,
     pub(super) settings: RunSettings,
     pub(super) calibrations: Calibrations,
+    /// The writes to stand-ins in each workload's fault-free runs.
+    pub(crate) usual_writes: Memo<Reference>,
     /// A setting of the sweep, which cannot gain a field.
     pub(crate) scope: Scope,
     pub(super) horizon: Horizon,
@@ -62,6 +68,7 @@ trait Erased: Send + Sync {
     fn enum_variants(&self, work: &Value, pointer: &str) -> &'static [&'static str];
     fn tell(&self, work: &Value) -> Option<String>;
     fn fixed(&self) -> Vec<String>;
+    fn stand_ins(&self) -> Vec<StandIn>;
     fn known_failures(&self) -> Vec<KnownFailure>;
     fn situations(&self) -> Vec<Situation>;
     fn environment(&self) -> Environment;
@@ -101,7 +108,10 @@ impl<S: System> Erased for S {
         let work = misfit::read(work)?;
         System::admit(self, &work)?;
         System::build(self, world, &work);
-        Ok(System::rules(self, &work))
+        for stand_in in System::stand_ins(self) {
+            stand_in.add_to(world);
+        }
+        Ok(all_rules(self, &work))
     }
 
     fn enum_variants(&self, work: &Value, pointer: &str) -> &'static [&'static str] {
@@ -114,6 +124,10 @@ impl<S: System> Erased for S {
 
     fn fixed(&self) -> Vec<String> {
         System::fixed(self).iter().map(|field| (*field).to_owned()).collect()
+    }
+
+    fn stand_ins(&self) -> Vec<StandIn> {
+        System::stand_ins(self)
     }
 
     fn known_failures(&self) -> Vec<KnownFailure> {
@@ -154,7 +168,7 @@ impl<S: System> Erased for S {
 
     fn rules(&self, work: &Value) -> Result<Rules, Misfit> {
         let work = misfit::read(work)?;
-        Ok(System::rules(self, &work))
+        Ok(all_rules(self, &work))
     }
 
     fn safeguards(&self) -> Vec<Safeguard> {
@@ -171,6 +185,16 @@ impl<S: System> Erased for S {
     }
 }
 
+/// A system's own rules, and those of its stand-ins.
+fn all_rules<S: System>(system: &S, work: &S::Work) -> Rules {
+    let own = System::rules(system, work);
+    if System::stand_ins(system).iter().any(|stand_in| stand_in.has_rules) {
+        own.with(Rules::custom(Declaration))
+    } else {
+        own
+    }
+}
+
 impl<S: System> From<S> for AnySystem {
     fn from(system: S) -> Self {
         let settings = RunSettings::default();
@@ -180,6 +204,7 @@ impl<S: System> From<S> for AnySystem {
             shares_boots: false,
             settings,
             calibrations: Calibrations::default(),
+            usual_writes: Memo::default(),
             scope: Scope::default(),
             horizon: Horizon::default(),
         }
@@ -228,7 +253,13 @@ impl AnySystem {
 
     /// See [`System::environment`].
     pub fn environment(&self) -> Environment {
-        self.erased.environment()
+        let own = self.erased.environment();
+        self.stand_ins().iter().map(StandIn::name).fold(own, Environment::with_stand_in)
+    }
+
+    /// See [`System::stand_ins`].
+    pub fn stand_ins(&self) -> Vec<StandIn> {
+        self.erased.stand_ins()
     }
 
     /// See [`System::known_failures`].

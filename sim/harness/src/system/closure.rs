@@ -10,6 +10,7 @@ use serde::de::DeserializeOwned;
 use super::{Environment, Safeguard, System, isolation};
 use crate::rule::{KnownFailure, Rules};
 use crate::situation::Situation;
+use crate::stand_in::StandIn;
 use crate::world::World;
 
 /// Defines a system. `build` is called for each run to add hosts and clients to a new world.
@@ -28,6 +29,7 @@ pub fn system(name: &str, build: impl Fn(&mut World) + Send + Sync + 'static) ->
         preparations: Vec::new(),
         build: Arc::new(build),
         rules: Vec::new(),
+        stand_ins: Vec::new(),
         known_failures: Vec::new(),
         situations: Vec::new(),
         safeguards: Vec::new(),
@@ -46,6 +48,7 @@ pub struct Closure {
     preparations: Vec<fn(&mut World)>,
     build: Build,
     rules: Vec<MakeRules>,
+    stand_ins: Vec<StandIn>,
     known_failures: Vec<KnownFailure>,
     situations: Vec<Situation>,
     safeguards: Vec<(String, Build)>,
@@ -94,6 +97,13 @@ impl Closure {
     #[must_use]
     pub fn event<E: DeserializeOwned + Debug + Send + Sync + 'static>(mut self) -> Self {
         self.preparations.push(World::event::<E>);
+        self
+    }
+
+    /// Adds a [stand-in](crate::stand_in) for an outside API, with its rules.
+    #[must_use]
+    pub fn stand_in(mut self, stand_in: StandIn) -> Self {
+        self.stand_ins.push(stand_in);
         self
     }
 
@@ -157,6 +167,10 @@ impl System for Closure {
 
     fn rules(&self, (): &()) -> Rules {
         self.rules.iter().fold(Rules::none(), |rules, make| rules.with(make()))
+    }
+
+    fn stand_ins(&self) -> Vec<StandIn> {
+        self.stand_ins.clone()
     }
 
     fn known_failures(&self) -> Vec<KnownFailure> {

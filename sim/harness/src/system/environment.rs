@@ -445,6 +445,16 @@ impl Environment {
         }
     }
 
+    /// Spares a stand-in the faults that its provider would have to handle.
+    pub(super) fn with_stand_in(self, host: &str) -> Self {
+        let clocks = [FaultKind::ClockStep, FaultKind::ClockDrift];
+        let kinds =
+            FaultKind::POWER_LOSSES.into_iter().chain(KILLS).chain(DISK).chain(clocks).collect();
+        let meaning = "never crashes or loses data".into();
+        self.with(Promise::Never { hosts: [host.into()].into(), kinds, meaning })
+            .never_proxy_faults(host, [ProxyFaultKind::DuplicateRequest])
+    }
+
     /// Clamps a fault to the fault model. Returns `None` if it is excluded.
     pub(crate) fn fit(&self, planned: PlannedFault) -> Option<PlannedFault> {
         let PlannedFault { trigger, mut fault } = planned;

@@ -67,6 +67,7 @@ use crate::random::Seed;
 use crate::row::Row;
 use crate::rule::{KnownFailure, Rules};
 use crate::situation::Situation;
+use crate::stand_in::StandIn;
 use crate::world::World;
 
 /// The default time that clients have to finish after all faults have healed.
@@ -139,6 +140,11 @@ pub trait System: Send + Sync + 'static {
     /// The rules to check, in addition to the built-in checks.
     fn rules(&self, _work: &Self::Work) -> Rules {
         Rules::none()
+    }
+
+    /// The stand-ins for outside APIs. Each run gets their hosts after [`build`](Self::build), and their rules.
+    fn stand_ins(&self) -> Vec<StandIn> {
+        Vec::new()
     }
 
     /// The failures that reports list, but that do not fail a run.

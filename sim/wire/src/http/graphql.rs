@@ -6,22 +6,26 @@ use serde_json::Value;
 
 const KEYWORDS: [&str; 3] = ["query", "mutation", "subscription"];
 
-pub(super) struct Operation {
+/// One operation, or a batch.
+pub struct Operation {
     /// Its own name, or else its first field.
     pub(super) name: String,
+    /// Its first field. Empty for a batch or a persisted operation.
+    pub field: String,
     /// The document without arguments.
     pub(super) shape: String,
     /// `None` for a persisted operation, whose document is not sent.
-    pub(super) writes: Option<bool>,
+    pub writes: Option<bool>,
 }
 
 /// The operation of a request with these parameters, or the operations of a batch.
-pub(super) fn operation(parameters: &Value) -> Option<Operation> {
+pub fn operation(parameters: &Value) -> Option<Operation> {
     if let Some(batch) = parameters.as_array() {
         let mut parts: Vec<_> = batch.iter().map(operation).collect::<Option<_>>()?;
         parts.dedup_by(|one, other| (&one.name, &one.shape) == (&other.name, &other.shape));
         return parts.into_iter().reduce(|all, next| Operation {
             name: all.name + ", " + &next.name,
+            field: String::new(),
             shape: all.shape + &next.shape,
             writes: all.writes.zip(next.writes).map(|(one, other)| one || other),
         });
@@ -32,7 +36,7 @@ pub(super) fn operation(parameters: &Value) -> Option<Operation> {
     }
     let hash = parameters["extensions"]["persistedQuery"]["sha256Hash"].as_str();
     let name = name.map(str::to_owned).or(hash.map(|hash| format!("{hash:.7}")))?;
-    Some(Operation { name, shape: String::new(), writes: None })
+    Some(Operation { name, field: String::new(), shape: String::new(), writes: None })
 }
 
 fn of_document(document: &str, wanted: Option<&str>) -> Option<Operation> {
@@ -47,12 +51,16 @@ fn of_document(document: &str, wanted: Option<&str>) -> Option<Operation> {
         let (keyword, name) = (*head.first().unwrap_or(&"query"), head.get(1).copied());
         let is_wanted =
             KEYWORDS.contains(&keyword) && (wanted.is_none() || name.is_none() || wanted == name);
-        let name = name
-            .into_iter()
-            .chain(fields.iter().copied())
-            .find(|token| token.starts_with(is_name_part))?;
+        let is_name = |token: &&str| token.starts_with(is_name_part);
+        let field = fields.iter().copied().find(is_name);
+        let name = name.filter(is_name).or(field)?;
         let writes = Some(keyword == "mutation");
-        is_wanted.then(|| Operation { name: name.into(), shape: tokens.join(" "), writes })
+        is_wanted.then(|| Operation {
+            name: name.into(),
+            field: field.unwrap_or_default().into(),
+            shape: tokens.join(" "),
+            writes,
+        })
     })
 }
 

@@ -1,6 +1,6 @@
 //! The labels of HTTP requests and responses, in any version of the protocol.
 
-mod graphql;
+pub mod graphql;
 mod route;
 
 use std::collections::BTreeMap;

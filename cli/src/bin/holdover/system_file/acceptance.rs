@@ -8,6 +8,7 @@ use holdover::process::Assertion;
 use holdover::row::{Judge, Row, Verdict};
 use holdover::run::{Finding, is_inspector};
 use holdover::situation::{Detector, Situation};
+use holdover::stand_in::DefaultRule;
 use holdover::sweep::Sweep;
 use holdover::world::Sight;
 
@@ -58,12 +59,22 @@ pub(super) fn of(sweep: Sweep, uncompared: &[&str]) -> Acceptance {
             .happens_in(&work, Vec::new())
             .in_section("Rules"),
     ];
-    for demand in &demands {
+    // A default rule that does not apply needs a row only if there is no other.
+    let is_idle = |name: &str| {
+        uncompared.contains(&name)
+            && !sweep.system.stand_ins().is_empty()
+            && DefaultRule::ALL.iter().any(|rule| rule.name() == name)
+    };
+    let are_all_idle = demands.iter().all(|demand| is_idle(&demand.name));
+    for demand in demands.iter().filter(|demand| are_all_idle || !is_idle(&demand.name)) {
         let exercised = sweep.situations.iter().find(|situation| situation.name() == demand.name);
         let step = if uncompared.contains(&&*demand.name) {
-            Situation::new(&demand.name, "The command has a stable output.", || {
-                |_: &Sight<'_>| false
-            })
+            let step = if is_idle(&demand.name) {
+                "A stand-in has writes to compare."
+            } else {
+                "The command has a stable output."
+            };
+            Situation::new(&demand.name, step, || |_: &Sight<'_>| false)
         } else {
             exercised.cloned().unwrap_or_else(|| any_run(&demand.name))
         };

@@ -13,6 +13,7 @@ use holdover::process::{Assertion, Launcher, LauncherWatch};
 use holdover::rule::comparable_output;
 use holdover::run::watchdog;
 use holdover::search::{FirstRun, Guide, Matrix, Mix, Profile, Targets};
+use holdover::stand_in::DefaultRule;
 use holdover::sweep::Sweep;
 use holdover::system::{AnySystem, Environment};
 use holdover::world::Sight;
@@ -88,10 +89,15 @@ impl Baseline {
         Some(text)
     }
 
-    /// The `same-result` rules that had nothing to compare.
+    /// The `same-result` rules and default rules that had nothing to compare.
     pub(super) fn uncompared_rules(&self) -> Vec<&str> {
         let unheard = self.first.run.heard.iter().filter(|(_, was_received)| !was_received);
-        unheard.filter_map(|(entry, _)| entry.strip_suffix(&comparable_output(""))).collect()
+        let rules = unheard.filter_map(|(entry, _)| {
+            entry
+                .strip_suffix(&comparable_output(""))
+                .or_else(|| Some(DefaultRule::subscribed_as(entry)?.name()))
+        });
+        rules.collect()
     }
 
     /// Warns of those rules, with the reasons.
@@ -110,7 +116,9 @@ impl Baseline {
             .iter()
             .filter(|(rule, was_received)| !was_received && rule.contains(": "));
         // Comparisons and agents have warnings of their own.
-        let unheard = unheard.filter(|(rule, _)| !rule.ends_with(&comparable_output("")));
+        let unheard = unheard.filter(|(rule, _)| {
+            !rule.ends_with(&comparable_output("")) && DefaultRule::subscribed_as(rule).is_none()
+        });
         let unheard = unheard.filter(|(rule, _)| {
             ![OWN_ANSWER, DONE_ONCE, SAFE_TO_RETRY]
                 .iter()

@@ -20,6 +20,7 @@ mod rules;
 mod schema;
 mod secrets;
 mod selector;
+mod stand_ins;
 mod start_time;
 mod system;
 

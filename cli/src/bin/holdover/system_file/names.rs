@@ -21,6 +21,8 @@ pub(super) struct HostNames {
     hosts: BTreeMap<String, Vec<String>>,
     /// The clients with `prepare`, each with its `after`.
     preparing: BTreeMap<String, Vec<String>>,
+    /// They are ready from the start, and absent from a preparation.
+    stand_ins: BTreeSet<String>,
 }
 
 impl SystemFile {
@@ -38,6 +40,7 @@ impl HostNames {
         let mut names = Self::default();
         for (section, name, host) in file.host_tables() {
             names.add(name, host.replicas).map_err(|error| error.within(section))?;
+            names.stand_ins.extend(host.is_stand_in().then(|| name.to_owned()));
         }
         names.check_start_order(file)?;
         names.check_aliases(file)?;
@@ -117,7 +120,7 @@ impl HostNames {
                 let new: Vec<_> =
                     earlier.iter().filter(|name| !names.contains(name)).cloned().collect();
                 names.extend(new);
-            } else {
+            } else if !self.stand_ins.contains(name) {
                 hosts.extend(self.expand("after", std::slice::from_ref(name))?);
             }
         }

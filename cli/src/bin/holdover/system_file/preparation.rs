@@ -81,6 +81,7 @@ fn needed_by<'a>(
                 return Err(Invalid::at("after", message));
             }
             keeps_data |= section == "hosts"
+                && !host.is_stand_in()
                 && (host.service.is_some() || host.image.is_some() || !host.volumes.is_empty());
             waiting.push(host);
         }

@@ -66,8 +66,15 @@ pub(super) struct Host {
     pub(super) command: Option<Command>,
     /// The command of the next version. Sweeps upgrade and roll back each replica, with the same disk.
     pub(super) upgrade: Option<Command>,
-    /// An installed server to run instead of a command, on its standard port and without a password.
+    /// An installed server to run instead of a command, on its standard port and without a password. "http" is a stand-in for an outside API.
     pub(super) service: Option<Service>,
+    /// For `service = "http"`: the place of the API's idempotency key. Omit it if the API has none.
+    pub(super) idempotency: Option<Idempotency>,
+    /// For `service = "http"`: a description in JSON or YAML, which supplies routes and responses.
+    pub(super) openapi: Option<PathBuf>,
+    /// For `service = "http"`: the responses to some requests. The first route that matches applies.
+    #[serde(default)]
+    pub(super) routes: Vec<Route>,
     /// Makes this client a set of agents that call the tools of an MCP server.
     pub(super) mcp: Option<Mcp>,
     /// A file of SQL or Redis commands that prepares the service's data.
@@ -200,6 +207,57 @@ pub(super) struct ConfiguredServer {
 pub(super) enum Service {
     Postgres,
     Redis,
+    Http,
+}
+
+impl Host {
+    pub(super) fn is_stand_in(&self) -> bool {
+        matches!(self.service, Some(Service::Http))
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table such as { header = \"Idempotency-Key\" }")]
+pub(super) struct Idempotency {
+    /// The header that has the key.
+    pub(super) header: Option<String>,
+    /// The field of the body or query that has the key.
+    pub(super) field: Option<String>,
+    /// The time after which a key is forgotten. The default is "24h".
+    #[schemars(with = "Option<String>")]
+    pub(super) keep: Option<Scalar>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table with `request`")]
+pub(super) struct Route {
+    /// A method and a path, such as "POST /orders/{order}/refunds", and optionally the name of an operation.
+    pub(super) request: String,
+    /// The status of the response. From 400 on, the request changes nothing.
+    pub(super) status: Option<u16>,
+    /// Further headers of the response.
+    #[serde(default)]
+    pub(super) headers: BTreeMap<String, Scalar>,
+    /// The body. Strings may have placeholders, such as `${id}` and `${body.amount}`.
+    #[schemars(with = "Option<serde_json::Value>")]
+    pub(super) response: Option<toml::Value>,
+    /// Server-sent events instead of a body.
+    #[serde(default)]
+    pub(super) stream: Vec<StreamEvent>,
+    /// The name of an event with the request's fields, for rules.
+    pub(super) event: Option<String>,
+    /// Whether each request is an effect. Use false for one that only reads, or may be repeated.
+    pub(super) effect: Option<bool>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table with `data` and an optional `event`")]
+pub(super) struct StreamEvent {
+    /// The name of the event.
+    pub(super) event: Option<String>,
+    /// A string, or a value to send as JSON.
+    #[schemars(with = "serde_json::Value")]
+    pub(super) data: toml::Value,
 }
 
 /// One of `port`, `port` with `http`, `line` and `command`.

@@ -10,6 +10,7 @@ use holdover::proptest::sample::select;
 use holdover::proptest::strategy::{Just, Strategy};
 use holdover::rule::{KnownFailure, Rule, Rules};
 use holdover::situation::Situation;
+use holdover::stand_in::StandIn;
 use holdover::system::{Boots, Environment, System};
 use holdover::world::World;
 use holdover_mcp_agents::{Call, OnTimeout};
@@ -25,7 +26,7 @@ use super::rules::CommandRule;
 use super::schema::SystemFile;
 use super::secrets::Variables;
 use super::start_time::StartTime;
-use super::{events, faults, known, preparation, rules};
+use super::{events, faults, known, preparation, rules, stand_ins};
 
 /// Outlasts a 60-second lease and the retry after it.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(300);
@@ -39,6 +40,7 @@ pub(super) struct ProgramSystem {
     start_times: Vec<StartTime>,
     variables: Variables,
     groups: Arc<[Group]>,
+    stand_ins: Vec<StandIn>,
     pub(super) agents: Option<Agents>,
     environment: Environment,
     settle_timeout: Option<Duration>,
@@ -136,6 +138,7 @@ impl ProgramSystem {
 
     fn has_own_rules(&self) -> bool {
         self.event_rules.len() + self.command_rules.len() + self.assertions.len() > 0
+            || !self.stand_ins.is_empty()
     }
 
     /// Whether the only rules are those of agents, and they have nothing to compare.
@@ -170,17 +173,19 @@ impl ProgramSystem {
         }
         let directory =
             path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."));
+        let stand_ins = stand_ins::all(file, source, directory)?;
         let variables = Variables::given(given).resolve(file, directory)?;
         let context =
             Context { directory, mapping: &mapping, names: &names, variables: &variables };
         let command_rules =
             rules::commands(&file.rules, &context).map_err(|error| error.within("rules"))?;
-        let groups = file.host_tables().filter(|(.., host)| host.mcp.is_none()).map(
-            |(section, name, host)| {
+        let groups = file
+            .host_tables()
+            .filter(|(.., host)| host.mcp.is_none() && !host.is_stand_in())
+            .map(|(section, name, host)| {
                 Group::new(&context, name, host, section == "clients")
                     .map_err(|error| error.within(name).within(section))
-            },
-        );
+            });
         let mut groups = groups.collect::<Result<Vec<_>, _>>()?;
         events::apply(file, &mut groups)?;
         preparation::apply(file, &names, &mut groups)?;
@@ -204,6 +209,7 @@ impl ProgramSystem {
             start_times: file.start_time.0.clone(),
             variables,
             groups: groups.into(),
+            stand_ins,
             agents,
             environment,
             settle_timeout: file.settle_timeout.map(|time| time.0),
@@ -277,6 +283,10 @@ impl System for ProgramSystem {
         let built_in = Rules::custom(AuditedInvariants::new(self.guarantee));
         let of_agents = self.agents.iter().map(|agents| agents.rules(&work.calls, work.surveyed));
         events.chain(of_agents).chain(commands).chain(assertions).fold(built_in, Rules::with)
+    }
+
+    fn stand_ins(&self) -> Vec<StandIn> {
+        self.stand_ins.clone()
     }
 
     fn known_failures(&self) -> Vec<KnownFailure> {

@@ -34,6 +34,15 @@ impl World {
         locations
     }
 
+    /// The line that wrote a request to a built-in host, given its sender and the time at which it left.
+    #[doc(hidden)]
+    pub fn request_line(&self, sender: SocketAddr, sent_ns: u64) -> Option<SourceLine> {
+        let core = self.core.borrow();
+        let mut writes = core.guest_settings.locator.as_ref()?.built_in_writes.iter();
+        let (.., line) = writes.rfind(|(at_ns, own, _)| *own == sender && *at_ns <= sent_ns)?;
+        Some(core.mask_line(line.clone()?))
+    }
+
     /// The distinct lines at which a program waits now. Empty for other hosts.
     #[doc(hidden)]
     pub fn source_lines(&mut self, name: &str) -> Vec<SourceLine> {
@@ -93,9 +102,19 @@ impl Kernel {
             && !peer.ip().is_loopback()
             && let (peer, length @ 1..) = self.last_plain_write(socket).unwrap_or((peer, length))
         {
-            let is_needed = self.core.borrow().plans.awaits_packet(self.host);
-            let line = is_needed.then(line).flatten();
+            let (is_awaited, is_built_in, now_ns) = {
+                let core = self.core.borrow();
+                let mut built_in = core.hosts.iter().filter(|host| host.lifecycle.is_built_in);
+                let is_built_in = built_in
+                    .any(|host| host.sockets.addresses().contains(&peer.ip().to_canonical()));
+                (core.plans.awaits_packet(self.host), is_built_in, core.now_ns)
+            };
+            let line = (is_awaited || is_built_in).then(line).flatten();
             if let Some(locator) = &mut self.core.borrow_mut().guest_settings.locator {
+                if is_built_in {
+                    let own = SocketAddr::new(own.ip().to_canonical(), own.port());
+                    locator.built_in_writes.push((now_ns, own, line.clone()));
+                }
                 locator.note_write(self.host, (own, peer), length, line);
             }
         }

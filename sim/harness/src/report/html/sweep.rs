@@ -102,7 +102,8 @@ fn summary(page: &mut String, results: &Results) {
             let _ = writeln!(page, "<p>{}.</p>", escaped(&line));
         }
     }
-    for line in clients::counts(results).into_iter().chain(known(results)) {
+    let stand_ins = crate::report::stand_ins::summary(results);
+    for line in clients::counts(results).into_iter().chain(stand_ins).chain(known(results)) {
         let _ = writeln!(page, "<p>{}</p>", escaped(&line));
     }
     if let Some(reach) = results.reach() {
@@ -290,7 +291,7 @@ fn situations(page: &mut String, results: &Results) {
     listed(
         page,
         "Not checked, because the rule never received the event",
-        results.counts.unheard().iter().map(String::as_str),
+        results.unheard_events().iter().map(String::as_str),
     );
 }
 

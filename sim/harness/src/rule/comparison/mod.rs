@@ -3,6 +3,7 @@
 //! Only values and the order of rows are ever ignored. Every row counts, so a duplicated or missing
 //! one is a difference whatever it contains. A time is ignored only as far as clocks can move it.
 
+mod record;
 mod row;
 mod serial;
 #[cfg(test)]
@@ -18,6 +19,7 @@ use std::ops::Range;
 use diffy::{DiffOptions, Line};
 
 use crate::fault::ClockRange;
+pub(crate) use record::{RecordMasks, hide_replicas, is_generated, mask_times, replace_words};
 use row::{Row, shape};
 use serial::Serial;
 use tree::{Node, all_equal, divide};
@@ -128,7 +130,8 @@ impl Reference {
         expected
             .totals
             .retain(|total, count| all.iter().all(|one| one.totals.get(total) == Some(count)));
-        let has_replica_names = outputs.iter().any(|output| masks.hide_replicas(output) != *output);
+        let has_replica_names =
+            outputs.iter().any(|output| hide_replicas(output, replicas) != *output);
         Ok(Self { masks, expected, unordered, has_replica_names })
     }
 
@@ -211,23 +214,8 @@ impl Reference {
 }
 
 impl Masks {
-    /// One replica may win every fault-free run, and another takes over after a fault.
-    fn hide_replicas(&self, output: &str) -> String {
-        self.replicas.iter().fold(output.into(), |text, name| {
-            let (mut hidden, mut rest) = (String::new(), &*text);
-            while let Some((before, after)) = rest.split_once(name.as_str()) {
-                let is_whole = !before.ends_with(char::is_alphanumeric)
-                    && !after.starts_with(char::is_alphanumeric);
-                let role = name.trim_end_matches(char::is_numeric);
-                hidden.extend(if is_whole { [before, role, "N"] } else { [before, name, ""] });
-                rest = after;
-            }
-            hidden + rest
-        })
-    }
-
     fn parse(&self, output: &str) -> Vec<Row> {
-        let mut rows = row::parse(&self.hide_replicas(output));
+        let mut rows = row::parse(&hide_replicas(output, &self.replicas));
         // A document such as `[]` is as empty as no output.
         if let [only] = &rows[..]
             && matches!(&*row::text(only), "[]" | "{}")

@@ -41,7 +41,7 @@ pub(super) fn text(cells: &[Cell]) -> String {
 }
 
 impl Cell {
-    fn new(before: impl Into<String>, value: impl Into<String>, depth: u8) -> Self {
+    pub(super) fn new(before: impl Into<String>, value: impl Into<String>, depth: u8) -> Self {
         Self { before: before.into(), value: value.into(), depth, ..Self::default() }
     }
 

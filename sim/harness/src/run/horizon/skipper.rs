@@ -153,7 +153,8 @@ impl<'a> Skipper<'a> {
     /// Repeats the final checks of the rules that are not muted, and returns the violations.
     pub(super) fn check_state(&mut self) -> Result<Vec<Broken>, Stop> {
         let (mut rules, within) = (self.replayed_rules(), self.course.settles_within);
-        let mut violations = Vec::new();
+        let mut violations = self.course.stand_in_violations(self.system, self.plan);
+        violations.retain(|broken| !self.is_muted(&broken.rule));
         // A periodic job may always have a goal open. An inspection cannot be repeated.
         if rules.are_settled() && !rules.want_inspection() {
             violations.extend(rules.end().err().filter(|broken| !self.is_muted(&broken.rule)));

@@ -16,6 +16,8 @@ pub(in crate::world::guest) struct Locator {
     pub(super) pending: Vec<(usize, usize, Option<FrozenPart>)>,
     /// The origin of the packet that left last.
     pub(super) packet: Option<PacketOrigin>,
+    /// The time, the sender's address and the line of each write to a built-in host.
+    pub(super) built_in_writes: Vec<(u64, SocketAddr, Option<SourceLine>)>,
     flows: BTreeMap<FlowId, Flow>,
 }
 

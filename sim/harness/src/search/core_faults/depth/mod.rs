@@ -15,6 +15,7 @@ use super::site::Occurrence;
 use crate::rule::Rules;
 use crate::search::census::{Census, Moment};
 use crate::search::sites::TRAILING_US;
+use crate::stand_in::Write;
 use crate::system::Depth;
 use crate::world::Record;
 use flow::{Rhythm, Step};
@@ -152,7 +153,14 @@ impl Marks<'_> {
             .filter_map(|(index, record)| Some((index, &record?.0)))
             .take(REORDERED_MAX)
             .unzip();
+        // The rules of stand-ins do not read events in order, so their objects decide.
+        let object = |place: usize| {
+            Some((&records[place].host, records[place].event.get::<Write>()?.updated_object()?))
+        };
         let is_stale_when_last = |place: &usize| {
+            if object(*place).is_some() {
+                return (place + 1..records.len()).any(|later| object(later) == object(*place));
+            }
             let mut reordered = records.clone();
             reordered[*place..].rotate_left(1);
             rules().reject(&reordered) && !rules().reject(&reordered[..reordered.len() - 1])

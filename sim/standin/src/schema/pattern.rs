@@ -5,15 +5,11 @@ use std::ops::RangeInclusive;
 use regex_syntax::hir::{Class, Hir, HirKind};
 
 /// The maximum length of a generated string.
-pub(crate) const LENGTH_MAX: usize = 1024;
+pub const LENGTH_MAX: usize = 1024;
 
 /// Returns a different match for each `index`, as far as the pattern allows. Returns `None` for
 /// look-around and backreferences, or if no attempt has an acceptable length.
-pub(crate) fn nth_match(
-    regex: &str,
-    lengths: &RangeInclusive<usize>,
-    index: usize,
-) -> Option<String> {
+pub fn nth_match(regex: &str, lengths: &RangeInclusive<usize>, index: usize) -> Option<String> {
     let parsed = regex_syntax::parse(regex).ok()?;
     (0..=8).rev().chain((9..).take(LENGTH_MAX)).find_map(|repeats| {
         let mut writer = Writer { text: String::new(), index, repeats, steps_left: 8 * LENGTH_MAX };

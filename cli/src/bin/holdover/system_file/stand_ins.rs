@@ -1,0 +1,180 @@
+//! The hosts with `service = "http"`.
+
+use std::fs::File;
+use std::io::Read as _;
+use std::path::Path;
+
+use holdover::stand_in::{DefaultRule, Idempotency, OpenApi, Route, StandIn};
+use holdover_cli::near;
+use serde_json::Value;
+use serde_saphyr::{DuplicateKeyPolicy, NonFiniteFloatPolicy, UserMessageFormatter};
+
+use super::error::Invalid;
+use super::schema::{self, Host, SystemFile};
+
+const KEYS: [&str; 6] = ["service", "aliases", "idempotency", "openapi", "routes", "tls"];
+
+const DESCRIPTION_BYTES_MAX: usize = 64 << 20;
+
+/// Counted after YAML's aliases are expanded.
+const DESCRIPTION_NODES_MAX: usize = 4_000_000;
+
+/// `source` is the text of the file, and `directory` its place.
+pub(super) fn all(
+    file: &SystemFile,
+    source: &str,
+    directory: &Path,
+) -> Result<Vec<StandIn>, Invalid> {
+    let (tables, mut all) = (source.parse::<toml::Table>().unwrap_or_default(), Vec::new());
+    for (section, name, host) in file.host_tables() {
+        let locate = |error: Invalid| error.within(name).within(section);
+        let table = tables.get(section).and_then(|hosts| hosts.get(name)?.as_table());
+        let mut keys = table.into_iter().flat_map(toml::Table::keys);
+        if !host.is_stand_in() {
+            let own = [
+                ("idempotency", host.idempotency.is_some()),
+                ("openapi", host.openapi.is_some()),
+                ("routes", !host.routes.is_empty()),
+            ];
+            Invalid::reject_without("`service = \"http\"`", &own).map_err(locate)?;
+        } else if section == "clients" {
+            return Err(locate(Invalid::at(
+                "service",
+                "`service` applies to hosts, not to clients",
+            )));
+        } else if let Some(key) = keys.find(|key| !KEYS.contains(&key.as_str())) {
+            let message = format!(
+                "`service = \"http\"` runs no program, so `{key}` does not apply; expected `aliases`, `idempotency`, `openapi` or `routes`"
+            );
+            return Err(locate(Invalid::at(key, message)));
+        } else {
+            let has_tls = host.tls || table.is_none_or(|table| !table.contains_key("tls"));
+            let plain = stand_in(name, host, directory).map_err(locate)?;
+            all.push(if has_tls { plain.tls(holdover_tls::Tls) } else { plain });
+        }
+    }
+    let is_default =
+        |rule: &schema::Rule| DefaultRule::ALL.iter().any(|one| one.name() == rule.name);
+    if let Some(index) = file.rules.iter().position(is_default).filter(|_| !all.is_empty()) {
+        let message = "`service = \"http\"` already has a rule of this name; choose another";
+        return Err(Invalid::at("name", message).within(index).within("rules"));
+    }
+    Ok(all)
+}
+
+fn stand_in(name: &str, host: &Host, directory: &Path) -> Result<StandIn, Invalid> {
+    let mut stand_in = host.aliases.iter().fold(StandIn::new(name), |one, alias| one.alias(alias));
+    if let Some(table) = &host.idempotency {
+        let locate = |problem| Invalid::at("idempotency", format!("`idempotency`: {problem}"));
+        stand_in = stand_in.idempotency(idempotency(table).map_err(locate)?);
+    }
+    if let Some(path) = &host.openapi {
+        let description = read_description(&directory.join(path));
+        stand_in = stand_in.openapi(description.map_err(|error| Invalid::at("openapi", error))?);
+    }
+    let mut routes = Vec::<Route>::new();
+    for (index, table) in host.routes.iter().enumerate() {
+        let locate = |error: Invalid| error.within(index).within("routes");
+        let route = route(table).map_err(locate)?;
+        if let Some(earlier) = routes.iter().position(|earlier| earlier.hides(&route)) {
+            let earlier = &host.routes[earlier].request;
+            let message = format!(
+                "the earlier route `{earlier}` takes all requests of this one; merge or swap them"
+            );
+            return Err(locate(Invalid::at("request", message)));
+        }
+        routes.push(route);
+    }
+    Ok(routes.into_iter().fold(stand_in, StandIn::route))
+}
+
+fn idempotency(table: &schema::Idempotency) -> Result<Idempotency, String> {
+    let keys = match (&table.header, &table.field) {
+        (Some(name), None) => Idempotency::header(name),
+        (None, Some(name)) => Idempotency::field(name),
+        _ => return Err("expected either `header` or `field`".into()),
+    };
+    keys.check().map_err(|error| error.to_string())?;
+    let keep = table.keep.as_ref().map(|time| holdover_cli::duration::parse(&time.to_string()));
+    Ok(keep.transpose()?.into_iter().fold(keys, Idempotency::keep))
+}
+
+fn route(table: &schema::Route) -> Result<Route, Invalid> {
+    let at = |key| move |error| Invalid::at(key, error);
+    let mut route = Route::new(&table.request).map_err(at("request"))?;
+    route = table.status.into_iter().try_fold(route, Route::status).map_err(at("status"))?;
+    route =
+        table.response.iter().map(json).try_fold(route, Route::response).map_err(at("response"))?;
+    for (name, value) in &table.headers {
+        route = route
+            .header(name, &value.to_string())
+            .map_err(|error| Invalid::at(name, error).within("headers"))?;
+    }
+    for (index, schema::StreamEvent { event, data }) in table.stream.iter().enumerate() {
+        route = route
+            .stream(event.as_deref(), json(data))
+            .map_err(|error| Invalid::at(index, error).within("stream"))?;
+    }
+    if let Some(name) = &table.event {
+        if name.trim().is_empty() || name.contains(char::is_control) {
+            return Err(Invalid::at("event", "`event` needs a name, such as \"charged\""));
+        }
+        route = route.event(name);
+    }
+    Ok(table.effect.into_iter().fold(route, Route::effect))
+}
+
+/// JSON has no dates, so they become strings.
+fn json(value: &toml::Value) -> Value {
+    match value {
+        toml::Value::Datetime(time) => time.to_string().into(),
+        toml::Value::Array(items) => items.iter().map(json).collect(),
+        toml::Value::Table(fields) => fields.iter().map(|(key, one)| (key, json(one))).collect(),
+        scalar => serde_json::json!(scalar),
+    }
+}
+
+/// Reads an `OpenAPI` description in JSON or YAML.
+pub(super) fn read_description(path: &Path) -> Result<OpenApi, String> {
+    if !path.is_file() {
+        let is_url = path.to_string_lossy().contains("://");
+        let hint = if is_url {
+            "; holdover fetches nothing, so download it".into()
+        } else {
+            near::file(path)
+        };
+        return Err(format!("{} is not a file{hint}", path.display()));
+    }
+    let read = || {
+        let mut bytes = Vec::new();
+        File::open(path)?.take(DESCRIPTION_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
+        if bytes.len() > DESCRIPTION_BYTES_MAX {
+            return Err(
+                format!("a description has at most {} MiB", DESCRIPTION_BYTES_MAX >> 20).into()
+            );
+        }
+        let text = str::from_utf8(&bytes).map_err(|error| format!("{error}; save it as UTF-8"))?;
+        Ok(OpenApi::new(parse(text.trim_start_matches('\u{feff}'))?)?)
+    };
+    read().map_err(|error: Box<dyn std::error::Error>| format!("{}: {error}", path.display()))
+}
+
+fn parse(text: &str) -> Result<Value, String> {
+    if text.trim_start().starts_with('{') {
+        return serde_json::from_str(text).map_err(|error| error.to_string());
+    }
+    let options = serde_saphyr::options! {
+        budget: serde_saphyr::budget! {
+            max_nodes: DESCRIPTION_NODES_MAX,
+            max_events: 2 * DESCRIPTION_NODES_MAX,
+            max_depth: OpenApi::DEPTH_MAX,
+            enforce_alias_anchor_ratio: false,
+        },
+        strict_booleans: true,
+        duplicate_keys: DuplicateKeyPolicy::LastWins,
+        non_finite_float_policy: NonFiniteFloatPolicy::AsString,
+        with_snippet: false,
+    };
+    serde_saphyr::from_str_with_options(text, options)
+        .map_err(|error| error.render_with_formatter(&UserMessageFormatter))
+}

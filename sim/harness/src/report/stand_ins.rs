@@ -1,0 +1,109 @@
+//! The part of a summary on stand-ins: which requests were effects, and which responses were guessed.
+
+use std::collections::BTreeSet;
+use std::mem::discriminant;
+
+use crate::stand_in::Role;
+use crate::stand_in::facts::{Fact, Facts};
+use crate::sweep::Results;
+
+const OPERATIONS_MAX: usize = 12;
+
+/// The [`lines`], and one for each default rule that did not apply.
+pub(super) fn summary(results: &Results) -> Vec<String> {
+    let rules = results.inapplicable_rules().filter(|_| results.decides_coverage());
+    let rules = rules.map(|rule| {
+        format!("rule {}: not checked, because {}", rule.name(), rule.unchecked_reason())
+    });
+    lines(results).into_iter().chain(rules).collect()
+}
+
+pub(super) fn lines(results: &Results) -> Vec<String> {
+    let Some(activity) = results.counts.situations.activity() else { return Vec::new() };
+    let (facts, is_from_file) = (&activity.stand_ins, results.definition.is_from_file);
+    let hosts: BTreeSet<_> = facts.iter().map(|(host, ..)| host).collect();
+    let mut lines: Vec<_> =
+        hosts.iter().filter_map(|host| roles(facts, host, is_from_file)).collect();
+    let mut distinct: Vec<_> = facts.iter().collect();
+    distinct.dedup_by_key(|(host, operation, fact)| (host, operation, discriminant(fact)));
+    distinct.retain(|(host, route, fact)| {
+        *fact != Fact::Route
+            || results.decides_coverage()
+                && !facts.contains(&(host.clone(), route.clone(), Fact::MatchedRoute))
+    });
+    lines.extend(
+        distinct
+            .iter()
+            .filter_map(|(host, operation, fact)| remark(host, operation, fact, is_from_file)),
+    );
+    lines
+}
+
+fn roles(facts: &Facts, host: &str, is_from_file: bool) -> Option<String> {
+    let titles = [
+        (Role::Effect, "as effects"),
+        (Role::Update, "as updates, which may be repeated"),
+        (Role::Exempt, "as no effect"),
+    ];
+    let lists = titles.iter().filter_map(|(role, title)| {
+        let own =
+            facts.iter().filter(|(own, _, fact)| own == host && *fact == Fact::Received(*role));
+        let mut names: Vec<_> = own.map(|(_, operation, _)| format!("`{operation}`")).collect();
+        if let more @ 1.. = names.len().saturating_sub(OPERATIONS_MAX) {
+            names.splice(OPERATIONS_MAX.., [format!("and {more} more")]);
+        }
+        (!names.is_empty()).then(|| format!("{title}: {}", names.join(", ")))
+    });
+    let lists = Some(lists.collect::<Vec<_>>().join("; ")).filter(|lists| !lists.is_empty())?;
+    let setting = if is_from_file {
+        format!("`effect` in [[hosts.{host}.routes]]")
+    } else {
+        "`Route::effect`".into()
+    };
+    Some(format!("{host} counted {lists}. To change that, set {setting}"))
+}
+
+fn remark(host: &str, operation: &str, fact: &Fact, is_from_file: bool) -> Option<String> {
+    let request = format!("`{operation}` to {host}");
+    let route = if is_from_file {
+        format!(
+            "add [[hosts.{host}.routes]] with `request = {operation:?}` and `response = {{ ... }}`"
+        )
+    } else {
+        format!("add `Route::new({operation:?})` with a `response`")
+    };
+    let guess = |status, body| {
+        format!(
+            "the guessed response to {request}: `{}`. To give the real API's, {route}",
+            format!("{status} {body}").trim_end()
+        )
+    };
+    Some(match fact {
+        Fact::Received(_) | Fact::MatchedRoute => return None,
+        Fact::Route => format!("warning: no request matched the route `{operation}` of {host}"),
+        Fact::Uncounted => format!(
+            "warning: effect-once did not check {request}, because fault-free runs repeat it a varying \
+             number of times. It is periodic, the workload is random, or a race duplicates it"
+        ),
+        Fact::CountVaries => format!(
+            "note: the number of {request} varies without faults, so effect-once finds only a repetition \
+             that has the same parameters"
+        ),
+        Fact::RepeatsWithoutFaults => format!(
+            "note: fault-free runs also repeat {request} with the same parameters, which effect-once takes to be intended"
+        ),
+        Fact::NoReference => format!(
+            "warning: the writes to {host} were not compared, because most fault-free runs fail with other seeds and timings"
+        ),
+        Fact::RetryDiffers => format!(
+            "warning: a retry of {request} was rejected, because it had the same key but another time or \
+             nonce. Send the same parameters in each attempt"
+        ),
+        Fact::FailedGuess { status, body } => {
+            format!("warning: a program failed after {}", guess(status, body))
+        }
+        Fact::MisleadingGuess { status, body } => {
+            format!("note: an effect was repeated after {}", guess(status, body))
+        }
+    })
+}

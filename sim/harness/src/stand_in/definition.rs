@@ -1,0 +1,89 @@
+//! The settings of a stand-in.
+
+use std::sync::Arc;
+
+use holdover_standin::{Api, Definition, Idempotency, OpenApi, Route};
+
+use super::host;
+use crate::world::World;
+
+type EnableTls = Arc<dyn Fn(&mut World, &str) + Send + Sync>;
+
+/// A host that takes the place of an outside HTTP API, on port 80.
+///
+/// It never crashes or loses data, and no proxy duplicates a request to it. Add it with
+/// [`Closure::stand_in`](crate::system::Closure::stand_in) or
+/// [`System::stand_ins`](crate::system::System::stand_ins).
+#[derive(Clone)]
+#[must_use]
+pub struct StandIn {
+    pub(crate) name: String,
+    aliases: Vec<String>,
+    pub(super) definition: Arc<Definition>,
+    enable_tls: Option<EnableTls>,
+    pub(crate) has_rules: bool,
+}
+
+impl StandIn {
+    /// Creates a REST store with this host name.
+    pub fn new(name: &str) -> Self {
+        let (aliases, definition) = Default::default();
+        Self { name: name.into(), aliases, definition, enable_tls: None, has_rules: true }
+    }
+
+    /// The host's name.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Adds a DNS name, such as that of the real API.
+    pub fn alias(mut self, name: &str) -> Self {
+        self.aliases.push(name.into());
+        self
+    }
+
+    /// Also serves HTTPS, on port 443. `terminator` is `holdover_tls::Tls`.
+    pub fn tls(self, terminator: impl crate::world::TlsTerminator + Clone + 'static) -> Self {
+        let enable = move |world: &mut World, name: &str| world.tls(name, terminator.clone());
+        Self { enable_tls: Some(Arc::new(enable)), ..self }
+    }
+
+    /// Honours idempotency keys. Leave it out if the real API has none.
+    pub fn idempotency(mut self, idempotency: Idempotency) -> Self {
+        Arc::make_mut(&mut self.definition).idempotency = Some(idempotency);
+        self
+    }
+
+    /// Takes the statuses and the shapes of responses from a description.
+    pub fn openapi(mut self, description: OpenApi) -> Self {
+        Arc::make_mut(&mut self.definition).description = Some(description);
+        self
+    }
+
+    /// Adds a route. The first one that matches a request applies.
+    pub fn route(mut self, route: Route) -> Self {
+        Arc::make_mut(&mut self.definition).routes.push(route);
+        self
+    }
+
+    /// Leaves its writes to the system's own rules.
+    #[doc(hidden)]
+    pub fn without_rules(self) -> Self {
+        Self { has_rules: false, ..self }
+    }
+
+    /// Adds only the host, without its rules and fault model.
+    #[doc(hidden)]
+    pub fn add_to(&self, world: &mut World) {
+        let Self { name, definition, .. } = self.clone();
+        world.built_in_host(&self.name, move || {
+            host::serve(Api::new(&name, Arc::clone(&definition)))
+        });
+        for alias in &self.aliases {
+            world.alias(alias, [&self.name]);
+        }
+        if let Some(enable) = &self.enable_tls {
+            enable(world, &self.name);
+        }
+    }
+}

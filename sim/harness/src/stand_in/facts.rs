@@ -1,0 +1,159 @@
+//! The facts about stand-ins that a summary reports: how they read requests, and where they guessed.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use holdover_standin::{Answered, Role};
+use serde::{Deserialize, Serialize};
+
+use super::definition::StandIn;
+use crate::world::guest::OutputLine;
+use crate::world::{Sight, SightKind, Watches, World};
+
+/// A program that cannot use a response says so within this time.
+const REACTION_NS: u64 = 1_000_000_000;
+
+const BODY_CHARS_MAX: usize = 300;
+
+/// The errors of common runtimes for data of an unexpected shape.
+const SHAPE_ERRORS: [&str; 11] = [
+    "KeyError",
+    "IndexError",
+    "AttributeError",
+    "TypeError",
+    "ValidationError",
+    "ParserError",
+    "ZodError",
+    "NoMethodError",
+    "NullPointerException",
+    "cannot unmarshal",
+    "missing field",
+];
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Fact {
+    Received(Role),
+    /// The user has written this route.
+    Route,
+    MatchedRoute,
+    /// Fault-free runs send varying numbers of equal requests.
+    Uncounted,
+    /// Fault-free runs send varying numbers of distinct requests.
+    CountVaries,
+    RepeatsWithoutFaults,
+    /// Too few fault-free runs have passed.
+    NoReference,
+    /// A retry was rejected, because a time or nonce in it had changed.
+    RetryDiffers,
+    /// A program failed after this guessed response.
+    FailedGuess {
+        status: u16,
+        body: String,
+    },
+    /// A program read this guessed response, and then repeated an effect.
+    MisleadingGuess {
+        status: u16,
+        body: String,
+    },
+}
+
+/// Facts, each after its stand-in and its operation or route.
+pub(crate) type Facts = BTreeSet<(String, String, Fact)>;
+
+struct Guess {
+    at_ns: u64,
+    role: Role,
+    status: u16,
+    body: String,
+    is_blamed: bool,
+}
+
+/// Collects the facts of one run.
+#[derive(Default)]
+pub(crate) struct FactWatch {
+    facts: Facts,
+    /// The latest guess for each stand-in and operation, or the first that a program could not use.
+    guesses: BTreeMap<(String, String), Guess>,
+}
+
+impl FactWatch {
+    pub(crate) fn attach(stand_ins: &[StandIn], world: &mut World) -> Rc<RefCell<Self>> {
+        let mut watch = Self::default();
+        for StandIn { name, definition, .. } in stand_ins {
+            definition.requests().for_each(|route| watch.add(name, route, Fact::Route));
+        }
+        let watch = Rc::new(RefCell::new(watch));
+        let (own, stand_ins) = (Rc::clone(&watch), stand_ins.to_vec());
+        world.watch_only(Watches::of(&[SightKind::Shown]), move |sight| {
+            let Sight::Shown { at_ns, host, what } = *sight else { return };
+            if let Some(line) = what.downcast_ref::<OutputLine>() {
+                own.borrow_mut().add_line(at_ns, &line.text);
+            } else if let Some(answered) = what.downcast_ref()
+                && let Some(stand_in) = stand_ins.iter().find(|one| one.name == host)
+            {
+                own.borrow_mut().add_request(at_ns, stand_in, answered);
+            }
+        });
+        watch
+    }
+
+    pub(crate) fn add(&mut self, host: &str, operation: &str, fact: Fact) {
+        self.facts.insert((host.into(), operation.into(), fact));
+    }
+
+    fn add_request(&mut self, at_ns: u64, stand_in: &StandIn, answered: &Answered) {
+        let (Answered { operation, role, status, route, guess }, host) =
+            (answered.clone(), &stand_in.name);
+        if role != Role::Read {
+            self.add(host, &operation, Fact::Received(role));
+        }
+        if let Some(route) = route.and_then(|index| stand_in.definition.requests().nth(index)) {
+            self.add(host, route, Fact::MatchedRoute);
+        }
+        let key = (host.clone(), operation);
+        if let Some(body) =
+            guess.filter(|_| self.guesses.get(&key).is_none_or(|one| !one.is_blamed))
+        {
+            self.guesses.insert(key, Guess { at_ns, role, status, body, is_blamed: false });
+        }
+    }
+
+    fn add_line(&mut self, at_ns: u64, text: &str) {
+        let latest = self.guesses.values_mut().max_by_key(|guess| guess.at_ns);
+        if let Some(guess) = latest.filter(|guess| at_ns <= guess.at_ns + REACTION_NS) {
+            guess.is_blamed |= SHAPE_ERRORS.iter().any(|error| text.contains(error));
+        }
+    }
+
+    /// Blames the latest guess for a failure, unless a program has complained of another.
+    pub(crate) fn blame_latest_guess(&mut self) {
+        if let Some(guess) = self.guesses.values_mut().max_by_key(|one| (one.is_blamed, one.at_ns))
+        {
+            guess.is_blamed = true;
+        }
+    }
+
+    /// The facts without secrets. `repeated_ns` is the time between an effect and its repetition.
+    pub(crate) fn finish(&self, world: &World, repeated_ns: &std::ops::Range<u64>) -> Facts {
+        let secrets = world.secrets();
+        let guesses = self.guesses.iter().filter_map(|((host, operation), guess)| {
+            let (status, body) = (guess.status, secrets.mask(&guess.body));
+            let cut = if body.chars().count() > BODY_CHARS_MAX { "..." } else { "" };
+            let body = format!("{body:.BODY_CHARS_MAX$}{cut}");
+            let fact = if guess.is_blamed {
+                Fact::FailedGuess { status, body }
+            } else if matches!(guess.role, Role::Read | Role::Exempt)
+                && repeated_ns.contains(&guess.at_ns)
+            {
+                Fact::MisleadingGuess { status, body }
+            } else {
+                return None;
+            };
+            Some((host.clone(), operation.clone(), fact))
+        });
+        let all = self.facts.iter().cloned().chain(guesses);
+        all.map(|(host, operation, fact)| (host, secrets.mask(&operation).into(), fact)).collect()
+    }
+}

@@ -1,0 +1,98 @@
+//! The sockets and timers around a stand-in's state machine.
+
+use std::cell::RefCell;
+use std::io;
+use std::net::SocketAddr;
+use std::rc::Rc;
+use std::time::Duration;
+
+use holdover_engine::net::{TcpListener, TcpStream};
+use holdover_standin::{Answer, Api, BODY_BYTES_MAX, Now, Request, Response};
+use holdover_wire::http1::{Head, Message, Piece, Reader};
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+
+use crate::evidence::Evidence;
+use crate::time::{sleep, unix_now};
+use crate::world;
+
+/// The time between two events of a stream, in which a fault can end it.
+const EVENT_GAP: Duration = Duration::from_millis(1);
+
+pub(super) async fn serve(api: Api) {
+    let api = Rc::new(RefCell::new(api));
+    let listener = TcpListener::bind("0.0.0.0:80").await.expect("a new host has free ports");
+    loop {
+        match listener.accept().await {
+            Ok((stream, peer)) => {
+                drop(tokio::task::spawn_local(converse(stream, peer, Rc::clone(&api))))
+            }
+            Err(_) => sleep(EVENT_GAP).await,
+        }
+    }
+}
+
+async fn converse(stream: TcpStream, peer: SocketAddr, api: Rc<RefCell<Api>>) -> io::Result<()> {
+    let mut stream = BufReader::new(stream);
+    loop {
+        let (head, body) = match read(&mut stream).await? {
+            Ok(request) => request,
+            Err(refusal) => return stream.write_all(&refusal.parts("", true).concat()).await,
+        };
+        let closes = head.minor_version == 0
+            || head.header("connection").is_some_and(|value| value.eq_ignore_ascii_case("close"));
+        let request =
+            Request { method: head.method, target: head.target, headers: head.headers, body };
+        let (response, mut delay) = handle(&mut api.borrow_mut(), &request, peer);
+        for part in response.parts(&request.method, closes) {
+            if !delay.is_zero() {
+                sleep(delay).await;
+            }
+            stream.write_all(&part).await?;
+            delay = EVENT_GAP;
+        }
+        if closes {
+            return Ok(());
+        }
+    }
+}
+
+/// Returns the next request, or the response to a malformed one. One that is cut short has no effect.
+async fn read(stream: &mut BufReader<TcpStream>) -> io::Result<Result<(Head, Vec<u8>), Response>> {
+    let (mut reader, mut head, mut body) = (Reader::default(), None, Vec::new());
+    loop {
+        let mut data = stream.fill_buf().await?;
+        let (available, mut awaits_consent) = (data.len(), false);
+        if available == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+        match reader.read(&mut data, Message::Request) {
+            Piece::Head(read) => awaits_consent = head.insert(read).header("expect").is_some(),
+            Piece::Body(part) if body.len() <= BODY_BYTES_MAX => body.extend(part),
+            Piece::Body(_) | Piece::NotHttp | Piece::Other => {}
+        }
+        let consumed = available - data.len();
+        stream.consume(consumed);
+        if reader.is_opaque() {
+            return Ok(Err(Response::error(400, "malformed", "The stand-in speaks only HTTP/1.")));
+        } else if let Some(head) = head.take_if(|_| reader.is_between_messages()) {
+            let refusal = || Response::error(413, "too_large", "The body is too large.");
+            return Ok((body.len() <= BODY_BYTES_MAX).then_some((head, body)).ok_or_else(refusal));
+        } else if awaits_consent {
+            stream.write_all(b"HTTP/1.1 100 Continue\r\n\r\n").await?;
+        }
+    }
+}
+
+fn handle(api: &mut Api, request: &Request, peer: SocketAddr) -> (Response, Duration) {
+    let since_start = world::since_start().unwrap_or_default();
+    let unix_s = (unix_now().unix_ns / 1_000_000_000).try_into().unwrap_or_default();
+    match api.handle(request, peer, Now { since_start, unix_s }) {
+        Ok(Answer { response, delay, answered, write, event }) => {
+            world::show(&answered);
+            let event = event.map(|(name, fields)| Evidence::named(&name, fields));
+            world::emit_evidence(write.map(Evidence::new).into_iter().chain(event).collect());
+            (response, delay)
+        }
+        Err(response) => (response, Duration::ZERO),
+    }
+}

@@ -1,0 +1,246 @@
+//! The rule `no-stale-overwrite`.
+//!
+//! Writes are compared field by field, because two updates may set different fields, and a takeover
+//! changes an epoch beside the data.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use holdover_standin::{Change, Fate, words};
+
+use super::log::{Entry, Log, Submission, group};
+use super::reference::Reference;
+use super::rules::Violation;
+use super::wording::Wording;
+use crate::wire::role_of;
+
+/// The field that every write but a deletion sets. No parameter has this name.
+const EXISTENCE: &str = "\0";
+
+/// The value of a field that a `PUT` or a deletion has removed.
+const ABSENT: &str = "\0";
+
+struct Update<'a> {
+    entry: &'a Entry,
+    fields: BTreeMap<&'a str, String>,
+}
+
+impl Update<'_> {
+    /// `None` if it leaves the field as it is.
+    fn value(&self, field: &str) -> Option<&str> {
+        let absent = (self.entry.write.change != Change::Merges).then_some(ABSENT);
+        self.fields.get(field).map(String::as_str).or(absent)
+    }
+}
+
+/// The updates of one object that have landed or were replayed.
+struct History<'a> {
+    /// The host and the path, as they are in every run.
+    object: String,
+    updates: Vec<Update<'a>>,
+}
+
+impl<'a> History<'a> {
+    fn all(log: &'a Log, reference: &Reference) -> Vec<Self> {
+        let entries = log.entries.iter().filter(|entry| {
+            entry.write.change != Change::Adds
+                && matches!(entry.write.fate, Fate::Landed | Fate::Replayed)
+        });
+        let update = |entry: &'a Entry| {
+            let given = entry.row[1..]
+                .iter()
+                .map(|(name, value)| (&**name, reference.constant_part(value)));
+            let fields = given.chain([(EXISTENCE, String::new())]);
+            Update {
+                entry,
+                fields: fields.filter(|_| entry.write.change != Change::Deletes).collect(),
+            }
+        };
+        let objects = group(entries, |entry| (&entry.host, &entry.write.object)).into_iter();
+        let histories = objects.filter_map(|((host, path), entries)| {
+            let object = format!("{host} {}", reference.constant_part(path.as_ref()?));
+            Some(Self { object, updates: entries.into_iter().map(update).collect() })
+        });
+        histories.collect()
+    }
+
+    fn landed(&self) -> impl DoubleEndedIterator<Item = &Update<'a>> {
+        self.updates.iter().filter(|update| update.entry.write.has_landed())
+    }
+
+    /// For each field, the first write of each value that was replaced, and the last write.
+    fn overwrites(&self) -> Vec<Overwrite<'_>> {
+        let fields: BTreeSet<_> = self.landed().flat_map(|update| update.fields.keys()).collect();
+        let mut found = Vec::new();
+        for field in fields.into_iter().rev() {
+            let mut writers = self.landed().filter(|update| update.value(field).is_some());
+            let Some(last) = writers.next_back() else { continue };
+            let mut seen = BTreeSet::from([last.value(field)]);
+            let replaced = writers.filter(|update| seen.insert(update.value(field)));
+            found.extend(replaced.map(|replaced| Overwrite {
+                history: self,
+                field,
+                replaced,
+                last,
+            }));
+        }
+        found
+    }
+
+    /// The times at which a field received one value and, later, another.
+    fn succession(&self, field: &str, [one, other]: [Option<&str>; 2]) -> Option<[u64; 2]> {
+        let mut updates = self.landed();
+        let first = updates.find(|update| update.value(field) == one)?;
+        let second = updates.find(|update| update.value(field) == other)?;
+        Some([first.entry.at_ns, second.entry.at_ns])
+    }
+}
+
+/// The histories of each fault-free run.
+struct Usual<'a>(Vec<(&'a Log, Vec<History<'a>>)>);
+
+impl<'a> Usual<'a> {
+    fn of(reference: &'a Reference) -> Self {
+        Self(reference.runs.iter().map(|run| (&**run, History::all(run, reference))).collect())
+    }
+
+    /// The runs in which a field has the values of two updates in this order, with their times.
+    fn successions(
+        &self,
+        object: &str,
+        field: &str,
+        updates: [&Update<'_>; 2],
+    ) -> Vec<(&Log, [u64; 2])> {
+        let values = updates.map(|update| update.value(field));
+        let runs =
+            self.0.iter().filter(|_| !values.contains(&None)).filter_map(|(log, histories)| {
+                let mut own = histories.iter().filter(|history| history.object == object);
+                Some((*log, own.find_map(|history| history.succession(field, values))?))
+            });
+        runs.collect()
+    }
+
+    fn always_orders(&self, object: &str, field: &str, [older, newer]: [&Update<'_>; 2]) -> bool {
+        self.successions(object, field, [older, newer]).len() == self.0.len().max(1)
+            && self.successions(object, field, [newer, older]).is_empty()
+    }
+}
+
+struct Overwrite<'a> {
+    history: &'a History<'a>,
+    field: &'a str,
+    replaced: &'a Update<'a>,
+    last: &'a Update<'a>,
+}
+
+impl Overwrite<'_> {
+    /// Whether the last write is the older one. A fixed order without faults may be mere timing, so the
+    /// system must also have accepted it before the other was requested.
+    fn is_stale(&self, log: &Log, usual: &Usual<'_>) -> bool {
+        let Self { history: History { object, .. }, field, replaced, last } = *self;
+        let is_newer_in = |field: &&str| usual.always_orders(object, field, [replaced, last]);
+        usual.always_orders(object, field, [last, replaced])
+            && self.order_by_values(log).unwrap_or_else(|| {
+                !last.fields.keys().any(is_newer_in)
+                    && (self.was_confirmed(log) || self.follows_submissions(log, usual))
+            })
+    }
+
+    /// Decides by the clients' requests that carry the two values, if there are such.
+    fn order_by_values(&self, log: &Log) -> Option<bool> {
+        let [older, newer] = [self.last, self.replaced].map(|update| {
+            words::tokens(update.value(self.field).unwrap_or_default()).collect::<BTreeSet<_>>()
+        });
+        let carriers = |update: &Update<'_>, own: BTreeSet<&str>| -> Vec<_> {
+            let carries = |one: &&Submission| {
+                !own.is_empty()
+                    && one.sending.sent_ns <= update.entry.sending.sent_ns
+                    && own.iter().all(|token| one.tokens.contains(*token))
+            };
+            log.submissions.iter().filter(carries).collect()
+        };
+        let (of_older, of_newer) =
+            (carriers(self.last, &older - &newer), carriers(self.replaced, &newer - &older));
+        let is_among = |one: &Submission, all: &[&Submission]| all.iter().any(|it| it.repeats(one));
+        let older = of_older.iter().find(|one| !is_among(one, &of_newer))?;
+        let newer = of_newer.iter().rfind(|one| !is_among(one, &of_older))?;
+        // A request that was retried counts from its first attempt, and until its last.
+        let older = log.submissions.iter().rfind(|one| one.repeats(older))?;
+        let newer = log.submissions.iter().find(|one| one.repeats(newer))?;
+        Some(older.sending.was_accepted_before(&newer.sending))
+    }
+
+    /// Whether the stand-in had confirmed another copy of the last write before the replaced one was sent.
+    fn was_confirmed(&self, log: &Log) -> bool {
+        let [last, replaced] = [self.last, self.replaced].map(|update| &update.entry.sending);
+        let is_requested_again = log.submissions.iter().enumerate().any(|(index, one)| {
+            (replaced.sent_ns..last.sent_ns).contains(&one.sending.sent_ns)
+                && log.submissions[..index].iter().any(|earlier| earlier.repeats(one))
+        });
+        let is_copy =
+            |update: &&Update<'_>| update.value(self.field) == self.last.value(self.field);
+        let mut copies = self.history.updates.iter().filter(is_copy).map(|one| &one.entry.sending);
+        // An independent writer may send its value again, as after a restart.
+        !is_requested_again
+            && copies.any(|copy| {
+                copy.was_accepted_before(replaced)
+                    && (last.sent_ns < replaced.sent_ns
+                        || role_of(&copy.client) == role_of(&replaced.client))
+            })
+    }
+
+    /// Whether separate requests cause the two writes, and the clients made them one after another, in
+    /// their usual order.
+    fn follows_submissions(&self, log: &Log, usual: &Usual<'_>) -> bool {
+        let Self { history: History { object, .. }, field, replaced, last } = *self;
+        let mut requests = attempts(log);
+        requests.retain(|all| all[0].sending.sent_ns <= replaced.entry.sending.sent_ns);
+        let name = last.entry.write.object.iter().flat_map(|path| words::tokens(path)).last();
+        let naming =
+            requests.iter().filter(|all| name.is_some_and(|it| all[0].tokens.contains(it)));
+        let runs = usual.successions(object, field, [last, replaced]);
+        let has_request_between = runs.iter().all(|(run, [from_ns, to_ns])| {
+            run.submissions.iter().any(|one| (from_ns..to_ns).contains(&&one.sending.sent_ns))
+        });
+        let is_sequential = requests.windows(2).all(|pair| {
+            pair[0].last().is_some_and(|one| one.sending.was_accepted_before(&pair[1][0].sending))
+        });
+        let has_usual_order = runs.iter().all(|(run, _)| {
+            attempts(run)
+                .iter()
+                .zip(&requests)
+                .all(|(usual, own)| usual[0].sending.client == own[0].sending.client)
+        });
+        (naming.count() > 1 || has_request_between && requests.len() > 1)
+            && is_sequential
+            && has_usual_order
+    }
+}
+
+/// The attempts of each request of the clients.
+fn attempts(log: &Log) -> Vec<&[Submission]> {
+    log.submissions.chunk_by(Submission::repeats).collect()
+}
+
+/// Whether the rule could have failed.
+pub(crate) fn applies(reference: &Reference) -> bool {
+    let usual = Usual::of(reference);
+    let histories = usual.0.iter().take(1).flat_map(|(_, histories)| histories);
+    let mut overwrites = histories.flat_map(History::overwrites);
+    overwrites
+        .any(|one| usual.always_orders(&one.history.object, one.field, [one.replaced, one.last]))
+}
+
+pub(crate) fn violations(
+    log: &Log,
+    reference: &Reference,
+    wording: &Wording<'_>,
+) -> Vec<Violation> {
+    let (usual, histories) = (Usual::of(reference), History::all(log, reference));
+    let stale =
+        histories.iter().flat_map(History::overwrites).filter(|one| one.is_stale(log, &usual));
+    let violations = stale.map(|one| {
+        let field = Some(one.field).filter(|field| *field != EXISTENCE);
+        wording.stale([one.replaced.entry, one.last.entry], field)
+    });
+    violations.collect()
+}

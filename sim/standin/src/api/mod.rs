@@ -1,0 +1,212 @@
+//! The state machine: a request goes in, and a response and its events come out.
+
+mod call;
+#[cfg(test)]
+mod tests;
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::{Map, Value, json};
+
+use crate::body::{Format, Input};
+use crate::idempotency::{Idempotency, Keys, WRITE_TIME};
+use crate::message::{Request, Response};
+use crate::openapi::OpenApi;
+use crate::operation::{Action, Style};
+use crate::route::Route;
+use crate::store::{self, Object, Store};
+use crate::words;
+use crate::write::{Answered, Fate, Role, Write};
+use call::{Call, Reply};
+
+#[derive(Clone, Debug, Default)]
+#[doc(hidden)]
+pub struct Definition {
+    pub routes: Vec<Route>,
+    pub idempotency: Option<Idempotency>,
+    pub description: Option<OpenApi>,
+}
+
+impl Definition {
+    /// The request of each route, as it was written.
+    pub fn requests(&self) -> impl Iterator<Item = &str> {
+        self.routes.iter().map(|route| &*route.request)
+    }
+}
+
+#[derive(Clone, Copy)]
+#[doc(hidden)]
+pub struct Now {
+    pub since_start: Duration,
+    pub unix_s: i64,
+}
+
+#[doc(hidden)]
+pub struct Answer {
+    pub response: Response,
+    /// The time until the response is sent.
+    pub delay: Duration,
+    pub answered: Answered,
+    pub write: Option<Write>,
+    /// The name and the fields of the route's event.
+    pub event: Option<(String, Map<String, Value>)>,
+}
+
+#[doc(hidden)]
+pub struct Api {
+    definition: Arc<Definition>,
+    store: Store,
+    keys: Keys,
+    requests: u32,
+}
+
+impl Api {
+    pub fn new(name: &str, definition: Arc<Definition>) -> Self {
+        Self { definition, store: Store::new(name), keys: Keys::default(), requests: 0 }
+    }
+
+    /// Carries out a request at once.
+    ///
+    /// # Errors
+    ///
+    /// Fails with the response if its body cannot be read.
+    pub fn handle(
+        &mut self,
+        request: &Request,
+        peer: SocketAddr,
+        now: Now,
+    ) -> Result<Answer, Response> {
+        let Definition { routes, idempotency, description } = &*Arc::clone(&self.definition);
+        let input = Input::read(request)?;
+        let call = Call::new(input, routes, description.as_ref(), &self.store, now.unix_s);
+        self.requests += 1;
+        let mut write = call.write(self.requests, peer, idempotency.as_ref());
+        let recall = |settings| self.keys.recall(settings, &call.input, &write, now.since_start);
+        let settled = idempotency.as_ref().and_then(recall).or_else(|| self.refusal(&call));
+        let (mut delay, mut event) = (Duration::ZERO, None);
+        let reply = if let Some((fate, response)) = settled {
+            write.fate = fate;
+            Reply::certain(response)
+        } else {
+            let reply = if call.route.is_some_and(|route| route.status >= Some(400)) {
+                write.fate = Fate::Refused;
+                call.reply(None, &[])
+            } else if call.operation.action.writes() {
+                delay = WRITE_TIME;
+                self.change(&call, &mut write)
+            } else {
+                self.read(&call)
+            };
+            self.keys.save(&call.input, &write, now.since_start, &reply.response);
+            event = call.event(&write, &reply);
+            reply
+        };
+        let Reply { response, guess, .. } = reply;
+        let (operation, role, status) = (write.operation.clone(), write.role, response.status);
+        let answered = Answered { operation, role, status, route: call.route_index, guess };
+        let write = matches!(role, Role::Effect | Role::Update).then_some(write);
+        Ok(Answer { response, delay, answered, write, event })
+    }
+
+    /// The response to a write that cannot start. It is not stored under its key.
+    fn refusal(&self, call: &Call<'_>) -> Option<(Fate, Response)> {
+        let (action, request) = (call.operation.action, call.input.request);
+        let path = call.path.as_ref().filter(|_| action.writes())?;
+        let stored = self.store.get(path);
+        let version = match stored {
+            Some(object) => (!object.is_deleted).then_some(object.version),
+            // A route may have shown the object, with this version.
+            None => request.header("If-Match").map(|_| 0),
+        };
+        let is_gone = stored.is_some_and(|object| object.is_deleted)
+            && action != Action::Replace
+            && call.operation.style == Style::Rest
+            && call.route.is_none_or(|route| route.status.is_none());
+        let response = if !store::meets_conditions(request, version) {
+            Response::error(412, "precondition_failed", "The object has another version.")
+        } else if is_gone {
+            not_found()
+        } else {
+            return None;
+        };
+        Some((Fate::Refused, response))
+    }
+
+    fn change(&mut self, call: &Call<'_>, write: &mut Write) -> Reply {
+        let (action, input) = (call.operation.action, &call.input);
+        let stored = call.path.as_ref().and_then(|path| self.store.get(path));
+        let stored = stored.filter(|_| action != Action::Create);
+        let is_new = stored.is_none_or(|object| object.is_deleted);
+        let mut object = stored.cloned().unwrap_or_else(|| call.blank(self.store.next_number()));
+        if action == Action::Replace {
+            object = Object { version: object.version, ..call.blank(object.number) };
+        }
+        object.version += 1;
+        object.is_deleted = action == Action::Delete;
+        object.upload = (action == Action::Replace).then(|| {
+            let content_type = input.request.header("Content-Type");
+            (content_type.unwrap_or("application/octet-stream").into(), input.bytes.clone())
+        });
+        object.upload.take_if(|_| input.format == Format::Form);
+        store::merge(&mut object.fields, &call.arguments);
+        if action != Action::Create {
+            store::merge(&mut object.updates, &call.arguments);
+        }
+        let mut reply = call.reply(Some(&object), &[]);
+        if reply.content.is_object() {
+            store::merge(&mut object.fields, &reply.content);
+        }
+        if action == Action::Create {
+            // The client or a route may have chosen the id. A repeated one still makes another object.
+            let parent = self.store.path(&input.segments);
+            let chosen = format!("{parent}/{}", words::text(&object.fields["id"]));
+            let is_free = self.store.get(&chosen).is_none();
+            let path = if is_free { chosen } else { format!("{parent}/{}", object.number) };
+            if reply.response.status == 201 && !reply.has_header("Location") {
+                reply.response.set_header("Location", &path);
+            }
+            write.object = Some(path);
+        }
+        if let Some(path) = &write.object {
+            write.issued = (is_new && matches!(action, Action::Create | Action::Replace))
+                .then_some(object.number);
+            self.store.put(path, object);
+        }
+        reply
+    }
+
+    fn read(&self, call: &Call<'_>) -> Reply {
+        let Call { input, operation, .. } = call;
+        if operation.action != Action::Read {
+            let named = operation.own_name().is_none() && !input.segments.is_empty();
+            let parent = &input.segments[..input.segments.len() - usize::from(named)];
+            let items = self.store.select(&self.store.path(parent), true, input);
+            return call.reply(None, &items);
+        }
+        let path = self.store.path(&input.segments);
+        let [last, parent] = [0, 1].map(|places| input.segment_from_end(places));
+        let is_collection =
+            words::is_plural(last) || self.store.below(&path, false).next().is_some();
+        match self.store.get(&path) {
+            Some(object) if object.is_deleted => Reply::certain(not_found()),
+            Some(object) if !store::meets_conditions(input.request, Some(object.version)) => {
+                let status = if input.request.header("If-Match").is_some() { 412 } else { 304 };
+                Reply::certain(Response::of(status, &json!({})))
+            }
+            Some(object) => call.reply(Some(object), &[]),
+            None if parent == "search" => call.reply(None, &self.store.select("", true, input)),
+            None if is_collection => call.reply(None, &self.store.select(&path, false, input)),
+            None if call.presumes_object() => call.reply(Some(&call.blank(0)), &[]),
+            None if words::is_id(last) || words::is_plural(parent) || call.names_file() => {
+                Reply { guess: Some(String::new()), ..Reply::certain(not_found()) }
+            }
+            None => call.reply(None, &[]),
+        }
+    }
+}
+
+fn not_found() -> Response {
+    Response::error(404, "resource_missing", "The stand-in has no such object.")
+}

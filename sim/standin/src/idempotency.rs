@@ -1,0 +1,127 @@
+//! Idempotency keys, as Stripe's documentation and the IETF draft on `Idempotency-Key` describe them.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::body::{Format, Input};
+use crate::error::DefinitionError;
+use crate::message::{Response, is_header_name};
+use crate::words;
+use crate::write::{Fate, Write};
+
+/// The time that a write takes. Its key is in use meanwhile.
+pub(crate) const WRITE_TIME: Duration = Duration::from_millis(5);
+
+const KEEP: Duration = Duration::from_secs(24 * 3_600);
+
+/// The place of an API's idempotency key, and the time for which the API remembers one.
+#[derive(Clone, Debug)]
+pub struct Idempotency {
+    name: String,
+    is_header: bool,
+    keep: Duration,
+}
+
+impl Idempotency {
+    /// The key is in this header, such as `Idempotency-Key`.
+    pub fn header(name: &str) -> Self {
+        Self { name: name.into(), is_header: true, keep: KEEP }
+    }
+
+    /// The key is in this field of the body or query. It may be a dotted path.
+    pub fn field(name: &str) -> Self {
+        Self { name: name.into(), is_header: false, keep: KEEP }
+    }
+
+    /// Sets the time after its first use at which a key is forgotten. The default is 24 hours.
+    #[must_use]
+    pub fn keep(self, keep: Duration) -> Self {
+        Self { keep, ..self }
+    }
+
+    /// Fails if no request could have the key.
+    #[doc(hidden)]
+    pub fn check(&self) -> Result<(), DefinitionError> {
+        let problem = if self.is_header && !is_header_name(&self.name) {
+            "expected the name of a header, such as \"Idempotency-Key\""
+        } else if self.name.trim().is_empty() || self.name.contains('[') {
+            "expected the name or dotted path of a field, such as \"client_token\""
+        } else {
+            return Ok(());
+        };
+        Err(DefinitionError(problem.into()))
+    }
+
+    /// Words such as "the header `Idempotency-Key`".
+    #[doc(hidden)]
+    pub fn place(&self) -> String {
+        format!("the {} `{}`", if self.is_header { "header" } else { "field" }, self.name)
+    }
+
+    pub(crate) fn field_name(&self) -> Option<&str> {
+        (!self.is_header).then_some(&self.name)
+    }
+
+    pub(crate) fn key(&self, input: &Input<'_>) -> Option<String> {
+        let key = match self.field_name() {
+            Some(field) => words::text(input.field(field)?),
+            // The draft quotes the key, and Stripe does not.
+            None => input.request.header(&self.name)?.trim_matches('"').into(),
+        };
+        (!key.is_empty()).then_some(key)
+    }
+}
+
+struct Entry {
+    first: Write,
+    at: Duration,
+    response: Response,
+}
+
+/// The keys of all routes, by tenant.
+#[derive(Default)]
+pub(crate) struct Keys(BTreeMap<(BTreeMap<String, String>, String), Entry>);
+
+impl Keys {
+    /// The outcome of a request whose key is known.
+    pub(crate) fn recall(
+        &self,
+        settings: &Idempotency,
+        input: &Input<'_>,
+        write: &Write,
+        now: Duration,
+    ) -> Option<(Fate, Response)> {
+        let Entry { first, at, response } = self.0.get(&(input.tenant(), write.key.clone()?))?;
+        let age = now.saturating_sub(*at);
+        let is_same = (&first.operation, &first.path, &first.parameters)
+            == (&write.operation, &write.path, &write.parameters);
+        Some(if age >= settings.keep {
+            return None;
+        } else if !is_same {
+            // Stripe, which takes forms, responds with 400. The draft asks for 422.
+            let status = if input.format == Format::Form { 400 } else { 422 };
+            let message = "This idempotency key was first used with other parameters.";
+            (Fate::KeyReused(first.serial), Response::error(status, "idempotency_error", message))
+        } else if age < WRITE_TIME {
+            let message = "The first request with this idempotency key is still running.";
+            (Fate::Refused, Response::error(409, "idempotency_key_in_use", message))
+        } else {
+            let mut response = response.clone();
+            response.set_header("Idempotent-Replayed", "true");
+            (Fate::Replayed, response)
+        })
+    }
+
+    pub(crate) fn save(
+        &mut self,
+        input: &Input<'_>,
+        write: &Write,
+        at: Duration,
+        response: &Response,
+    ) {
+        if let Some(key) = &write.key {
+            let entry = Entry { first: write.clone(), at, response: response.clone() };
+            self.0.insert((input.tenant(), key.clone()), entry);
+        }
+    }
+}

@@ -1,0 +1,33 @@
+//! The stand-in of [holdover](https://docs.rs/holdover) for outside HTTP APIs, as a state machine
+//! without I/O.
+//!
+//! Tests should depend on `holdover`, which re-exports these types in `holdover::stand_in`. Items hidden
+//! from this documentation exist for the other holdover crates and may change in any release.
+
+mod api;
+mod body;
+mod error;
+mod guess;
+mod idempotency;
+mod message;
+mod openapi;
+mod operation;
+mod route;
+#[doc(hidden)]
+pub mod schema;
+mod store;
+mod template;
+#[doc(hidden)]
+pub mod words;
+mod write;
+
+#[doc(hidden)]
+pub use api::{Answer, Api, Definition, Now};
+pub use error::DefinitionError;
+pub use idempotency::Idempotency;
+#[doc(hidden)]
+pub use message::{BODY_BYTES_MAX, Request, Response};
+pub use openapi::OpenApi;
+pub use route::Route;
+#[doc(hidden)]
+pub use write::{Answered, Change, Fate, Role, Write};

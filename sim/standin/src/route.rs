@@ -1,0 +1,254 @@
+//! The routes that a user writes, and the patterns of their paths.
+
+use serde_json::{Map, Value};
+
+use crate::body::{self, Input};
+use crate::error::DefinitionError;
+use crate::message::{Response, is_header_name};
+use crate::operation::Operation;
+use crate::{template, words};
+
+const METHODS: &str = "GET HEAD POST PUT PATCH DELETE OPTIONS QUERY";
+
+/// A path such as `/orders/{order}:cancel`. A last segment of `*` matches any rest.
+#[derive(Clone, Debug)]
+pub(crate) struct Pattern(Vec<String>);
+
+/// The text before a segment's parameters, the name of the first, and the text after them.
+fn parameter(segment: &str) -> Option<(&str, &str, &str)> {
+    let (before, rest) = segment.split_once('{')?;
+    Some((before, rest.split_once('}')?.0, rest.rsplit_once('}')?.1))
+}
+
+impl Pattern {
+    pub(crate) fn new(path: &str) -> Self {
+        Self(body::segments(path).map(body::unescape).collect())
+    }
+
+    pub(crate) fn segments(&self) -> usize {
+        self.0.len()
+    }
+
+    /// The number of literal characters in each segment. The greater of two patterns is more specific.
+    pub(crate) fn specificity(&self) -> Vec<usize> {
+        let literal =
+            |one: &String| parameter(one).map_or(one.len(), |(a, _, b)| a.len() + b.len());
+        self.0.iter().map(literal).collect()
+    }
+
+    /// Returns the parameters of a path that matches.
+    pub(crate) fn matches(&self, segments: &[String]) -> Option<Map<String, Value>> {
+        let is_open = self.0.last().is_some_and(|last| last == "*");
+        if segments.len() < self.0.len() || segments.len() > self.0.len() && !is_open {
+            return None;
+        }
+        let mut values = Map::new();
+        for (own, segment) in self.0.iter().zip(segments) {
+            if let Some((before, name, after)) = parameter(own) {
+                let value = segment.strip_prefix(before)?.strip_suffix(after)?;
+                values.insert(name.into(), value.into());
+            } else if own != "*" && own != segment {
+                return None;
+            }
+        }
+        Some(values)
+    }
+
+    /// The pattern as the name of one operation. One with `*` may stand for several.
+    pub(crate) fn label(&self) -> Option<String> {
+        self.0.iter().all(|segment| segment != "*").then(|| format!("/{}", self.0.join("/")))
+    }
+}
+
+/// The response to some requests, and their meaning. What a route leaves out keeps its default.
+///
+/// ```
+/// # use holdover_standin::Route;
+/// let charge = Route::new("POST /v1/charges")?
+///     .response(serde_json::json!({ "id": "ch_${id}", "amount": "${body.amount}" }))?
+///     .event("charged");
+/// # Ok::<(), holdover_standin::DefinitionError>(())
+/// ```
+#[derive(Clone, Debug)]
+pub struct Route {
+    pub(crate) request: String,
+    method: String,
+    pub(crate) pattern: Pattern,
+    name: Option<String>,
+    pub(crate) status: Option<u16>,
+    headers: Vec<(String, Value)>,
+    pub(crate) response: Option<Value>,
+    pub(crate) stream: Vec<(Option<String>, Value)>,
+    pub(crate) event: Option<String>,
+    pub(crate) effect: Option<bool>,
+}
+
+impl Route {
+    /// Matches a method and a path, such as `POST /orders/{order}/refunds`. A third word selects one
+    /// operation of a shared path, as in `POST /graphql refundCreate` or `POST / SendMessage`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `request` does not have that form.
+    pub fn new(request: &str) -> Result<Self, DefinitionError> {
+        let fail = |problem: &str| {
+            Err(DefinitionError(format!("the route `{}` {problem}", request.escape_debug())))
+        };
+        let words: Vec<_> = request.split_whitespace().collect();
+        let ([method, path] | [method, path, _]) = words[..] else {
+            return fail("needs a method and a path, such as \"POST /v1/charges/{id}/refunds\"");
+        };
+        let (method, pattern) = (method.to_ascii_uppercase(), Pattern::new(path));
+        let is_malformed = |segment: &String| match parameter(segment) {
+            Some((_, name, _)) => name.is_empty() || segment.matches(['{', '}', '$']).count() != 2,
+            None => {
+                segment != "*" && segment.contains(['{', '}', '<', '*']) || segment.starts_with(':')
+            }
+        };
+        if !words::is_among(&method, METHODS) {
+            return fail(&format!(
+                "has an unknown method; expected {}",
+                METHODS.replace(' ', ", ")
+            ));
+        } else if !path.starts_with('/') || path.contains(['?', '#']) {
+            return fail("needs a path that starts with `/`, without a host or a query");
+        } else if pattern.0.iter().any(is_malformed) {
+            return fail("has a malformed parameter; expected one `{name}` in a segment, or `*`");
+        } else if words.get(2).is_some_and(|name| name.starts_with("HTTP/")) {
+            return fail("must not have an HTTP version");
+        }
+        Ok(Self {
+            request: words.join(" "),
+            method,
+            pattern,
+            name: words.get(2).map(|name| (*name).into()),
+            status: None,
+            headers: Vec::new(),
+            response: None,
+            stream: Vec::new(),
+            event: None,
+            effect: None,
+        })
+    }
+
+    /// Sets the status. From 400 on, the request changes nothing.
+    ///
+    /// # Errors
+    ///
+    /// Fails unless it is from 200 to 599.
+    pub fn status(self, status: u16) -> Result<Self, DefinitionError> {
+        if !(200..600).contains(&status) {
+            return Err(DefinitionError(format!(
+                "expected a status from 200 to 599, not {status}"
+            )));
+        }
+        Self { status: Some(status), ..self }.with_one_body()
+    }
+
+    /// Adds a header, whose value may have [placeholders](Self::response).
+    ///
+    /// # Errors
+    ///
+    /// Fails if the name or a placeholder is malformed, or the header frames the response.
+    pub fn header(mut self, name: &str, value: &str) -> Result<Self, DefinitionError> {
+        let problem = if !is_header_name(name) {
+            "needs a name of letters, digits and `-`"
+        } else if value.contains(char::is_control) {
+            "must be one line"
+        } else if words::is_among(&name.to_lowercase(), "content-length transfer-encoding") {
+            "is set by the stand-in"
+        } else {
+            self.headers.push((name.into(), self.checked(value.into(), name)?));
+            return Ok(self);
+        };
+        Err(DefinitionError(format!("the header `{}` {problem}", name.escape_debug())))
+    }
+
+    /// Sets the body. A string is sent as it is, and any other value as JSON.
+    ///
+    /// Strings may contain `${id}`, `${number}`, `${now}`, `${time}`, `${null}`, `${items}`, `${body}`
+    /// and `${object}`, and a field of `body`, `object`, `query`, `path` or `header`, as in
+    /// `${body.amount}`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a placeholder is unknown, or the route has a stream or a status without a body.
+    pub fn response(self, body: Value) -> Result<Self, DefinitionError> {
+        Self { response: Some(self.checked(body, "response")?), ..self }.with_one_body()
+    }
+
+    /// Adds a server-sent event to the response, with an optional name.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a [placeholder](Self::response) is unknown, or the route has another body.
+    pub fn stream(mut self, name: Option<&str>, data: Value) -> Result<Self, DefinitionError> {
+        if name.is_some_and(|name| name.contains(char::is_control)) {
+            return Err(DefinitionError("the name of a stream's event must be one line".into()));
+        }
+        self.stream.push((name.map(Into::into), self.checked(data, "data")?));
+        self.with_one_body()
+    }
+
+    /// Emits an event with the request's fields whenever the request is carried out.
+    #[must_use]
+    pub fn event(self, name: &str) -> Self {
+        Self { event: Some(name.into()), ..self }
+    }
+
+    /// Says whether each request is an effect. With `false`, the default rules ignore the route.
+    #[must_use]
+    pub fn effect(self, is_effect: bool) -> Self {
+        Self { effect: Some(is_effect), ..self }
+    }
+
+    /// Whether this route matches every request of a later one.
+    #[doc(hidden)]
+    pub fn hides(&self, later: &Self) -> bool {
+        self.method == later.method
+            && (self.name.is_none() || self.name == later.name)
+            && (later.pattern.label().is_some() || self.pattern.0 == later.pattern.0)
+            && self.pattern.matches(&later.pattern.0).is_some()
+    }
+
+    fn checked(&self, value: Value, place: &str) -> Result<Value, DefinitionError> {
+        let names = self.pattern.0.iter().filter_map(|segment| Some(parameter(segment)?.1));
+        template::check(&value, place, &names.collect::<Vec<_>>()).map(|()| value)
+    }
+
+    fn with_one_body(self) -> Result<Self, DefinitionError> {
+        match (self.response.is_some(), !self.stream.is_empty(), self.status) {
+            (true, true, _) => {
+                Err(DefinitionError("expected `response` or `stream`, not both".into()))
+            }
+            (true, _, Some(status @ (204 | 304))) | (_, true, Some(status @ (204 | 304))) => {
+                Err(DefinitionError(format!("a response with the status {status} has no body")))
+            }
+            _ => Ok(self),
+        }
+    }
+
+    pub(crate) fn matches(&self, input: &Input<'_>, operation: &Operation) -> bool {
+        let is_named = |name| name == operation.name || Some(name) == input.text("operationName");
+        self.method == input.request.method
+            && self.name.as_deref().is_none_or(is_named)
+            && self.pattern.matches(&input.segments).is_some()
+    }
+
+    /// Sets the status, the headers and the events.
+    pub(crate) fn finish(&self, response: &mut Response, variables: &Value) {
+        let text = |template| words::text(&template::render(template, variables));
+        response.status = self.status.unwrap_or(response.status);
+        for (name, data) in &self.stream {
+            let name = name.as_ref().map(|name| format!("event: {name}\n")).unwrap_or_default();
+            response
+                .events
+                .push(format!("{name}data: {}\n\n", text(data).replace('\n', "\ndata: ")));
+            response.set_header("Content-Type", "text/event-stream");
+            response.status = self.status.unwrap_or(200);
+        }
+        for (name, value) in &self.headers {
+            response.set_header(name, &text(value));
+        }
+    }
+}
