@@ -25,6 +25,10 @@ with pika.BlockingConnection(BROKER) as connection:
                     channel.basic_ack(delivery.delivery_tag)
                 connection.sleep(0.1)  # renders the invoice
                 channel.basic_publish("", "invoices", order)
-                print(json.dumps({"event": "invoiced", "order": int(order)}))
                 if IS_FIXED:
                     channel.basic_ack(delivery.delivery_tag)
+        case "book":
+            for delivery, _, order in channel.consume("invoices"):
+                assert delivery and delivery.delivery_tag and order
+                print(json.dumps({"event": "invoiced", "order": int(order)}))
+                channel.basic_ack(delivery.delivery_tag)
