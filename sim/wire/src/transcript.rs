@@ -44,7 +44,8 @@ pub struct Turn {
     pub expects_response: bool,
     /// The outcome so far, if it is decoded and the server has sent anything.
     pub class: Option<ResponseClass>,
-    /// The number of its requests that were sent while an earlier one of their stream was unanswered.
+    /// The number of its requests that were sent while an earlier one of their stream or turn was
+    /// unanswered, and that await a response themselves.
     pub pipelined_count: usize,
     /// Its place in a transaction.
     pub transaction: TransactionFacts,
@@ -373,7 +374,9 @@ impl Turn {
         if self.from == Side::Client {
             self.response_segments.extend(&message.segments[Side::Server]);
         }
-        self.expects_response |= message.due_count > 0;
-        self.pipelined_count += usize::from(message.is_pipelined);
+        if message.due_count > 0 {
+            self.pipelined_count += usize::from(message.is_pipelined || self.expects_response);
+            self.expects_response = true;
+        }
     }
 }

@@ -15,7 +15,7 @@ use crate::wire::RequestFault;
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum BlindSpot {
     Undecoded(UndecodedLink),
-    /// A role sends HTTP/1 requests before earlier ones are answered.
+    /// A role sends HTTP/1 requests before earlier ones are answered, or several HTTP/2 requests in one packet.
     Pipelined {
         from: String,
         to: String,
@@ -94,8 +94,8 @@ impl BlindSpot {
                 )
             }
             Self::Pipelined { from, to } => format!(
-                "{from} pipelines its requests to {to}. Those sent before an earlier one was answered got no \
-                 HTTP errors or duplicates. To test them, turn off pipelining in the client."
+                "{from} pipelines its requests to {to}. Only the first of each batch got \
+                 HTTP errors or duplicates. To test the others, let the client send them one at a time."
             ),
             Self::Localhost { role, ports } => {
                 let ports: Vec<_> = ports.iter().map(|port| format!("localhost:{port}")).collect();

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use holdover_wire::{Request, RequestFault, ResponseClass, Side, TransactionFacts, Transcript};
+use holdover_wire::{Request, RequestFault, ResponseClass, TransactionFacts, Transcript};
 
 use crate::world::SentPacket;
 
@@ -62,7 +62,7 @@ impl Exchange {
         let TransactionFacts { is_uncommitted, follows_write, follows_read, commits } =
             turn.transaction.clone();
         let protocol =
-            transcript.protocol.filter(|_| turn.request.is_some() && turn.from == Side::Client);
+            transcript.protocol.filter(|_| turn.request.is_some() && turn.expects_response);
         let faults = protocol.map_or(&[][..], |protocol| protocol.faults);
         let data = |index: &usize| packets[*index].1.data.clone();
         Self {

@@ -6,6 +6,7 @@ use crate::messages::{
     AMQP_PREFACE, HTTP2_PREFACE, amqp, amqp_publish, bson_text, http2, mongodb, mysql,
     mysql_handshake,
 };
+use crate::properties::transcript;
 use crate::transcripts::describe;
 
 #[test]
@@ -64,6 +65,19 @@ fn http2_headers_may_be_padded_continued_or_promised() {
         (Server, &http2(1, 5, 1, b"\xbe")),
     ]);
     assert_eq!(turns, ["POST /jobs => 201 [write]", "GET /jobs => stream refused [failed]"]);
+}
+
+#[test]
+fn only_grpc_calls_that_share_a_packet_count_as_pipelined() {
+    let call = |stream| http2(1, 4, stream, b"\x83\x04\x04/A/B\x5f\x10application/grpc");
+    let message = http2(0, 0, 1, &[0; 5]);
+    let chunks = [HTTP2_PREFACE, &call(1), &message, &message, &[call(3), call(5)].concat()];
+    let turns = transcript(&chunks.map(|data| (Client, data))).turns;
+    let counts: Vec<_> = turns
+        .iter()
+        .map(|turn| (&*turn.request.as_ref().unwrap().text, turn.pipelined_count))
+        .collect();
+    assert_eq!(counts, [("A/B", 0), ("A/B message", 0), ("A/B", 1)]);
 }
 
 #[test]

@@ -24,7 +24,7 @@ impl Conversation {
         };
         let kind = match (response, received) {
             _ if !call.expects_response => return String::new(),
-            // The two ends of undecoded traffic, such as gRPC, can split it into turns differently.
+            // The two ends of undecoded traffic, such as TLS, can split it into turns differently.
             (_, Some(received)) if call.protocol.is_none() => &received.kind,
             (Some(sent), Some(received)) if sent.kind != received.kind => {
                 return format!("{}, but a proxy returned {}", sent.kind, received.kind);
