@@ -223,6 +223,13 @@ impl Catalogue {
                 cells.add(CoreFault::Terminate, 0, moment, self.terminate(host));
             }
         }
+        if occurrence.is_empty_boundary() {
+            // The statements next to it have the same kills and races. Only its error handling is its own.
+            use CoreFault::{Forget, LongPause, LoseRequest, LoseResponse};
+            cells.all.retain(|cell| {
+                matches!(cell.kind, Forget | LongPause | LoseRequest | LoseResponse)
+            });
+        }
         if is_landmark {
             self.at_landmark(&mut cells, site.moment);
         }

@@ -160,6 +160,16 @@ impl<'a> Occurrence<'a> {
         self.exchange.is_some_and(|exchange| exchange.is_uncommitted)
     }
 
+    /// Whether it only starts a transaction, or ends one without committing a write.
+    pub(super) fn is_empty_boundary(&self) -> bool {
+        self.key.request().is_some_and(Request::is_boundary) && !self.writes()
+    }
+
+    /// Whether it is a message that a server sends unasked, such as a broker's delivery.
+    pub(super) fn is_push(&self) -> bool {
+        self.exchange.is_some() && !self.site.is_request
+    }
+
     /// Whether the request found nothing to do, like most polls.
     pub(in crate::search) fn is_idle(&self) -> bool {
         self.exchange.is_some_and(|exchange| exchange.class == Some(ResponseClass::Empty))

@@ -21,7 +21,7 @@ const PERIODIC_SPAN_US_MIN: u64 = 10_000_000;
 pub(super) enum Rhythm {
     /// A poll or heartbeat, which occurs without any work too.
     Periodic,
-    /// A poll or blocking read that has returned work.
+    /// A poll or blocking read that has returned work, or a delivery.
     Claim,
     Occasional,
 }
@@ -91,7 +91,7 @@ pub(super) fn steps<'a>(all: &'a [Occurrence<'a>], census: &'a Census) -> Vec<St
                 writes: request.one.writes(),
             }
         });
-        if let Some(peer) = step.peer {
+        if let Some(peer) = step.peer.filter(|_| !step.one.is_push()) {
             open.entry(peer).or_default().push(index);
         }
         steps[index].parent = parent;
@@ -108,11 +108,16 @@ fn step<'a>(one: &'a Occurrence<'a>, census: &Census) -> Step<'a> {
     if let Some(record) = census.records.get(moment) {
         values.extend(values::of(fields_of(record).to_string().as_bytes()));
     }
+    // A push is a step of its recipient, like the response to a blocking read.
+    let (host, peer, thread) = match moment.hosts().get(1).copied() {
+        Some(recipient) if one.is_push() => (recipient, Some(moment.host()), None),
+        peer => (moment.host(), peer, census.threads.get(moment).copied()),
+    };
     Step {
         one,
-        host: moment.host(),
-        peer: moment.hosts().get(1).copied(),
-        thread: census.threads.get(moment).copied(),
+        host,
+        peer,
+        thread,
         at_us,
         end_us: last.as_ref().and_then(|last| census.times_us.get(last)).map_or(at_us, |us| *us),
         responder: last.and_then(|last| census.threads.get(&last).copied()),
@@ -147,6 +152,7 @@ fn find_rhythms(steps: &mut [Step<'_>], census: &Census) {
         for step in alike {
             step.rhythm = match (is_poll, is_periodic) {
                 (true, _) if !is_fruitless(step) => Rhythm::Claim,
+                (false, false) if step.one.is_push() && step.one.is_work() => Rhythm::Claim,
                 (false, false) => Rhythm::Occasional,
                 _ => Rhythm::Periodic,
             };
