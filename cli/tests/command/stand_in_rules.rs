@@ -158,6 +158,25 @@ fn only_a_full_refund_compensates() {
 }
 
 #[test]
+fn a_refund_may_name_the_order_but_only_once() {
+    let shop = |order: u32, refunds: u32| {
+        let shop = client(move || async move {
+            if attempt("api", "POST /charges", "a", &json!({ "order": 7 })).await.is_none() {
+                send("POST /charges", "a", |_| json!({ "order": 7 })).await;
+                for refund in 0..refunds {
+                    send("POST /refunds", &refund.to_string(), |_| json!({ "order": order })).await;
+                }
+                send("POST /charges", "b", |_| json!({ "order": 7 })).await;
+            }
+        });
+        shop.environment(Environment::default().only([FaultKind::LoseResponse]))
+    };
+    assert!(breaks(shop(8, 1), "effect-once").starts_with("`POST /charges`"));
+    assert!(breaks(shop(7, 2), "effect-once").starts_with("`POST /refunds`"));
+    holds(shop(7, 1));
+}
+
+#[test]
 fn a_put_is_repeated_only_under_another_path() {
     let shop = |is_fixed: bool| {
         client(move || async move {

@@ -95,22 +95,46 @@ impl Entry {
         self.row.iter().flat_map(|(_, value)| words::numbers(value))
     }
 
-    /// Whether it takes back all of an earlier effect.
-    fn reverses(&self, earlier: &Self) -> bool {
+    /// Whether it has the id of the object that an earlier effect has created.
+    fn names(&self, earlier: &Self) -> bool {
         let [own, other] = [self, earlier].map(|entry| &entry.write);
-        let is_partial = own.parameters.iter().any(|(name, value)| {
-            name.to_lowercase().contains("amount")
-                && other.parameters.get(name).is_some_and(|whole| whole != value)
-        });
+        if own.change != Change::Adds && own.object.is_some() {
+            return own.object == other.object;
+        }
         let id = other.object.as_deref().and_then(|path| path.rsplit('/').next());
-        let is_named = if own.change == Change::Adds || own.object.is_none() {
-            self.numbers().any(|number| Some(number) == other.issued)
-                || self.row.iter().any(|(_, value)| value.split('/').any(|part| Some(part) == id))
-        } else {
-            own.object == other.object
-        };
-        self.host == earlier.host && other.issued.is_some() && is_named && !is_partial
+        self.numbers().any(|number| Some(number) == other.issued)
+            || id.is_some_and(|id| self.has_value(id))
     }
+
+    /// Whether it has the key of an earlier effect, or the client's own reference. A client that has lost
+    /// the response knows no id.
+    fn refers_to(&self, earlier: &Self) -> bool {
+        let shared = earlier.write.parameters.iter().filter(|(name, _)| !is_money(name));
+        let mut shared = shared
+            .filter_map(|(name, value)| Some(self.write.parameters.get(name)? == value))
+            .peekable();
+        earlier.write.key.as_ref().is_some_and(|key| self.has_value(key))
+            || self.write.change == Change::Adds
+                && shared.peek().is_some()
+                && shared.all(|is_equal| is_equal)
+    }
+
+    fn has_value(&self, text: &str) -> bool {
+        self.row.iter().any(|(_, value)| value.split('/').any(|part| part == text))
+    }
+
+    /// Whether it could take back all of an earlier effect.
+    fn covers(&self, earlier: &Self) -> bool {
+        let other = &earlier.write;
+        let is_partial = self.write.parameters.iter().any(|(name, value)| {
+            is_money(name) && other.parameters.get(name).is_some_and(|whole| whole != value)
+        });
+        self.host == earlier.host && other.issued.is_some() && !is_partial
+    }
+}
+
+fn is_money(field: &str) -> bool {
+    ["amount", "cents", "currency"].iter().any(|word| field.to_lowercase().contains(word))
 }
 
 /// The request behind a stand-in's write. A proxy may have forwarded it from another port.
@@ -204,7 +228,12 @@ fn mark_cancelled(entries: &mut [Entry]) {
             continue;
         }
         // A refund may also name its customer, who was created before the charge.
-        let Some(at) = earlier.iter().rposition(|one| entry.reverses(one)) else { continue };
+        let named = earlier.iter().rposition(|one| one.write.issued.is_some() && entry.names(one));
+        let is_meant = |one: &Entry| {
+            !one.is_cancelled && !one.write.reverses && entry.covers(one) && entry.refers_to(one)
+        };
+        let found = named.or_else(|| earlier.iter().rposition(is_meant));
+        let Some(at) = found.filter(|at| entry.covers(&earlier[*at])) else { continue };
         entry.is_cancelled = !std::mem::replace(&mut earlier[at].is_cancelled, true);
         let issued = earlier[at].write.issued;
         for step in earlier.iter_mut().filter(|one| one.host == entry.host && !one.write.reverses) {

@@ -50,7 +50,9 @@ pub(crate) fn violations(
             .then_some(class.count)
     };
     let equal = group(effects(), |entry| &entry.timeless).into_values().filter_map(|entries| {
-        let count = if entries[0].write.reverses { entries.len() } else { lasting(&entries) };
+        // A refund that has nothing left to take back repeats one that had.
+        let has_reversed = entries.iter().any(|entry| entry.write.reverses && entry.is_cancelled);
+        let count = lasting(&entries) + usize::from(has_reversed);
         let usual = (count > 1).then(|| usual_copies(entries[0], reference))??;
         (count > usual).then_some((entries, usual))
     });

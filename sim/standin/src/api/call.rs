@@ -236,9 +236,14 @@ impl<'a> Call<'a> {
             return Value::Null;
         }
         let number = object.map_or(0, |object| object.number);
+        let is_named_by_client = |id: &&str| {
+            self.operation.action != Action::Create && !words::numbers(id).any(|own| own == number)
+        };
+        let name =
+            object.and_then(|object| object.fields["id"].as_str()).filter(is_named_by_client);
         let headers = self.input.request.headers.iter();
         json!({
-            "id": number.to_string(),
+            "id": name.map_or_else(|| number.to_string(), Into::into),
             "number": number,
             "now": self.unix_s,
             "time": jiff::Timestamp::from_second(self.unix_s).unwrap_or_default().to_string(),

@@ -149,7 +149,11 @@ impl Api {
             let content_type = input.request.header("Content-Type");
             (content_type.unwrap_or("application/octet-stream").into(), input.bytes.clone())
         });
-        object.upload.take_if(|_| input.format == Format::Form);
+        // An object that a `POST` has created keeps its id, whereas a file keeps its bytes.
+        let has_id = self.store.path_of_id(input.segment_from_end(0)).is_some();
+        object
+            .upload
+            .take_if(|_| input.format == Format::Form || input.format == Format::Json && has_id);
         store::merge(&mut object.fields, &call.arguments);
         if action != Action::Create {
             store::merge(&mut object.updates, &call.arguments);

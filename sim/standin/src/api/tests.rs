@@ -66,6 +66,8 @@ fn objects_are_created_listed_changed_and_deleted() {
         (&read["amount"], &read["metadata"]),
         (&json!(8), &json!({ "order": "7", "paid": true }))
     );
+    client.send(&format!("PUT {path}"), "{}");
+    assert_eq!(client.json(&format!("GET {path}"), ""), json!({ "id": first["id"] }));
     let statuses =
         ["DELETE", "DELETE", "GET", "PATCH"].map(|it| client.status(&format!("{it} {path}"), ""));
     assert_eq!(statuses, [200, 404, 404, 404]);
@@ -245,7 +247,7 @@ fn routes_shape_responses_and_keep_the_store() -> Result<(), crate::DefinitionEr
     let routes = vec![
         Route::new("POST /{shop}/charges")?.response(charge)?.event("charged"),
         Route::new("GET /{shop}/charges")?.response("${items}".into())?,
-        Route::new("GET /rules/*")?.response(json!({ "target": "old", "ttl": 5 }))?,
+        Route::new("GET /rules/*")?.response(json!({ "target": "old", "id": "${id}" }))?,
         Route::new("POST /declined")?.status(402)?.header("X-Echo", "${body.a}")?,
         Route::new("POST /chat")?
             .stream(Some("delta"), json!({ "a": 1 }))?
@@ -262,7 +264,7 @@ fn routes_shape_responses_and_keep_the_store() -> Result<(), crate::DefinitionEr
     assert_eq!(client.json("GET /mugs/charges", ""), json!([charge]));
     assert_eq!(client.json("GET /rules/a", "")["target"], "old");
     client.send("PATCH /rules/a|If-Match: \"0\"", "target=new");
-    assert_eq!(client.json("GET /rules/a", ""), json!({ "target": "new", "ttl": 5 }));
+    assert_eq!(client.json("GET /rules/a", ""), json!({ "target": "new", "id": "a" }));
     let declined = client.send("POST /declined", "a=b%0d%0ac");
     assert!(declined.response.headers.contains(&("X-Echo".into(), "b  c".into())));
     assert!(declined.response.status == 402 && !declined.write.unwrap().has_landed());
