@@ -6,10 +6,13 @@ import uuid
 from calls import call
 
 CHANGES = [
+    ("https://api.payments.example/accounts/418/limit", {"cents": 50000}),
+    (
+        "https://api.payments.example/accounts/418/webhook",
+        {"destination": "hooks.example"},
+    ),
     ("https://api.routing.example/rules/staging", {"target": "blue"}),
     ("https://api.routing.example/rules/staging", {"target": "green"}),
-    ("https://api.payments.example/accounts/418/limit", {"cents": 50000}),
-    ("https://api.payments.example/accounts/418/webhook", {"destination": "hooks.example"}),
 ]
 
 for url, value in CHANGES:

@@ -24,7 +24,9 @@ def call(
         request = urllib.request.Request(url, data, headers, method=method)
         try:
             with urllib.request.urlopen(request, timeout=3) as response:
-                return Response(response.status, json.load(response), response.headers["ETag"])
+                return Response(
+                    response.status, json.load(response), response.headers["ETag"]
+                )
         except urllib.error.HTTPError as error:
             if error.code < 500 and error.code not in (409, 429):
                 return Response(error.code, None, None)
