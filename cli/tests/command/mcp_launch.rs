@@ -54,7 +54,7 @@ fn run(folder: &Path, command: &str) -> Output {
 
 #[track_caller]
 fn hosts(folder: &Path, options: &str) -> Value {
-    let output = run(folder, &format!("mcp --print-system {options}"));
+    let output = run(folder, &format!("mcp --print-system --no-stand-ins {options}"));
     assert!(output.status.success(), "{options}: {}", text(&output.stderr));
     toml::from_str::<Value>(&text(&output.stdout)).unwrap()["hosts"].take()
 }
@@ -96,6 +96,54 @@ fn an_editors_file_is_read_with_its_comments_and_references() {
     assert_eq!(server["command"], json!(["sh", "a", "--token=<env:TOKEN>", "80", "$5", file]));
     assert_eq!((&server["secrets"], &server["cwd"]), (&json!(["KEY", "TOKEN"]), &Value::Null));
     assert_has(&refusal(folder.path(), "--config .vscode/mcp.json"), "`env.KEY`: key is not set");
+}
+
+#[test]
+fn the_files_of_other_clients_are_read() {
+    let server = r#"{"notes": {"type": "local", "command": "sh", "args": ["notes.sh"]}}"#;
+    let codex =
+        "[mcp_servers.notes]\ncommand = 'sh'\nargs = ['notes.sh']\nenv_vars = ['TOKEN', 'UNSET']";
+    let files = [
+        ("copilot.json", &*format!(r#"{{"mcpServers": {server}}}"#)),
+        (".zed/settings.json", &format!(r#"{{"context_servers": {server}}}"#)),
+        ("claude.json", &format!(r#"{{"projects": {{"/moved": {{"mcpServers": {server}}}}}}}"#)),
+        (".codex/config.toml", codex),
+    ];
+    let folder = project(&files);
+    for (file, text) in files {
+        let server = &hosts(folder.path(), &format!("--config {file}"))["server"];
+        assert_eq!(
+            (&server["command"], &server["cwd"]),
+            (&json!(["sh", "notes.sh"]), &Value::Null)
+        );
+        assert_eq!(server["secrets"] == json!(["TOKEN"]), text == codex);
+    }
+    let error = refusal(project(&[("bad.toml", "\nkey = hidden")]).path(), "--config bad.toml");
+    assert!(error.contains("line 2") && !error.contains("hidden"), "{error}");
+}
+
+#[test]
+fn the_current_project_overrides_other_projects_and_the_user() {
+    let folder = project(&[("home/.claude.json", "")]);
+    let servers = |command| json!({ "mcpServers": { "notes": { "command": command } } });
+    let (mut config, here) = (servers("user"), folder.path().canonicalize().unwrap());
+    config["projects"] =
+        json!({ "/other": servers("other"), here.to_str().unwrap(): servers("own") });
+    fs::write(here.join("home/.claude.json"), config.to_string()).unwrap();
+    assert_eq!(hosts(&here, "--config home/.claude.json")["server"], json!({ "command": ["own"] }));
+}
+
+#[test]
+fn only_gemini_expands_a_bare_reference_within_text() {
+    let config =
+        r#"{"mcpServers": {"a": {"command": "sh", "args": ["$TOKEN", "-t=$TOKEN/$UNSET$"]}}}"#;
+    for (file, last) in
+        [(".gemini/settings.json", "-t=<env:TOKEN>/$UNSET$"), (".mcp.json", "-t=$TOKEN/$UNSET$")]
+    {
+        let server =
+            &hosts(project(&[(file, config)]).path(), &format!("--config {file}"))["server"];
+        assert_eq!(server["command"], json!(["sh", "<env:TOKEN>", last]));
+    }
 }
 
 #[test]

@@ -25,6 +25,7 @@ mod known_failures;
 mod launchers;
 mod may_fail;
 mod mcp;
+mod mcp_adapters;
 mod mcp_launch;
 mod mcp_protocol;
 mod mcp_state;

@@ -30,9 +30,17 @@ fn a_sweep_warns_of_the_untested_requests() {
 }
 
 #[test]
-fn a_failed_preparation_prints_the_table() {
-    let system = "[hosts.db]\ncommand = ['sleep', 'infinity']\nvolumes = '/data'\n\
-                  [clients.seed]\ncommand = ['getent', 'hosts', 'api.pay.example']\nafter = 'db'\n\
-                  prepare = true\n[clients.app]\ncommand = ['echo', 'started']";
-    assert_has(&output(project(system, &[]).path(), "run", 1), TABLE);
+fn a_failed_preparation_prints_the_table_that_repairs_it() {
+    let system = |after: &str| {
+        format!(
+            "[hosts.db]\ncommand = ['sleep', 'infinity']\nvolumes = '/data'\n{}\n\
+         [clients.seed]\ncommand = ['getent', 'ahostsv4', 'api.pay.example']\nprepare = true\nafter = {after}",
+            client(0)
+        )
+    };
+    let report = output(project(&system("'db'"), &[]).path(), "run", 1);
+    assert_has(&report, &format!("{TABLE} A preparation has only"));
+    let repaired =
+        system("['db', 'pay']\n[hosts.pay]\nservice = 'http'\naliases = 'api.pay.example'");
+    assert_has(&output(project(&repaired, &[]).path(), "run", 0), "rule once: holds");
 }

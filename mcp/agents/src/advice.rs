@@ -6,7 +6,8 @@ use crate::discovery::Listing;
 use crate::link::plain;
 use crate::options::Settings;
 use crate::survey::Survey;
-use crate::tool::Role;
+use crate::survey::traffic::Operation;
+use crate::tool::{Role, Tool};
 use crate::words;
 
 const CALLS_FILE: &str = "Give calls that work and a read of the state in a file (--calls FILE), or name a tool that lists the effects (--effects TOOL).";
@@ -14,6 +15,23 @@ const CALLS_FILE: &str = "Give calls that work and a read of the state in a file
 fn list<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
     let names: BTreeSet<_> = names.into_iter().map(String::as_str).collect();
     Vec::from_iter(names).join(", ")
+}
+
+fn requests(operations: &BTreeSet<Operation>) -> String {
+    operations.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
+}
+
+/// Names the other tools without a promise that repeated their effect in the survey. A report
+/// shows only one failure of each class.
+pub(crate) fn also_unsafe(survey: &Survey, listing: &Listing, tool: &str) -> String {
+    let repeating = survey.usages.iter().filter(|usage| usage.accumulates());
+    let is_other = |name: &&String| {
+        *name != tool && listing.tool(name).and_then(Tool::retry_promise).is_none()
+    };
+    match list(repeating.map(|usage| &usage.call.tool).filter(is_other)) {
+        none if none.is_empty() => none,
+        others => format!("A second identical call also repeats the effect of {others}. "),
+    }
 }
 
 /// The notes and warnings, one per line.
@@ -24,6 +42,31 @@ pub(crate) fn lines(
     checks_effects: bool,
 ) -> Vec<String> {
     let mut lines = Vec::new();
+    let unknown = list(survey.unknown_names.iter().map(|unknown| &unknown.name));
+    if !unknown.is_empty() {
+        lines.push(format!(
+            "warning: the server looked up {unknown}, which no host has. Add a host with `service = \"http\"` and that name in `aliases`."
+        ));
+        // Other arguments would not help.
+        if !survey.shows_state() && options.survey.checks_state {
+            return lines;
+        }
+    }
+    for usage in
+        survey.usages.iter().filter(|usage| checks_effects && !usage.outside_writes.is_empty())
+    {
+        lines.push(format!(
+            "note: {} writes with {}",
+            usage.call.tool,
+            requests(&usage.outside_writes)
+        ));
+    }
+    if !survey.incidental.is_empty() {
+        lines.push(format!(
+            "note: not counted as effects, because a tool that reads sends them, or no working tool does: {}. A route makes one count.",
+            requests(&survey.incidental)
+        ));
+    }
     for usage in survey.usages.iter().filter(|usage| checks_effects && !usage.shown_by.is_empty()) {
         lines.push(format!(
             "note: {} changes the state, as shown by {}",
@@ -113,7 +156,19 @@ fn possible_refusals(survey: &Survey, options: &Settings, listing: &Listing) -> 
 fn refusals(survey: &Survey, options: &Settings, listing: &Listing) -> Vec<String> {
     let required = |tool: &str| open_arguments(tool, options, listing);
     let mut lines = Vec::new();
-    for (tool, (_, why)) in &survey.refusals {
+    let mut readers = Vec::new();
+    for (tool, (role, why)) in &survey.refusals {
+        if let Some((operation, response)) = survey.guesses.get(tool) {
+            if *role == Role::Reader {
+                readers.push(tool);
+            } else {
+                let why = why.split_whitespace().collect::<Vec<_>>().join(" ");
+                lines.push(format!(
+                    "warning: {tool} is not checked, because it failed ({why:.160}) after the guessed response to {operation} ({response:.160}). Describe the API (--openapi FILE), or write that route."
+                ));
+            }
+            continue;
+        }
         let flags = argument_flags(tool, &required(tool));
         let supply = match (why.contains("timeout"), flags.is_empty()) {
             (true, _) => "Raise --timeout, or leave".into(),
@@ -129,6 +184,15 @@ fn refusals(survey: &Survey, options: &Settings, listing: &Listing) -> Vec<Strin
         lines.push(format!(
             "warning: {tool} is not checked, because it refused every call without faults: {why:.300}. {supply} it out (--exclude-tool {tool})."
         ));
+    }
+    if !readers.is_empty() {
+        lines.push(format!(
+            "note: not called, because they only read and fail after a guessed response: {}",
+            list(readers)
+        ));
+    }
+    if survey.refusals.keys().any(|tool| survey.guesses.contains_key(tool)) {
+        return lines;
     }
     let mut needs = survey.refusals.keys().map(|tool| BTreeSet::from_iter(required(tool)));
     let common = needs.next().map(|first| needs.fold(first, |common, names| &common & &names));

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use holdover::rule::{Broken, Demand, Judge};
+use holdover::rule::{Absence, Broken, Demand, Judge};
 use holdover::world::Record;
 use serde_json::{Map, Value};
 
@@ -38,6 +38,8 @@ pub(crate) struct OwnAnswer {
     texts: BTreeMap<String, String>,
     /// Whether a response of each tool had anything to compare.
     checked: BTreeMap<String, bool>,
+    /// Whether a pass needs such a response.
+    pub(crate) is_required: bool,
 }
 
 impl OwnAnswer {
@@ -222,12 +224,19 @@ impl Judge for OwnAnswer {
     }
 
     fn heard(&self) -> Vec<(String, bool)> {
+        if self.is_required && self.checked.is_empty() {
+            return vec![(format!("{OWN_ANSWER}: echoed argument"), false)];
+        }
         self.checked
             .iter()
             .map(|(tool, is_checked)| {
                 (format!("{OWN_ANSWER}: argument echoed by {tool}"), *is_checked)
             })
             .collect()
+    }
+
+    fn absence(&self) -> Absence {
+        if self.is_required { Absence::Fails } else { Absence::IsReported }
     }
 
     fn demands(&self) -> Vec<Demand> {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use holdover::rule::{Broken, Demand, Judge};
+use holdover::rule::{Absence, Broken, Demand, Judge};
 use holdover::world::Record;
 
 use crate::call::{Attempt, Call, Fields};
@@ -12,6 +12,9 @@ use crate::session::LocalFuture;
 
 /// The id of the rule that a call has at most one effect, and a successful call exactly one.
 pub const DONE_ONCE: &str = "done-once";
+
+/// The id of the rule that a retry does not repeat the effect of a tool that promises no idempotency.
+pub const SAFE_TO_RETRY: &str = "safe-to-retry";
 
 /// The effects of a successful call to a tool that is not read-only.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -39,6 +42,8 @@ pub(crate) struct DoneOnce {
     initial: Vec<Fields>,
     /// By tool, the words that follow the report of a repeated effect.
     pub(crate) remarks: BTreeMap<String, String>,
+    /// Whether a pass needs a compared effect.
+    pub(crate) is_required: bool,
     reading: Option<Reading>,
     calls: Vec<Sent>,
     /// Whether each tool's effects were compared.
@@ -53,7 +58,15 @@ impl DoneOnce {
     ) -> Self {
         let writers = expected.iter().filter(|(_, expected)| expected.is_some());
         let checked = writers.map(|(tool, _)| (tool.clone(), false)).collect();
-        Self { expected, initial, remarks: BTreeMap::new(), reading, calls: Vec::new(), checked }
+        Self {
+            expected,
+            initial,
+            remarks: BTreeMap::new(),
+            is_required: false,
+            reading,
+            calls: Vec::new(),
+            checked,
+        }
     }
 }
 
@@ -103,6 +116,10 @@ impl Judge for DoneOnce {
             .iter()
             .map(|(tool, is_checked)| (format!("{DONE_ONCE}: effect of {tool}"), *is_checked))
             .collect()
+    }
+
+    fn absence(&self) -> Absence {
+        if self.is_required { Absence::Fails } else { Absence::IsReported }
     }
 
     fn demands(&self) -> Vec<Demand> {

@@ -34,4 +34,6 @@ pub use effects::DONE_ONCE;
 pub use lifecycle::{Lifecycle, OnTimeout};
 pub use options::{EffectSource, Options, Script, SurveyOptions};
 pub use state::SAFE_TO_RETRY;
+#[doc(hidden)]
+pub use survey::traffic::is_api;
 pub use workload::Workload;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Deref;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use holdover::proptest::strategy::BoxedStrategy;
@@ -99,6 +100,19 @@ pub struct SurveyOptions {
     pub script: Script,
     /// A directory in which the server may create files.
     pub directory: Option<String>,
+    /// Once this is set, the survey ends with an error, because its system is about to change.
+    #[doc(hidden)]
+    pub is_outdated: Arc<AtomicBool>,
+}
+
+impl SurveyOptions {
+    pub(crate) fn ensure_current(&self) -> Result<(), String> {
+        if self.is_outdated.load(Ordering::Relaxed) {
+            Err("the survey was abandoned".into())
+        } else {
+            Ok(())
+        }
+    }
 }
 
 /// Calls that the user has written.

@@ -21,6 +21,8 @@ use crate::placeholder::CallId;
 use crate::schema::{self, Schema};
 use crate::session::LocalFuture;
 use crate::state::StateCheck;
+use crate::state::outside::OutsideCheck;
+use crate::state::outside_reference::OutsideReferences;
 use crate::state::reference::References;
 use crate::survey::{self, Survey};
 use crate::tool::{Role, Tool};
@@ -43,6 +45,8 @@ pub struct Workload {
     survey: Arc<Survey>,
     /// Present if the state is checked.
     references: Option<Arc<References>>,
+    /// Present if the writes to stand-ins are checked.
+    outside_references: Option<Arc<OutsideReferences>>,
     /// The reason why the survey did not end, if so.
     survey_failure: Option<String>,
 }
@@ -87,6 +91,7 @@ impl Workload {
             probe: Probe::default(),
             survey: Arc::default(),
             references: None,
+            outside_references: None,
             survey_failure: None,
         };
         workload.check_names()?;
@@ -136,7 +141,7 @@ impl Workload {
             survey.refusals.insert(tool, (role, format!("cannot generate arguments: {problem}")));
         }
         let is_listed = options.effects.is_some() && !survey.has_irregular_effects;
-        if options.survey.checks_state && survey.shows_state() && !is_listed {
+        if options.survey.checks_state && survey.has_readable_state() && !is_listed {
             let invisible = survey.writers().filter(|tool| !survey.changes_state(tool));
             self.references = Some(Arc::new(References::new(
                 Arc::clone(options),
@@ -144,6 +149,11 @@ impl Workload {
                 Arc::clone(install),
                 invisible.cloned().collect(),
             )));
+        }
+        if options.survey.checks_state && survey.writes_outside() {
+            let references =
+                OutsideReferences::new(Arc::clone(options), listing.clone(), Arc::clone(install));
+            self.outside_references = Some(Arc::new(references));
         }
         self.survey = Arc::new(survey);
         Ok(())
@@ -281,7 +291,9 @@ impl Workload {
 
     /// Two agents that change the state at the same time, if it is checked.
     pub fn concurrent(&self) -> Option<Vec<Vec<Call>>> {
-        self.references.as_ref().map(|_| survey::sequences::race(&self.survey))
+        // Two processes may also generate the same idempotency key.
+        let has_keys = self.outside_references.is_some() && self.survey.has_keys;
+        (self.references.is_some() || has_keys).then(|| survey::sequences::race(&self.survey))
     }
 
     /// The calls of agents whose last call probably takes effect again if it is retried: to a tool
@@ -406,7 +418,9 @@ impl Workload {
 
     /// Whether the effects can be listed or the state can be compared.
     pub fn checks_effects(&self) -> bool {
-        self.options.effects.is_some() || self.references.is_some()
+        self.options.effects.is_some()
+            || self.references.is_some()
+            || self.outside_references.is_some()
     }
 
     fn tool_names(&self) -> impl Iterator<Item = &String> {
@@ -488,11 +502,38 @@ impl Workload {
 
     /// The rules `own-answer` and `done-once`, and with the state check also `safe-to-retry`.
     pub fn rules_for(&self, calls: &[Vec<Call>], is_surveyed: bool) -> Rules {
-        let effects = match self.references.as_ref().filter(|_| is_surveyed) {
-            Some(references) => Rules::custom(self.state_check(references, calls)),
-            None => Rules::custom(self.done_once(is_surveyed)),
+        self.judges(calls, is_surveyed, false)
+    }
+
+    /// Like [`rules_for`](Self::rules_for), for a run without [situations](Self::rule_situations) or other
+    /// rules. These rules then demand their evidence themselves.
+    #[doc(hidden)]
+    pub fn required_rules_for(&self, calls: &[Vec<Call>], is_surveyed: bool) -> Rules {
+        self.judges(calls, is_surveyed, true)
+    }
+
+    fn judges(&self, calls: &[Vec<Call>], is_surveyed: bool, is_required: bool) -> Rules {
+        let outside = self.outside_references.clone().filter(|_| is_surveyed);
+        let own_state = match self.references.as_ref().filter(|_| is_surveyed) {
+            Some(references) => Some(Rules::custom(self.state_check(references, calls))),
+            None if outside.is_some() && !self.has_effect_source() => None,
+            None => {
+                let mut listed = self.done_once(is_surveyed);
+                listed.is_required = is_required && self.needs_effect();
+                Some(Rules::custom(listed))
+            }
         };
-        Rules::custom(self.own_answer(is_surveyed)).with(effects)
+        let outside = outside.map(|references| {
+            Rules::custom(OutsideCheck::new(
+                Arc::clone(&self.survey),
+                references,
+                calls,
+                own_state.is_some(),
+            ))
+        });
+        let mut answers = self.own_answer(is_surveyed);
+        answers.is_required = is_required && !self.needs_effect();
+        outside.into_iter().chain(own_state).fold(Rules::custom(answers), Rules::with)
     }
 
     /// Whether a sweep fails unless a call to this tool succeeds.

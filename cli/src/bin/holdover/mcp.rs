@@ -18,7 +18,8 @@ const FAILING_SEARCH_TIME: Duration = Duration::from_secs(60);
 ///
 /// Simulated agents call the server's tools with arguments generated from their schemas, and retry
 /// after a timeout. Each response must belong to its call, and the final state must be one that the
-/// same calls produce without faults. The server cannot change real files or reach the network.
+/// same calls produce without faults. The server cannot change real files or reach the network:
+/// a stand-in answers for each outside API, and shows the effects of each tool.
 /// Without --seeds or --duration, it tries the most important faults of each tool that writes.
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -29,6 +30,7 @@ Examples:
   holdover mcp --with postgres -- node server.js             add a database
   holdover mcp --print-system -- node server.js              start a system file")]
 #[group(skip)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Arguments {
     /// The server's executable and its arguments.
     #[arg(last = true, required_unless_present = "config", value_name = "COMMAND")]
@@ -76,10 +78,17 @@ pub(crate) struct Arguments {
     /// Skip lines on standard output that are not MCP messages, instead of failing.
     #[arg(long, conflicts_with = "port")]
     allow_stray_output: bool,
+    /// The OpenAPI description, in JSON or YAML, of an outside API that the server calls. Repeatable.
+    #[arg(long, value_name = "FILE")]
+    #[allow(clippy::doc_markdown, reason = "this is help text")]
+    openapi: Vec<PathBuf>,
+    /// Do not add a stand-in for each outside API that the server calls.
+    #[arg(long, conflicts_with = "openapi")]
+    no_stand_ins: bool,
     /// The name in reports and saved plans [default: derived from the command]
     #[arg(long)]
     name: Option<String>,
-    /// Print the equivalent system file instead of running it.
+    /// Print the equivalent system file instead of sweeping it. The server runs in the simulation, to find its outside APIs.
     #[arg(long)]
     print_system: bool,
     #[command(flatten, next_help_heading = "Sweep options")]
@@ -98,20 +107,19 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<Verdict, Problem> {
     arguments.name = arguments.name.or(launch.name.clone());
     let (mut system, given) = (arguments.system()?, arguments.values());
     launch.complete(&mut system);
-    let text = toml::to_string(&system).map_err(|error| {
-        format!("--argument: the value has no TOML form, such as null: {error}")
-    })?;
+    let descriptions = (!arguments.no_stand_ins).then_some(&arguments.openapi[..]);
     if arguments.print_system {
-        say(text.trim_end());
+        say(system_file::generated_text(&system, &given, descriptions)?.trim_end());
         let server = &system["hosts"]["server"];
         if server.get("secrets").is_some() && server.get("secrets-from").is_none() {
             note("note: export each variable in `secrets` before a sweep, or move it to `env`");
         }
         return Ok(Verdict::Holds);
     }
-    system_file::sweep_inline(
-        &text,
+    system_file::sweep_generated(
+        &system,
         &given,
+        descriptions,
         arguments.sweep.with_default_limit(FAILING_SEARCH_TIME),
     )
 }

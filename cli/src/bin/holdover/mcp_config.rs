@@ -10,11 +10,13 @@ use holdover_cli::near;
 use jsonc_parser::ParseOptions;
 use serde_json::{Map, Value};
 
-/// The locations of the table of servers: most clients, and two forms of VS Code.
-const TABLES: [&str; 3] = ["/mcpServers", "/servers", "/mcp/servers"];
+/// The locations of the table of servers: most clients, two forms of VS Code, Zed and Codex.
+const TABLES: [&str; 5] =
+    ["/mcpServers", "/servers", "/mcp/servers", "/context_servers", "/mcp_servers"];
 
 /// The directories in which editors keep the configuration of the project around them.
-const EDITOR_DIRECTORIES: [&str; 5] = [".claude", ".cursor", ".gemini", ".roo", ".vscode"];
+const EDITOR_DIRECTORIES: [&str; 7] =
+    [".claude", ".codex", ".cursor", ".gemini", ".roo", ".vscode", ".zed"];
 
 /// Returns the value of a variable that a file refers to.
 pub(crate) type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
@@ -34,15 +36,19 @@ impl Server {
     pub(crate) fn read(file: &Path, name: Option<&str>) -> Result<Self, String> {
         let locate = |problem: String| format!("{}: {problem}", file.display());
         let text = crate::text_file::read(file)?;
-        let options = ParseOptions { allow_missing_commas: false, ..ParseOptions::default() };
-        let root: Value =
-            jsonc_parser::parse_to_serde_value(text.trim_start_matches('\u{feff}'), &options)
-                .map_err(|error| locate(format!("invalid JSON: {error}")))?;
-        let (name, keys) = select(&root, name).map_err(locate)?;
+        let root = parse(file, text.trim_start_matches('\u{feff}')).map_err(locate)?;
+        let local = claude_project(&root, name);
+        let (name, keys) =
+            select(&root, local.map(|(_, servers)| servers), name).map_err(locate)?;
         let absolute = std::path::absolute(file).map_err(|error| locate(error.to_string()))?;
         let is_editors = |path: &Path| EDITOR_DIRECTORIES.iter().any(|name| path.ends_with(name));
         let project = absolute.ancestors().skip(1).find(|path| !is_editors(path));
-        let project = project.and_then(|path| path.canonicalize().ok()).unwrap_or_default();
+        let own = local.filter(|(path, servers)| servers.contains_key(&name) && path.is_dir());
+        let project = own
+            .map(|(path, _)| path)
+            .or(project)
+            .and_then(|path| path.canonicalize().ok())
+            .unwrap_or_default();
         let server = Self { name, file: file.into(), project, keys };
         server.check_transport()?;
         Ok(server)
@@ -59,7 +65,9 @@ impl Server {
     fn check_transport(&self) -> Result<(), String> {
         let has_url = ["url", "serverUrl", "httpUrl"].iter().any(|key| self.get(key).is_some());
         let is_stdio = match self.get("type") {
-            Some(kind) => kind.as_str().is_some_and(|kind| kind.eq_ignore_ascii_case("stdio")),
+            Some(kind) => kind
+                .as_str()
+                .is_some_and(|kind| matches!(&*kind.to_ascii_lowercase(), "stdio" | "local")),
             None => self.get("command").is_some() || !has_url,
         };
         match (is_stdio, has_url) {
@@ -105,27 +113,54 @@ impl Server {
         is_wanted: impl Fn(&str) -> bool,
         lookup: Lookup<'_>,
     ) -> Result<BTreeMap<String, String>, String> {
-        let Some(variables) = self.get("env") else { return Ok(BTreeMap::new()) };
+        // Codex passes these on, if they are set.
+        let names = self.get("env_vars").and_then(Value::as_array).into_iter().flatten();
+        let inherited = (names.filter_map(Value::as_str).filter(|name| is_wanted(name)))
+            .filter_map(|name| Some(Ok((name.to_owned(), lookup(name)?))));
+        let Some(variables) = self.get("env") else { return inherited.collect() };
         let variables =
             variables.as_object().ok_or_else(|| self.invalid("expected an object for `env`"))?;
         let wanted = variables.iter().filter(|(name, value)| !value.is_null() && is_wanted(name));
-        wanted
-            .map(|(name, value)| {
-                if name.is_empty() || name.contains(['=', '\0']) {
-                    return Err(self.invalid("a variable in `env` needs a name without `=`"));
-                }
-                Ok((name.clone(), self.text(&format!("env.{name}"), value, lookup)?))
-            })
-            .collect()
+        let configured = wanted.map(|(name, value)| {
+            if name.is_empty() || name.contains(['=', '\0']) {
+                return Err(self.invalid("a variable in `env` needs a name without `=`"));
+            }
+            Ok((name.clone(), self.text(&format!("env.{name}"), value, lookup)?))
+        });
+        inherited.chain(configured).collect()
     }
 
     fn text(&self, key: &str, value: &Value, lookup: Lookup<'_>) -> Result<String, String> {
         let text = match value {
-            Value::String(text) => self.expand(text, lookup),
+            Value::String(text) => self.expand(&self.with_braces(text, lookup), lookup),
             Value::Bool(_) | Value::Number(_) => Ok(value.to_string()),
             _ => Err("expected a string".into()),
         };
         text.map_err(|problem| self.invalid(&format!("`{}`: {problem}", key.escape_debug())))
+    }
+
+    /// Gemini CLI also expands `$NAME` if the variable is set. Other clients leave it to a shell, so in
+    /// their files only a whole value counts. In Gemini's, a whole value must be set.
+    fn with_braces(&self, text: &str, lookup: Lookup<'_>) -> String {
+        let is_gemini = self
+            .file
+            .iter()
+            .any(|part| part.to_string_lossy().trim_start_matches('.').starts_with("gemini"));
+        let mut parts = text.split('$');
+        let start = parts.next().unwrap_or_default().to_owned();
+        parts.fold(start, |before, part| {
+            let end = part.find(|next: char| !next.is_ascii_alphanumeric() && next != '_');
+            let (name, rest) = part.split_at(end.unwrap_or(part.len()));
+            let is_whole = name.len() + 1 == text.len();
+            let is_reference = name.starts_with(|first: char| !first.is_ascii_digit())
+                && (is_gemini || is_whole)
+                && (is_gemini && is_whole || lookup(name).is_some());
+            if is_reference {
+                format!("{before}${{{name}}}{rest}")
+            } else {
+                format!("{before}${part}")
+            }
+        })
     }
 
     /// Replaces `${NAME}`, `${NAME:-default}` and the references of VS Code.
@@ -180,15 +215,52 @@ fn closing_brace(text: &str) -> Option<usize> {
     None
 }
 
-fn select(root: &Value, name: Option<&str>) -> Result<(String, Map<String, Value>), String> {
+fn parse(file: &Path, text: &str) -> Result<Value, String> {
+    if file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml")) {
+        return toml::from_str(text).map_err(|error| {
+            let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
+            format!("invalid TOML on line {}", before.matches('\n').count() + 1)
+        });
+    }
+    let options = ParseOptions { allow_missing_commas: false, ..ParseOptions::default() };
+    jsonc_parser::parse_to_serde_value(text, &options)
+        .map_err(|error| format!("invalid JSON: {error}"))
+}
+
+/// Claude Code keeps servers by project directory. Returns the innermost project around the current
+/// directory, or else the only one with the wanted server.
+fn claude_project<'a>(
+    root: &'a Value,
+    name: Option<&str>,
+) -> Option<(&'a Path, &'a Map<String, Value>)> {
+    let has_server =
+        |servers: &&Map<_, _>| name.map_or(!servers.is_empty(), |name| servers.contains_key(name));
+    let projects: Vec<_> = (root["projects"].as_object()?.iter())
+        .filter_map(|(path, keys)| {
+            Some((Path::new(path), keys["mcpServers"].as_object().filter(has_server)?))
+        })
+        .collect();
+    let here = env::current_dir().unwrap_or_default();
+    let around =
+        projects.iter().filter(|(path, _)| here.starts_with(path)).max_by_key(|(path, _)| *path);
+    let is_only =
+        projects.len() == 1 && root["mcpServers"].as_object().filter(has_server).is_none();
+    around.or(projects.first().filter(|_| is_only)).copied()
+}
+
+fn select(
+    root: &Value,
+    of_project: Option<&Map<String, Value>>,
+    name: Option<&str>,
+) -> Result<(String, Map<String, Value>), String> {
     let tables = TABLES.iter().filter_map(|pointer| root.pointer(pointer)?.as_object());
     let servers: BTreeMap<_, _> =
-        tables.rev().flatten().map(|(name, keys)| (&**name, keys)).collect();
+        tables.rev().chain(of_project).flatten().map(|(name, keys)| (&**name, keys)).collect();
     let names = || {
         servers.keys().map(|name| name.escape_debug().to_string()).collect::<Vec<_>>().join(", ")
     };
     let (name, keys) = match (name, servers.first_key_value()) {
-        (_, None) => return Err("expected a server in the object `mcpServers` or `servers`".into()),
+        (_, None) => return Err("expected a server in `mcpServers`, `servers`, `context_servers`, `mcp_servers` or this directory's entry of `projects`".into()),
         (None, Some(only)) if servers.len() == 1 => only,
         (None, _) => {
             return Err(format!("choose a server with --server; the file has {}", names()));

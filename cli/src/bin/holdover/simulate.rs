@@ -57,7 +57,7 @@ pub(crate) struct Run {
 
 impl Run {
     pub(crate) fn run(&self) -> Result<Verdict, Problem> {
-        run::run(&self.arguments, system_file::load(existing(&self.file)?, &self.env)?)
+        run::run(&self.arguments, system_file::load_for_one_run(existing(&self.file)?, &self.env)?)
     }
 }
 

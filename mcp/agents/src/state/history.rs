@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use holdover::world::Record;
 use serde_json::Value;
 
+use super::reference::Step;
 use crate::call::{Attempt, Call, ResponseText};
 use crate::link::{Exchange, Linked};
 use crate::placeholder::CallId;
 use crate::response::{Response, describes_failure};
+use crate::survey::Survey;
 
 /// Bounds the search for distinct orders.
 const VISITS_MAX: usize = 20_000;
@@ -87,6 +89,23 @@ impl History {
                 }
             }
         }
+    }
+
+    /// A call as a reference run makes it. `None` if it only reads, and no other call needs its result.
+    pub(super) fn step_of(
+        &self,
+        entry: &Entry,
+        planned: &[Vec<Call>],
+        survey: &Survey,
+    ) -> Option<Step> {
+        let (id, tool) = (entry.exchange.id, &entry.exchange.call.tool);
+        let is_source = self.entries.iter().any(|other| other.sources.contains(&id));
+        let call = planned.get(id.agent - 1)?.get(id.number - 1)?;
+        (is_source || !survey.only_reads(tool)).then(|| Step {
+            id,
+            call: call.clone(),
+            sources: entry.sources.clone(),
+        })
     }
 
     /// Up to `limit` orders of `calls` that respect real time, the likeliest first, and whether

@@ -1,6 +1,8 @@
 //! The state check: the final state must be one that the same calls produce without faults.
 
 mod history;
+pub(crate) mod outside;
+pub(crate) mod outside_reference;
 pub(crate) mod reference;
 mod search;
 
@@ -14,10 +16,12 @@ use holdover::rule::{Absence, Broken, Demand, Judge};
 use holdover::world::{Record, World};
 use serde_json::Value;
 
+use crate::advice;
 use crate::agent::Agent;
 use crate::call::Call;
 use crate::discovery::Listing;
 use crate::effects::DONE_ONCE;
+pub use crate::effects::SAFE_TO_RETRY;
 use crate::link::{self, Exchange, Exchanges, Link};
 use crate::options::Settings;
 use crate::placeholder::CallId;
@@ -28,9 +32,6 @@ use crate::tool::Tool;
 use history::{Entry, History};
 use reference::{References, Step};
 use search::{Difference, Explanation, Search};
-
-/// The id of the rule that a retry does not repeat the effect of a tool that promises no idempotency.
-pub const SAFE_TO_RETRY: &str = "safe-to-retry";
 
 /// A read as the reference runs make it, and as this run did.
 struct Read {
@@ -120,43 +121,17 @@ impl StateCheck {
         reads
     }
 
-    fn step_of(&self, entry: &Entry) -> Option<Step> {
-        let (id, tool) = (entry.exchange.id, &entry.exchange.call.tool);
-        let is_source = self.history.entries.iter().any(|other| other.sources.contains(&id));
-        let call = self.planned.get(id.agent - 1)?.get(id.number - 1)?;
-        (is_source || !self.survey.only_reads(tool)).then(|| Step {
-            id,
-            call: call.clone(),
-            sources: entry.sources.clone(),
-        })
-    }
-
     fn repeated(&self, entry: &Entry, evidence: &str) -> (&'static str, String) {
         let (id, call) = (entry.exchange.id, &entry.exchange.call);
         let repeat = format!("{id} requested {call}, which took effect more than once");
         if let Some(promise) = self.tool_of(entry).and_then(Tool::retry_promise) {
             return (DONE_ONCE, format!("{repeat}, although the tool {promise}. {evidence}"));
         }
-        let (verdict, others) = (Tool::unsafe_to_retry(&call.tool), self.also_unsafe(&call.tool));
+        let (verdict, others) = (
+            Tool::unsafe_to_retry(&call.tool),
+            advice::also_unsafe(&self.survey, &self.listing, &call.tool),
+        );
         (SAFE_TO_RETRY, format!("{repeat}: {verdict}. {others}{evidence}"))
-    }
-
-    /// Names the other tools without a promise that repeated their effect in the survey. A report
-    /// shows only one failure of each class.
-    fn also_unsafe(&self, tool: &str) -> String {
-        let repeating = self.survey.usages.iter().filter(|usage| usage.accumulates());
-        let others: BTreeSet<_> = repeating
-            .filter_map(|usage| self.listing.tool(&usage.call.tool))
-            .filter(|other| other.name() != tool && other.retry_promise().is_none())
-            .map(Tool::name)
-            .collect();
-        if others.is_empty() {
-            return String::new();
-        }
-        format!(
-            "A second identical call also repeats the effect of {}. ",
-            Vec::from_iter(others).join(", ")
-        )
     }
 
     /// Names an acknowledged call whose unique string is missing, if there is one.
@@ -242,7 +217,10 @@ impl Judge for StateCheck {
             pulse: world.pulse(),
             clocks: world.clock_range(),
             history: &self.history,
-            steps: entries.iter().map(|entry| self.step_of(entry)).collect(),
+            steps: entries
+                .iter()
+                .map(|entry| self.history.step_of(entry, &self.planned, &self.survey))
+                .collect(),
             changes_state: entries.iter().map(changes_state).collect(),
             has_key: entries.iter().map(has_key).collect(),
             reads: &reads.iter().map(|read| read.step.clone()).collect::<Vec<_>>(),

@@ -27,10 +27,10 @@ const CLOCK_STEP_US: i64 = 90_061_300_000;
 const SLOW_PAUSE: Duration = Duration::from_secs(7);
 const SLOW_SETTLE: Duration = Duration::from_secs(130);
 
-const RUN_TIME_MAX: Duration = Duration::from_secs(1800);
+pub(super) const RUN_TIME_MAX: Duration = Duration::from_secs(1800);
 
 /// Random workloads rarely repeat, so later runs are not kept beyond this number.
-const CACHED_MAX: usize = 4096;
+pub(super) const CACHED_MAX: usize = 4096;
 
 /// A planned call or read, with the calls that its links refer to.
 #[derive(Clone, Debug)]

@@ -3,7 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use holdover::world::UnknownName;
+
 use super::guess::Overlay;
+use super::traffic::Operation;
 use crate::answers::Exemptions;
 use crate::call::Call;
 use crate::link::{Exchanges, Link};
@@ -26,6 +29,9 @@ pub(crate) struct Usage {
     /// Whether one of them repeats a unique string of the call, and needs nothing from its response.
     pub(crate) shows_own_string: bool,
     pub(crate) repeat: Repeat,
+    /// Its writes to stand-ins, and the effects there of sending it again.
+    pub(crate) outside_writes: BTreeSet<Operation>,
+    pub(crate) repeated_writes: BTreeSet<Operation>,
 }
 
 /// The effect of sending the same call again, in the order of severity.
@@ -39,9 +45,14 @@ pub(crate) enum Repeat {
 }
 
 impl Usage {
+    /// Whether a read or a stand-in has shown its effect.
+    pub(crate) fn changes_state(&self) -> bool {
+        !self.shown_by.is_empty() || !self.outside_writes.is_empty()
+    }
+
     /// Whether the same call changes the state again.
     pub(crate) fn accumulates(&self) -> bool {
-        self.repeat != Repeat::Harmless && !self.shown_by.is_empty()
+        self.repeat != Repeat::Harmless && self.changes_state()
     }
 }
 
@@ -71,6 +82,13 @@ pub(crate) struct Survey {
     /// Whether `own-answer` had anything to compare.
     pub(crate) has_echo: bool,
     pub(crate) exchanges: Exchanges,
+    /// The writes to stand-ins that are no tool's effect, such as telemetry.
+    pub(crate) incidental: BTreeSet<Operation>,
+    /// Whether a stand-in has received an idempotency key.
+    pub(crate) has_keys: bool,
+    /// The last request of each tool, with the response that its stand-in guessed.
+    pub(crate) guesses: BTreeMap<String, (Operation, String)>,
+    pub(crate) unknown_names: Vec<UnknownName>,
 }
 
 impl Survey {
@@ -79,7 +97,7 @@ impl Survey {
     }
 
     pub(crate) fn changes_state(&self, tool: &str) -> bool {
-        self.usages_of(tool).any(|usage| !usage.shown_by.is_empty())
+        self.usages_of(tool).any(Usage::changes_state)
     }
 
     /// Whether each call to a tool creates a record of its own, in which reads show its unique string.
@@ -90,6 +108,15 @@ impl Survey {
     }
 
     pub(crate) fn shows_state(&self) -> bool {
+        self.usages.iter().any(Usage::changes_state)
+    }
+
+    pub(crate) fn writes_outside(&self) -> bool {
+        self.usages.iter().any(|usage| !usage.outside_writes.is_empty())
+    }
+
+    /// Whether a read has shown a change of the server's own state.
+    pub(crate) fn has_readable_state(&self) -> bool {
         self.usages.iter().any(|usage| !usage.shown_by.is_empty())
     }
 

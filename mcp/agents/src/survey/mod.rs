@@ -4,6 +4,7 @@ mod explorer;
 mod findings;
 mod guess;
 pub(crate) mod sequences;
+pub(crate) mod traffic;
 
 pub(crate) use explorer::explore;
 pub(crate) use findings::Survey;

@@ -22,7 +22,7 @@ const CHANGE_WEIGHT: u32 = 6;
 /// so those are the ones that a retry would repeat.
 pub(crate) fn tour(survey: &Survey) -> Vec<Call> {
     let mut usages: Vec<_> = survey.usages.iter().collect();
-    usages.retain(|usage| !usage.shown_by.is_empty() || !survey.shows_state());
+    usages.retain(|usage| usage.changes_state() || !survey.shows_state());
     if usages.iter().all(|usage| usage.overlay.is_some()) {
         usages.sort_by_key(|usage| (usage.role != Role::Deleter, usage.repeat));
     }
@@ -32,7 +32,15 @@ pub(crate) fn tour(survey: &Survey) -> Vec<Call> {
 
 /// Two agents that update the same record, if a tool does that, and then each create one.
 pub(crate) fn race(survey: &Survey) -> Vec<Vec<Call>> {
-    let changes = || survey.usages.iter().filter(|usage| !usage.shown_by.is_empty());
+    let changes = || {
+        survey.usages.iter().filter(|usage| {
+            if survey.has_readable_state() {
+                !usage.shown_by.is_empty()
+            } else {
+                usage.changes_state()
+            }
+        })
+    };
     let is_update =
         |usage: &&Usage| usage.role != Role::Deleter && !Link::all_in(&usage.call).is_empty();
     let update = changes().filter(is_update).min_by_key(|usage| !usage.accumulates());
@@ -59,7 +67,7 @@ pub(crate) fn random(
 ) -> BoxedStrategy<Vec<Vec<Call>>> {
     let calls_like = |usage: &Usage| {
         let known = select([std::slice::from_ref(&usage.call), &usage.variations].concat()).boxed();
-        if usage.shown_by.is_empty() {
+        if !usage.changes_state() {
             // Other arguments could make it run for longer than any timeout.
             return (1, known);
         }

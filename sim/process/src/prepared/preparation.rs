@@ -1,5 +1,8 @@
 //! Clients that run once against servers, whose volumes are then cached.
 
+use std::fmt;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_engine::fault::{FOR_EVER_US, Fault, PlannedFault, Trigger};
@@ -36,6 +39,22 @@ const CLIENTS_WITHIN: Duration = Duration::from_secs(120);
 pub struct Preparation {
     pub(super) members: Vec<Member>,
     pub(super) aliases: Vec<(String, Vec<String>)>,
+    pub(super) built_in_hosts: Vec<Arc<BuiltInHost>>,
+}
+
+type AddHost = Box<dyn Fn(&mut World) + Send + Sync>;
+
+/// Its `Debug` output is part of the cache's key.
+pub(super) struct BuiltInHost {
+    identity: String,
+    /// `Program` was released as unwind safe.
+    add: AssertUnwindSafe<AddHost>,
+}
+
+impl fmt::Debug for BuiltInHost {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.identity)
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -69,6 +88,18 @@ impl Preparation {
         self
     }
 
+    /// Adds a host that runs no program, such as a stand-in. `identity` must change with its behavior.
+    #[doc(hidden)]
+    pub fn built_in_host(
+        mut self,
+        identity: String,
+        add: impl Fn(&mut World) + Send + Sync + 'static,
+    ) -> Self {
+        self.built_in_hosts
+            .push(Arc::new(BuiltInHost { identity, add: AssertUnwindSafe(Box::new(add)) }));
+        self
+    }
+
     pub(super) fn run(
         &self,
         world: &mut World,
@@ -81,7 +112,7 @@ impl Preparation {
             failed.reason += &UnknownName::advice(&names, is_from_file);
             if is_from_file && !names.is_empty() {
                 failed.reason +=
-                    "\nA preparation runs only the programs that its clients' `after` leads to.";
+                    "\nA preparation has only the hosts that its clients wait for, so also name the host in `after`.";
             }
             failed.reason.extend(world.tls_advice().iter().flat_map(|advice| ["\n", advice]));
             failed
@@ -109,6 +140,9 @@ impl Preparation {
             } else {
                 world.program(&name, program);
             }
+        }
+        for host in &self.built_in_hosts {
+            (host.add.0)(world);
         }
         for (name, hosts) in &self.aliases {
             world.alias(name, hosts);

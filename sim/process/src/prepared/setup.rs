@@ -97,7 +97,7 @@ impl VolumeSource for Preparation {
             descriptions.push((name.clone(), *is_client, job::describe(program).map_err(locate)?));
         }
         let mut program = members[own].program.clone();
-        let key = job::key(&(descriptions, &self.aliases, start_unix_ns));
+        let key = job::key(&(descriptions, &self.aliases, &self.built_in_hosts, start_unix_ns));
         let entry = store::obtain(&key, |output, _, inputs| {
             for (index, Member { program, is_client, .. }) in members.iter_mut().enumerate() {
                 let target: PathBuf = output.join(index.to_string());

@@ -12,12 +12,14 @@ use holdover::plan::Plan;
 use holdover::proptest::strategy::{BoxedStrategy, Strategy as _};
 use holdover::rule::Rules;
 use holdover::situation::Situation;
+use holdover::stand_in::StandIn;
 use holdover::system::{AnySystem, Boots};
 use holdover::world::World;
 use holdover_mcp_agents::{
     Call, EffectSource, Fields, Listing, OnTimeout, Options, SurveyOptions, Transport, Workload,
 };
 
+use super::adapter::Discovery;
 use super::error::Invalid;
 use super::hosts::Group;
 use super::names::HostNames;
@@ -38,6 +40,19 @@ pub(super) struct Agents {
     /// Whether the only command is a stdio server. A hold of its host stops all of its processes.
     pub(super) has_no_takeover: bool,
     variables: Variables,
+    /// The notes on the stand-ins that `holdover mcp` has added.
+    additions: Vec<String>,
+}
+
+/// What the fault-free runs that try the tools need besides the programs.
+pub(super) struct Surroundings {
+    pub(super) stand_ins: Vec<StandIn>,
+    pub(super) boots: Option<Boots>,
+    pub(super) discovery: Option<Discovery>,
+}
+
+pub(super) fn are_only_client(file: &SystemFile) -> bool {
+    file.clients.values().all(|client| client.prepare || client.mcp.is_some())
 }
 
 impl Agents {
@@ -48,7 +63,7 @@ impl Agents {
         names: &HostNames,
         variables: &Variables,
         groups: &mut [Group],
-        boots: Option<&Boots>,
+        Surroundings { stand_ins, boots, discovery }: Surroundings,
     ) -> Result<Option<Self>, Invalid> {
         let mut tables = file
             .host_tables()
@@ -74,7 +89,10 @@ impl Agents {
         }
 
         let (hosts, groups) = (names.replicas(name).to_vec(), groups.to_vec());
-        let (absent, secrets, boots) = (hosts.clone(), variables.clone(), boots.cloned());
+        let (absent, secrets) = (hosts.clone(), variables.clone());
+        let additions = discovery.iter().flat_map(Discovery::notes).collect();
+        survey.is_outdated =
+            discovery.as_ref().map(|one| Arc::clone(&one.has_news)).unwrap_or_default();
         let start_time = file.start_time.0.first().copied();
         let install = move |world: &mut World| {
             if let Some(time) = start_time {
@@ -84,6 +102,12 @@ impl Agents {
             secrets.add_to(world);
             for group in &groups[..] {
                 group.add_to(world);
+            }
+            for stand_in in &stand_ins {
+                stand_in.add_to(world);
+            }
+            if let Some(discovery) = &discovery {
+                discovery.attach(world);
             }
             // Programs that start after the agents must not start yet.
             for host in &absent {
@@ -112,6 +136,7 @@ impl Agents {
             has_no_takeover: mcp.stdio.is_some() && workers.count() == 1 && servers.len() == 1,
             servers,
             variables: variables.clone(),
+            additions,
         }))
     }
 
@@ -157,8 +182,9 @@ impl Agents {
         plans
     }
 
-    pub(super) fn rules(&self, calls: &[Vec<Call>], is_surveyed: bool) -> Rules {
-        self.workload.rules_for(&self.revealed(calls), is_surveyed)
+    pub(super) fn rules(&self, calls: &[Vec<Call>], is_surveyed: bool, is_required: bool) -> Rules {
+        let rules = if is_required { Workload::required_rules_for } else { Workload::rules_for };
+        rules(&self.workload, &self.revealed(calls), is_surveyed)
     }
 
     pub(super) fn admit(&self, calls: &[Vec<Call>]) -> Result<(), String> {
@@ -200,7 +226,11 @@ impl Agents {
     }
 
     pub(super) fn warnings(&self) -> Vec<String> {
-        self.workload.advice().iter().map(|line| one_line(&self.variables.mask(line))).collect()
+        self.additions
+            .iter()
+            .chain(&self.workload.advice())
+            .map(|line| one_line(&self.variables.mask(line)))
+            .collect()
     }
 }
 
@@ -314,7 +344,7 @@ fn connect(
         given.iter().map(call).collect()
     };
     // A reference run has no record of the writes of other clients.
-    let is_only_client = file.clients.values().all(|client| client.prepare || client.mcp.is_some());
+    let is_only_client = are_only_client(file);
     let mut survey = SurveyOptions::default();
     survey.starts_per_connection = mcp.stdio.is_some();
     survey.checks_state = mcp.check_state.unwrap_or(is_only_client);

@@ -1,6 +1,7 @@
 //! System files: `sweep`, `replay` and `accept` for programs in any language.
 
 mod acceptance;
+mod adapter;
 mod agents;
 mod baseline;
 mod compose;
@@ -24,7 +25,7 @@ mod stand_ins;
 mod start_time;
 mod system;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use holdover::process::{Assertion, AssertionKind};
 use holdover::run::watchdog::HANG_AFTER;
@@ -34,6 +35,7 @@ use holdover::system::{AnySystem, Boots, System};
 use holdover::world::{Sight, SightKind};
 use holdover_cli::{Problem, Verdict, note};
 
+use adapter::Discovery;
 use baseline::Baseline;
 pub(crate) use compose::from_compose;
 pub(crate) use secrets::conceal;
@@ -48,9 +50,20 @@ pub(crate) fn load(path: &Path, given: &[(String, String)]) -> Result<AnySystem,
     Ok(ProgramSystem::load(path, given, None)?.into())
 }
 
+/// Like [`load`], for `run`, which has no situations to show that the rules of agents were checked.
+pub(crate) fn load_for_one_run(
+    path: &Path,
+    given: &[(String, String)],
+) -> Result<AnySystem, Problem> {
+    let mut system = ProgramSystem::load(path, given, None)?;
+    system.agents.iter().flat_map(agents::Agents::warnings).for_each(|line| note(&line));
+    system.is_single_run = true;
+    Ok(system.into())
+}
+
 /// Loads the text of a system file that `holdover mcp` has generated.
 pub(crate) fn load_inline(text: &str, given: &[(String, String)]) -> Result<AnySystem, Problem> {
-    Ok(ProgramSystem::inline(text, given, None)?.into())
+    Ok(ProgramSystem::inline(text, given, None, None)?.into())
 }
 
 /// Reads the file of `--calls`, and returns its lists as keys of an `mcp` table.
@@ -70,12 +83,42 @@ pub(crate) fn read_calls(
     Ok(toml::from_str(&text).map_err(describe)?)
 }
 
-pub(crate) fn sweep_inline(
-    text: &str,
+/// The file for a system of `holdover mcp`. With `descriptions`, even none, it gets stand-ins.
+pub(crate) fn generated_text(
+    system: &serde_json::Value,
     given: &[(String, String)],
+    descriptions: Option<&[PathBuf]>,
+) -> Result<String, Problem> {
+    let Some(descriptions) = descriptions else {
+        return Ok(Discovery::default().text_of(system.clone())?);
+    };
+    let (discovery, boots) = (Discovery::new(descriptions)?, Boots::new(true));
+    let (text, loaded) = discovery.complete(system, |text| {
+        ProgramSystem::inline(text, given, Some(&boots), Some(&discovery))
+    })?;
+    if let Err(problem) = loaded {
+        note(&format!(
+            "warning: stand-ins may be missing, because the system does not run yet: {problem}"
+        ));
+    }
+    Ok(text)
+}
+
+/// Sweeps the system that [`generated_text`] describes.
+pub(crate) fn sweep_generated(
+    system: &serde_json::Value,
+    given: &[(String, String)],
+    descriptions: Option<&[PathBuf]>,
     arguments: holdover_cli::sweep::Arguments,
 ) -> Result<Verdict, Problem> {
-    sweep_system("mcp", &|boots| ProgramSystem::inline(text, given, Some(boots)), arguments)
+    let discovery = Discovery::new(descriptions.unwrap_or_default())?;
+    let watcher = descriptions.map(|_| &discovery);
+    let load = |boots: &Boots| {
+        let (_, loaded) = discovery
+            .complete(system, |text| ProgramSystem::inline(text, given, Some(boots), watcher))?;
+        loaded.map_err(|problem| [vec![problem], discovery.notes()].concat().join("\n"))
+    };
+    sweep_system("mcp", &load, arguments)
 }
 
 pub(crate) fn sweep(

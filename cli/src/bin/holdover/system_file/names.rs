@@ -21,7 +21,7 @@ pub(super) struct HostNames {
     hosts: BTreeMap<String, Vec<String>>,
     /// The clients with `prepare`, each with its `after`.
     preparing: BTreeMap<String, Vec<String>>,
-    /// They are ready from the start, and absent from a preparation.
+    /// They are ready from the start.
     stand_ins: BTreeSet<String>,
 }
 

@@ -1,18 +1,22 @@
 //! The clients with `prepare`, which run once before all runs and in none of them.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 
 use holdover::process::{Preparation, Program};
+use holdover::stand_in::StandIn;
 
 use super::error::Invalid;
-use super::hosts::Group;
+use super::hosts::{Context, Group};
 use super::names::HostNames;
 use super::schema::{Host, SystemFile};
 
 /// Removes those clients from `groups`, and gives their result to the hosts that they wait for.
 pub(super) fn apply(
     file: &SystemFile,
-    names: &HostNames,
+    source: &str,
+    &Context { names, directory, .. }: &Context<'_>,
+    stand_ins: &[StandIn],
     groups: &mut Vec<Group>,
 ) -> Result<(), Invalid> {
     let mut members = BTreeSet::new();
@@ -23,6 +27,14 @@ pub(super) fn apply(
     }
     let mut preparation = Preparation::new();
     for (_, name, host) in file.host_tables().filter(|(_, name, _)| members.contains(name)) {
+        if let Some(stand_in) = stand_ins.iter().find(|one| one.name() == name).cloned() {
+            let identity = stand_in_identity(
+                source,
+                name,
+                host.openapi.as_ref().map(|path| directory.join(path)),
+            );
+            preparation = preparation.built_in_host(identity, move |world| stand_in.add_to(world));
+        }
         let Some(group) = groups.iter().find(|group| group.name == name) else { continue };
         let earlier = host.after.iter().filter(|name| is_preparing(file, name));
         let program = earlier.map(String::as_str).fold(group.program.clone(), Program::after);
@@ -42,6 +54,13 @@ pub(super) fn apply(
         group.program = group.program.clone().prepared_by(preparation.clone());
     }
     Ok(())
+}
+
+/// A text that changes with a stand-in's table or description.
+fn stand_in_identity(source: &str, name: &str, description: Option<PathBuf>) -> String {
+    let tables = source.parse::<toml::Table>().unwrap_or_default();
+    let modified = description.and_then(|path| path.metadata().ok()?.modified().ok());
+    format!("{name} {:?} {modified:?}", tables.get("hosts").and_then(|hosts| hosts.get(name)))
 }
 
 fn is_preparing(file: &SystemFile, name: &str) -> bool {

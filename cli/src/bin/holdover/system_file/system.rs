@@ -16,14 +16,15 @@ use holdover::world::World;
 use holdover_mcp_agents::{Call, OnTimeout};
 use serde::{Deserialize, Serialize};
 
-use super::agents::Agents;
+use super::adapter::Discovery;
+use super::agents::{self, Agents, Surroundings};
 use super::error::{self, Invalid};
 use super::event_rule::EventRule;
 use super::hosts::{Context, Group};
 use super::invariants::AuditedInvariants;
 use super::names::HostNames;
 use super::rules::CommandRule;
-use super::schema::SystemFile;
+use super::schema::{Names, SystemFile};
 use super::secrets::Variables;
 use super::start_time::StartTime;
 use super::{events, faults, known, preparation, rules, stand_ins};
@@ -50,6 +51,9 @@ pub(super) struct ProgramSystem {
     known: Vec<KnownFailure>,
     /// The messages of the programs' own assertions, so that reports list them as rules.
     pub(super) assertions: Vec<String>,
+    /// Whether the stand-ins bring their own rules, instead of leaving their writes to those of agents.
+    has_stand_in_rules: bool,
+    pub(super) is_single_run: bool,
 }
 
 /// Programs define their own workload, so a plan only records where to find them.
@@ -98,7 +102,8 @@ impl ProgramSystem {
         let text = crate::text_file::read(path)?;
         let file =
             toml::from_str(&text).map_err(|error| error::describe_syntax(path, &text, &error))?;
-        Self::new(path, &text, &file, given, boots).map_err(|error| error.describe(path, &text))
+        Self::new(path, &text, file, given, boots, None)
+            .map_err(|error| error.describe(path, &text))
     }
 
     /// Loads a generated file, whose programs start in the current directory.
@@ -106,10 +111,11 @@ impl ProgramSystem {
         text: &str,
         given: &[(String, String)],
         boots: Option<&Boots>,
+        discovery: Option<&Discovery>,
     ) -> Result<Self, String> {
         let file = toml::from_str(text).map_err(|error| error.message().to_owned())?;
-        let system =
-            Self::new(Path::new(""), text, &file, given, boots).map_err(|error| error.message)?;
+        let system = Self::new(Path::new(""), text, file, given, boots, discovery)
+            .map_err(|error| error.message)?;
         let work = Work { system: Some(text.into()), system_file: None, ..system.work.clone() };
         Ok(Self { work, ..system })
     }
@@ -138,7 +144,7 @@ impl ProgramSystem {
 
     fn has_own_rules(&self) -> bool {
         self.event_rules.len() + self.command_rules.len() + self.assertions.len() > 0
-            || !self.stand_ins.is_empty()
+            || self.has_stand_in_rules
     }
 
     /// Whether the only rules are those of agents, and they have nothing to compare.
@@ -150,13 +156,23 @@ impl ProgramSystem {
     fn new(
         path: &Path,
         source: &str,
-        file: &SystemFile,
+        mut file: SystemFile,
         given: &[(String, String)],
         boots: Option<&Boots>,
+        discovery: Option<&Discovery>,
     ) -> Result<Self, Invalid> {
         if file.name.trim().is_empty() {
             return Err(Invalid::at("name", "`name` must not be empty"));
         }
+        let directory =
+            path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."));
+        let variables = Variables::given(given).resolve(&file, directory)?;
+        // `holdover mcp` may have learnt an API's name from a secret.
+        for host in file.hosts.values_mut() {
+            host.aliases =
+                Names::Many(host.aliases.iter().map(|name| variables.reveal(name)).collect());
+        }
+        let file = &file;
         let names = HostNames::of(file)?;
         let environment =
             faults::environment(file, &names).map_err(|error| error.within("faults"))?;
@@ -171,10 +187,13 @@ impl ProgramSystem {
             );
             return Err(Invalid::at("clients", message));
         }
-        let directory =
-            path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."));
-        let stand_ins = stand_ins::all(file, source, directory)?;
-        let variables = Variables::given(given).resolve(file, directory)?;
+
+        let mut stand_ins = stand_ins::all(file, source, directory)?;
+        let has_stand_in_rules = !stand_ins.is_empty() && !agents::are_only_client(file);
+        if !has_stand_in_rules {
+            stand_ins = stand_ins.into_iter().map(StandIn::without_rules).collect();
+        }
+
         let context =
             Context { directory, mapping: &mapping, names: &names, variables: &variables };
         let command_rules =
@@ -188,8 +207,13 @@ impl ProgramSystem {
             });
         let mut groups = groups.collect::<Result<Vec<_>, _>>()?;
         events::apply(file, &mut groups)?;
-        preparation::apply(file, &names, &mut groups)?;
-        let agents = Agents::new(file, directory, &names, &variables, &mut groups, boots)?;
+        preparation::apply(file, source, &context, &stand_ins, &mut groups)?;
+        let surroundings = Surroundings {
+            stand_ins: stand_ins.clone(),
+            boots: boots.cloned(),
+            discovery: discovery.cloned(),
+        };
+        let agents = Agents::new(file, directory, &names, &variables, &mut groups, surroundings)?;
         // A relative path also works in another checkout.
         let relative = std::env::current_dir().ok().and_then(|here| path.strip_prefix(here).ok());
         Ok(Self {
@@ -218,6 +242,8 @@ impl ProgramSystem {
             command_rules: command_rules.into(),
             known,
             assertions: Vec::new(),
+            has_stand_in_rules,
+            is_single_run: false,
         })
     }
 }
@@ -281,7 +307,9 @@ impl System for ProgramSystem {
         let assertions =
             self.assertions.iter().map(|name| Rule::new(name, "The assertion holds.", ()).into());
         let built_in = Rules::custom(AuditedInvariants::new(self.guarantee));
-        let of_agents = self.agents.iter().map(|agents| agents.rules(&work.calls, work.surveyed));
+        let is_required = self.is_single_run && !self.has_own_rules();
+        let of_agents =
+            self.agents.iter().map(|agents| agents.rules(&work.calls, work.surveyed, is_required));
         events.chain(of_agents).chain(commands).chain(assertions).fold(built_in, Rules::with)
     }
 

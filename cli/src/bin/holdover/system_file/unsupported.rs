@@ -34,9 +34,22 @@ pub(crate) fn read_calls(_: &Path) -> Result<serde_json::Map<String, serde_json:
     Err(UNSUPPORTED.into())
 }
 
-pub(crate) fn sweep_inline(
-    _: &str,
+pub(crate) fn load_for_one_run(_: &Path, _: &[(String, String)]) -> Result<AnySystem, Problem> {
+    Err(UNSUPPORTED.into())
+}
+
+pub(crate) fn generated_text(
+    _: &serde_json::Value,
     _: &[(String, String)],
+    _: Option<&[PathBuf]>,
+) -> Result<String, Problem> {
+    Err(UNSUPPORTED.into())
+}
+
+pub(crate) fn sweep_generated(
+    _: &serde_json::Value,
+    _: &[(String, String)],
+    _: Option<&[PathBuf]>,
     _: holdover_cli::sweep::Arguments,
 ) -> Result<Verdict, Problem> {
     Err(UNSUPPORTED.into())

@@ -23,7 +23,10 @@ impl Explorer {
     }
 
     pub(super) async fn send(&mut self, exchange: Exchange) -> Result<Exchange, RequestError> {
-        let response = self.agent.call_once(&exchange.call).await?;
+        let first_request = self.traffic.log().requests.len();
+        let response = self.agent.call_once(&exchange.call).await;
+        self.note_guess(&exchange.call.tool, first_request);
+        let response = response?;
         let content = response.content();
         if describes_failure(&content) {
             return Err(RequestError::Refused(0, plain(&content)));

@@ -2,6 +2,7 @@
 
 mod calls;
 mod observation;
+mod outside;
 mod persistence;
 mod readers;
 mod usage;
@@ -14,6 +15,7 @@ use holdover::fault::{Fault, PlannedFault, Trigger};
 
 use super::findings::Survey;
 use super::guess::{Guesser, Offer};
+use super::traffic::Traffic;
 use crate::agent::Agent;
 use crate::answers::OwnAnswer;
 use crate::call::Call;
@@ -39,6 +41,8 @@ pub(crate) fn explore(
 ) -> Result<Result<Survey, String>, String> {
     let (shared, listing, servers) =
         (Arc::clone(options), listing.clone(), options.servers.clone());
+    let traffic = Traffic::default();
+    let watcher = traffic.clone();
     let client = move || {
         let explorer = Explorer {
             agent: listing.agent(&shared, 0),
@@ -55,6 +59,7 @@ pub(crate) fn explore(
             unused: Vec::new(),
             existing: Vec::new(),
             calls: 0,
+            traffic: traffic.clone(),
         };
         explorer.run(selected.clone())
     };
@@ -62,6 +67,7 @@ pub(crate) fn explore(
     run.within = RUN_TIME_MAX;
     run.has_late_fault = options.survey.checks_state && !options.survey.starts_per_connection;
     run.prepare = Box::new(|world| {
+        watcher.attach(world);
         for host in servers {
             let trigger =
                 Trigger::Point { host: Listing::CLIENT.into(), name: RESTART.into(), nth: 1 };
@@ -93,6 +99,7 @@ struct Explorer {
     /// The ids of records that exist before any call.
     existing: Vec<Offer>,
     calls: usize,
+    traffic: Traffic,
 }
 
 impl Explorer {
@@ -115,6 +122,7 @@ impl Explorer {
         for round in 0..2 {
             let known = self.survey.usages.len();
             for call in &selected {
+                self.options.survey.ensure_current()?;
                 let is_untried = |(role, _): &(Role, String)| is_generated && *role < Role::Deleter;
                 if round == 0 || self.survey.refusals.get(&call.tool).is_some_and(is_untried) {
                     self.try_tool(call, is_generated).await;
@@ -129,9 +137,11 @@ impl Explorer {
             }
         }
         self.keep_useful_reads();
+        self.find_outside_writes().await;
         self.test_persistence().await;
         self.keep_useful_reads();
         (self.survey.exemptions, self.survey.has_echo) = self.answers.into_calibration();
+        self.survey.unknown_names = std::mem::take(&mut self.traffic.log().unknown_names);
         Ok(self.survey)
     }
 

@@ -113,7 +113,7 @@ impl Explorer {
         });
         let mut before = Vec::new();
         for (_, sent, _) in &reads {
-            before.push(Some(Snapshot::read(&mut self.agent, sent).await));
+            before.push(Some(self.read(sent).await));
         }
         let exchange = self.send(exchange).await?;
         if role != Role::Reader {
@@ -129,7 +129,7 @@ impl Explorer {
         }
         let mut changes = Vec::new();
         for ((planned, sent, is_own), before) in reads.into_iter().zip(before) {
-            let after = Snapshot::read(&mut self.agent, &sent).await;
+            let after = self.read(&sent).await;
             if Some(&sent) == self.effects_read().as_ref() {
                 self.survey.has_irregular_effects |=
                     !is_one_effect(&exchange.call, before.as_ref(), &after);

@@ -8,7 +8,7 @@ use super::Explorer;
 use crate::call::Call;
 use crate::link::Link;
 use crate::options::EffectSource;
-use crate::snapshot::{EFFECTS, RESOURCE, RESOURCE_LIST, Snapshot};
+use crate::snapshot::{EFFECTS, RESOURCE, RESOURCE_LIST};
 use crate::survey::guess::Offer;
 use crate::tool::{Role, Tool};
 use crate::words::{self, is_among};
@@ -84,7 +84,10 @@ impl Explorer {
     pub(super) async fn read_initial_state(&mut self) {
         self.survey.global_reads.extend(self.guess_reads(Role::Reader, &[]));
         for read in self.survey.global_reads.clone() {
-            let snapshot = Snapshot::read(&mut self.agent, &read).await;
+            if self.options.survey.ensure_current().is_err() {
+                return;
+            }
+            let snapshot = self.read(&read).await;
             if self.listing.tool(&read.tool).is_some() {
                 self.existing.extend(Offer::of_listing(&read.tool, &snapshot.content));
             }

@@ -1,5 +1,7 @@
 //! Tries guesses at a tool's arguments until one changes the state.
 
+use std::collections::BTreeSet;
+
 use super::Explorer;
 use super::observation::Change;
 use crate::call::Call;
@@ -67,7 +69,9 @@ impl Explorer {
             if let Ok((exchange, changes)) = &mut result {
                 self.confirm(&call, role, exchange, changes).await;
             }
-            let is_idle = result.as_ref().is_ok_and(|(_, changes)| changes.is_empty());
+            let is_idle = result.as_ref().is_ok_and(|(exchange, changes)| {
+                changes.is_empty() && !self.has_written_outside(exchange.id)
+            });
             if is_idle && role != Role::Reader && successes < 2 && self.needs_unknown_readers() {
                 result = self.observe(&call, role, Some(Role::Unknown)).await.or(result);
                 if let Ok((_, changes)) = &mut result {
@@ -77,7 +81,9 @@ impl Explorer {
             }
             match result {
                 Ok((exchange, changes)) => {
-                    let is_final = !changes.is_empty() || role == Role::Reader;
+                    let is_final = !changes.is_empty()
+                        || role == Role::Reader
+                        || self.has_written_outside(exchange.id);
                     if is_final || best.is_none() {
                         best = Some((overlay, call, exchange, changes));
                     }
@@ -101,22 +107,35 @@ impl Explorer {
             return;
         };
         self.survey.refusals.remove(&name);
+        self.add_usage(call, role, is_generated.then_some(overlay), &exchange, changes).await;
+    }
+
+    async fn add_usage(
+        &mut self,
+        call: Call,
+        role: Role,
+        overlay: Option<Overlay>,
+        exchange: &Exchange,
+        changes: Vec<Change>,
+    ) {
         let mut usage = Usage {
             call,
             role,
-            overlay: is_generated.then_some(overlay),
+            overlay,
+            outside_writes: BTreeSet::new(),
+            repeated_writes: BTreeSet::new(),
             variations: Vec::new(),
             shown_by: changes.iter().map(|change| change.sent.tool.clone()).collect(),
             shows_own_string: changes.iter().any(|change| {
                 !change.needs_response
                     && CallId::mentioned_in(&change.after.text).contains(&exchange.id)
             }),
-            repeat: self.repeat(&exchange, &changes).await,
+            repeat: self.repeat(exchange, &changes).await,
         };
         if !matches!(role, Role::Reader | Role::Deleter) {
-            self.offers.extend(Offer::of_exchange(&exchange));
+            self.offers.extend(Offer::of_exchange(exchange));
         }
-        self.adopt_reads(&name, changes);
+        self.adopt_reads(&usage.call.tool, changes);
         self.vary(&mut usage).await;
         self.survey.usages.push(usage);
     }
