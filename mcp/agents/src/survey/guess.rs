@@ -254,6 +254,18 @@ impl Guesser<'_> {
         overlay
     }
 
+    /// Drops the values that the schema rejects. A lax server may accept them, but no plan may have them.
+    fn valid(&self, mut overlay: Overlay) -> Overlay {
+        let Ok(schema) = schema::Schema::new(self.tool.schema()) else { return overlay };
+        let is_valid = |overlay: &Overlay| {
+            schema.check(&json!(apply(overlay, self.simplest).arguments)).is_ok()
+        };
+        if !is_valid(&overlay) {
+            overlay.retain(|entry| is_valid(&vec![entry.clone()]));
+        }
+        overlay
+    }
+
     /// The schema's examples and defaults for the required arguments.
     fn examples(&self) -> Overlay {
         let required = self.properties().filter(|(name, _)| {
@@ -360,7 +372,7 @@ impl Guesser<'_> {
             Overlay::new(),
         );
         let (likely, others) = bindings.split_at(bindings.len().min(LIKELY_BINDINGS));
-        let extras = [Overlay::new(), self.examples(), self.optional()];
+        let extras = [Overlay::new(), self.valid(self.examples()), self.valid(self.optional())];
         let groups = (extras.into_iter().map(|extra| (extra, likely)))
             .chain(self.choices().map(|choice| (choice, &likely[..1])))
             .chain([(Overlay::new(), others)]);
@@ -393,5 +405,21 @@ impl Guesser<'_> {
         overlay.extend(searches.into_iter().map(search).chain(bound));
         let read = apply(&overlay, self.simplest);
         Link::all_in(&read).iter().all(|link| link.nth == 1).then_some(read)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_closed_object_gets_no_invented_field() {
+        for is_open in [false, true] {
+            let data = json!({ "type": "object", "additionalProperties": is_open });
+            let tool = Tool(json!({ "inputSchema": { "properties": { "data": data } } }));
+            let simplest = &Call::new("update", json!({ "data": {} }));
+            let guesser = Guesser { tool: &tool, simplest, fixed: Map::new(), directory: None };
+            assert_eq!(guesser.valid(guesser.examples()).len(), usize::from(is_open));
+        }
     }
 }

@@ -12,6 +12,7 @@ use super::guess::apply;
 use crate::call::Call;
 use crate::link::Link;
 use crate::tool::Role;
+use crate::words;
 
 /// How much more often a tool that changes the state is called.
 const CHANGE_WEIGHT: u32 = 6;
@@ -55,7 +56,13 @@ pub(crate) fn repeated(survey: &Survey, wanted: impl Fn(&str) -> bool) -> Option
     let usages =
         survey.usages.iter().filter(|usage| usage.accumulates() && wanted(&usage.call.tool));
     let all = usages.map(|usage| (Reverse(usage.repeat), survey.with_sources(&usage.call)));
-    let (_, calls) = all.min_by_key(|(repeat, calls)| (*repeat, calls.len()))?;
+    // A stand-in counts any unknown `POST` as an effect, so a tool that may only set a value is a weak example.
+    let may_only_set = |call: &Call| {
+        words::of_name(&call.tool).iter().any(|word| words::is_among(word, "set update move"))
+    };
+    let (_, calls) = all.min_by_key(|(repeat, calls)| {
+        (*repeat, calls.len(), calls.last().is_some_and(may_only_set))
+    })?;
     Some([survey.setup.clone(), calls].concat())
 }
 

@@ -24,7 +24,7 @@ pub(super) async fn serve(api: Api) {
     loop {
         match listener.accept().await {
             Ok((stream, peer)) => {
-                drop(tokio::task::spawn_local(converse(stream, peer, Rc::clone(&api))))
+                drop(tokio::task::spawn_local(converse(stream, peer, Rc::clone(&api))));
             }
             Err(_) => sleep(EVENT_GAP).await,
         }

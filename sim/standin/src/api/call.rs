@@ -80,7 +80,14 @@ impl<'a> Call<'a> {
             }
             // `DELETE /members?id=7` does not delete the collection.
             (Style::Rest, _) => {
-                Some([vec![own_path], operation::identity(&input.query)].concat().join("/"))
+                let mut query = input.query.clone();
+                // Beside an id in the path, a `key` is a credential.
+                if let Some(fields) =
+                    query.as_object_mut().filter(|_| words::is_id(input.segment_from_end(0)))
+                {
+                    fields.retain(|name, _| !words::has_any(name, "key"));
+                }
+                Some([vec![own_path], operation::identity(&query)].concat().join("/"))
             }
             _ => {
                 let ids = operation::identity(&arguments);
