@@ -109,7 +109,7 @@ fn a_time_and_a_nonce_are_not_part_of_an_intent() {
 #[test]
 fn the_number_of_an_attempt_does_not_hide_a_duplicate() {
     let shop = client(|| async {
-        drop(send("POST /charges", "", |number| json!({ "try": number })).await)
+        drop(send("POST /charges", "", |number| json!({ "try": number })).await);
     });
     breaks(shop, "effect-once");
 }

@@ -243,8 +243,8 @@ fn claude_project<'a>(
     let here = env::current_dir().unwrap_or_default();
     let around =
         projects.iter().filter(|(path, _)| here.starts_with(path)).max_by_key(|(path, _)| *path);
-    let is_only =
-        projects.len() == 1 && root["mcpServers"].as_object().filter(has_server).is_none();
+    let is_only = projects.len() == 1
+        && root["mcpServers"].as_object().is_none_or(|servers| !has_server(&servers));
     around.or(projects.first().filter(|_| is_only)).copied()
 }
 

@@ -68,8 +68,8 @@ fn objects_are_created_listed_changed_and_deleted() {
     );
     client.send(&format!("PUT {path}"), "{}");
     assert_eq!(client.json(&format!("GET {path}"), ""), json!({ "id": first["id"] }));
-    let statuses =
-        ["DELETE", "DELETE", "GET", "PATCH"].map(|it| client.status(&format!("{it} {path}"), ""));
+    let statuses = ["DELETE", "DELETE", "GET", "PATCH"]
+        .map(|it| client.status(&format!("{it} {path}?key=a"), ""));
     assert_eq!(statuses, [200, 404, 404, 404]);
     assert_eq!(client.json("GET /v1/charges", "")["data"], json!([second]));
 }
