@@ -13,6 +13,8 @@
 //! The exit code is 0 if every rule held, 1 if a failure was found or the check was incomplete, and
 //! 2 on invalid input, or if an output cannot be written.
 //!
+//! [`system_file::sweep`] loads a `holdover.toml` for `cargo test`.
+//!
 //! This package also contains the `holdover` binary, which runs these subcommands on the reference
 //! system and adds others that check designs and audit logs.
 
@@ -25,6 +27,8 @@ mod exec;
 pub mod interrupt;
 pub mod jobs;
 pub mod manual;
+#[doc(hidden)]
+pub mod mcp_config;
 pub mod merge;
 pub mod near;
 pub mod output;
@@ -37,7 +41,14 @@ pub mod sites;
 pub mod situations;
 mod store;
 pub mod sweep;
+#[cfg_attr(
+    not(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64")),
+    path = "system_file/unsupported.rs"
+)]
+pub mod system_file;
 mod system_of;
+#[doc(hidden)]
+pub mod text_file;
 
 use std::process::ExitCode;
 

@@ -7,4 +7,5 @@ mod crash_loops;
 mod hostile;
 mod program_events;
 mod program_search;
+mod system_file;
 mod zoo;

@@ -31,7 +31,7 @@ impl Written {
             let (_, text) = named.expect("a named design has a text");
             return Ok(Self { design, text: Cow::Borrowed(text) });
         }
-        let text = crate::text_file::read(path)?;
+        let text = holdover_cli::text_file::read(path)?;
         // Every setting defaults to its safe value, so an accidentally empty file would pass.
         let mut lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
         if lines.all(|line| line.is_empty() || line.starts_with('#')) {

@@ -11,18 +11,11 @@ mod given;
 mod graph;
 mod init;
 mod mcp;
-mod mcp_config;
 mod mcp_launch;
 mod repair;
 mod rollout;
 mod search;
 mod simulate;
-#[cfg_attr(
-    not(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64")),
-    path = "system_file/unsupported.rs"
-)]
-mod system_file;
-mod text_file;
 mod zoo;
 
 use std::process::ExitCode;
@@ -31,6 +24,7 @@ use clap::{CommandFactory, Parser, Subcommand};
 use given::design;
 use holdover_allocator as _;
 use holdover_cli::output::Loudness;
+use holdover_cli::system_file::command as system_file;
 use holdover_cli::{EXIT_CODES, Problem, VERSION, Verdict, interrupt, manual, progress, say};
 
 /// Deterministic simulation testing and model checking for leases and idempotency.

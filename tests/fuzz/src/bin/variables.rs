@@ -1,17 +1,13 @@
 //! An MCP client's configuration, an `env-file`, and a command with references to variables.
 
 #![no_main]
-#![allow(dead_code, unused_imports, reason = "the modules are private to the command")]
+#![allow(dead_code, reason = "the module is private to its crate")]
 
-#[path = "../../../../cli/src/bin/holdover/mcp_config.rs"]
-mod mcp_config;
-#[path = "../../../../cli/src/bin/holdover/text_file.rs"]
-mod text_file;
-
-#[path = "../../../../cli/src/bin/holdover/system_file/env_file.rs"]
+#[path = "../../../../cli/src/system_file/env_file.rs"]
 mod env_file;
 
 use holdover::process::Program;
+use holdover_cli::{mcp_config, text_file};
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
     let file = tempfile::NamedTempFile::new().unwrap();

@@ -174,7 +174,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
 
 fn mapping(arguments: &Arguments) -> Result<Mapping, Problem> {
     let mut mapping = match &arguments.map_file {
-        Some(file) => Mapping::from_toml(&file.to_string_lossy(), &crate::text_file::read(file)?)?,
+        Some(file) => {
+            Mapping::from_toml(&file.to_string_lossy(), &holdover_cli::text_file::read(file)?)?
+        }
         None => Mapping::default(),
     };
     for entry in &arguments.map {

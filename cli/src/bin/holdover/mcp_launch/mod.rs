@@ -10,10 +10,10 @@ use std::collections::BTreeMap;
 use std::env;
 use std::path::{Path, PathBuf};
 
+use holdover_cli::mcp_config::Server;
 use holdover_cli::note;
 use serde_json::{Map, Value, json};
 
-use crate::mcp_config::Server;
 use database::Database;
 use package::{Search, relative};
 

@@ -3,10 +3,10 @@
 use std::path::{Component, Path, PathBuf};
 
 use holdover::process::Program;
-use holdover_cli::near;
 
 use super::error::Invalid;
 use super::schema::Host;
+use crate::near;
 
 /// Directories that the simulated disk does not hold. `/var/run` and `/var/lock` are links into one.
 pub(super) const VOLATILE: [&str; 6] = ["/dev", "/proc", "/run", "/sys", "/var/lock", "/var/run"];

@@ -197,7 +197,7 @@ pub(super) fn change_strings(value: &mut Value, change: &impl Fn(&str) -> String
 }
 
 /// Replaces the values of `--env` with markers in part of a generated system file.
-pub(crate) fn conceal(value: &mut Value, given: &[(String, String)]) {
+pub fn conceal(value: &mut Value, given: &[(String, String)]) {
     let variables = Variables::given(given);
     change_strings(value, &|text| variables.conceal(text));
 }

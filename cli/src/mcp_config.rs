@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 use std::env;
 use std::path::{Path, PathBuf};
 
-use holdover_cli::near;
 use jsonc_parser::ParseOptions;
 use serde_json::{Map, Value};
+
+use crate::near;
 
 /// The locations of the table of servers: most clients, two forms of VS Code, Zed and Codex.
 const TABLES: [&str; 5] =
@@ -19,12 +20,12 @@ const EDITOR_DIRECTORIES: [&str; 7] =
     [".claude", ".codex", ".cursor", ".gemini", ".roo", ".vscode", ".zed"];
 
 /// Returns the value of a variable that a file refers to.
-pub(crate) type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
+pub type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// One stdio server of a file. References to variables are expanded on request, so that a value
 /// that the command line replaces may refer to an unset variable.
-pub(crate) struct Server {
-    pub(crate) name: String,
+pub struct Server {
+    pub name: String,
     file: PathBuf,
     /// The absolute directory against which the client resolves relative paths.
     project: PathBuf,
@@ -33,7 +34,7 @@ pub(crate) struct Server {
 
 impl Server {
     /// Reads the server with this name, or else the only one.
-    pub(crate) fn read(file: &Path, name: Option<&str>) -> Result<Self, String> {
+    pub fn read(file: &Path, name: Option<&str>) -> Result<Self, String> {
         let locate = |problem: String| format!("{}: {problem}", file.display());
         let text = crate::text_file::read(file)?;
         let root = parse(file, text.trim_start_matches('\u{feff}')).map_err(locate)?;
@@ -80,7 +81,7 @@ impl Server {
     }
 
     /// The executable and its arguments.
-    pub(crate) fn command(&self, lookup: Lookup<'_>) -> Result<Vec<String>, String> {
+    pub fn command(&self, lookup: Lookup<'_>) -> Result<Vec<String>, String> {
         let executable = self
             .get("command")
             .filter(|word| word.as_str().is_some_and(|word| !word.trim().is_empty()));
@@ -96,19 +97,19 @@ impl Server {
     }
 
     /// The absolute directory in which the server starts.
-    pub(crate) fn directory(&self, lookup: Lookup<'_>) -> Result<PathBuf, String> {
+    pub fn directory(&self, lookup: Lookup<'_>) -> Result<PathBuf, String> {
         let Some(directory) = self.path("cwd", lookup)? else { return Ok(self.project.clone()) };
         let directory = directory.canonicalize().ok().filter(|directory| directory.is_dir());
         directory.ok_or_else(|| self.invalid("`cwd` is not a directory"))
     }
 
     /// The absolute path under a key, if the key is present.
-    pub(crate) fn path(&self, key: &str, lookup: Lookup<'_>) -> Result<Option<PathBuf>, String> {
+    pub fn path(&self, key: &str, lookup: Lookup<'_>) -> Result<Option<PathBuf>, String> {
         self.get(key).map(|path| Ok(self.project.join(self.text(key, path, lookup)?))).transpose()
     }
 
     /// The variables in `env` whose names are wanted.
-    pub(crate) fn variables(
+    pub fn variables(
         &self,
         is_wanted: impl Fn(&str) -> bool,
         lookup: Lookup<'_>,

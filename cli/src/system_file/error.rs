@@ -1,10 +1,12 @@
 //! Errors in a system file, with their line and a suggestion.
 
+use std::fmt;
 use std::fmt::Display;
 use std::path::Path;
 
-use holdover_cli::near;
 use toml::de::{DeTable, DeValue};
+
+use crate::near;
 
 /// Long enough for the message that lists every kind of fault.
 const MESSAGE_CHARS_MAX: usize = 900;
@@ -86,3 +88,20 @@ fn locate(file: &Path, text: &str, offset: usize, message: &str) -> String {
     let line = text.bytes().take(offset).filter(|byte| *byte == b'\n').count() + 1;
     format!("{}:{line}: {message:.MESSAGE_CHARS_MAX$}", file.display())
 }
+
+/// An error whose lines stay readable when a test unwraps it.
+pub(super) struct Readable(pub(super) String);
+
+impl fmt::Display for Readable {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.0)
+    }
+}
+
+impl fmt::Debug for Readable {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, formatter)
+    }
+}
+
+impl std::error::Error for Readable {}

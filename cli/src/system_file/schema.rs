@@ -582,7 +582,7 @@ impl TryFrom<Scalar> for Time {
     type Error = String;
 
     fn try_from(value: Scalar) -> Result<Self, String> {
-        let duration = holdover_cli::duration::parse(&value.to_string())?;
+        let duration = crate::duration::parse(&value.to_string())?;
         if duration > Duration::from_micros(holdover::plan::DAY_US) {
             return Err("a duration must not exceed 24h".into());
         }

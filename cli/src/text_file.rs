@@ -4,13 +4,13 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
-use holdover_cli::near;
+use crate::near;
 
 /// The size limit of design and mapping files.
 const BYTES_MAX: usize = holdover_model::design::Design::FILE_BYTES_MAX;
 
 /// Reads a UTF-8 file. An oversized file is refused without reading the rest of it.
-pub(crate) fn read(path: &Path) -> Result<String, String> {
+pub fn read(path: &Path) -> Result<String, String> {
     let (name, mut bytes) = (path.display(), Vec::new());
     File::open(path)
         .and_then(|file| file.take(BYTES_MAX as u64 + 1).read_to_end(&mut bytes))

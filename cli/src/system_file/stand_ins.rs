@@ -5,12 +5,12 @@ use std::io::Read as _;
 use std::path::Path;
 
 use holdover::stand_in::{DefaultRule, Idempotency, OpenApi, Route, StandIn};
-use holdover_cli::near;
 use serde_json::Value;
 use serde_saphyr::{DuplicateKeyPolicy, NonFiniteFloatPolicy, UserMessageFormatter};
 
 use super::error::Invalid;
 use super::schema::{self, Host, SystemFile};
+use crate::near;
 
 const KEYS: [&str; 6] = ["service", "aliases", "idempotency", "openapi", "routes", "tls"];
 
@@ -95,7 +95,7 @@ fn idempotency(table: &schema::Idempotency) -> Result<Idempotency, String> {
         _ => return Err("expected either `header` or `field`".into()),
     };
     keys.check().map_err(|error| error.to_string())?;
-    let keep = table.keep.as_ref().map(|time| holdover_cli::duration::parse(&time.to_string()));
+    let keep = table.keep.as_ref().map(|time| crate::duration::parse(&time.to_string()));
     Ok(keep.transpose()?.into_iter().fold(keys, Idempotency::keep))
 }
 

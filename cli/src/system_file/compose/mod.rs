@@ -18,10 +18,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use holdover::events::text::shell_word;
-use holdover_cli::Problem;
 use serde_json::{Value, json};
 
 use super::names::HOSTS_MAX;
+use crate::Problem;
 use interpolation::{Interpolator, Scope};
 use keys::{Keys, NO_EQUIVALENT, Omission};
 use output::{Output, one_line};
@@ -33,7 +33,7 @@ use topology::Names;
 const SERVICES_MAX: usize = 4 * HOSTS_MAX;
 
 /// Returns a system file for the absolute `directory`, without its schema line, and a report for the terminal.
-pub(crate) fn from_compose(
+pub fn from_compose(
     given: &[PathBuf],
     profiles: &[String],
     directory: &Path,

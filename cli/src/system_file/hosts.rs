@@ -5,7 +5,6 @@ use std::path::Path;
 
 use holdover::process::{Limits, Mapping, Postgres, Program, Redis};
 use holdover::world::{RestartPolicy, World};
-use holdover_cli::near;
 use signal_hook::consts::signal;
 
 use super::error::Invalid;
@@ -13,6 +12,7 @@ use super::names::HostNames;
 use super::paths;
 use super::schema::{self, Command, Host, Ready, Restart, Service, StopSignal};
 use super::secrets::Variables;
+use crate::near;
 
 /// The settings that all programs of a file share.
 pub(super) struct Context<'a> {

@@ -1,60 +1,29 @@
-//! System files: `sweep`, `replay` and `accept` for programs in any language.
-
-mod acceptance;
-mod adapter;
-mod agents;
-mod baseline;
-mod compose;
-mod env_file;
-mod error;
-mod event_rule;
-mod events;
-mod fault_name;
-mod faults;
-mod hosts;
-mod invariants;
-mod known;
-mod names;
-mod paths;
-mod preparation;
-mod rules;
-mod schema;
-mod secrets;
-mod selector;
-mod stand_ins;
-mod start_time;
-mod system;
+//! What the subcommands of the `holdover` binary do with a system file.
 
 use std::path::{Path, PathBuf};
 
-use holdover::process::{Assertion, AssertionKind};
 use holdover::run::watchdog::HANG_AFTER;
-use holdover::situation::Situation;
-use holdover::sweep::Sweep;
 use holdover::system::{AnySystem, Boots, System};
-use holdover::world::{Sight, SightKind};
-use holdover_cli::{Problem, Verdict, note};
 
-use adapter::Discovery;
-use baseline::Baseline;
-pub(crate) use compose::from_compose;
-pub(crate) use secrets::conceal;
-use system::ProgramSystem;
+use super::adapter::Discovery;
+use super::baseline::Baseline;
+pub use super::compose::from_compose;
+use super::preflight::{FAILING_RACE, satisfied, sweep_after, warnings};
+pub use super::secrets::conceal;
+use super::system::ProgramSystem;
+use super::{acceptance, agents, error, schema};
+use crate::{Problem, Verdict, note};
 
-#[allow(clippy::unnecessary_wraps, reason = "it fails on other platforms")]
-pub(crate) fn json_schema() -> Result<String, Problem> {
+pub fn json_schema() -> Result<String, Problem> {
     Ok(schema::json_schema())
 }
 
-pub(crate) fn load(path: &Path, given: &[(String, String)]) -> Result<AnySystem, Problem> {
+pub fn load(path: &Path, given: &[(String, String)]) -> Result<AnySystem, Problem> {
     Ok(ProgramSystem::load(path, given, None)?.into())
 }
 
 /// Like [`load`], for `run`, which has no situations to show that the rules of agents were checked.
-pub(crate) fn load_for_one_run(
-    path: &Path,
-    given: &[(String, String)],
-) -> Result<AnySystem, Problem> {
+pub fn load_for_one_run(path: &Path, given: &[(String, String)]) -> Result<AnySystem, Problem> {
     let mut system = ProgramSystem::load(path, given, None)?;
     system.agents.iter().flat_map(agents::Agents::warnings).for_each(|line| note(&line));
     system.is_single_run = true;
@@ -62,14 +31,12 @@ pub(crate) fn load_for_one_run(
 }
 
 /// Loads the text of a system file that `holdover mcp` has generated.
-pub(crate) fn load_inline(text: &str, given: &[(String, String)]) -> Result<AnySystem, Problem> {
+pub fn load_inline(text: &str, given: &[(String, String)]) -> Result<AnySystem, Problem> {
     Ok(ProgramSystem::inline(text, given, None, None)?.into())
 }
 
 /// Reads the file of `--calls`, and returns its lists as keys of an `mcp` table.
-pub(crate) fn read_calls(
-    path: &Path,
-) -> Result<serde_json::Map<String, serde_json::Value>, Problem> {
+pub fn read_calls(path: &Path) -> Result<serde_json::Map<String, serde_json::Value>, Problem> {
     let text = crate::text_file::read(path)?;
     let describe = |error| error::describe_syntax(path, &text, &error);
     let schema::CallsFile { setup, calls, reads } = toml::from_str(&text).map_err(describe)?;
@@ -84,7 +51,7 @@ pub(crate) fn read_calls(
 }
 
 /// The file for a system of `holdover mcp`. With `descriptions`, even none, it gets stand-ins.
-pub(crate) fn generated_text(
+pub fn generated_text(
     system: &serde_json::Value,
     given: &[(String, String)],
     descriptions: Option<&[PathBuf]>,
@@ -105,11 +72,11 @@ pub(crate) fn generated_text(
 }
 
 /// Sweeps the system that [`generated_text`] describes.
-pub(crate) fn sweep_generated(
+pub fn sweep_generated(
     system: &serde_json::Value,
     given: &[(String, String)],
     descriptions: Option<&[PathBuf]>,
-    arguments: holdover_cli::sweep::Arguments,
+    arguments: crate::sweep::Arguments,
 ) -> Result<Verdict, Problem> {
     let discovery = Discovery::new(descriptions.unwrap_or_default())?;
     let watcher = descriptions.map(|_| &discovery);
@@ -121,10 +88,7 @@ pub(crate) fn sweep_generated(
     sweep_system("mcp", &load, arguments)
 }
 
-pub(crate) fn sweep(
-    path: &Path,
-    arguments: holdover_cli::sweep::Arguments,
-) -> Result<Verdict, Problem> {
+pub fn sweep(path: &Path, arguments: crate::sweep::Arguments) -> Result<Verdict, Problem> {
     sweep_system(
         &path.to_string_lossy(),
         &|boots| ProgramSystem::load(path, &[], Some(boots)),
@@ -136,7 +100,7 @@ pub(crate) fn sweep(
 fn sweep_system(
     label: &str,
     load: &dyn Fn(&Boots) -> Result<ProgramSystem, String>,
-    arguments: holdover_cli::sweep::Arguments,
+    arguments: crate::sweep::Arguments,
 ) -> Result<Verdict, Problem> {
     let hang_after = arguments.hang_after()?;
     let (boots, jobs) = (arguments.boots(), arguments.job_count()?);
@@ -170,9 +134,7 @@ fn sweep_system(
         preparation.begin("running two agents at the same time");
         if let Some(sweep) = baseline.failing_race(serde_json::json!(work), servers, hang_after) {
             drop(preparation);
-            note(
-                "Two agents that call at the same time break a rule, so no other fault was injected. To test the rest, use one agent (--agents 1).\n",
-            );
+            note(FAILING_RACE);
             arguments.run_unshrunk(&sweep.hang_after(hang_after))?;
             return Ok(Verdict::Found);
         }
@@ -186,15 +148,12 @@ fn sweep_system(
             sweep.situations.push(satisfied(name));
         }
     }
-    holdover_cli::sweep::run(&arguments, sweep)
+    crate::sweep::run(&arguments, sweep)
 }
 
-pub(crate) fn sites(
-    path: &Path,
-    arguments: &holdover_cli::sites::Arguments,
-) -> Result<Verdict, Problem> {
+pub fn sites(path: &Path, arguments: &crate::sites::Arguments) -> Result<Verdict, Problem> {
     let (boots, jobs) = (Boots::new(true), arguments.job_count()?);
-    let watch = holdover_cli::progress::Watch::telling();
+    let watch = crate::progress::Watch::telling();
     watch.tell("finding the system's requests and timeouts".into());
     let system = ProgramSystem::load(path, &[], Some(&boots))?;
     let erase = |system: ProgramSystem| AnySystem::from(system).for_sweep(boots.clone(), jobs);
@@ -207,13 +166,10 @@ pub(crate) fn sites(
     warnings(&baseline, &system).for_each(|warning| watch.note(&warning));
     let sweep = sweep_after(&baseline, system, erase)?;
     watch.finish();
-    holdover_cli::sites::run(arguments, sweep)
+    crate::sites::run(arguments, sweep)
 }
 
-pub(crate) fn accept(
-    path: &Path,
-    arguments: holdover_cli::accept::Arguments,
-) -> Result<Verdict, Problem> {
+pub fn accept(path: &Path, arguments: crate::accept::Arguments) -> Result<Verdict, Problem> {
     let (boots, jobs) = (arguments.boots(), arguments.job_count()?);
     let system = ProgramSystem::load(path, &[], Some(&boots))?;
     let erase = |system: ProgramSystem| AnySystem::from(system).for_sweep(boots.clone(), jobs);
@@ -222,55 +178,12 @@ pub(crate) fn accept(
         note(&failure);
         let situations = System::situations(&system);
         let table = acceptance::of(baseline.sweep().situations(situations), &[]);
-        holdover_cli::accept::run_table(&arguments.without_seeds(), table)?;
+        crate::accept::run_table(&arguments.without_seeds(), table)?;
         return Ok(Verdict::Found);
     }
     warnings(&baseline, &system).for_each(|warning| note(&warning));
-    holdover_cli::accept::run_table(
+    crate::accept::run_table(
         &arguments,
         acceptance::of(sweep_after(&baseline, system, erase)?, &baseline.uncompared_rules()),
     )
-}
-
-fn warnings(baseline: &Baseline, system: &ProgramSystem) -> impl Iterator<Item = String> {
-    system
-        .agents
-        .iter()
-        .flat_map(agents::Agents::warnings)
-        .chain(baseline.warning())
-        .chain(baseline.comparison_warnings())
-        .chain(baseline.launcher_warnings())
-}
-
-/// Creates a sweep that fails unless every rule and `always` assertion is exercised.
-fn sweep_after(
-    baseline: &Baseline,
-    mut system: ProgramSystem,
-    erase: impl Fn(ProgramSystem) -> AnySystem,
-) -> Result<Sweep, Problem> {
-    let (rules, goals): (Vec<_>, Vec<_>) =
-        baseline.assertions().partition(|assertion| assertion.kind() == AssertionKind::Rule);
-    system.assertions = rules.iter().map(|rule| rule.message.clone()).collect();
-    let required = rules.iter().filter(|rule| rule.must_be_reached);
-    let of_agents = system.agent_situations();
-    let suspects = system.suspects(&baseline.first.plan);
-    let has_no_takeover = system.agents.as_ref().is_some_and(|agents| agents.has_no_takeover);
-    let system = erase(system).with_calibrations_of(&baseline.system).with_first_plans(suspects);
-    let system = if has_no_takeover { system.without_probes() } else { system };
-    Ok(Sweep::try_after(system, Some(baseline.first.clone()))?
-        .situations(required.map(|rule| satisfied(&rule.message)))
-        .require_all()
-        .situations(of_agents)
-        .situations(goals.iter().map(|goal| satisfied(&goal.message))))
-}
-
-/// The situation in which a program reaches an assertion and it is true.
-fn satisfied(message: &str) -> Situation {
-    let name = message.to_owned();
-    let detector = move |sight: &Sight<'_>| {
-        let Sight::Shown { what, .. } = sight else { return false };
-        what.downcast_ref().is_some_and(|one: &Assertion| one.message == name && one.is_satisfied())
-    };
-    let meaning = "A program reaches the assertion, and it is true.";
-    Situation::new(message, meaning, move || detector.clone()).watching(&[SightKind::Shown])
 }

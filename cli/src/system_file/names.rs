@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use holdover::run::is_inspector;
-use holdover_cli::near;
 
 use super::error::Invalid;
 use super::schema::{Host, SystemFile};
+use crate::near;
 
 /// Each host is a set of real processes, in every parallel run.
 pub(super) const HOSTS_MAX: usize = 64;
