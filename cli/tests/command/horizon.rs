@@ -101,8 +101,8 @@ fn a_retry_after_a_day_says_that_it_needed_a_skip() {
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_poller_that_acts_on_every_tenth_tick_is_caught_in_any_phase() {
-    for backoff in [3_600, 14_900] {
-        let jobs = Jobs::new(&format!("backoff={backoff} ticks=10 pings=8"), &[UNIQUE]);
+    for (backoff, rule) in [(3_600, UNIQUE), (14_900, UNIQUE), (14_900, AT_MOST_ONE)] {
+        let jobs = Jobs::new(&format!("backoff={backoff} ticks=10 pings=8"), &[rule]);
         jobs.run(ERROR_AFTER, 1, &["FAILED rule-1"]);
     }
 }

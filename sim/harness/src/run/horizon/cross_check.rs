@@ -25,6 +25,9 @@ const SKIP_SHARE: u32 = 32;
 /// A skip wakes all pollers at once. Without it, they may take this much longer.
 const POLL_MARGIN: Duration = Duration::from_secs(60);
 
+/// The number of checks of the state while a rerun waits for a late poller.
+const LATE_CHECKS: u32 = 4;
+
 /// The fault-free run of a workload. Jobs that outlast their clients get a quarter of a minute.
 fn fault_free(system: &AnySystem, plan: &Plan) -> Plan {
     let mut work = plan.work.clone();
@@ -149,7 +152,7 @@ impl Skipper<'_> {
         })
     }
 
-    /// Checks the state at `until` and just after it, and the events up to `latest`.
+    /// Checks the rule at `until` and just after it, and then for as long as it can up to `latest`.
     fn into_rerun(mut self, rule: &str, until: Duration, latest: Duration) -> Rerun {
         let names = self.rules().demands().into_iter().map(|demand| demand.name);
         for other in names.filter(|name| name != rule) {
@@ -157,40 +160,81 @@ impl Skipper<'_> {
         }
         let (began, first_step) = (self.now(), self.course.world.steps());
         self.steps_max += 2 * UNSKIPPED_STEPS_MAX;
-        let mut has_skipped = false;
-        let mut is_extra = false;
-        let result = [until, until + POLL_MARGIN, latest + POLL_MARGIN]
-            .into_iter()
-            .enumerate()
-            .try_for_each(|(index, until)| {
-                is_extra = index == 2;
-                while self.now() < until {
-                    let left = until.saturating_sub(self.now());
-                    let steps = self.course.world.steps() - first_step;
-                    if !has_skipped && can_wait(steps, self.now().saturating_sub(began), left) {
-                        self.run(|world| world.wait_for(left.min(Duration::from_secs(10))))?;
-                        continue;
-                    }
-                    // A skip must not spoil a run that has held without one.
-                    if is_extra && !has_skipped {
-                        break;
-                    }
-                    if !std::mem::replace(&mut has_skipped, true) {
-                        self.routine.borrow_mut().forget_workload(self.now());
-                    }
-                    self.advance(self.now() + left.min(self.now() / SKIP_SHARE))?;
-                }
-                if is_extra || !self.course.world.busy_clients().is_empty() {
-                    return Ok(());
-                }
-                self.check_state()?.pop().map_or(Ok(()), |broken| Err(Stop::Broken(broken)))
-            });
+        let mut pacer = Pacer { skipper: self, began, first_step, has_skipped: false };
+        let (result, otherwise) = match pacer.check_at(until) {
+            Ok(()) => (pacer.linger(latest + POLL_MARGIN), Rerun::Holds),
+            stopped => (stopped, Rerun::Inconclusive),
+        };
+        let breaks = Rerun::Breaks { has_skipped: pacer.has_skipped };
         match result {
-            Ok(()) => Rerun::Holds,
-            Err(Stop::Broken(broken)) if broken.rule == rule => Rerun::Breaks { has_skipped },
-            Err(Stop::Failed(finding)) if finding.class() == rule => Rerun::Breaks { has_skipped },
-            Err(_) if is_extra => Rerun::Holds,
-            Err(_) => Rerun::Inconclusive,
+            Err(Stop::Broken(broken)) if broken.rule == rule => breaks,
+            Err(Stop::Failed(finding)) if finding.class() == rule => breaks,
+            _ => otherwise,
         }
+    }
+}
+
+/// Takes a rerun through time, and skips only if waiting would be too expensive.
+struct Pacer<'a> {
+    skipper: Skipper<'a>,
+    began: Duration,
+    first_step: u64,
+    has_skipped: bool,
+}
+
+impl Pacer<'_> {
+    fn check_at(&mut self, time: Duration) -> Result<(), Stop> {
+        for time in [time, time + POLL_MARGIN] {
+            self.wait_towards(time)?;
+            self.skip_to(time)?;
+            self.check_state()?;
+        }
+        Ok(())
+    }
+
+    /// Gives a late poller until `latest`. The checks are spread out, because evidence may expire.
+    fn linger(&mut self, latest: Duration) -> Result<(), Stop> {
+        let interval = (latest.saturating_sub(self.skipper.now()) / LATE_CHECKS).max(POLL_MARGIN);
+        loop {
+            let from = self.skipper.now();
+            let to = latest.min(from + interval);
+            // A skip must not spoil a run that has held without one.
+            if self.has_skipped { self.skip_to(to) } else { self.wait_towards(to) }?;
+            if self.skipper.now() == from {
+                return Ok(());
+            }
+            self.check_state()?;
+        }
+    }
+
+    /// Waits for as long as `time` seems affordable.
+    fn wait_towards(&mut self, time: Duration) -> Result<(), Stop> {
+        while self.skipper.now() < time && !self.has_skipped {
+            let (now, steps) = (self.skipper.now(), self.skipper.course.world.steps());
+            let left = time.saturating_sub(now);
+            if !can_wait(steps - self.first_step, now.saturating_sub(self.began), left) {
+                break;
+            }
+            self.skipper.run(|world| world.wait_for(left.min(Duration::from_secs(10))))?;
+        }
+        Ok(())
+    }
+
+    fn skip_to(&mut self, time: Duration) -> Result<(), Stop> {
+        while self.skipper.now() < time {
+            let now = self.skipper.now();
+            if !std::mem::replace(&mut self.has_skipped, true) {
+                self.skipper.routine.borrow_mut().forget_workload(now);
+            }
+            self.skipper.advance(time.min(now + now / SKIP_SHARE))?;
+        }
+        Ok(())
+    }
+
+    fn check_state(&mut self) -> Result<(), Stop> {
+        if !self.skipper.course.world.busy_clients().is_empty() {
+            return Ok(());
+        }
+        self.skipper.check_state()?.pop().map_or(Ok(()), |broken| Err(Stop::Broken(broken)))
     }
 }
