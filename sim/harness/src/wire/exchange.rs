@@ -13,6 +13,8 @@ use crate::world::SentPacket;
 pub(crate) struct Exchange {
     /// The number of earlier requests on its connection.
     pub(crate) position: usize,
+    /// Whether it goes to a service through a proxy, as HTTP does, rather than to a store.
+    pub(crate) is_service_call: bool,
     /// The faults that a proxy can inject into it.
     pub(crate) faults: &'static [RequestFault],
     /// Whether it has a request that those faults cannot take, because an earlier one was still unanswered.
@@ -69,6 +71,7 @@ impl Exchange {
             position,
             is_pipelined: turn.pipelined_count > 0 && !faults.is_empty(),
             faults,
+            is_service_call: !faults.is_empty() && protocol.is_some_and(|one| !one.is_store),
             response_nths: turn.response_segments.iter().map(|index| packets[*index].0).collect(),
             data: turn.segments.iter().chain(&turn.response_segments).map(data).collect(),
             tls: TlsRecord::of(&data(&turn.segments[0])).filter(|_| turn.request.is_none()),

@@ -123,6 +123,7 @@ impl Marks<'_> {
             self.is_superseded = superseded.contains(&event);
             self.event(event, usize::from(has_server_event && self.is_client(event)));
         }
+        self.is_superseded = false;
     }
 
     /// Marks a role's first event during its work, if no rule watches any. It often announces a job,
@@ -197,7 +198,7 @@ impl Marks<'_> {
         for index in writes {
             let step = &steps[index];
             let is_call =
-                step.one.exchange.is_some_and(|one| !one.faults.is_empty() || one.tls.is_some());
+                step.one.exchange.is_some_and(|one| one.is_service_call || one.tls.is_some());
             if is_call && !self.is_client(index) {
                 // No transaction can undo a call to another service.
                 self.request(index, Part::Effect, 0);
