@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::body::Input;
-use crate::operation::{Action, Operation, Style};
+use crate::operation::{self, Action, Operation, Style};
 use crate::{words, write};
 
 const COMPLETION: &str = "This is a response from a stand-in.";
@@ -22,6 +22,9 @@ pub(crate) fn body(
         (_, Some(object)) => object.clone(),
         (_, None) => list(operation, items),
     };
+    if let Some((items, object)) = operation::batch_items(input).zip(object) {
+        body["results"] = batch_results(items, &words::text(&object["id"]));
+    }
     match operation.style {
         Style::Rest | Style::Named => body,
         Style::Procedure => {
@@ -34,6 +37,16 @@ pub(crate) fn body(
         }
         Style::JsonRpc => json!({ "jsonrpc": "2.0", "id": input.body["id"], "result": body }),
     }
+}
+
+/// Each item of a batch, with an id that ends in that of the batch unless it has its own.
+fn batch_results(items: &[Value], batch_id: &str) -> Value {
+    let result = |(number, item): (u32, &Value)| {
+        let mut fields = item.as_object().cloned().unwrap_or_default();
+        fields.entry("id").or_insert_with(|| format!("{number}{batch_id}").into());
+        fields
+    };
+    (1..).zip(items).map(result).collect()
 }
 
 fn list(operation: &Operation, items: &[Value]) -> Value {

@@ -27,6 +27,9 @@ const TRANSITIONS: &str = "cancel void confirm capture finalize close reopen arc
 const REVERSALS: &str = "refund refunds cancel cancellation cancellations void reverse reversal \
     reversals revoke rollback undo release archive";
 
+/// Sets that relate existing objects. Adding a member twice leaves one.
+const RELATIONS: &str = "associations assignees followers watchers reactions";
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Action {
     Read,
@@ -68,7 +71,7 @@ impl Operation {
             Some(document) => (Style::GraphQl, document.field),
             None => name(input),
         };
-        let action = match (method, verb(&name, style)) {
+        let action = match (method, batch_verb(input).or_else(|| verb(&name, style))) {
             ("PUT", _) => Action::Replace,
             ("DELETE", _) => Action::Delete,
             // As in `PATCH /blocks/7/children`, which appends.
@@ -155,6 +158,36 @@ pub(crate) fn is_relative(input: &Input<'_>) -> bool {
     })
 }
 
+/// Whether a request adds a member to a relation, as `POST /issues/7/assignees` does.
+pub(crate) fn relates(input: &Input<'_>) -> bool {
+    let is_relation = |segment: &str| is_among(segment, RELATIONS);
+    let last = input.segment_from_end(0);
+    let has_ends = |item: &Value| !item["from"].is_null() && !item["to"].is_null();
+    is_relation(last) && is_id(input.segment_from_end(1))
+        || last.strip_suffix(".add").is_some_and(is_relation)
+        || input.segments.iter().any(|segment| is_relation(segment))
+            && batch_items(input).is_some_and(|items| items.iter().all(has_ends))
+}
+
+/// The objects of a request such as `POST /contacts/batch/create`.
+pub(crate) fn batch_items<'a>(input: &'a Input<'_>) -> Option<&'a Vec<Value>> {
+    let lists = ["inputs", "items", "records"].into_iter();
+    lists.filter(|_| is_batch(input)).find_map(|name| input.body[name].as_array())
+}
+
+fn is_batch(input: &Input<'_>) -> bool {
+    input.request.method == "POST" && is_among(input.segment_from_end(1), "batch bulk")
+}
+
+/// After `/batch`, a segment is a verb rather than a collection.
+fn batch_verb(input: &Input<'_>) -> Option<Action> {
+    match input.segment_from_end(0) {
+        _ if !is_batch(input) => None,
+        "read" => Some(Action::Search),
+        name => verb(name, Style::Procedure),
+    }
+}
+
 fn name(input: &Input<'_>) -> (Style, String) {
     let header = input.request.header("X-Amz-Target").or(input.request.header("SOAPAction"));
     let method = input.field("jsonrpc").and(input.text("method"));
@@ -167,9 +200,10 @@ fn name(input: &Input<'_>) -> (Style, String) {
     }
     let last = input.segment_from_end(0);
     let last = last.rsplit(':').next().unwrap_or(last);
-    let is_procedure = !is_id(last)
-        && words::split(last).len() > 1
-        && (last.contains('.') || verb(last, Style::Procedure).is_some());
+    let is_procedure = batch_verb(input).is_some()
+        || !is_id(last)
+            && words::split(last).len() > 1
+            && (last.contains('.') || verb(last, Style::Procedure).is_some());
     (if is_procedure { Style::Procedure } else { Style::Rest }, last.into())
 }
 

@@ -8,21 +8,21 @@ use serde_json::Value;
 const NUMBER_DIGITS: usize = 9;
 
 /// The words of a name in any case style, in lower case.
-pub(crate) fn split(name: &str) -> Vec<String> {
+pub fn split(name: &str) -> Vec<String> {
     let (mut spaced, mut last) = (String::new(), ' ');
     for letter in name.chars() {
         if letter.is_uppercase() && last.is_lowercase() {
             spaced.push(' ');
         }
-        spaced.push(if letter.is_alphanumeric() { letter.to_ascii_lowercase() } else { ' ' });
+        spaced.extend(letter.to_lowercase());
         last = letter;
     }
-    spaced.split_whitespace().map(Into::into).collect()
+    tokens(&spaced).map(Into::into).collect()
 }
 
 /// Whether a list, separated by spaces, has a word.
-pub(crate) fn is_among(word: &str, list: &str) -> bool {
-    list.split(' ').any(|listed| listed == word)
+pub fn is_among(word: &str, list: &str) -> bool {
+    list.split_whitespace().any(|listed| listed == word)
 }
 
 /// Whether a name has any word of such a list.

@@ -93,7 +93,10 @@ impl<'a> Call<'a> {
                 let ids = operation::identity(&arguments);
                 let issued =
                     ids.first().filter(|_| ids.len() == 1).and_then(|id| store.path_of_id(id));
-                let named = || format!("/{}/{}", operation.noun(), ids.join("/"));
+                // In `/contacts/batch/update`, the path has the noun.
+                let noun = Some(operation.noun()).filter(|noun| !noun.is_empty());
+                let noun = noun.unwrap_or_else(|| input.segment_from_end(2).into());
+                let named = || format!("/{noun}/{}", ids.join("/"));
                 (!ids.is_empty()).then(|| issued.cloned().unwrap_or_else(named))
             }
         };
@@ -109,7 +112,7 @@ impl<'a> Call<'a> {
             action == Action::Create || action == Action::Update && operation::is_relative(input);
         let role = match self.route.and_then(|route| route.effect) {
             Some(true) => Role::Effect,
-            None if adds => Role::Effect,
+            None if adds && !operation::relates(input) => Role::Effect,
             None if action.writes() => Role::Update,
             _ if action == Action::Read || request.method == "GET" && !action.writes() => {
                 Role::Read

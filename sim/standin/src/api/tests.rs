@@ -132,6 +132,9 @@ fn conventions_decide_what_is_an_effect() {
         ("GET /bot1:a/sendMessage?text=a", ""),
         ("POST /folder/7/list", ""),
         ("POST /list_items", ""),
+        ("POST /contacts/batch/create", r#"{"inputs": [{}]}"#),
+        ("POST /transfers/batch/create", r#"{"inputs": [{"from": 1, "to": 2}]}"#),
+        ("POST /v1/associations", r#"{"name": "Chess"}"#),
         ("POST /v1/tokens", ""),
         ("POST /v1/messages", r#"{"to": "ann"}"#),
         ("POST /lessons/7/completions", ""),
@@ -150,6 +153,10 @@ fn conventions_decide_what_is_an_effect() {
     ];
     let updates = [
         ("PUT /rules/a", ""),
+        ("POST /contacts/batch/update", r#"{"inputs": [{"id": 7}]}"#),
+        ("POST /associations/a/b/batch/create", r#"{"inputs": [{"from": 1, "to": 2}]}"#),
+        ("POST /issues/7/assignees", ""),
+        ("POST /api/reactions.add", ""),
         ("PATCH /issues/7", ""),
         ("POST /v1/customers/cus_7", "name=a"),
         ("POST /v1/payment_intents/pi_7/cancel", ""),
@@ -161,6 +168,7 @@ fn conventions_decide_what_is_an_effect() {
         ("POST /oauth2/v2/auth", "grant_type=client_credentials"),
         ("POST /app/installations/7/access_tokens", ""),
         ("POST /v1/search", ""),
+        ("POST /contacts/batch/read", ""),
         ("POST /index/_search", ""),
         ("POST /v1/databases/7/query", ""),
         ("POST /api/conversations.history", ""),
