@@ -116,6 +116,16 @@ fn a_plan_replays_without_storing_a_secret_name() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_write_that_lands_after_a_later_calls_is_found() {
+    let report = output(adapter().path(), &command("--seeds 16 --fail-fast --no-shrink", "renames"), 1);
+    assert_has(&report, "FAILED no-stale-overwrite");
+    assert_has(&report, "order=agent-1-1 replaced PATCH /carts/7 order=agent-1-2");
+    let report = output(adapter().path(), &command("--seeds 16", "renames-once"), 0);
+    assert!(!report.contains("no-stale-overwrite: second update"), "{report}");
+}
+
+#[test]
 fn a_run_without_the_stand_in_is_not_a_pass() {
     let report = output(printed("--no-stand-ins", "plain").path(), "run", 1);
     assert_has(&report, "INCOMPLETE mcp-adapter: the rule done-once was not checked");

@@ -1,17 +1,11 @@
 //! The words in names and in prose.
 
+pub(crate) use holdover_standin::words::is_among;
+use holdover_standin::words::split;
+
 /// Splits a name such as `entityNames` or `add_credit` into lower-case words in the singular.
 pub(crate) fn of_name(name: &str) -> Vec<String> {
-    let (mut spaced, mut follows_lower) = (String::new(), false);
-    for letter in name.chars() {
-        if follows_lower && letter.is_uppercase() {
-            spaced.push(' ');
-        }
-        follows_lower = letter.is_lowercase();
-        spaced.extend(letter.to_lowercase());
-    }
-    let words = spaced.split(|letter: char| !letter.is_alphanumeric());
-    words.filter(|word| !word.is_empty()).map(singular).collect()
+    split(name).iter().map(|word| singular(word)).collect()
 }
 
 fn singular(word: &str) -> String {
@@ -20,11 +14,6 @@ fn singular(word: &str) -> String {
         (_, Some(stem)) if stem.len() > 1 && !stem.ends_with(['s', 'u']) => stem.into(),
         _ => word.into(),
     }
-}
-
-/// Whether `word` is in a list that is separated by spaces.
-pub(crate) fn is_among(word: &str, list: &str) -> bool {
-    list.split_whitespace().any(|known| known == word)
 }
 
 /// Whether a field holds a generated id, as `id` and `accountId` do.

@@ -29,7 +29,7 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    fn precedes(&self, other: &Self) -> bool {
+    pub(super) fn precedes(&self, other: &Self) -> bool {
         self.last < other.first && (self.is_acknowledged || !self.has_open_attempt)
     }
 }

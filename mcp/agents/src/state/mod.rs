@@ -3,7 +3,9 @@
 mod history;
 pub(crate) mod outside;
 pub(crate) mod outside_reference;
+mod overwrite;
 pub(crate) mod reference;
+mod run_cache;
 mod search;
 
 use std::cell::RefCell;

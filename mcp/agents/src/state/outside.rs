@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use super::history::{Entry, History};
 use super::outside_reference::{Outcome, OutsideReferences};
+use super::overwrite::Overwrite;
 use crate::call::Call;
 use crate::effects::{DONE_ONCE, SAFE_TO_RETRY};
 use crate::link::Exchange;
@@ -22,6 +23,7 @@ use crate::survey::traffic::OutsideWrite;
 use crate::tool::Tool;
 use crate::{advice, words};
 
+const NO_STALE_OVERWRITE: &str = "no-stale-overwrite";
 const ONE_INTENT_PER_KEY: &str = "one-intent-per-key";
 
 /// The number of leading words in which two responses of the same kind agree.
@@ -37,6 +39,8 @@ pub(crate) struct OutsideCheck {
     landed: Vec<OutsideWrite>,
     /// The tools whose writes were compared.
     compared: BTreeSet<String>,
+    /// Whether two calls have set the same field, one after the other.
+    has_ordered_updates: bool,
 }
 
 /// A call of this run, and its outcome without faults.
@@ -62,6 +66,7 @@ impl OutsideCheck {
             history,
             landed,
             compared,
+            has_ordered_updates: false,
         }
     }
 
@@ -113,9 +118,9 @@ impl OutsideCheck {
             }
             let causes = pairs
                 .iter()
-                .filter(|(_, outcome)| outcome.writes.iter().any(|one| is_alike(one, effect)));
+                .filter(|(_, outcome)| outcome.writes.iter().any(|one| one.is_like(effect)));
             let (entry, _) = causes.max_by_key(|(entry, _)| entry.attempts)?;
-            let last = self.landed.iter().rfind(|one| is_alike(one, effect))?;
+            let last = self.landed.iter().rfind(|one| one.is_like(effect))?;
             Some(self.repeated(entry, last, count, wanted))
         })
     }
@@ -178,7 +183,7 @@ impl OutsideCheck {
             let Exchange { id, call, .. } = &entry.exchange;
             let has_no_trace = self.landed.iter().all(|one| !one.calls.contains(id));
             let missing = self.counted(outcome).find(|write| {
-                let is_same = |one: &&OutsideWrite| is_alike(one, write);
+                let is_same = |one: &&OutsideWrite| one.is_like(write);
                 has_no_trace && write.calls.contains(id)
                     || has_fewer && self.landed.iter().filter(is_same).count() < expected().filter(is_same).count()
             })?;
@@ -191,10 +196,6 @@ impl OutsideCheck {
     }
 }
 
-fn is_alike(one: &OutsideWrite, other: &OutsideWrite) -> bool {
-    one.operation == other.operation && one.calls == other.calls
-}
-
 /// The number of effects like `effect`, and the number of those that another write took back.
 fn tally(all: &[OutsideWrite], effect: &OutsideWrite) -> (usize, usize) {
     let is_undone = |number: &String| {
@@ -203,7 +204,7 @@ fn tally(all: &[OutsideWrite], effect: &OutsideWrite) -> (usize, usize) {
             write.parameters.values().chain([&write.path]).any(|text| text.contains(number))
         })
     };
-    let alike = || all.iter().filter(|one| one.write.is_effect() && is_alike(one, effect));
+    let alike = || all.iter().filter(|one| one.write.is_effect() && one.is_like(effect));
     let numbers = alike().filter_map(|one| Some(one.write.issued?.to_string()));
     (alike().count(), numbers.filter(is_undone).count())
 }
@@ -271,7 +272,12 @@ impl Judge for OutsideCheck {
             outcome.content.is_some() && self.counted(outcome).next().is_some()
         });
         self.compared = writers.map(|(entry, _)| entry.exchange.call.tool.clone()).collect();
-        self.find_repeat(&pairs).or_else(|| self.find_loss(&pairs)).map_or(Ok(()), Err)
+        let mut overwrites = Overwrite::all(&self.landed, &pairs);
+        overwrites.retain(|one| one.has_order() && self.survey.overwriter().is_some());
+        self.has_ordered_updates = !overwrites.is_empty();
+        let stale = overwrites.iter().find(|one| one.is_stale());
+        let stale = stale.map(|one| broken(NO_STALE_OVERWRITE, one.explanation()));
+        self.find_repeat(&pairs).or_else(|| self.find_loss(&pairs)).or(stale).map_or(Ok(()), Err)
     }
 
     fn heard(&self) -> Vec<(String, bool)> {
@@ -286,7 +292,12 @@ impl Judge for OutsideCheck {
         let keyed = self.landed.iter().filter(|one| one.write.key.is_some()).count();
         let keys =
             self.survey.has_keys.then(|| (format!("{ONE_INTENT_PER_KEY}: second key"), keyed > 1));
-        effects.chain([retries]).chain(keys).collect()
+        let updates = (format!("{NO_STALE_OVERWRITE}: second update"), self.has_ordered_updates);
+        effects
+            .chain([retries])
+            .chain(keys)
+            .chain(self.survey.overwriter().map(|_| updates))
+            .collect()
     }
 
     fn absence(&self) -> Absence {
@@ -310,6 +321,11 @@ impl Judge for OutsideCheck {
                 ONE_INTENT_PER_KEY,
                 "Two calls never send the same idempotency key.",
             ),
+            (
+                self.survey.overwriter().is_some(),
+                NO_STALE_OVERWRITE,
+                "The write of a call never replaces that of a later call.",
+            ),
         ];
         let own = all.into_iter().filter(|(applies, ..)| *applies);
         own.map(|(_, name, meaning)| Demand { name: name.into(), meaning: meaning.into() })
@@ -317,6 +333,6 @@ impl Judge for OutsideCheck {
     }
 
     fn can_break(&mut self, rule: &str) -> bool {
-        [DONE_ONCE, SAFE_TO_RETRY, ONE_INTENT_PER_KEY].contains(&rule)
+        [DONE_ONCE, SAFE_TO_RETRY, ONE_INTENT_PER_KEY, NO_STALE_OVERWRITE].contains(&rule)
     }
 }

@@ -1,13 +1,13 @@
 //! Reference runs that show which writes each of a sequence of calls sends to stand-ins.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use holdover::time::sleep;
 use holdover::world::Pulse;
 use serde_json::Value;
 
-use super::reference::{CACHED_MAX, RUN_TIME_MAX, Step};
+use super::reference::Step;
+use super::run_cache::RunCache;
 use crate::agent::Agent;
 use crate::discovery::{Install, Listing, Solo};
 use crate::link::{Exchange, Exchanges};
@@ -29,38 +29,24 @@ pub(crate) struct OutsideReferences {
     options: Arc<Settings>,
     pub(super) listing: Listing,
     install: Install,
-    runs: Mutex<BTreeMap<String, Option<Outcomes>>>,
+    runs: RunCache<Outcomes>,
 }
 
 impl OutsideReferences {
     pub(crate) fn new(options: Arc<Settings>, listing: Listing, install: Install) -> Self {
-        Self { options, listing, install, runs: Mutex::default() }
+        Self { options, listing, install, runs: RunCache::new() }
     }
 
     /// The outcome of each step, unless the run fails. The caller's `pulse` follows the run.
     pub(super) fn outcomes(&self, steps: Vec<Step>, pulse: &Arc<Pulse>) -> Option<Outcomes> {
         let key = format!("{steps:?}");
-        let cache = || self.runs.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(known) = cache().get(&key) {
-            return known.clone();
-        }
         let (options, listing, traffic) =
             (Arc::clone(&self.options), self.listing.clone(), Traffic::default());
-        let (follower, watcher) = (Arc::clone(pulse), traffic.clone());
         let mut run = Solo::new(&self.options, Arc::clone(&self.install));
-        run.within = RUN_TIME_MAX;
-        run.prepare = Box::new(move |world| {
-            follower.follow(Some(world.pulse()));
-            watcher.attach(world);
-        });
+        let watcher = traffic.clone();
+        run.prepare = Box::new(move |world| watcher.attach(world));
         let client = move || call_each(listing.agent(&options, 0), steps.clone(), traffic.clone());
-        let outcomes = run.run(client).flatten().ok();
-        pulse.follow(None);
-        let mut cache = cache();
-        if cache.len() < CACHED_MAX {
-            cache.insert(key, outcomes.clone());
-        }
-        outcomes
+        self.runs.get(key, pulse, run, client)
     }
 }
 

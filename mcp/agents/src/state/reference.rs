@@ -1,7 +1,7 @@
 //! Reference runs, which make a sequence of calls without faults and then read the state.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use holdover::fault::{ClockRange, Fault, PlannedFault, Trigger};
@@ -9,6 +9,7 @@ use holdover::random::Seed;
 use holdover::time::sleep;
 use holdover::world::{Pulse, World};
 
+use super::run_cache::RunCache;
 use crate::agent::Agent;
 use crate::call::Call;
 use crate::discovery::{Install, Listing, Solo};
@@ -27,11 +28,6 @@ const CLOCK_STEP_US: i64 = 90_061_300_000;
 const SLOW_PAUSE: Duration = Duration::from_secs(7);
 const SLOW_SETTLE: Duration = Duration::from_secs(130);
 
-pub(super) const RUN_TIME_MAX: Duration = Duration::from_secs(1800);
-
-/// Random workloads rarely repeat, so later runs are not kept beyond this number.
-pub(super) const CACHED_MAX: usize = 4096;
-
 /// A planned call or read, with the calls that its links refer to.
 #[derive(Clone, Debug)]
 pub(super) struct Step {
@@ -40,15 +36,13 @@ pub(super) struct Step {
     pub(super) sources: Vec<CallId>,
 }
 
-type Sample = Option<Arc<[Snapshot]>>;
-
 pub(crate) struct References {
     options: Arc<Settings>,
     listing: Listing,
     install: Install,
     /// Tools without a visible effect that may configure the connection.
     session_tools: Arc<BTreeSet<String>>,
-    samples: Mutex<BTreeMap<String, Sample>>,
+    samples: RunCache<Arc<[Snapshot]>>,
 }
 
 impl References {
@@ -59,7 +53,7 @@ impl References {
         session_tools: BTreeSet<String>,
     ) -> Self {
         let session_tools = Arc::new(session_tools);
-        Self { options, listing, install, session_tools, samples: Mutex::default() }
+        Self { options, listing, install, session_tools, samples: RunCache::new() }
     }
 
     /// The results of `reads` after `steps`, unless the run fails. The caller's `pulse` follows the run.
@@ -69,12 +63,8 @@ impl References {
         reads: &[Step],
         index: usize,
         pulse: &Arc<Pulse>,
-    ) -> Sample {
+    ) -> Option<Arc<[Snapshot]>> {
         let key = format!("{index} {steps:?} {reads:?}");
-        let cache = || self.samples.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(known) = cache().get(&key) {
-            return known.clone();
-        }
         let (options, listing) = (Arc::clone(&self.options), self.listing.clone());
         let script = Arc::new(Script {
             steps: steps.into(),
@@ -83,20 +73,11 @@ impl References {
             session_tools: Arc::clone(&self.session_tools),
         });
         let client = move || Arc::clone(&script).run(listing.agent(&options, 0));
-        let (follower, seed) = (Arc::clone(pulse), Seed(index as u64));
         let mut run = Solo::new(&self.options, Arc::clone(&self.install));
-        (run.seed, run.within) = (seed, RUN_TIME_MAX);
-        run.prepare = Box::new(move |world| {
-            follower.follow(Some(world.pulse()));
-            vary(world, seed);
-        });
-        let sample = run.run(client).flatten().ok();
-        pulse.follow(None);
-        let mut cache = cache();
-        if cache.len() < CACHED_MAX {
-            cache.insert(key, sample.clone());
-        }
-        sample
+        let seed = Seed(index as u64);
+        run.seed = seed;
+        run.prepare = Box::new(move |world| vary(world, seed));
+        self.samples.get(key, pulse, run, client)
     }
 }
 

@@ -84,6 +84,8 @@ pub(crate) struct Survey {
     pub(crate) exchanges: Exchanges,
     /// The writes to stand-ins that are no tool's effect, such as telemetry.
     pub(crate) incidental: BTreeSet<Operation>,
+    /// The writes to stand-ins that set a field of an object to a string of their call.
+    pub(crate) updates: BTreeSet<Operation>,
     /// Whether a stand-in has received an idempotency key.
     pub(crate) has_keys: bool,
     /// The last request of each tool, with the response that its stand-in guessed.
@@ -113,6 +115,14 @@ impl Survey {
 
     pub(crate) fn writes_outside(&self) -> bool {
         self.usages.iter().any(|usage| !usage.outside_writes.is_empty())
+    }
+
+    /// A call that updates an existing object at a stand-in, so that a second one overwrites it.
+    pub(crate) fn overwriter(&self) -> Option<&Call> {
+        let updaters =
+            self.usages.iter().filter(|one| !one.outside_writes.is_disjoint(&self.updates));
+        // Without a link, a generated call may name another object each time.
+        updaters.map(|usage| &usage.call).min_by_key(|call| Link::all_in(call).is_empty())
     }
 
     /// Whether a read has shown a change of the server's own state.

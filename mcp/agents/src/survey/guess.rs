@@ -255,15 +255,15 @@ impl Guesser<'_> {
     }
 
     /// Drops the values that the schema rejects. A lax server may accept them, but no plan may have them.
-    fn valid(&self, mut overlay: Overlay) -> Overlay {
-        let Ok(schema) = schema::Schema::new(self.tool.schema()) else { return overlay };
+    fn valid<const N: usize>(&self, mut overlays: [Overlay; N]) -> [Overlay; N] {
+        let Ok(schema) = schema::Schema::new(self.tool.schema()) else { return overlays };
         let is_valid = |overlay: &Overlay| {
             schema.check(&json!(apply(overlay, self.simplest).arguments)).is_ok()
         };
-        if !is_valid(&overlay) {
+        for overlay in overlays.iter_mut().filter(|overlay| !is_valid(overlay)) {
             overlay.retain(|entry| is_valid(&vec![entry.clone()]));
         }
-        overlay
+        overlays
     }
 
     /// The schema's examples and defaults for the required arguments.
@@ -372,7 +372,7 @@ impl Guesser<'_> {
             Overlay::new(),
         );
         let (likely, others) = bindings.split_at(bindings.len().min(LIKELY_BINDINGS));
-        let extras = [Overlay::new(), self.valid(self.examples()), self.valid(self.optional())];
+        let extras = self.valid([Overlay::new(), self.examples(), self.optional()]);
         let groups = (extras.into_iter().map(|extra| (extra, likely)))
             .chain(self.choices().map(|choice| (choice, &likely[..1])))
             .chain([(Overlay::new(), others)]);
@@ -419,7 +419,7 @@ mod tests {
             let tool = Tool(json!({ "inputSchema": { "properties": { "data": data } } }));
             let simplest = &Call::new("update", json!({ "data": {} }));
             let guesser = Guesser { tool: &tool, simplest, fixed: Map::new(), directory: None };
-            assert_eq!(guesser.valid(guesser.examples()).len(), usize::from(is_open));
+            assert_eq!(guesser.valid([guesser.examples()])[0].len(), usize::from(is_open));
         }
     }
 }

@@ -38,6 +38,11 @@ impl OutsideWrite {
         let calls = CallId::mentioned_in(&format!("{} {:?}", write.path, write.parameters));
         Some(Self { operation, calls, write })
     }
+
+    /// Whether both have the same intent, in this run or another.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        self.operation == other.operation && self.calls == other.calls
+    }
 }
 
 /// Shared by the world's watcher and the client that makes the calls.

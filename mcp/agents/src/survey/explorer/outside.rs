@@ -73,6 +73,10 @@ impl Explorer {
             if calls.is_empty() && !self.survey.usages.iter().any(is_of_tool) {
                 incidental.insert(operation.clone());
             }
+            let has_data = write.parameters.values().any(|value| CallId::is_any_in(value));
+            if has_data && write.updated_object().is_some() {
+                self.survey.updates.insert(operation.clone());
+            }
             self.survey.has_keys |= write.key.is_some();
         }
         // The user's routes decide for themselves.
