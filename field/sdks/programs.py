@@ -115,8 +115,10 @@ def written_mail():
     complete = openai.OpenAI(api_key="dummy", timeout=20).chat.completions.create
     answer = retry(openai.APIError, complete, model="small", messages=[{"role": "user", "content": "Thank Ann"}])
     mail = Mail("shop@example.com", "ann@example.com", "Thanks", answer.choices[0].message.content)
-    socket.setdefaulttimeout(20)
-    at_most_once((HTTPError, OSError, HTTPException), lambda: SendGridAPIClient("dummy").send(mail))
+    sendgrid = SendGridAPIClient("dummy")
+    # Without this, the SDK waits for ever, even if sockets have a default timeout.
+    sendgrid.client.timeout = 20
+    at_most_once((HTTPError, OSError, HTTPException), lambda: sendgrid.send(mail))
 
 
 def one_time_code():
