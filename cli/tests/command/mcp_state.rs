@@ -70,13 +70,22 @@ fn sweep(flags: &str, traits: &str, code: i32, parts: &[&str]) {
     expect(with_server().path(), &command, code, parts);
 }
 
+#[track_caller]
+fn only_a_credit_without_a_key_fails(traits: &str) {
+    replay(traits, "", LOST_RESPONSE, 1, &["safe-to-retry", "add_credit is unsafe to retry"]);
+    replay(&format!("{traits} keyed"), "", LOST_RESPONSE, 0, &["Unanswered {"]);
+}
+
+#[test]
+fn a_double_credit_is_found_in_a_list() {
+    only_a_credit_without_a_key_fails("list");
+}
+
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
-fn a_double_credit_is_found_through_any_kind_of_read() {
-    for traits in ["list", "random-ids", "prose", "getter", "resource", "http stateless resource"] {
-        let parts = ["safe-to-retry", "add_credit is unsafe to retry"];
-        replay(traits, "", LOST_RESPONSE, 1, &parts);
-        replay(&format!("{traits} keyed"), "", LOST_RESPONSE, 0, &["Unanswered {"]);
+fn a_double_credit_is_found_through_any_other_kind_of_read() {
+    for traits in ["random-ids", "prose", "getter", "resource", "http stateless resource"] {
+        only_a_credit_without_a_key_fails(traits);
     }
 }
 
