@@ -64,7 +64,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     }
     let word = shell_word(&file.to_string_lossy());
     say(&format!(
-        "wrote {written}\n{steps} holdover run {word}\nthen: holdover sweep {word} --duration 30s"
+        "wrote {written}\n{steps} holdover run {word}\nthen: holdover sweep {word} --depth effects"
     ));
     Ok(Verdict::Holds)
 }
