@@ -9,8 +9,8 @@ use holdover::sweep::Sweep;
 use holdover::system::Boots;
 
 use crate::cases::CaseFiles;
-use crate::jobs::Jobs;
 use crate::progress::Watch;
+use crate::resources::Resources;
 use crate::{Problem, Verdict, interrupt};
 
 /// Run the acceptance checklist and report the result and evidence for each row.
@@ -22,14 +22,13 @@ use crate::{Problem, Verdict, interrupt};
 Examples (after the program name):
   accept                          print the checklist
   accept --markdown > packet.md   write a review packet with the evidence")]
-#[expect(clippy::struct_excessive_bools, reason = "each is an independent flag")]
 pub struct Arguments {
     /// Number of seeds to sweep in addition to the runs that the rows require [default: 500, or
     /// 100 for a system file]
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
     #[command(flatten)]
-    jobs: Jobs,
+    resources: Resources,
     /// Save the plan of each row's example run in this directory, for `replay`.
     #[arg(long, value_name = "DIR")]
     save: Option<PathBuf>,
@@ -39,9 +38,6 @@ pub struct Arguments {
     /// Print a Markdown review packet: checklist, fault-model assumptions, findings and evidence.
     #[arg(long)]
     markdown: bool,
-    /// Boot every program instead of restoring it from a boot image. No plan or digest changes.
-    #[arg(long)]
-    no_boot_images: bool,
     /// Also print the search parameters, and how many starts were restored from boot images.
     #[arg(long, short)]
     verbose: bool,
@@ -53,7 +49,7 @@ impl Arguments {
     /// Creates the cache of boots for this command.
     #[doc(hidden)]
     pub fn boots(&self) -> Boots {
-        Boots::new(!self.no_boot_images)
+        self.resources.boots()
     }
 
     /// The number of parallel runs.
@@ -63,7 +59,7 @@ impl Arguments {
     /// Returns an error if `--jobs` is out of range.
     #[doc(hidden)]
     pub fn job_count(&self) -> Result<usize, Problem> {
-        self.jobs.count()
+        self.resources.jobs.count()
     }
 
     /// Limits the test to its planned runs.
@@ -97,14 +93,12 @@ pub fn run_table(arguments: &Arguments, mut acceptance: Acceptance) -> Result<Ve
         )
         .into());
     }
-    if let Some(jobs) = arguments.jobs.requested()? {
+    if let Some(jobs) = arguments.resources.jobs.requested()? {
         acceptance = acceptance.jobs(jobs);
     }
     arguments.cases.check()?;
-    if arguments.no_boot_images {
-        acceptance.sweep = acceptance.sweep.without_boot_images();
-    }
-    acceptance.sweep = acceptance.sweep.cached().stopped_by(interrupt::flag()?);
+    acceptance.sweep =
+        arguments.resources.with_cache(acceptance.sweep).stopped_by(interrupt::flag()?);
     crate::note(&format!(
         "holdover {}: acceptance of {}, planned runs and seeds 0..{}",
         env!("CARGO_PKG_VERSION"),

@@ -36,6 +36,7 @@ pub mod picture;
 pub mod progress;
 pub mod replay;
 mod reports;
+mod resources;
 pub mod run;
 pub mod sites;
 pub mod situations;

@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use holdover::events::text::shell_word;
+use holdover::events::text::{one_line, shell_word};
 use holdover::plan::{PlanError, SavedPlan};
 use holdover::report::{case, html};
 use holdover::sweep::Results;
@@ -20,6 +20,10 @@ pub(crate) struct Reports {
     /// Print one JSON object instead of text.
     #[arg(long)]
     pub(crate) json: bool,
+    /// Also print the runs per fault and situation. A sweep adds its search parameters, and how many
+    /// starts were restored from boot images.
+    #[arg(long, short)]
+    pub(crate) verbose: bool,
     #[command(flatten)]
     pub(crate) cases: CaseFiles,
 }
@@ -35,7 +39,10 @@ impl Reports {
             say(&json());
         } else {
             results.divergence_report().inspect(|report| say(report));
-            say(&results.summary());
+            say(&if self.verbose { results.verbose_summary() } else { results.summary() });
+            if let Some(plan) = results.first_failing_plan() {
+                say(&one_line(&format!("next: {} --html failure.html", replay_command(plan))));
+            }
         }
         let page = self.html.as_ref().map(|file| picture::write(file, &html::of_results(results)));
         output::all_written(
@@ -55,11 +62,14 @@ pub(crate) fn saved_or_printed(
 
 /// Formats a saved plan's path and its replay command.
 pub(crate) fn replay_instructions(file: &Path) -> String {
+    format!("saved as {}\nreplay with: {}", file.display(), replay_command(file))
+}
+
+fn replay_command(file: &Path) -> String {
     let program = std::env::current_exe().ok();
     let program = program.as_deref().and_then(Path::file_stem).and_then(OsStr::to_str);
     format!(
-        "saved as {}\nreplay with: {} replay {}",
-        file.display(),
+        "{} replay {}",
         shell_word(program.unwrap_or("holdover")),
         shell_word(&file.to_string_lossy())
     )

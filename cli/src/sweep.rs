@@ -21,9 +21,9 @@ use crate::default_limit::DefaultLimit;
 use crate::draft::Draft;
 pub use crate::draft::Preparation;
 use crate::interrupt::Pending;
-use crate::jobs::Jobs;
 use crate::progress::{Watch, found};
 use crate::reports::{self, Reports};
+use crate::resources::Resources;
 use crate::sites::SiteChoice;
 use crate::store::Store;
 use crate::store::journal::Journal;
@@ -38,67 +38,60 @@ Examples (after the program name):
   sweep --seeds 13..14               run exactly one seed
   sweep --shard 2/8 --store results  run one eighth, with checkpoints
   sweep --quiet --junit results.xml  write results for CI")]
-#[expect(clippy::struct_excessive_bools, reason = "each is an independent flag")]
 pub struct Arguments {
+    #[command(flatten, next_help_heading = "What to run")]
+    choice: SiteChoice,
     /// Number of runs (N), or an exact range of seeds (A..B) [default: 1000; for programs, enough to try
     /// every core fault, and at least 300]
-    #[arg(long, value_name = "N|A..B")]
+    #[arg(long, value_name = "N|A..B", help_heading = "What to run")]
     seeds: Option<String>,
-    /// First seed of the random and mutated plans. Unlike a range of seeds, it keeps the default mix.
-    #[arg(long, value_name = "N")]
-    first_seed: Option<u32>,
     /// Start runs for this long, such as 90s or 10m. With --seeds, the first limit reached applies.
     /// Replaying saved plans and shrinking take additional time.
-    #[arg(long, value_name = "TIME", value_parser = duration::parse)]
+    #[arg(long, value_name = "TIME", value_parser = duration::parse, help_heading = "What to run")]
     duration: Option<Duration>,
+    /// Stop at the first failure, including that of a saved plan.
+    #[arg(long, help_heading = "What to run")]
+    fail_fast: bool,
+    /// First seed of the random and mutated plans. Unlike a range of seeds, it keeps the default mix.
+    #[arg(long, value_name = "N", help_heading = "What to run")]
+    first_seed: Option<u32>,
     /// Relative weights of the plan generators: `matrix` systematically injects each fault at each
     /// moment, `swarm` samples random seeds, and `mutation` varies plans that reached new coverage.
     /// The default is matrix=3,swarm=2,mutation=1, or 5, 1 and 2 for programs, or swarm=1 for a range of seeds.
-    #[arg(long, value_name = "MIX", conflicts_with_all = ["depth", "focus"])]
+    #[arg(long, value_name = "MIX", conflicts_with_all = ["depth", "focus"], help_heading = "What to run")]
     mix: Option<String>,
-    #[command(flatten)]
-    choice: SiteChoice,
-    #[command(flatten)]
-    jobs: Jobs,
-    /// Directory for failing plans. Plans already saved there under this system's name are replayed
-    /// first, as regression tests against the current code.
-    #[arg(long, value_name = "DIR", default_value = "seeds")]
-    save: PathBuf,
+    /// Fail unless some run reaches this situation (coverage goal). Repeatable; `all` requires
+    /// every one that the `situations` command lists.
+    #[arg(long, value_name = "NAME|all", help_heading = "Further checks")]
+    require: Vec<String>,
     /// Run every seed twice, once without boot images, and report the first event that differs.
-    #[arg(long)]
+    #[arg(long, help_heading = "Further checks")]
     check_determinism: bool,
     /// Wall-clock time after which a run that never yields counts as hung. A hung run cannot be
     /// stopped, so it ends the sweep.
-    #[arg(long, value_name = "SECONDS", default_value = "30")]
+    #[arg(long, value_name = "SECONDS", default_value = "30", help_heading = "Further checks")]
     hang_after: u64,
-    /// Fail unless some run reaches this situation (coverage goal). Repeatable; `all` requires
-    /// every one that the `situations` command lists.
-    #[arg(long, value_name = "NAME|all")]
-    require: Vec<String>,
-    /// Stop at the first failure, including that of a saved plan.
-    #[arg(long)]
-    fail_fast: bool,
+    /// Directory for failing plans. Plans already saved there under this system's name are replayed
+    /// first, as regression tests against the current code.
+    #[arg(long, value_name = "DIR", default_value = "seeds", help_heading = "Failures")]
+    save: PathBuf,
     /// Save and print failing plans without shrinking them.
-    #[arg(long)]
+    #[arg(long, help_heading = "Failures")]
     no_shrink: bool,
     /// Time limit for shrinking each failing plan [default: 10, or 30 runs for programs]
-    #[arg(long, value_name = "SECONDS", conflicts_with = "no_shrink")]
+    #[arg(long, value_name = "SECONDS", conflicts_with = "no_shrink", help_heading = "Failures")]
     shrink_seconds: Option<u64>,
+    #[command(flatten, next_help_heading = "Speed and sharding")]
+    resources: Resources,
     /// Run only part I of N, counting from 1, and leave the verdict to `merge`. `auto` reads the index
     /// of a Slurm job array, a GitLab parallel job, or a Kubernetes Indexed Job.
-    #[arg(long, value_name = "I/N|auto", value_parser = Shard::resolve)]
+    #[arg(long, value_name = "I/N|auto", value_parser = Shard::resolve, help_heading = "Speed and sharding")]
     shard: Option<Shard>,
     /// Write checkpoints, failing plans and the result to a directory or an s3, gs or az URL. The same
     /// command resumes a sweep that was killed.
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", help_heading = "Speed and sharding")]
     store: Option<String>,
-    /// Boot every program instead of restoring it from a boot image. No plan or digest changes.
-    #[arg(long)]
-    no_boot_images: bool,
-    /// Also print the search parameters, and how many starts were restored from boot images.
-    #[arg(long, short)]
-    verbose: bool,
-    #[command(flatten)]
+    #[command(flatten, next_help_heading = "Reports")]
     reports: Reports,
     #[arg(skip)]
     source: String,
@@ -137,7 +130,7 @@ impl Arguments {
     /// Creates the cache of boots for this command.
     #[doc(hidden)]
     pub fn boots(&self) -> Boots {
-        Boots::new(!self.no_boot_images)
+        self.resources.boots()
     }
 
     /// The number of parallel runs.
@@ -147,7 +140,7 @@ impl Arguments {
     /// Returns an error if `--jobs` is out of range.
     #[doc(hidden)]
     pub fn job_count(&self) -> Result<usize, Problem> {
-        self.jobs.count()
+        self.resources.jobs.count()
     }
 
     /// The value of `--hang-after`.
@@ -261,13 +254,10 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
         }
         sweep = sweep.from_seed(first.into());
     }
-    if let Some(jobs) = arguments.jobs.requested()? {
+    if let Some(jobs) = arguments.resources.jobs.requested()? {
         sweep = sweep.jobs(jobs);
     }
-    if arguments.no_boot_images {
-        sweep = sweep.without_boot_images();
-    }
-    sweep = sweep.cached().hang_after(arguments.hang_after()?);
+    sweep = arguments.resources.with_cache(sweep).hang_after(arguments.hang_after()?);
     if arguments.check_determinism {
         sweep = sweep.check_determinism();
     }
@@ -281,14 +271,16 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     sweep = sweep.corpus(&arguments.save).stopped_by(interrupt::flag()?);
 
     // Print the header first, so that the log identifies the sweep even if the process dies.
-    let mut headline = terminal::headline(&sweep);
-    if let Some(budget) = arguments.duration {
-        headline = headline.replace(&format!("{UNLIMITED_RUNS} runs"), &format!("for {budget:?}"));
-    }
+    let mut headline = match arguments.duration {
+        Some(budget) if sweep.seeds.end - sweep.seeds.start == UNLIMITED_RUNS => {
+            terminal::timed_headline(&sweep, budget)
+        }
+        _ => terminal::headline(&sweep),
+    };
     if let Some(shard) = arguments.shard {
         headline = format!("{headline}, shard {shard}");
     }
-    if arguments.verbose {
+    if arguments.reports.verbose {
         headline = format!("{headline}\n{}", terminal::parameters(&sweep));
     }
     if arguments.reports.json {
@@ -347,7 +339,7 @@ fn execute(
 
     // A full disk must not keep the result from the store, so that error is returned last.
     let mut saving = Ok(());
-    let Reports { html, json: prints_json, cases } = &arguments.reports;
+    let Reports { html, json: prints_json, cases, .. } = &arguments.reports;
     for example in examples(arguments, &outcome) {
         // A report costs further runs, so it is made before the draft is locked.
         let (with_details, with_trace) =
@@ -375,7 +367,7 @@ fn execute(
             draft.results.classes.push(class);
         });
     }
-    if arguments.verbose {
+    if arguments.reports.verbose {
         sweep.system.describe_boots().iter().for_each(|line| crate::note(line));
     }
     let verdict = draft.take().publish();

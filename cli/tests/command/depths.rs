@@ -157,6 +157,6 @@ fn faults_that_only_fail_a_test_come_last() {
         "[clients.tests]\ncommand = [JOBS, 'caller', 'email']\nafter = 'api'\nmay-fail = true\n\
          [faults]\nonly = ['lose-response', 'duplicate-request']",
     );
-    let failure = output(folder.path(), "sweep --seeds 1 --no-shrink", 1);
+    let failure = output(folder.path(), "sweep --seeds 1 --no-shrink -v", 1);
     assert!(failure.contains("runs per fault: duplicate-request 1 "), "{failure}");
 }

@@ -111,14 +111,9 @@ fn a_pass_needs_a_successful_call_and_a_comparison() {
         folder.path(),
         &command("refuses"),
         1,
-        &["no such order", "succeeded:pay 0", "REQUIRED"],
+        &["no such order", "succeeded:pay", "REQUIRED and never reached"],
     );
-    expect(
-        folder.path(),
-        &command("mute"),
-        1,
-        &["not checked", "REQUIRED and never reached: done-once"],
-    );
+    expect(folder.path(), &command("mute"), 1, &["the rule done-once was not checked"]);
     let output = holdover(
         folder.path(),
         &words("mcp --tool pay --no-state-check --seeds 1 --json -- sh shop.sh"),
@@ -142,7 +137,7 @@ fn the_result_is_lost_rather_than_a_message_before_the_effect() {
     for (flaw, code, part) in
         [("twice", 1, "pay is unsafe to retry"), ("once", 0, "lose-response 1")]
     {
-        let command = format!("mcp --agents 1 --seeds 1 --no-shrink -- sh shop.sh {flaw} asks");
+        let command = format!("mcp --agents 1 --seeds 1 --no-shrink -v -- sh shop.sh {flaw} asks");
         expect(with_server().path(), &command, code, &[part]);
     }
 }
@@ -150,7 +145,8 @@ fn the_result_is_lost_rather_than_a_message_before_the_effect() {
 #[test]
 fn the_first_runs_kill_the_server_and_cut_its_power_at_a_write() {
     for (storage, code, part) in [("cached", 1, "the write was lost"), ("synced", 0, "kill 1")] {
-        let command = format!("mcp --agents 1 --seeds 2 --no-shrink -- sh shop.sh once {storage}");
+        let command =
+            format!("mcp --agents 1 --seeds 2 --no-shrink -v -- sh shop.sh once {storage}");
         expect(with_server().path(), &command, code, &[part]);
     }
 }
@@ -285,7 +281,7 @@ fn masking_changes_no_verdict() {
     // These values are part of the protocol, of a call's unique string and of a fixed argument.
     let flags = "--env A=jsonrpc --env B=agent-1 --env C=agent-2 --env API_KEY --effects list";
     let command =
-        format!("mcp {flags} --argument order={SECRET}-{{call}} --seeds 1 -- sh shop.sh once");
+        format!("mcp {flags} --argument order={SECRET}-{{call}} --seeds 1 -v -- sh shop.sh once");
     assert!(run_with_key(folder.path(), &command, 0).contains("own-answer 1, done-once 1"));
 }
 

@@ -17,28 +17,44 @@ fn a_safe_design_holds() {
     for part in [env!("CARGO_PKG_VERSION"), "push-before-ready", "50 runs from seed 0"] {
         assert!(first.contains(part), "no {part} in {first}");
     }
-    let last = out.lines().last().unwrap();
+    let effort = out.lines().nth_back(1).unwrap();
     for part in ["50 runs", "events", "runs per second", "3/N"] {
-        assert!(last.contains(part), "no {part} in {last}");
+        assert!(effort.contains(part), "no {part} in {effort}");
     }
-    assert!(out.contains("HOLDS push-before-ready, assuming at most one of worker-A, worker-B"));
+    assert!(
+        out.lines()
+            .last()
+            .unwrap()
+            .starts_with("HOLDS push-before-ready, assuming at most one of worker-A, worker-B")
+    );
     let verbose = text(&holdover(folder.path(), &["sweep", "--seeds", "0..1", "--verbose"]).stdout);
-    assert!(verbose.contains("faults_max=6") && !out.contains("faults_max"), "{verbose}");
+    for detail in ["faults_max=6", "runs per fault", "runs per situation"] {
+        assert!(verbose.contains(detail) && !out.contains(detail), "{detail}: {verbose}");
+    }
+    assert!(out.contains("situations never reached"), "{out}");
     assert!(!folder.path().join("seeds").exists(), "nothing failed, so nothing is saved");
+}
+
+#[test]
+fn a_bare_sweep_says_that_it_did_not_test_the_users_code() {
+    for (design, is_warned) in [(&[][..], true), (&["--design", "push-before-ready"], false)] {
+        let output = holdover(folder().path(), &[&["sweep", "--seeds", "0..1"], design].concat());
+        assert_eq!(text(&output.stderr).contains("not your code"), is_warned, "{output:?}");
+    }
 }
 
 /// Matrix cells are not random samples, so they do not count towards the rate.
 #[test]
 fn the_failure_rate_counts_only_random_seeds() {
     let folder = folder();
-    for (arguments, seeds_drawn, last_line) in [
+    for (arguments, seeds_drawn, bound) in [
         (&["--seeds", "0..50"][..], 50, "Over 50 random seeds, the failure rate"),
         (&["--seeds", "50", "--mix", "matrix=1,swarm=1"], 25, "is below 12.000%"),
         (&["--seeds", "50", "--mix", "matrix=1"], 0, "rate is not estimated"),
     ] {
         let arguments = [&["sweep"], arguments].concat();
         let out = text(&holdover(folder.path(), &arguments).stdout);
-        assert!(out.lines().last().unwrap().contains(last_line), "{out}");
+        assert!(out.contains(bound), "{out}");
         let report = json(&holdover(folder.path(), &[&arguments[..], &["--json"]].concat()));
         assert_eq!(report["seeds_drawn"], seeds_drawn);
         assert_eq!(report["failure_rate_below"].is_null(), seeds_drawn == 0);

@@ -190,7 +190,7 @@ never.event = 'unreadable'
     let report = |kinds: &str, code| {
         output(
             system(&format!("{versions}only = [{kinds}]"), "paid").path(),
-            "sweep --seeds 12",
+            "sweep --seeds 12 --verbose",
             code,
         )
     };
@@ -244,6 +244,24 @@ fn init_writes_a_schema_and_replaces_no_system_file() {
     assert!(schema["definitions"]["Rule"]["properties"]["maps-to-one"].is_object());
     let written = fs::read(folder.path().join("holdover.schema.json")).unwrap();
     assert_eq!(schema, serde_json::from_slice::<serde_json::Value>(&written).unwrap());
+}
+
+#[test]
+fn the_system_of_init_charges_twice_without_its_key() {
+    let folder = folder();
+    output(folder.path(), "init", 0);
+    let run = || holdover(folder.path(), &["run", "--fault", "kill worker after POST /charges"]);
+    let report = text(&run().stdout);
+    assert!(
+        report.contains("rule effect-once: holds") && report.contains("HOLDS shop"),
+        "{report}"
+    );
+    let file = folder.path().join("holdover.toml");
+    let template = fs::read_to_string(&file).unwrap();
+    let kept = template.split_inclusive('\n').filter(|line| !line.contains("Delete this line"));
+    fs::write(file, kept.collect::<String>()).unwrap();
+    let report = text(&run().stdout);
+    assert!(report.contains("took effect 2 times"), "{report}");
 }
 
 #[test]

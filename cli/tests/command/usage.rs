@@ -38,6 +38,25 @@ fn help_fits_and_shows_how_a_command_is_used() {
 }
 
 #[test]
+fn help_starts_with_the_first_steps_and_groups_the_options() {
+    let help = text(&holdover(folder().path(), &["-h"]).stdout);
+    let commands = help.split_once("Commands:\n").unwrap().1.lines();
+    let names = commands
+        .filter(|line| !line.starts_with("   "))
+        .filter_map(|line| line.split_whitespace().next());
+    assert_eq!(names.take(3).collect::<Vec<_>>(), ["init", "run", "sweep"]);
+    let help = text(&holdover(folder().path(), &["sweep", "-h"]).stdout);
+    for (heading, flag) in
+        [("Options:", "--design"), ("What to run:", "--depth"), ("Reports:", "--junit")]
+    {
+        assert!(
+            help.split("\n\n").any(|group| group.starts_with(heading) && group.contains(flag)),
+            "{help}"
+        );
+    }
+}
+
+#[test]
 fn a_typo_gets_a_suggestion() {
     let folder = folder();
     fs::write(folder.path().join("ours.toml"), "").unwrap();

@@ -89,6 +89,24 @@ fn an_evident_misspelling_fails() {
 }
 
 #[test]
+fn one_cause_is_not_reported_under_several_headings() {
+    let report = sweep(&rule("unique.event = 'refudned'"), "refunded", 1, &["was not checked"]);
+    assert_eq!(report.matches("never occurred").count(), 1, "{report}");
+    assert!(!report.contains("never reached"), "{report}");
+}
+
+#[test]
+fn a_failing_report_ends_with_a_command_that_draws_the_failure() {
+    let folder = restarting(WORKER);
+    // The second sweep fails on the saved plan.
+    for _ in 0..2 {
+        let report = output(folder.path(), "sweep --fail-fast --no-shrink", 1);
+        output(folder.path(), report.split_once(" next: holdover ").expect(&report).1, 1);
+        fs::remove_file(folder.path().join("failure.html")).unwrap();
+    }
+}
+
+#[test]
 fn a_rare_event_or_value_is_only_named() {
     let rules = rule("never = { event = ['paid', 'repaid'], where.status = 500 }");
     let expected = [

@@ -20,7 +20,7 @@ use crate::search::Shard;
 use crate::shrink::Effort;
 use crate::sweep::shard::{Identity, ShardFile, ShardState};
 use crate::sweep::{
-    ClassRecord, EndsAt, Execution, Shown, Status, Sweep, UnshrunkPlans, from_environment,
+    ClassRecord, EndsAt, Execution, Results, Shown, Status, Sweep, UnshrunkPlans, from_environment,
     replay_with,
 };
 
@@ -30,6 +30,10 @@ const SHRINKS_WITH: Effort = Effort { runs_max: 2_000, within: Duration::from_se
 /// Programs are too slow for the time limit, and have a low run limit of their own.
 fn shrink_effort(sweep: &Sweep) -> Effort {
     if sweep.has_programs() { Effort::runs(SHRINKS_WITH.runs_max) } else { SHRINKS_WITH }
+}
+
+fn summary(results: &Results) -> String {
+    if is_verbose() { results.verbose_summary() } else { results.summary() }
 }
 
 fn is_verbose() -> bool {
@@ -76,7 +80,7 @@ impl Sweep {
     /// * `HOLDOVER_SHARD` (`I/N` or `auto`) runs one part of the sweep. Its result is written under
     ///   `HOLDOVER_SHARD_RESULTS` or `target/holdover/shards`. Coverage, including required
     ///   situations, is then checked only by `holdover merge`.
-    /// * `HOLDOVER_VERBOSE=1` prints the search parameters.
+    /// * `HOLDOVER_VERBOSE=1` prints the search parameters, and the runs per fault and situation.
     ///
     /// ```
     /// let shop = holdover::system("shop", |world| {
@@ -156,7 +160,7 @@ impl Sweep {
         if is_verbose() {
             sweep.system.describe_boots().iter().for_each(|line| println!("{line}"));
         }
-        let (summary, holds) = (results.summary(), results.holds());
+        let (summary, holds) = (summary(&results), results.holds());
         if let (Some(shard), Some(identity), Some(file)) = (shard, identity, result_file) {
             let json =
                 ShardFile::new(identity, shard, ShardState::Finished(results.into())).to_json();
@@ -209,7 +213,7 @@ impl Sweep {
         sweep.ends_at = EndsAt::Finding(rule.to_owned());
         sweep.print_headline();
         let mut outcome = sweep.run();
-        let summary = terminal::summary(&outcome);
+        let summary = summary(&Results::of(&outcome));
         outcome.failures.retain(|failure| failure.finding.class() == rule);
         assert!(!outcome.failures.is_empty(), "no run breaks {}\n{summary}", one_line(rule));
         if let Some(example) =

@@ -91,7 +91,7 @@ pub(crate) struct Arguments {
     /// Print the equivalent system file instead of sweeping it. The server runs in the simulation, to find its outside APIs.
     #[arg(long)]
     print_system: bool,
-    #[command(flatten, next_help_heading = "Sweep options")]
+    #[command(flatten)]
     sweep: sweep::Arguments,
 }
 

@@ -14,12 +14,29 @@ const DEFAULT_DESIGN: &str = "push-before-ready";
 /// The system under test.
 #[derive(clap::Args)]
 struct Subject {
-    /// A system file [default: holdover.toml if it exists, or else the reference system]
+    /// A system file [default: holdover.toml if it exists, or else the built-in design]
     #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
     /// Design of the reference system: a built-in name or a .toml file [default: push-before-ready]
     #[arg(long, value_name = "NAME|FILE", conflicts_with = "file")]
     design: Option<String>,
+}
+
+impl Subject {
+    /// Tests the reference system. If no design was asked for, the last line says what was tested.
+    fn test_design(
+        &self,
+        test: impl FnOnce(holdover::sweep::Sweep) -> Result<Verdict, Problem>,
+    ) -> Result<Verdict, Problem> {
+        let verdict = test(reference(self.design.as_deref())?)?;
+        if self.design.is_none() {
+            holdover_cli::note(&format!(
+                "warning: this tested the built-in design `{DEFAULT_DESIGN}`, not your code, because \
+                 there is no holdover.toml here. Name a system file, or write one with `holdover init`"
+            ));
+        }
+        Ok(verdict)
+    }
 }
 
 /// Returns the given system file, or the default one if no design is given either. A pass of the
@@ -95,22 +112,23 @@ impl Sites {
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
-  holdover sweep holdover.toml --duration 10m      test your own programs
-  holdover sweep --seeds 2000                      test the default, safe design
+  holdover sweep holdover.toml --depth effects     try the likeliest faults on your programs
+  holdover sweep holdover.toml --duration 10m      search for ten minutes
+  holdover sweep --design push-before-ready        test the built-in, safe design
   holdover sweep --design highest-seen             test a broken design
   holdover sweep --design ours.toml --require all  fail unless every situation is reached")]
 pub(crate) struct Sweep {
     #[command(flatten)]
-    arguments: sweep::Arguments,
-    #[command(flatten)]
     subject: Subject,
+    #[command(flatten)]
+    arguments: sweep::Arguments,
 }
 
 impl Sweep {
     pub(crate) fn run(self) -> Result<Verdict, Problem> {
         match chosen_file(self.subject.file.as_deref(), self.subject.design.as_deref()) {
             Some(file) => system_file::sweep(file, self.arguments),
-            None => sweep::run(&self.arguments, reference(self.subject.design.as_deref())?),
+            None => self.subject.test_design(|sweep| sweep::run(&self.arguments, sweep)),
         }
     }
 }
@@ -216,7 +234,7 @@ impl Accept {
     pub(crate) fn run(self) -> Result<Verdict, Problem> {
         match chosen_file(self.subject.file.as_deref(), self.subject.design.as_deref()) {
             Some(file) => system_file::accept(file, self.arguments),
-            None => accept::run(&self.arguments, reference(self.subject.design.as_deref())?),
+            None => self.subject.test_design(|sweep| accept::run(&self.arguments, sweep)),
         }
     }
 }

@@ -1,75 +1,74 @@
 //! The closing lines of a sweep's text report: coverage, caveats and the verdict.
 
 use std::fmt::Write;
+use std::path::Path;
 
 use holdover_events::text::{one_line, printable};
 
 use super::{clients, core_faults};
 use crate::count::counted;
+use crate::rule::is_subscription_of;
 use crate::run::Offender;
 use crate::sweep::results::{Ending, Results};
 
 impl Results {
-    /// Summarises the injected faults, the coverage, the caveats and the verdict.
+    /// Summarises the missed coverage, the caveats and the verdict.
     pub fn summary(&self) -> String {
         let (notes, warnings) = (notes(&self.caveats), warnings(self));
         let lines = clients::counts(self).into_iter().chain(super::stand_ins::summary(self));
         let clients = lines.map(|line| one_line(&line) + "\n").collect();
-        let parts =
-            [faults(self), situations(self), clients, notes, warnings, problems(self), rules(self)];
+        let parts = [missed(self), clients, notes, warnings, problems(self), rules(self)];
         let reach = self.reach().map(|reach| reach.summary() + "\n").unwrap_or_default();
         printable(&(parts.concat() + &reach + &verdict(self)))
     }
+
+    /// The [summary](Self::summary), after the numbers of runs with each fault and situation.
+    #[doc(hidden)]
+    pub fn verbose_summary(&self) -> String {
+        printable(&(faults(self) + &situations(self))) + &self.summary()
+    }
+
+    /// The saved plan of the first failure.
+    #[doc(hidden)]
+    pub fn first_failing_plan(&self) -> Option<&Path> {
+        let saved = self.corpus.iter().find(|replay| replay.has_failed).map(|replay| &*replay.file);
+        self.classes.iter().find_map(|class| class.file.as_deref()).or(saved)
+    }
 }
 
-/// Coverage: the number of runs that reached each situation.
+/// The number of runs that reached each situation.
 fn situations(results: &Results) -> String {
-    if results.counts.situations.iter().next().is_none() && results.unheard_events().is_empty() {
-        return String::new();
-    }
-    let counts: Vec<_> =
-        results.counts.situations.iter().map(|one| format!("{} {}", one.name, one.runs)).collect();
-    let unreached: Vec<_> = results.counts.situations.unreached().collect();
-    let mut text = String::new();
-    if !counts.is_empty() {
-        let _ = write!(
-            text,
-            "situations: {} of {} reached; runs per situation:\n{}",
-            counts.len() - unreached.len(),
-            counts.len(),
-            wrapped(&counts),
-        );
-    }
-    let totals: Vec<_> = results
-        .counts
-        .situations
-        .occurrences()
-        .map(|(name, total)| format!("{name} {total}"))
-        .collect();
-    if !totals.is_empty() {
-        let _ = write!(text, "occurrences over all runs:\n{}", wrapped(&totals));
-    }
-    if !unreached.is_empty() {
-        let _ = write!(text, "never reached:\n{}", wrapped(&unreached));
-    }
-    if !results.unheard_events().is_empty() {
-        let _ = write!(
-            text,
-            "not checked, because the rule never received the event:\n{}",
-            wrapped(&results.unheard_events())
-        );
-    }
-    let (missing, unknown): (Vec<_>, Vec<_>) = results
-        .missing()
-        .into_iter()
-        .partition(|name| results.counts.situations.of(name).is_some());
-    if !missing.is_empty() {
-        let _ = write!(text, "REQUIRED and never reached:\n{}", wrapped(&missing));
-    }
-    if !unknown.is_empty() {
-        let _ = write!(text, "REQUIRED but not defined:\n{}", wrapped(&unknown));
-    }
-    text
+    let tally = &results.counts.situations;
+    let counts: Vec<_> = tally.iter().map(|one| format!("{} {}", one.name, one.runs)).collect();
+    let totals: Vec<_> =
+        tally.occurrences().map(|(name, total)| format!("{name} {total}")).collect();
+    let reached = counts.len() - tally.unreached().count();
+    let heading = format!("situations: {reached} of {} reached; runs per situation", counts.len());
+    list(&heading, &counts) + &list("occurrences over all runs", &totals)
+}
+
+/// The situations and events that no run had. Each is listed once, under its most specific heading.
+fn missed(results: &Results) -> String {
+    let (tally, unheard) = (&results.counts.situations, results.unheard_events());
+    // A rule without its events cannot reach the situation of the same name.
+    let is_unheard = |name: &str| unheard.iter().any(|event| is_subscription_of(event, name));
+    let (mut required, unknown): (Vec<_>, Vec<_>) =
+        results.missing().into_iter().partition(|name| tally.of(name).is_some());
+    required.retain(|name| !is_unheard(name));
+    let optional: Vec<_> =
+        tally.unreached().filter(|name| !is_unheard(name) && !required.contains(name)).collect();
+    [
+        list("situations never reached", &optional),
+        list("not checked, because the rule never received the event", &unheard),
+        list("REQUIRED and never reached", &required),
+        list("REQUIRED but not defined", &unknown),
+    ]
+    .concat()
+}
+
+/// A heading with its items, or nothing if there are none.
+fn list(heading: &str, items: &[impl AsRef<str>]) -> String {
+    if items.is_empty() { String::new() } else { format!("{heading}:\n{}", wrapped(items)) }
 }
 
 /// Wraps a comma-separated list at 100 columns.
@@ -96,14 +95,8 @@ fn faults(results: &Results) -> String {
         .of_names()
         .map(|(kind, tried)| format!("{} {}", kind.name(), tried.runs))
         .collect();
-    if injected.is_empty() {
-        return String::new();
-    }
-    format!(
-        "faults injected in {}; runs per fault:\n{}",
-        counted(results.counts.runs_with_faults, "run"),
-        wrapped(&injected)
-    )
+    let runs = counted(results.counts.runs_with_faults, "run");
+    list(&format!("faults injected in {runs}; runs per fault"), &injected)
 }
 
 /// A `note:` line for each limit of the simulation that qualifies a verdict.
@@ -126,11 +119,7 @@ fn rules(results: &Results) -> String {
                 could fail\n"
             .into();
     }
-    let rules = results.held_rules();
-    if rules.is_empty() {
-        return String::new();
-    }
-    format!("rules checked without a failure:\n{}", wrapped(&rules))
+    list("rules checked without a failure", &results.held_rules())
 }
 
 /// A line for each known failure that occurred.
@@ -185,11 +174,11 @@ fn verdict(results: &Results) -> String {
     );
     if let Some(reason) = results.missing_evidence() {
         let verdict = if results.was_interrupted() { "STOPPED" } else { "FAILS" };
-        return format!("{verdict} {name}: {}\n{effort}; no failure", one_line(&reason));
+        return format!("{effort}; no failure\n{verdict} {name}: {}", one_line(&reason));
     }
     if let Some(shard) = results.part().filter(|_| results.holds()) {
         return format!(
-            "PARTIAL {name}: shard {shard} is complete; `holdover merge` gives the verdict\n{effort}; no failure"
+            "{effort}; no failure\nPARTIAL {name}: shard {shard} is complete; `holdover merge` gives the verdict"
         );
     }
     if results.found_nothing() {
@@ -204,12 +193,16 @@ fn verdict(results: &Results) -> String {
             Some(tried) => format!("HOLDS {name}: {tried}, {}", core_faults::other_runs(results)),
             None => format!("HOLDS {name}"),
         };
-        let remaining = core_faults::remaining(results).map(|line| line + "\n").unwrap_or_default();
+        let remaining =
+            core_faults::remaining(results).map(|line| format!("\n{line}")).unwrap_or_default();
         return format!(
-            "{claim}, assuming {assumptions}\n{remaining}{effort}; no {failure}. {bound}"
+            "{effort}; no {failure}. {bound}\n{claim}, assuming {assumptions}{remaining}"
         );
     }
-    let mut text = String::new();
+    let mut text = effort + "\n";
+    if let Some(tried) = core_faults::tried(results).filter(|_| results.part().is_none()) {
+        let _ = writeln!(text, "tried {tried}");
+    }
     if let Some((_, first)) = results.divergences.first() {
         let _ = writeln!(
             text,
@@ -235,8 +228,5 @@ fn verdict(results: &Results) -> String {
             one_line(&Offender::suffix(results.offender(first.run)))
         );
     }
-    if let Some(tried) = core_faults::tried(results).filter(|_| results.part().is_none()) {
-        let _ = writeln!(text, "tried {tried}");
-    }
-    text + &effort
+    text.trim_end().into()
 }

@@ -4,6 +4,7 @@
 
 use std::fmt::Write;
 use std::path::Path;
+use std::time::Duration;
 
 use holdover_events::text::{one_line, printable};
 
@@ -38,11 +39,20 @@ const FAULTS_MAX: usize = 6;
 
 /// The first line of a sweep's output: the system, the number of runs and the first seed.
 pub fn headline(sweep: &Sweep) -> String {
+    headline_with_length(sweep, &counted(sweep.run_count(), "run"))
+}
+
+/// The [`headline`] of a sweep that only time limits.
+#[doc(hidden)]
+pub fn timed_headline(sweep: &Sweep, budget: Duration) -> String {
+    headline_with_length(sweep, &format!("for {budget:?}"))
+}
+
+fn headline_with_length(sweep: &Sweep, length: &str) -> String {
     format!(
-        "holdover {}: sweeping {}, {} from seed {}, {}",
+        "holdover {}: sweeping {}, {length} from seed {}, {}",
         env!("CARGO_PKG_VERSION"),
         one_line(&sweep.system.name()),
-        counted(sweep.run_count(), "run"),
         sweep.seeds.start,
         counted(sweep.jobs, "job")
     )
@@ -257,7 +267,7 @@ fn divergence_report(divergence: &str, clues: Clues, is_from_file: bool) -> Stri
 
 /// Summarises a sweep: injected faults, coverage, [caveats](Outcome::caveats) and the verdict.
 pub fn summary(outcome: &Outcome) -> String {
-    Results::of(outcome).summary()
+    Results::of(outcome).verbose_summary()
 }
 
 /// Reports a replay. If the plan came from a `file`, compares the result with the saved one.

@@ -17,6 +17,7 @@ use crate::rule::{Broken, Reference, ResultCommand, comparable_output};
 use crate::stand_in::log::Log;
 use crate::system::AnySystem;
 use crate::system::calibrations::{Calibration, gap};
+use crate::wire::site_role;
 use crate::world::guest::OutputLine;
 use crate::world::{HostFacts, LinkProfile, Order, Pulse, Sight, SightKind, Watches, World};
 
@@ -329,15 +330,11 @@ impl Runs<'_> {
 /// The servers with names such as `worker-1` and `worker-2`. Clients are not interchangeable.
 pub(super) fn replicas(hosts: &[HostFacts]) -> Vec<String> {
     let servers = || hosts.iter().filter(|host| !host.is_client).map(|host| &host.name);
-    let role = |name: &str| {
-        name.rsplit_once('-')
-            .filter(|(_, number)| number.parse::<u32>().is_ok())
-            .map(|(role, _)| role.to_owned())
-    };
+    let numbered = || servers().filter(|name| name[site_role(name).len()..].starts_with('-'));
     let has_twin = |name: &&String| {
-        role(name).is_some() && servers().any(|other| other != *name && role(other) == role(name))
+        numbered().any(|other| other != *name && site_role(other) == site_role(name))
     };
-    servers().filter(has_twin).cloned().collect()
+    numbered().filter(has_twin).cloned().collect()
 }
 
 fn delay_us(planned: &PlannedFault) -> u64 {

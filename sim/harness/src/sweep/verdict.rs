@@ -286,7 +286,7 @@ impl Results {
         // Without a failure, the change is the verdict.
         let mut warnings = Vec::from_iter(self.source_change().filter(|_| !self.found_nothing()));
         if self.decides_coverage() {
-            warnings.extend(self.terms().filter_map(absent_term));
+            warnings.extend(self.absent_terms());
             warnings.extend(self.silent_hosts());
             warnings.extend(self.counts.situations.remarks.warnings());
         }
@@ -317,6 +317,18 @@ impl Results {
             ));
         }
         warnings
+    }
+
+    /// Describes the names and values that never occurred, unless the verdict says as much.
+    fn absent_terms(&self) -> impl Iterator<Item = String> {
+        let named = self.unchecked_required_rules().first().copied();
+        let is_in_verdict = move |rule: &str, term: &str| {
+            let is_misspelt = self.misspelling(rule).is_some_and(|(misspelt, _)| misspelt == term);
+            named == Some(rule) && (is_misspelt || self.counts.events == 0)
+        };
+        self.terms()
+            .filter(move |(rule, term, _)| !is_in_verdict(rule, term))
+            .filter_map(absent_term)
     }
 
     fn silent_hosts(&self) -> Option<String> {

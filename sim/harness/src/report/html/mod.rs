@@ -115,7 +115,8 @@ pub fn side_by_side(one: (&str, &Trace), other: (&str, &Trace)) -> String {
 /// A trace does not record how its system was defined, but a system file's workload names the file
 /// or contains its text.
 fn is_of_system_file(plan: &Plan) -> bool {
-    let defines_system = |text: &str| text.contains("[clients.");
+    let defines_system =
+        |text: &str| text.parse::<toml::Table>().is_ok_and(|file| file.contains_key("clients"));
     plan.work["system_file"].is_string() || plan.work["system"].as_str().is_some_and(defines_system)
 }
 
