@@ -118,7 +118,8 @@ fn a_plan_replays_without_storing_a_secret_name() {
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_write_that_lands_after_a_later_calls_is_found() {
-    let report = output(adapter().path(), &command("--seeds 16 --fail-fast --no-shrink", "renames"), 1);
+    let report =
+        output(adapter().path(), &command("--seeds 16 --fail-fast --no-shrink", "renames"), 1);
     assert_has(&report, "FAILED no-stale-overwrite");
     assert_has(&report, "order=agent-1-1 replaced PATCH /carts/7 order=agent-1-2");
     let report = output(adapter().path(), &command("--seeds 16", "renames-once"), 0);

@@ -171,6 +171,7 @@ fn a_saved_plan_does_not_change_the_directory_that_its_programs_list() {
     let system =
         "clients.app.command = ['sh', '-c', 'echo event=listed names=$(ls | tr -d \"\\n\")']";
     let folder = project(system, &[]);
+    output(folder.path(), "run --save regressions", 0);
     output(folder.path(), "run --save seeds", 0);
     assert!(output(folder.path(), "run", 0).contains("names=holdover.toml "));
     fs::write(folder.path().join("seeds/users.toml"), "name = 'ann'").unwrap();

@@ -84,21 +84,26 @@ impl Inputs {
     }
 }
 
-/// Whether an entry of a directory is the `seeds` in which sweeps save their plans. Listings omit it,
-/// because saving a failure would otherwise change the run that it replays.
+/// Whether an entry of a directory holds only saved plans. Listings omit it, because saving a failure
+/// would otherwise change the run that it replays, and discard prepared data.
 pub(crate) fn is_corpus(directory: &Path, name: &OsStr) -> bool {
-    let has_plans = |entries: fs::ReadDir| {
-        // A plan is written under a hidden name first.
-        let visible = entries
-            .flatten()
-            .filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
-        visible.map(|entry| entry.path()).all(|path| {
-            path.extension() == Some("toml".as_ref())
-                && path.is_file()
-                && fs::read_to_string(path).is_ok_and(|text| text.contains("\n[plan]"))
-        })
+    let Ok(entries) = fs::read_dir(directory.join(name)) else { return false };
+    // A plan is written under a hidden name first.
+    let visible =
+        entries.flatten().filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
+    let toml_file = |entry: fs::DirEntry| {
+        Some(entry.path())
+            .filter(|path| path.extension() == Some("toml".as_ref()) && path.is_file())
     };
-    name == "seeds" && fs::read_dir(directory.join(name)).is_ok_and(has_plans)
+    let is_plan = |path: &PathBuf| {
+        let text = fs::read_to_string(path).unwrap_or_default();
+        ["format = ", "system = ", "[plan]"]
+            .iter()
+            .all(|start| text.lines().any(|line| line.starts_with(start)))
+    };
+    // A program's own file must never be hidden, so each one is read.
+    let files: Option<Vec<_>> = visible.map(toml_file).collect();
+    files.is_some_and(|files| (name == "seeds" || !files.is_empty()) && files.iter().all(is_plan))
 }
 
 fn state(path: &Path, depth: Depth) -> Hash {

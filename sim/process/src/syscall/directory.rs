@@ -31,6 +31,7 @@ const END: i64 = u32::MAX as i64;
 
 /// The fields of a `linux_dirent64`, after its inode number and its offset.
 const LENGTH_AT: usize = 16;
+const TYPE_AT: usize = 18;
 const NAME_AT: usize = 19;
 
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
@@ -75,7 +76,8 @@ fn list(call: &mut Call<'_>) -> Outcome {
     let path = link_to(&directory);
     let is_hidden = |record: &[u8]| {
         let name = OsStr::from_bytes(name_of(record).to_bytes());
-        (is_unlisted || is_corpus(&path, name)) && !is_own(record)
+        let may_be_directory = record[TYPE_AT] != libc::DT_REG;
+        (is_unlisted || may_be_directory && is_corpus(&path, name)) && !is_own(record)
     };
     records.retain(|(offset, record)| *offset > start && !is_hidden(record));
     records.sort_by(|one, other| (one.0, name_of(&one.1)).cmp(&(other.0, name_of(&other.1))));
