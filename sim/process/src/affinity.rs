@@ -15,6 +15,10 @@ const THIS_THREAD: Pid = Pid::from_raw(0);
 
 static WORLDS_PER_CORE: Mutex<BTreeMap<usize, usize>> = Mutex::new(BTreeMap::new());
 
+/// The cores that a thread had before it was bound to each core. The threads that it starts inherit only
+/// that one, but their own worlds may use them all.
+static ALLOWED_BEFORE: Mutex<BTreeMap<usize, CpuSet>> = Mutex::new(BTreeMap::new());
+
 thread_local! {
     static CURRENT: RefCell<Weak<Pin>> = const { RefCell::new(Weak::new()) };
 }
@@ -34,17 +38,25 @@ impl Pin {
         let allowed = sched_getaffinity(THIS_THREAD).ok()?;
         let current = sched_getcpu().ok()?;
         let mut worlds = WORLDS_PER_CORE.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut before = ALLOWED_BEFORE.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_inherited = allowed == only(current)? && worlds.get(&current) > Some(&0);
+        let usable = *before.get(&current).filter(|_| is_inherited).unwrap_or(&allowed);
         let core = (0..CpuSet::count())
-            .filter(|core| allowed.is_set(*core) == Ok(true))
+            .filter(|core| usable.is_set(*core) == Ok(true))
             .min_by_key(|core| (worlds.get(core).copied().unwrap_or(0), *core != current))?;
-        let mut only = CpuSet::new();
-        only.set(core).ok()?;
-        sched_setaffinity(THIS_THREAD, &only).ok()?;
+        sched_setaffinity(THIS_THREAD, &only(core)?).ok()?;
+        before.insert(core, usable);
         *worlds.entry(core).or_default() += 1;
         let pin = Rc::new(Self { core, allowed });
         CURRENT.set(Rc::downgrade(&pin));
         Some(pin)
     }
+}
+
+fn only(core: usize) -> Option<CpuSet> {
+    let mut set = CpuSet::new();
+    set.set(core).ok()?;
+    Some(set)
 }
 
 impl Drop for Pin {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::finding::Finding;
 use super::same_result::{Purpose, Runs, WAIT, replicas};
-use super::{Course, is_inspector};
+use super::{Course, is_inspector, watchdog};
 use crate::plan::Plan;
 use crate::rule::Broken;
 use crate::stand_in::facts::{Fact, FactWatch, Facts};
@@ -171,11 +171,14 @@ impl Course {
     fn reference(&self, system: &AnySystem, plan: &Plan) -> Arc<Reference> {
         let (key, hosts) = (system.calibration_key(plan.work.clone()), self.world.hosts());
         system.usual_writes.get(key, &self.world.pulse(), |pulse| {
-            let runs = Runs { system: system.uncached(), plan, hosts: &hosts, pulse };
-            let logs = TIMINGS
-                .iter()
-                .filter_map(|index| writes(&runs, &runs.plan(*index), Duration::ZERO));
-            let logs: Vec<_> = logs.collect();
+            let run = |index: &u8, pulse: &_| {
+                // Only the first has a boot seed that other runs share.
+                let system = if *index == 0 { system.clone() } else { system.uncached() };
+                let runs = Runs { system, plan, hosts: &hosts, pulse };
+                writes(&runs, &runs.plan(*index), Duration::ZERO)
+            };
+            let logs = watchdog::side_by_side(&TIMINGS, system.preparation_jobs(), pulse, run);
+            let logs: Vec<_> = logs.into_iter().flatten().collect();
             if logs.len() < RUNS_MIN { Reference::default() } else { Reference::learn(logs) }
         })
     }
@@ -191,7 +194,7 @@ impl Course {
         system.set_quiet_us(&mut work, None);
         let (key, hosts) = (format!("{} {until:?} {work}", plan.seed), self.world.hosts());
         system.usual_writes.get(key, &self.world.pulse(), |pulse| {
-            let runs = Runs { system: system.uncached(), plan, hosts: &hosts, pulse };
+            let runs = Runs { system: system.clone(), plan, hosts: &hosts, pulse };
             let twin = Plan { seed: plan.seed, work, ..runs.plan(0) };
             Reference::learn(writes(&runs, &twin, until).into_iter().collect())
         })

@@ -110,6 +110,31 @@ pub(super) fn on_another_thread<T: Send>(work: impl FnOnce() -> T + Send) -> T {
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
+/// Makes up to `jobs` runs at a time for a world that waits for them. Each gets a pulse of its own, and
+/// the world's `pulse` follows the first that has not ended.
+pub(super) fn side_by_side<T: Sync, R: Send>(
+    items: &[T],
+    jobs: usize,
+    pulse: &Pulse,
+    run: impl Fn(&T, &Pulse) -> R + Sync,
+) -> Vec<R> {
+    let mut results = Vec::new();
+    for batch in items.chunks(jobs) {
+        thread::scope(|scope| {
+            let start = |item| {
+                let (own, run) = (Arc::new(Pulse::default()), &run);
+                (Arc::clone(&own), scope.spawn(move || run(item, &own)))
+            };
+            for (own, thread) in batch.iter().map(start).collect::<Vec<_>>() {
+                pulse.follow(Some(own));
+                results
+                    .push(thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
+            }
+        });
+    }
+    results
+}
+
 /// Runs a plan on its own thread, and abandons it if it hangs.
 ///
 /// # Errors

@@ -63,7 +63,7 @@ fn can_wait(steps: u64, waited: Duration, left: Duration) -> bool {
 impl Skipper<'_> {
     /// The same workload without faults, taken past any run's horizon.
     pub(super) fn control(&self, checks_state: bool) -> Arc<Control> {
-        let (system, plan) = (&self.system.uncached(), &fault_free(self.system, self.plan));
+        let (system, plan) = (self.system, &fault_free(self.system, self.plan));
         let key = format!("{checks_state} {}", system.calibration_key(plan.work.clone()));
         system.horizon().controls.get(key, &self.course.world.pulse(), |pulse| {
             continue_run((system, plan), pulse, |skipper| skipper.into_control(checks_state))
@@ -143,7 +143,7 @@ impl Skipper<'_> {
 
     /// Whether the workload breaks `rule` by `until` without faults.
     pub(super) fn rerun_without_faults(&self, rule: &str, until: Duration) -> Rerun {
-        let (system, plan) = (&self.system.uncached(), &fault_free(self.system, self.plan));
+        let (system, plan) = (self.system, &fault_free(self.system, self.plan));
         let until = Duration::from_secs((until.as_secs() + 5).next_multiple_of(30));
         let key = format!("{rule} {until:?} {}", system.calibration_key(plan.work.clone()));
         *system.horizon().reruns.get(key, &self.course.world.pulse(), |pulse| {
