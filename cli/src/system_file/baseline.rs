@@ -120,7 +120,7 @@ impl Baseline {
             !rule.ends_with(&comparable_output("")) && DefaultRule::subscribed_as(rule).is_none()
         });
         let unheard = unheard.filter(|(rule, _)| {
-            ![OWN_ANSWER, DONE_ONCE, SAFE_TO_RETRY]
+            ![OWN_ANSWER, DONE_ONCE, SAFE_TO_RETRY, DefaultRule::NoStaleOverwrite.name()]
                 .iter()
                 .any(|name| rule.starts_with(&format!("{name}: ")))
         });
