@@ -209,8 +209,13 @@ fn calibrate(runs: &Runs<'_>, rules: &[String], settles_within: Duration) -> Cal
 impl Runs<'_> {
     fn learn(&self, rules: &[String], wait: Duration) -> Calibration {
         // Different waits reveal values that keep changing, such as a heartbeat.
-        let run = |index: u8| self.run(index, wait + Duration::from_millis(1_300) * index.into());
-        let runs: Vec<_> = (0..).zip(TIMINGS).map(|(index, timing)| (timing, run(index))).collect();
+        let run = |&(index, timing): &(u8, Timing), pulse: &Pulse| {
+            let runs = Runs { system: self.system.clone(), pulse, ..*self };
+            (timing, runs.run(index, wait + Duration::from_millis(1_300) * index.into()))
+        };
+        let timings: Vec<_> = (0..).zip(TIMINGS).collect();
+        let runs =
+            watchdog::side_by_side(&timings, self.system.preparation_jobs(), self.pulse, run);
         let replicas = replicas(self.hosts);
         let learn = |rule: &String| {
             let outputs = |is_shifted: bool| {
