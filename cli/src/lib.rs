@@ -32,6 +32,7 @@ pub mod mcp_config;
 pub mod merge;
 pub mod near;
 pub mod output;
+mod overtime;
 pub mod picture;
 pub mod progress;
 pub mod replay;

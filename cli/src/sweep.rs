@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use holdover::report::count::counted;
 use holdover::report::{sites, terminal};
@@ -27,7 +27,7 @@ use crate::resources::Resources;
 use crate::sites::SiteChoice;
 use crate::store::Store;
 use crate::store::journal::Journal;
-use crate::{Problem, Verdict, duration, interrupt, near};
+use crate::{Problem, Verdict, duration, interrupt, near, overtime};
 
 /// Run the system many times under injected faults, checking its rules on every event.
 #[derive(clap::Args)]
@@ -46,7 +46,7 @@ pub struct Arguments {
     #[arg(long, value_name = "N|A..B", help_heading = "What to run")]
     seeds: Option<String>,
     /// Start runs for this long, such as 90s or 10m. With --seeds, the first limit reached applies.
-    /// Replaying saved plans and shrinking take additional time.
+    /// Preparation and saved plans take additional time, and shrinking programs' failures up to a quarter more.
     #[arg(long, value_name = "TIME", value_parser = duration::parse, help_heading = "What to run")]
     duration: Option<Duration>,
     /// Stop at the first failure, including that of a saved plan.
@@ -98,6 +98,8 @@ pub struct Arguments {
     /// Limits a sweep that has neither `--seeds` nor `--duration`.
     #[arg(skip)]
     default_limit: Option<DefaultLimit>,
+    #[arg(skip = Instant::now())]
+    parsed_at: Instant,
 }
 
 /// The number of runs of a sweep that only `--duration` limits.
@@ -335,7 +337,9 @@ fn execute(
     let journal = store.zip(part.clone()).map(open).transpose()?;
     let is_shard = part.is_some();
     draft.update(|draft| (draft.part, draft.journal) = (part, journal));
+    let search_began = Instant::now();
     let outcome = run_with_progress(arguments, sweep, execution, regressions, &draft);
+    let search_ended = Instant::now();
 
     // A full disk must not keep the result from the store, so that error is returned last.
     let mut saving = Ok(());
@@ -369,6 +373,10 @@ fn execute(
     }
     if arguments.reports.verbose {
         sweep.system.describe_boots().iter().for_each(|line| crate::note(line));
+    }
+    let moments = [arguments.parsed_at, search_began, search_ended, Instant::now()];
+    if let Some(line) = arguments.duration.and_then(|limit| overtime::note(limit, moments)) {
+        crate::note(&line);
     }
     let verdict = draft.take().publish();
     saving.and(verdict)
@@ -466,7 +474,11 @@ fn shrink_effort(arguments: &Arguments, outcome: &Outcome) -> Option<Effort> {
         (Some(seconds), _) => Some(Effort::seconds(seconds)),
         (None, Some(limit)) => Some(Effort::seconds(limit.shrink_seconds())),
         // The sweep limits the number of runs.
-        (None, None) if outcome.sweep.has_programs() => Some(Effort::runs(u64::MAX)),
+        (None, None) if outcome.sweep.has_programs() => Some(
+            arguments
+                .duration
+                .map_or(Effort::runs(u64::MAX), |limit| overtime::shrink_effort(limit, outcome)),
+        ),
         (None, None) => Some(Effort::seconds(10)),
     }
 }
