@@ -333,8 +333,8 @@ fn every_select_is_biased() {
 
 #[test]
 fn every_file_has_a_module_comment() {
-    // That file is a copy of the README's example.
-    for (file, text) in sources("").iter().filter(|(file, _)| file != "tests/user/tests/readme.rs")
+    // That file is a copy of the example in docs/rust.md.
+    for (file, text) in sources("").iter().filter(|(file, _)| file != "tests/user/tests/leases.rs")
     {
         assert!(text.starts_with("//! "), "{file} does not begin with its purpose");
     }

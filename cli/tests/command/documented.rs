@@ -81,3 +81,25 @@ fn every_command_in_the_pages_works() {
     }
     assert!(count > 20, "only {count} commands were found");
 }
+
+fn read(path: &str) -> String {
+    fs::read_to_string(Path::new(ROOT).join(path)).unwrap()
+}
+
+fn listings<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
+    let blocks = page.split("```").skip(1).step_by(2);
+    blocks.filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).collect()
+}
+
+/// `.ci/tutorial.py` runs the tutorial's commands, and checks their output.
+#[test]
+fn the_readme_and_the_tutorial_quote_the_shop() {
+    let (readme, tutorial) = (read("README.md"), read("docs/tutorial.md"));
+    let shop = |file| read(&format!("examples/programs/shop/{file}"));
+    for page in [&readme, &tutorial] {
+        assert_eq!(listings(page, "toml")[0], shop("holdover.toml"));
+    }
+    let python = listings(&tutorial, "python");
+    assert!(shop("worker.py").contains(python[0]) && shop("test_orders.py").contains(python[1]));
+    assert!(tutorial.contains(listings(&readme, "console")[0]));
+}

@@ -75,8 +75,8 @@ fn the_fixed_service_fails_when_it_may_crash() {
 
 /// `.ci/user` runs that file.
 #[test]
-fn the_readme_quotes_its_example_verbatim() {
-    let readme = read("README.md");
-    let listing = readme.split("```rust\n").nth(1).unwrap().split("```").next().unwrap();
-    assert_eq!(listing, read("tests/user/tests/readme.rs"));
+fn the_rust_page_quotes_its_example_verbatim() {
+    let page = read("docs/rust.md");
+    let listing = page.split("```rust\n").nth(1).unwrap().split("```").next().unwrap();
+    assert_eq!(listing, read("tests/user/tests/leases.rs"));
 }
