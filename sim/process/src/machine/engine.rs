@@ -1,23 +1,28 @@
 //! Calls into the simulated kernel, with errors as `errno`.
 
-use std::cell::Cell;
 use std::io;
 
 use holdover_engine::world::guest::Kernel;
 use holdover_engine::world::syscall::Answer;
 use nix::errno::Errno;
 
-thread_local! {
-    static CALLS: Cell<u64> = const { Cell::new(0) };
-}
+use super::journal::{self, Value};
 
-/// The number of calls that this thread has made.
-pub(crate) fn call_count() -> u64 {
-    CALLS.get()
-}
-
+/// Makes a call that prevents an image of the start-up that contains it.
 pub(crate) fn ask<T>(kernel: &Kernel, call: impl FnOnce() -> Answer<T>) -> nix::Result<T> {
-    CALLS.set(CALLS.get() + 1);
+    journal::amend(|journal| journal.has_gap = true);
+    on_host(kernel, call)
+}
+
+/// Makes a call that the replay of a start-up can repeat.
+pub(crate) fn ask_recorded<T: Value>(
+    kernel: &Kernel,
+    call: impl Fn() -> Answer<T> + Send + Sync + 'static,
+) -> nix::Result<T> {
+    journal::consult(kernel, move |kernel| on_host(kernel, &call))
+}
+
+fn on_host<T>(kernel: &Kernel, call: impl FnOnce() -> Answer<T>) -> nix::Result<T> {
     kernel.call(call).expect("the call is made on a host").map_err(errno)
 }
 

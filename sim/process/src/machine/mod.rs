@@ -4,6 +4,7 @@ pub(crate) mod clock;
 mod clock_page;
 pub(crate) mod disk;
 pub(crate) mod engine;
+pub(crate) mod journal;
 pub(crate) mod output;
 pub(crate) mod procfs;
 mod source;
@@ -90,7 +91,7 @@ impl Machine {
             self.timers.0.remove(&timer::TimerId::Descriptor { stand_in });
             self.probe_socket.take_if(|socket| socket.stand_in == stand_in);
         }
-        kernel.flush();
+        journal::consult(kernel, Kernel::flush);
         self.stand_ins.refresh(kernel);
     }
 }

@@ -18,7 +18,7 @@ use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTime
 use nix::sys::socket::{MsgFlags, Shutdown, recv, send, setsockopt, shutdown, sockopt};
 use nix::sys::stat::fstat;
 
-use super::engine::ask;
+use super::engine::ask_recorded;
 
 pub(crate) const PEER_CLOSED: PollFlags = PollFlags::from_bits_retain(libc::POLLRDHUP);
 const QUIETLY: MsgFlags = MsgFlags::MSG_DONTWAIT.union(MsgFlags::MSG_NOSIGNAL);
@@ -58,7 +58,9 @@ struct StandIn {
 }
 
 pub(crate) fn readiness(kernel: &Kernel, socket: i32) -> PollFlags {
-    PollFlags::from_bits_retain(ask(kernel, || syscall::events_of(socket)).unwrap_or(0) as i16)
+    PollFlags::from_bits_retain(
+        ask_recorded(kernel, move || syscall::events_of(socket)).unwrap_or(0) as i16,
+    )
 }
 
 /// A descriptor that an epoll instance watches.
@@ -130,10 +132,11 @@ impl StandIns {
 
     /// Makes a stand-in mirror a simulated socket.
     pub(crate) fn attach(&mut self, kernel: &Kernel, id: u64, socket: i32) -> nix::Result<()> {
-        let changes = self.changes.map_or_else(|| ask(kernel, syscall::poll_instance), Ok)?;
+        let changes =
+            self.changes.map_or_else(|| ask_recorded(kernel, syscall::poll_instance), Ok)?;
         self.changes = Some(changes);
         let events = (libc::EPOLLIN | libc::EPOLLOUT | libc::EPOLLRDHUP | libc::EPOLLET) as u32;
-        ask(kernel, || {
+        ask_recorded(kernel, move || {
             syscall::control_poll(changes, socket, Control::Add(Event { events, data: id }))
         })?;
         self.all.entry(id).and_modify(|stand_in| stand_in.socket = Some(socket));
@@ -222,10 +225,12 @@ impl StandIns {
     /// Mirrors what has happened to the simulated sockets.
     pub(crate) fn refresh(&mut self, kernel: &Kernel) {
         let Some(changes) = self.changes else { return };
-        let mut ready = Vec::new();
-        let _ =
-            ask(kernel, || syscall::take_events(changes, usize::MAX, |event| ready.push(event)));
-        for Event { events, data } in ready {
+        let ready = ask_recorded(kernel, move || {
+            let mut ready = Vec::new();
+            let taken = syscall::take_events(changes, usize::MAX, |event| ready.push(event))?;
+            Some(taken.map(|_| ready))
+        });
+        for Event { events, data } in ready.unwrap_or_default() {
             let events = PollFlags::from_bits_retain(events as i16);
             self.record(data, events);
             self.raise(data, events);
@@ -250,7 +255,8 @@ impl StandIns {
         }
         for stand_in in closed.iter().filter_map(|id| self.all.remove(id)) {
             self.by_inode.remove(&stand_in.inode);
-            let _ = stand_in.socket.map(|socket| ask(kernel, || syscall::close(socket)));
+            let _ =
+                stand_in.socket.map(|socket| ask_recorded(kernel, move || syscall::close(socket)));
         }
         closed
     }

@@ -20,7 +20,6 @@ use nix::poll::PollFlags;
 use rand_chacha::ChaCha8Rng;
 use rand_core::Rng as _;
 
-use crate::machine::Machine;
 use crate::machine::clock::{Clock, SECOND_NS};
 use crate::machine::disk::{Disk, Ledger};
 use crate::machine::output::Output;
@@ -28,6 +27,7 @@ use crate::machine::procfs::Procfs;
 use crate::machine::stand_in::StandIns;
 use crate::machine::task::{Serial, State, Tasks, Thread};
 use crate::machine::timer::Timers;
+use crate::machine::{Machine, journal};
 use crate::program::Limits;
 use crate::sandbox::{Boot, Payload, Sandbox};
 use crate::syscall::poll_now;
@@ -95,6 +95,8 @@ impl Supervisor {
         ledger: Ledger,
         limits: Limits,
     ) -> io::Result<Self> {
+        // An earlier run on this thread may have panicked in mid-turn.
+        journal::stop();
         let sandbox = Sandbox::boot(boot, spare)?;
         let view = sandbox.view()?;
         let mut random = kernel.boot_random("boot id").unwrap_or_else(|| kernel.random("machine"));
@@ -226,16 +228,16 @@ impl Supervisor {
         failure.is_some()
             || !output.lines.is_empty()
             || clock.lead_ns() > LEAD_NS_MAX
-            || !kernel.can_run() && !self.is_catching_up()
+            || !kernel.can_run() && !journal::is_catching_up()
     }
 
-    fn active_freezes(&self, kernel: &Kernel) -> Vec<(u64, ExecutionUnit, Option<u32>)> {
-        if self.is_catching_up() { Vec::new() } else { kernel.partial_freezes() }
+    fn active_freezes(kernel: &Kernel) -> Vec<(u64, ExecutionUnit, Option<u32>)> {
+        if journal::is_catching_up() { Vec::new() } else { kernel.partial_freezes() }
     }
 
     /// Picks the target of each new partial freeze, and forgets those that have ended.
     fn follow_freezes(&mut self, kernel: &Kernel) {
-        let (active, tasks) = (self.active_freezes(kernel), &self.machine.tasks);
+        let (active, tasks) = (Self::active_freezes(kernel), &self.machine.tasks);
         self.frozen.retain(|known, _| active.iter().any(|(id, ..)| id == known));
         for (id, unit, nth) in active {
             let index = nth.map(|nth| nth.wrapping_sub(1) as usize);
@@ -293,7 +295,7 @@ impl Supervisor {
                 runnable.push(thread.serial);
             }
         }
-        if kernel.wakes_from_skip() {
+        if runnable.len() > 1 && journal::consult(kernel, Kernel::wakes_from_skip) {
             // Workers renew their heartbeats before a parent, such as gunicorn's, can find them stale.
             let process = |thread: &Serial| self.machine.tasks.threads[thread].process;
             let youngest = runnable.iter().map(process).max();

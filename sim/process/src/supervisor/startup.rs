@@ -14,10 +14,11 @@ use super::snapshot::{Snapshot, Usage};
 use crate::fingerprint::{self, Hash};
 use crate::image::store::{ImageStore, Lookup};
 use crate::image::{Exec, Obstacle, Subject, refuse};
+use crate::machine::StartupLog;
 use crate::machine::clock::SECOND_NS;
 use crate::machine::disk::numbering::InodePaths;
+use crate::machine::journal::{self, Journal};
 use crate::machine::task::{Serial, Thread};
-use crate::machine::{StartupLog, engine};
 use crate::syscall::{Call, continues_startup, probe_socket};
 
 /// A program that needs no network for this long, in simulated time, is at work.
@@ -34,7 +35,7 @@ pub(crate) struct BootImage {
 /// The input and output of one call of [`Supervisor::run`].
 struct Turn {
     clocks: Clocks,
-    timeouts_ns: Vec<u64>,
+    journal: Journal,
     lines: Vec<(usize, Vec<u8>)>,
     wake_at_ns: Option<u64>,
 }
@@ -50,8 +51,6 @@ enum Mode {
     Unrecorded,
     Recording(Slot, Box<Recording>),
     Replaying(Slot, Replay),
-    /// Turns that the world has already seen are run for real.
-    CatchingUp,
 }
 
 /// The place of an image in the store.
@@ -66,7 +65,6 @@ struct Recording {
     /// The main process's latest attempt, and its latest success.
     execs: [Option<Exec>; 2],
     usage: Usage,
-    engine_calls: u64,
 }
 
 struct Replay {
@@ -140,8 +138,8 @@ impl Supervisor {
                 let inodes = InodePaths::new(&machine.disk.stamps);
                 machine.startup_log = Some(StartupLog { inodes, socket_pairs: Vec::new() });
                 slot.images.count_boot(&slot.host, None);
-                let (turns, execs, engine_calls) = (Vec::new(), [None, None], engine::call_count());
-                let recording = Recording { turns, execs, usage, engine_calls };
+                let (turns, execs) = (Vec::new(), [None, None]);
+                let recording = Recording { turns, execs, usage };
                 return Mode::Recording(slot, recording.into());
             }
             _ => slot.images.count_boot(&slot.host, None),
@@ -160,10 +158,6 @@ impl Supervisor {
         }
     }
 
-    pub(super) fn is_catching_up(&self) -> bool {
-        matches!(self.startup, Some(Startup { mode: Mode::CatchingUp, .. }))
-    }
-
     pub(super) fn is_replaying(&self) -> bool {
         matches!(self.startup, Some(Startup { mode: Mode::Replaying(..), .. }))
     }
@@ -172,37 +166,39 @@ impl Supervisor {
     pub(super) fn disturb_startup(&mut self, kernel: &Kernel) {
         self.machine.startup_log = None;
         let Some(mode) = self.mode() else { return };
-        if let Mode::Replaying(slot, replay) = std::mem::replace(mode, Mode::CatchingUp) {
+        if let Mode::Replaying(slot, replay) = std::mem::replace(mode, Mode::Unrecorded) {
             slot.images.count_boot(&slot.host, None);
             for turn in &replay.image.turns[..replay.turns_done] {
-                self.run_threads(kernel, turn.clocks, None);
+                turn.journal.catch_up_during(|| _ = self.run_threads(kernel, turn.clocks, None));
                 self.machine.output.lines.clear();
             }
-        }
-        if let Some(mode) = self.mode() {
-            *mode = Mode::Unrecorded;
         }
     }
 
     pub(super) fn begin_turn(&mut self, kernel: &Kernel) -> Beginning {
         let clocks = kernel.clocks();
-        let is_disturbed = || !kernel.can_run() || !kernel.partial_freezes().is_empty();
+        let is_disturbed = || journal::is_disturbed(kernel);
         match self.mode() {
-            None | Some(Mode::Unrecorded | Mode::CatchingUp) => {}
+            None | Some(Mode::Unrecorded) => {}
             Some(Mode::Recording(_, recording)) if !is_disturbed() && recording.expects(clocks) => {
-                let (timeouts_ns, lines) = Default::default();
-                recording.turns.push(Turn { clocks, timeouts_ns, lines, wake_at_ns: None });
+                journal::record(Journal::default());
+                let (journal, lines) = Default::default();
+                recording.turns.push(Turn { clocks, journal, lines, wake_at_ns: None });
             }
             Some(Mode::Replaying(_, replay))
                 if !is_disturbed() && replay.image.turns[replay.turns_done].clocks == clocks =>
             {
                 let image = Arc::clone(&replay.image);
                 let turn = &image.turns[replay.turns_done];
+                if let Err(answers) = turn.journal.replay(kernel) {
+                    self.disturb_startup(kernel);
+                    journal::catch_up(answers);
+                    return Beginning::Live;
+                }
                 if replay.turns_done + 1 == image.turns.len() {
                     return self.finish_replay(kernel, &image);
                 }
                 replay.turns_done += 1;
-                turn.repeat_calls(kernel);
                 self.machine.output.lines.clone_from(&turn.lines);
                 return Beginning::Replayed(turn.wake_at_ns);
             }
@@ -220,40 +216,37 @@ impl Supervisor {
         match result {
             Ok(current) => {
                 slot.images.count_restore(&slot.host);
-                image.turns[replay.turns_done].repeat_calls(kernel);
                 self.leave_startup(kernel);
                 Beginning::Restored(current)
             }
             Err(obstacle) => {
                 slot.images.refuse(slot.key, &slot.host, obstacle);
                 let is_upgraded = replay.is_upgraded;
+                let answers = image.turns[replay.turns_done].journal.answers();
                 if let Err(errno) = self.replace_main(visible_id, is_upgraded) {
                     self.fail_to_trace(errno);
                 }
                 self.disturb_startup(kernel);
+                journal::catch_up(answers);
                 Beginning::Live
             }
         }
     }
 
     pub(super) fn end_turn(&mut self, wake_at_ns: Option<u64>) {
+        let journal = journal::stop();
         if let Some(Startup { mode: Mode::Recording(_, recording), .. }) = &mut self.startup
             && let Some(turn) = recording.turns.last_mut()
         {
             turn.lines.clone_from(&self.machine.output.lines);
-            turn.wake_at_ns = wake_at_ns;
+            (turn.journal, turn.wake_at_ns) = (journal, wake_at_ns);
         }
     }
 
     /// Tells watchers of the timeouts that a call has set.
     pub(super) fn report_timeouts(&mut self, kernel: &Kernel) {
         while let Some(timeout_ns) = self.machine.timeouts_ns.pop() {
-            if let Some(turn) = self.recording().and_then(|recording| recording.turns.last_mut()) {
-                turn.timeouts_ns.push(timeout_ns);
-            }
-            if !self.is_catching_up() {
-                kernel.note_timeout(timeout_ns);
-            }
+            journal::consult(kernel, move |kernel| kernel.note_timeout(timeout_ns));
         }
     }
 
@@ -323,13 +316,18 @@ impl Supervisor {
         &mut self,
         subject: Subject,
         thread: &mut Thread,
-        Recording { turns, execs: [_, exec], usage, engine_calls }: Recording,
+        Recording { mut turns, execs: [_, exec], usage }: Recording,
         bytes_max: u64,
     ) -> Result<BootImage, Obstacle> {
         let Some((exec, log)) = exec.zip(self.machine.startup_log.take()) else {
             return refuse("it starts once for each connection");
         };
-        if engine_calls != engine::call_count() || !self.machine.disk.is_pristine() {
+        if let Some(last) = turns.last_mut() {
+            last.journal = journal::stop();
+        }
+        if turns.iter().any(|turn| turn.journal.has_gap || turn.journal.is_disturbed)
+            || !self.machine.disk.is_pristine()
+        {
             return refuse("it opens a file for writing");
         }
         Ok(BootImage {
@@ -346,15 +344,6 @@ impl Supervisor {
         }
         if self.startup.take().is_some_and(|startup| startup.is_seeded) {
             self.use_streams(kernel.random("machine"), kernel.random("schedule"));
-        }
-    }
-}
-
-impl Turn {
-    fn repeat_calls(&self, kernel: &Kernel) {
-        kernel.flush();
-        for timeout_ns in &self.timeouts_ns {
-            kernel.note_timeout(*timeout_ns);
         }
     }
 }

@@ -11,9 +11,9 @@ use rand_core::Rng as _;
 use super::watchdog::Halt;
 use super::{Supervisor, spin};
 use crate::failure::Failure;
-use crate::machine::Machine;
 use crate::machine::clock::STEP_NS;
 use crate::machine::task::{PollCounters, Serial, State, Thread, Wait};
+use crate::machine::{Machine, journal};
 use crate::rdrand;
 use crate::syscall::{self, Call, Effect, Step};
 use crate::tracee::{Status, Stop, signal_bit};
@@ -55,7 +55,7 @@ impl Supervisor {
             self.machine.tasks.threads.remove(&serial).expect("the scheduler chose it");
         self.last = (serial, thread.process);
         kernel.beat();
-        kernel.show(&ThreadTurn(serial));
+        journal::consult(kernel, move |kernel| kernel.show(&ThreadTurn(serial)));
         let next = self.drive(kernel, &mut thread);
         if let Err(errno) = next
             && errno != Errno::ESRCH
@@ -252,7 +252,8 @@ impl Supervisor {
         if effect == Effect::Shared {
             (*fruitless_calls, *local_calls, *listings) = (0, 0, 0);
             (*clock_readings, *timestamps) = (0, 0);
-            delay_ns += kernel.call(take_delay).as_nanos() as u64;
+            delay_ns +=
+                journal::consult(kernel, |kernel| kernel.call(take_delay)).as_nanos() as u64;
         } else if matches!(effect, Effect::Local | Effect::Listing) && {
             let count = if effect == Effect::Local { local_calls } else { listings };
             *count += 1;
@@ -277,7 +278,7 @@ impl Supervisor {
             || matches!(effect, Effect::Fruitless | Effect::Reading)
             || effect == Effect::Timestamp && thread.poll_counters.timestamps <= EVEN_TIMESTAMPS
             || self.machine.tasks.next.is_some()
-            || self.active_freezes(kernel).len() != self.frozen.len()
+            || Self::active_freezes(kernel).len() != self.frozen.len()
             || self.must_return(kernel);
         if is_preempted { Next::Switch } else { Next::Continue }
     }

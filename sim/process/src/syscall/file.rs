@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use holdover_engine::world::guest::Kernel;
 use holdover_engine::world::syscall::file as simulated;
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
@@ -12,9 +13,9 @@ use nix::unistd::{self, Whence, lseek};
 use super::call::{Call, Descriptor, Effect, Kind, Outcome, SUCCESS, Step, has};
 use super::channel::open_flags;
 use crate::failure::Failure;
-use crate::machine::clock;
-use crate::machine::disk::{self, stamp, with_file};
+use crate::machine::disk::{self, stamp, with_file, with_file_recorded};
 use crate::machine::engine::{ask, errno};
+use crate::machine::{clock, journal};
 use crate::sandbox::{path_of, reopen};
 use crate::tracee::mappings;
 
@@ -90,7 +91,7 @@ pub(super) fn write(
         }
         bytes = &bytes[..disk::write(call.kernel, path, bytes, position)?];
         written = position as usize..position as usize + bytes.len();
-        if call.kernel.is_down() {
+        if journal::consult(call.kernel, Kernel::is_down) {
             // A fault came just before this write.
             return Err(Errno::EIO);
         }
@@ -140,7 +141,9 @@ fn resize(call: &mut Call<'_>) -> Outcome {
     } else if end > call.machine.limits.disk_bytes {
         return out_of_space(call);
     } else if is_truncation {
-        with_file(call.kernel, &path, libc::O_WRONLY, |file| simulated::set_length(file, end))?;
+        with_file_recorded(call.kernel, &path, libc::O_WRONLY, move |file| {
+            simulated::set_length(file, end)
+        })?;
     } else if has(second, !libc::FALLOC_FL_KEEP_SIZE) {
         return Err(Errno::EOPNOTSUPP);
     } else if has(second, libc::FALLOC_FL_KEEP_SIZE) || end <= descriptor.status.st_size as u64 {

@@ -1,9 +1,9 @@
 //! Shows system calls to a watcher that looks for launchers.
 
+use holdover_engine::world::syscall as simulated;
 use nix::errno::Errno;
 
 use super::call::{Call, Kind};
-use super::socket::is_stream;
 use crate::launcher::{self, SystemCall};
 
 pub(super) fn show(call: &Call<'_>) {
@@ -23,6 +23,11 @@ pub(super) fn show(call: &Call<'_>) {
         command: (call.number == libc::SYS_execve).then(|| command(call).ok()).flatten(),
         opens_stream,
     });
+}
+
+/// Watchers come and go, so this question stays out of a start-up's journal.
+fn is_stream(call: &Call<'_>, socket: i32) -> bool {
+    matches!(call.kernel.call(|| simulated::kind(socket)), Some(Ok((simulated::Kind::Stream, _))))
 }
 
 /// The path replaces the first argument, because a bare name could lead to the launcher again.

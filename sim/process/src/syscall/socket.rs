@@ -13,7 +13,7 @@ use nix::sys::socket::{getsockopt, setsockopt, sockopt};
 
 use super::call::{Call, Descriptor, Kind, Outcome, SUCCESS, Step};
 use super::{address, channel, interface, path};
-use crate::machine::engine::ask;
+use crate::machine::engine::{ask, ask_recorded};
 use crate::machine::stand_in::readiness;
 
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
@@ -70,14 +70,14 @@ fn create(call: &mut Call<'_>) -> Outcome {
         (libc::SOCK_RAW, _) => return Err(Errno::EPERM),
         _ => return Err(Errno::EPROTONOSUPPORT),
     };
-    let socket = ask(call.kernel, || simulated::socket(kind, family, true))?;
+    let socket = ask_recorded(call.kernel, move || simulated::socket(kind, family, true))?;
     hand_over(call, socket, kind_and_flags)
 }
 
 fn hand_over(call: &mut Call<'_>, socket: i32, flags: u64) -> Outcome {
     let created = call.create_stand_in(Some(socket), flags);
     if created.is_err() {
-        ask(call.kernel, || simulated::close(socket))?;
+        ask_recorded(call.kernel, move || simulated::close(socket))?;
     }
     call.machine.synchronize(call.kernel);
     Ok(Step::Return(created?.0))
@@ -126,22 +126,22 @@ fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {
     match call.number {
         libc::SYS_bind => {
             let local = address::read(memory, second, third)?;
-            ask(kernel, || simulated::bind(socket, &local))?;
+            ask_recorded(kernel, move || simulated::bind(socket, &local))?;
             if !is_stream(call, socket) {
                 announce_port(call, socket)?;
             }
         }
         libc::SYS_listen => {
-            ask(kernel, || {
+            ask_recorded(kernel, move || {
                 simulated::listen(socket, (second as u32).min(libc::SOMAXCONN as u32) as usize)
             })?;
             announce_port(call, socket)?;
         }
         libc::SYS_connect if memory.read::<u16>(second)? == libc::AF_UNSPEC as u16 => {
-            ask(kernel, || simulated::disconnect(socket))?;
+            ask_recorded(kernel, move || simulated::disconnect(socket))?;
         }
         libc::SYS_connect if call.thread.wait.progress > 0 => {
-            ask(kernel, || simulated::finish_connect(socket))?;
+            ask_recorded(kernel, move || simulated::finish_connect(socket))?;
         }
         // The stand-in could not mirror another connection.
         libc::SYS_connect
@@ -152,10 +152,10 @@ fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {
         libc::SYS_connect => {
             let peer = address::read(memory, second, third)?;
             let peer = forwarded(call, &peer).unwrap_or(peer);
-            ask(kernel, || simulated::connect(socket, &peer))?;
+            ask_recorded(kernel, move || simulated::connect(socket, &peer))?;
         }
         libc::SYS_accept | libc::SYS_accept4 => {
-            let (accepted, peer) = ask(kernel, || simulated::accept(socket, true))?;
+            let (accepted, peer) = ask_recorded(kernel, move || simulated::accept(socket, true))?;
             address::write(memory, Some(&peer), second, third)?;
             return hand_over(
                 call,
@@ -171,13 +171,13 @@ fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {
         }
         libc::SYS_getsockname => address::write(
             memory,
-            Some(&ask(kernel, || simulated::local_address(socket))?),
+            Some(&ask_recorded(kernel, move || simulated::local_address(socket))?),
             second,
             third,
         )?,
         _ => address::write(
             memory,
-            Some(&ask(kernel, || simulated::peer_address(socket))?),
+            Some(&ask_recorded(kernel, move || simulated::peer_address(socket))?),
             second,
             third,
         )?,
@@ -203,11 +203,16 @@ fn forwarded(call: &Call<'_>, peer: &Address) -> Option<Address> {
 }
 
 pub(super) fn is_stream(call: &Call<'_>, socket: i32) -> bool {
-    matches!(ask(call.kernel, || simulated::kind(socket)), Ok((simulated::Kind::Stream, _)))
+    matches!(
+        ask_recorded(call.kernel, move || simulated::kind(socket)),
+        Ok((simulated::Kind::Stream, _))
+    )
 }
 
 fn announce_port(call: &mut Call<'_>, socket: i32) -> nix::Result<()> {
-    if let Address::Network(local) = ask(call.kernel, || simulated::local_address(socket))? {
+    if let Address::Network(local) =
+        ask_recorded(call.kernel, move || simulated::local_address(socket))?
+    {
         call.machine.opened_ports.push(local.port());
     }
     Ok(())

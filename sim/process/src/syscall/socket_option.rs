@@ -9,7 +9,7 @@ use nix::errno::Errno;
 
 use super::call::{Call, Kind, Outcome, SUCCESS, Step};
 use super::{interface, socket};
-use crate::machine::engine::ask;
+use crate::machine::engine::ask_recorded;
 
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
     let operation = match call.number {
@@ -30,14 +30,14 @@ fn set(call: &mut Call<'_>, socket: i32) -> Outcome {
     let ([_, level, name, address, length, _], memory) = (call.arguments, call.memory);
     let (level, name) = (level as i32, name as i32);
     let set_member = |group: IpAddr, is_member| {
-        ask(call.kernel, || simulated::set_member(socket, group, is_member))
+        ask_recorded(call.kernel, move || simulated::set_member(socket, group, is_member))
     };
     match (level, name) {
         // The stand-in stores these.
         (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) => return Ok(Step::Pass),
         (SOL_SOCKET, libc::SO_LINGER) => {
             let [is_on, seconds] = memory.read::<[u32; 2]>(address)?;
-            ask(call.kernel, || {
+            ask_recorded(call.kernel, move || {
                 simulated::set_linger(
                     socket,
                     (is_on != 0).then(|| Duration::from_secs(seconds.into())),
@@ -59,7 +59,7 @@ fn set(call: &mut Call<'_>, socket: i32) -> Outcome {
                 1.. if level == IPPROTO_IP => memory.read::<u8>(address)?.into(),
                 _ => return Err(Errno::EINVAL),
             };
-            ask(call.kernel, || simulated::set_option(socket, level, name, value))?;
+            ask_recorded(call.kernel, move || simulated::set_option(socket, level, name, value))?;
         }
     }
     SUCCESS
@@ -70,9 +70,11 @@ fn get(call: &mut Call<'_>, socket: i32) -> Outcome {
     let values = match (level as i32, name as i32) {
         (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) => return Ok(Step::Pass),
         (IPPROTO_TCP, libc::TCP_INFO | libc::TCP_CONGESTION) => return Err(Errno::ENOPROTOOPT),
-        (SOL_SOCKET, libc::SO_LINGER) => ask(kernel, || simulated::linger(socket))?
+        (SOL_SOCKET, libc::SO_LINGER) => ask_recorded(kernel, move || simulated::linger(socket))?
             .map_or(vec![0, 0], |linger| vec![1, linger.as_secs() as i32]),
-        (level, name) => vec![ask(kernel, || simulated::option(socket, level, name))?],
+        (level, name) => {
+            vec![ask_recorded(kernel, move || simulated::option(socket, level, name))?]
+        }
     };
     let room = call.memory.read::<u32>(length_address)? as usize;
     let bytes: Vec<u8> = values.iter().flat_map(|value| value.to_ne_bytes()).take(room).collect();
@@ -85,7 +87,10 @@ fn control(call: &mut Call<'_>, socket: i32) -> Outcome {
     match u64::from(request as u32) {
         libc::FIONREAD => call
             .memory
-            .write(address, ask(call.kernel, || simulated::readable_bytes(socket))? as u32)
+            .write(
+                address,
+                ask_recorded(call.kernel, move || simulated::readable_bytes(socket))? as u32,
+            )
             .and(SUCCESS),
         libc::TIOCOUTQ => call.memory.write(address, 0_u32).and(SUCCESS),
         libc::SIOCGIFCONF => interface::configure(call).map(|_| Step::Pass),

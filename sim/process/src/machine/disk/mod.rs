@@ -21,7 +21,8 @@ use holdover_engine::world::syscall::file::{self, HERE, Type};
 use holdover_engine::world::syscall::{self, Answer};
 use nix::sys::stat::{FileStat, fstat};
 
-use super::engine::{ask, errno};
+use super::engine::{ask, ask_recorded, errno};
+use super::journal::{self, Value};
 use crate::container::OwnerTable;
 use crate::sandbox::{VOLATILE, View, path_of};
 
@@ -60,8 +61,18 @@ pub(crate) fn is_durable(path: &Path) -> bool {
     path.is_absolute() && !VOLATILE.iter().any(|volatile| path.starts_with(volatile))
 }
 
+/// Makes a recorded call with a path.
+pub(crate) fn ask_about<T: Value>(
+    kernel: &Kernel,
+    path: &Path,
+    call: impl Fn(&[u8]) -> Answer<T> + Send + Sync + 'static,
+) -> nix::Result<T> {
+    let name = bytes(path).to_vec();
+    ask_recorded(kernel, move || call(&name))
+}
+
 pub(crate) fn is_known(kernel: &Kernel, path: &Path) -> bool {
-    ask(kernel, || file::stat_at(HERE, bytes(path), false)).is_ok()
+    ask_about(kernel, path, |name| Some(file::stat_at(HERE, name, false)?.map(drop))).is_ok()
 }
 
 /// Opens a simulated file for one operation.
@@ -77,9 +88,24 @@ pub(crate) fn with_file<T>(
     result
 }
 
+/// Like [`with_file`], for an operation that a start-up may contain.
+pub(crate) fn with_file_recorded<T: Value>(
+    kernel: &Kernel,
+    path: &Path,
+    flags: i32,
+    operation: impl Fn(i32) -> Answer<T> + Send + Sync + 'static,
+) -> nix::Result<T> {
+    let descriptor = ask_about(kernel, path, move |name| file::open(HERE, name, flags, 0o666))?;
+    let result = ask_recorded(kernel, move || operation(descriptor));
+    let _ = ask_recorded(kernel, move || syscall::close(descriptor));
+    result
+}
+
 pub(crate) fn write(kernel: &Kernel, path: &Path, data: &[u8], offset: u64) -> nix::Result<usize> {
-    with_file(kernel, path, libc::O_WRONLY, |file| {
-        file::write_at(file, &[IoSlice::new(data)], offset)
+    journal::amend(|journal| journal.size_bytes += data.len() as u64);
+    let data = data.to_vec();
+    with_file_recorded(kernel, path, libc::O_WRONLY, move |file| {
+        file::write_at(file, &[IoSlice::new(&data)], offset)
     })
 }
 
@@ -145,26 +171,34 @@ impl Disk {
             _ => (Type::File, Vec::new()),
         };
         self.ledger.adopted.insert(path.into());
-        ask(kernel, || file::adopt(bytes(path), what, real.mode() & 0o7777, &content))
+        journal::amend(|journal| journal.size_bytes += content.len() as u64);
+        ask_about(kernel, path, move |name| file::adopt(name, what, real.mode() & 0o7777, &content))
     }
 
     /// Repeats the creation of whatever is now at `path`.
     pub(crate) fn record_creation(&mut self, kernel: &Kernel, path: &Path) -> nix::Result<()> {
         let entry = self.view.entry(path).map_err(errno)?;
         let real = fs::symlink_metadata(&entry).map_err(errno)?;
-        let (name, permissions) = (bytes(path), real.mode() & 0o7777);
+        let permissions = real.mode() & 0o7777;
         if real.is_dir() {
-            return ask(kernel, || file::make_folder(HERE, name, permissions));
+            return ask_about(kernel, path, move |name| file::make_folder(HERE, name, permissions));
         }
         if real.is_symlink() {
             let target = fs::read_link(&entry).map_err(errno)?;
-            return ask(kernel, || file::make_link(bytes(&target), HERE, name));
+            return ask_about(kernel, path, move |name| {
+                file::make_link(bytes(&target), HERE, name)
+            });
         }
-        let created =
-            ask(kernel, || file::open(HERE, name, libc::O_CREAT | libc::O_WRONLY, permissions))?;
-        let inode = ask(kernel, || file::stat(created))?.inode();
-        ask(kernel, || syscall::close(created))?;
-        if !real.is_file() {
+        let created = ask_about(kernel, path, move |name| {
+            file::open(HERE, name, libc::O_CREAT | libc::O_WRONLY, permissions)
+        })?;
+        // The number depends on earlier files, so a start-up asks for it only if necessary.
+        let is_special = !real.is_file();
+        let inode = ask_recorded(kernel, move || {
+            Some(file::stat(created)?.map(|status| is_special.then(|| status.inode())))
+        })?;
+        ask_recorded(kernel, move || syscall::close(created))?;
+        if let Some(inode) = inode {
             self.ledger.special.insert(inode, real.mode());
         } else if real.len() > 0 {
             // A file from `O_TMPFILE`. Its earlier syncs were not seen, so assume that there was one.
