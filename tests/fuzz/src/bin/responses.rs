@@ -7,8 +7,6 @@
 mod call;
 #[path = "../../../../mcp/agents/src/link.rs"]
 mod link;
-#[path = "../../../../mcp/agents/src/pattern.rs"]
-mod pattern;
 #[path = "../../../../mcp/agents/src/placeholder.rs"]
 mod placeholder;
 #[path = "../../../../mcp/agents/src/response.rs"]
