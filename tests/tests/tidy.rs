@@ -353,6 +353,7 @@ const LAYERS: &[&str] = &[
     "point",
     "message",
     "count",
+    "interface",
     "wire",
     "situation",
     "rule",

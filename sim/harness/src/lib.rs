@@ -7,6 +7,7 @@
 pub mod accept;
 mod assert;
 mod count;
+mod interface;
 pub mod plan;
 pub mod report;
 pub mod row;

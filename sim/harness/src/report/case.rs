@@ -106,7 +106,7 @@ pub fn of_results(results: &Results) -> Vec<Case> {
         results.corpus.iter().map(|one| of_replay(one, !one.has_failed)).collect();
     cases.extend(of_rules(results, &format!("{name}.rules")));
     cases.extend(results.definition.blind_spots.iter().map(|spot| {
-        let why = spot.note(results.definition.is_from_file);
+        let why = spot.note(results.definition.interface);
         Case::new(&format!("{name}.blind-spots"), &spot.title(), "", Came::Skipped { why })
     }));
     let group = format!("{name}.situations");

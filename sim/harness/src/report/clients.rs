@@ -1,20 +1,17 @@
 //! The parts of a report on clients that fail under faults.
 
 use crate::count::counted;
+use crate::interface::Setting;
 use crate::run::Run;
 use crate::sweep::Results;
 use crate::system::AnySystem;
-
-fn key(is_from_file: bool) -> &'static str {
-    if is_from_file { "`may-fail = true`" } else { "`World::may_fail`" }
-}
 
 /// A line for the runs in which a client's failure was tolerated, and one for those that it ended.
 pub(super) fn counts(results: &Results) -> Vec<String> {
     let (tolerated, aborted) = results.client_failures();
     let (runs, mut lines) = (counted(results.counts.runs, "run"), Vec::new());
     if tolerated > 0 {
-        let key = key(results.definition.is_from_file);
+        let key = results.definition.interface.name_of(Setting::MayFail);
         let rules = results.own_rules().into_iter().filter(|rule| results.compares_results(rule));
         let mut line = format!("a client failed or hung in {tolerated} of {runs}, as {key} allows");
         line.extend(rules.map(|rule| format!("; {rule} compared nothing in those")));
@@ -34,7 +31,7 @@ pub(super) fn advice(system: &AnySystem, run: &Run) -> Option<String> {
         format!(
             "A client must retry without a limit. If it is an ordinary test, use {} for it, so \
              that the rules decide.",
-            key(system.is_from_file())
+            system.interface().name_of(Setting::MayFail)
         )
     })
 }

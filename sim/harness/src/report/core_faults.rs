@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::count::counted;
+use crate::interface::Interface;
 use crate::search::Mix;
 use crate::sweep::Results;
 use crate::sweep::depths::Coverage;
@@ -56,13 +57,13 @@ pub(super) fn remaining(results: &Results) -> Option<String> {
     };
     let runs = core.runs;
     let mix = definition.mix;
-    let setting = if !definition.is_from_file {
-        format!("`.runs({runs})` or --seeds {runs}")
-    } else if mix.matrix == 0 || mix == Mix::PROGRAMS {
-        format!("--seeds {runs}")
-    } else {
+    let setting = match definition.interface {
+        Interface::Rust => format!("`.runs({runs})` or --seeds {runs}"),
+        Interface::SystemFile if mix.matrix == 0 || mix == Mix::PROGRAMS => {
+            format!("--seeds {runs}")
+        }
         // The number is for this mix, which a command may choose only in the absence of `--seeds`.
-        format!("--seeds {runs} --mix {mix}")
+        Interface::SystemFile => format!("--seeds {runs} --mix {mix}"),
     };
     Some(if mix.matrix == 0 {
         format!("NOT TRIED: {left}. With the default mix, {setting} would try them all")

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::fault::{DiskFault, Fault, PlannedFault};
+use crate::interface::Setting;
 use crate::plan::Plan;
 use crate::run::{Run, watchdog};
 use crate::system::AnySystem;
@@ -62,12 +63,8 @@ pub(super) fn needed(
         ),
         None => format!(
             "This run needs a filesystem with only POSIX's guarantees; it did not fail this way with \
-             ext4's. To assume those, use `{}`.",
-            if system.is_from_file() {
-                "faults.filesystem = \"ext4\""
-            } else {
-                "Environment::filesystem"
-            }
+             ext4's. To assume those, use {}.",
+            system.interface().name_of(Setting::Ext4)
         ),
     })
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 
+use crate::interface::Interface;
 use crate::stand_in::Role;
 use crate::stand_in::facts::{Fact, Facts};
 use crate::sweep::Results;
@@ -20,10 +21,9 @@ pub(super) fn summary(results: &Results) -> Vec<String> {
 
 pub(super) fn lines(results: &Results) -> Vec<String> {
     let Some(activity) = results.counts.situations.activity() else { return Vec::new() };
-    let (facts, is_from_file) = (&activity.stand_ins, results.definition.is_from_file);
+    let (facts, interface) = (&activity.stand_ins, results.definition.interface);
     let hosts: BTreeSet<_> = facts.iter().map(|(host, ..)| host).collect();
-    let mut lines: Vec<_> =
-        hosts.iter().filter_map(|host| roles(facts, host, is_from_file)).collect();
+    let mut lines: Vec<_> = hosts.iter().filter_map(|host| roles(facts, host, interface)).collect();
     let mut distinct: Vec<_> = facts.iter().collect();
     distinct.dedup_by_key(|(host, operation, fact)| (host, operation, discriminant(fact)));
     distinct.retain(|(host, route, fact)| {
@@ -34,12 +34,12 @@ pub(super) fn lines(results: &Results) -> Vec<String> {
     lines.extend(
         distinct
             .iter()
-            .filter_map(|(host, operation, fact)| remark(host, operation, fact, is_from_file)),
+            .filter_map(|(host, operation, fact)| remark(host, operation, fact, interface)),
     );
     lines
 }
 
-fn roles(facts: &Facts, host: &str, is_from_file: bool) -> Option<String> {
+fn roles(facts: &Facts, host: &str, interface: Interface) -> Option<String> {
     let titles = [
         (Role::Effect, "as effects"),
         (Role::Update, "as updates, which may be repeated"),
@@ -55,7 +55,7 @@ fn roles(facts: &Facts, host: &str, is_from_file: bool) -> Option<String> {
         (!names.is_empty()).then(|| format!("{title}: {}", names.join(", ")))
     });
     let lists = Some(lists.collect::<Vec<_>>().join("; ")).filter(|lists| !lists.is_empty())?;
-    let setting = if is_from_file {
+    let setting = if interface.is_file() {
         format!("`effect` in [[hosts.{host}.routes]]")
     } else {
         "`Route::effect`".into()
@@ -63,9 +63,9 @@ fn roles(facts: &Facts, host: &str, is_from_file: bool) -> Option<String> {
     Some(format!("{host} counted {lists}. To change that, set {setting}"))
 }
 
-fn remark(host: &str, operation: &str, fact: &Fact, is_from_file: bool) -> Option<String> {
+fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Option<String> {
     let request = format!("`{operation}` to {host}");
-    let route = if is_from_file {
+    let route = if interface.is_file() {
         format!(
             "add [[hosts.{host}.routes]] with `request = {operation:?}` and `response = {{ ... }}`"
         )

@@ -9,6 +9,7 @@ use std::time::Duration;
 use holdover_events::text::{one_line, printable};
 
 use crate::count::counted;
+use crate::interface::Interface;
 use crate::plan::{Expected, Plan};
 use crate::report::page::Ink;
 use crate::report::summary::notes;
@@ -122,7 +123,7 @@ impl Results {
             if let Some(change) = self.source_change() {
                 return printable(&format!("DIVERGES {}\n{change}.", first.explanation));
             }
-            divergence_report(&first.explanation, first.clues, self.definition.is_from_file)
+            divergence_report(&first.explanation, first.clues, self.definition.interface)
         })
     }
 }
@@ -249,17 +250,17 @@ fn plan_by_relevance(
 
 /// Reports a nondeterministic run and its likely causes.
 pub fn diverges(divergence: &Divergence) -> String {
-    divergence_report(&divergence.to_string(), divergence.clues(), false)
+    divergence_report(&divergence.to_string(), divergence.clues(), Interface::Rust)
 }
 
 pub(super) fn divergence_of(system: &AnySystem, divergence: &Divergence) -> String {
     let advice = crate::sweep::divergence::advice(system).map(|advice| format!(". {advice}"));
     let advice = advice.unwrap_or_default();
-    divergence_report(&format!("{divergence}{advice}"), divergence.clues(), system.is_from_file())
+    divergence_report(&format!("{divergence}{advice}"), divergence.clues(), system.interface())
 }
 
-fn divergence_report(divergence: &str, clues: Clues, is_from_file: bool) -> String {
-    let causes = clues.causes(is_from_file);
+fn divergence_report(divergence: &str, clues: Clues, interface: Interface) -> String {
+    let causes = clues.causes(interface);
     printable(&format!(
         "DIVERGES {divergence}\n{causes} Replays are unreliable until this is fixed."
     ))

@@ -5,6 +5,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use super::finding::Finding;
+use crate::interface::Interface;
 use crate::world::guest::OutputLine;
 use crate::world::{Sight, SightKind, UnknownName, Watches, World};
 
@@ -53,7 +54,7 @@ impl ConnectionAdvice {
         &self,
         mut finding: Finding,
         world: &World,
-        is_from_file: bool,
+        interface: Interface,
     ) -> Finding {
         let text = match &mut finding {
             Finding::Broken(broken) => &mut broken.explanation,
@@ -61,7 +62,7 @@ impl ConnectionAdvice {
             _ => return finding,
         };
         let host = self.0.take().or_else(|| is_not_yet_valid(text).then(|| "A host".into()));
-        let advice = if is_from_file {
+        let advice = if interface.is_file() {
             "Set `start-time` in the system file to a time at which it is valid; the default is \
              2026-01-01. A saved plan keeps its own `start_time`."
         } else {
@@ -74,7 +75,7 @@ impl ConnectionAdvice {
         if world.faults_fired().is_empty() {
             text.extend(world.tls_advice().iter().flat_map(|advice| ["\n", advice]));
             if !world.programs().is_empty() {
-                *text += &UnknownName::advice(&world.unknown_names(), is_from_file);
+                *text += &UnknownName::advice(&world.unknown_names(), interface.is_file());
             }
         }
         finding

@@ -69,9 +69,6 @@ const RECOVER_FOR: Duration = Duration::from_secs(10);
 /// The step limit of a run.
 const STEPS_MAX: u64 = 2_000_000;
 
-/// Follows the names of the clients that are stuck.
-const UNFINISHED: &str = " had not finished ";
-
 /// The host that runs the final inspections.
 const INSPECTOR: &str = "inspector";
 
@@ -125,7 +122,7 @@ impl Run {
         let mut rules = system.rules(work).unwrap_or_default();
         self.records.iter().try_for_each(|record| rules.sees(record)).ok()?;
         let open = rules.open_goals();
-        let is_stuck = broken.rule == EVERYTHING_SETTLES || broken.explanation.contains(UNFINISHED);
+        let is_stuck = broken.rule == EVERYTHING_SETTLES || broken.has_stuck_clients();
         (is_stuck || open.iter().any(|open| open.rule == broken.rule)).then_some(open)
     }
 
@@ -219,7 +216,7 @@ fn execute(
         other => other,
     })
     .err();
-    let finding = finding.map(|one| advice.advise(one, &course.world, system.is_from_file()));
+    let finding = finding.map(|one| advice.advise(one, &course.world, system.interface()));
     let mut run = course.result(finding);
     let so_far = || Activity::of(&course.world, &course.runner.rules.borrow());
     let mut activity = course.activity.take().unwrap_or_else(so_far);
@@ -594,7 +591,7 @@ impl Course {
 
     fn stuck_clients(&self, within: Duration) -> String {
         let busy = self.world.busy_clients().join(", ");
-        format!("{busy}{UNFINISHED}{} s after all faults healed", within.as_secs_f64())
+        format!("{busy} had not finished {} s after all faults healed", within.as_secs_f64())
     }
 
     /// The first rule whose goal is open, which says more than a program that waits for that goal. Tests of

@@ -120,7 +120,7 @@ impl Course {
         for [_, retry] in keys::reuses(&log).filter(|_| found.is_empty()) {
             facts.add(&retry.host, &retry.write.operation, Fact::RetryDiffers);
         }
-        let wording = Wording { stand_ins: &stand_ins.judged, is_from_file: system.is_from_file() };
+        let wording = Wording { stand_ins: &stand_ins.judged, interface: system.interface() };
         let compare = |reference: &Reference| {
             let mut found =
                 once::violations(&log, reference, !self.world.has_failed_client(), &wording);

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::census::{Census, Moment};
 use super::core_faults::CoreFaults;
 use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind};
+use crate::interface::{Interface, Setting};
 use crate::plan::role_of;
 use crate::system::Environment;
 use crate::wire::RequestFault;
@@ -71,12 +72,15 @@ impl BlindSpot {
     }
 
     /// Says what was not tested, and how to change that.
-    pub(crate) fn note(&self, is_from_file: bool) -> String {
+    pub(crate) fn note(&self, interface: Interface) -> String {
         match self {
             Self::Undecoded(UndecodedLink { from, to, encrypted, missed_faults }) => {
                 let (kind, remedy) = if *encrypted {
-                    let key =
-                        if is_from_file { "set `tls = true` on it" } else { "use `Program::tls`" };
+                    let key = if interface.is_file() {
+                        "set `tls = true` on it"
+                    } else {
+                        "use `Program::tls`"
+                    };
                     (
                         "is encrypted with TLS",
                         format!(" To test it fully, let {to} listen in plaintext and {key}."),
@@ -99,7 +103,7 @@ impl BlindSpot {
             ),
             Self::Localhost { role, ports } => {
                 let ports: Vec<_> = ports.iter().map(|port| format!("localhost:{port}")).collect();
-                let forward = if is_from_file { "`forward`" } else { "`Program::forward`" };
+                let forward = interface.name_of(Setting::Forward);
                 format!(
                     "the requests of {role} to {} stayed on its host, and had no network faults. To \
                      test them, move the server to another host and use {forward}.",
@@ -107,7 +111,7 @@ impl BlindSpot {
                 )
             }
             Self::Excluded { role, faults } => {
-                let model = if is_from_file { "`[faults]`" } else { "the `Environment`" };
+                let model = interface.name_of(Setting::FaultModel);
                 format!(
                     "{model} excludes faults that often repeat or lose an effect, so these were not \
                      tried next to the effects of {role}: {}.",

@@ -84,7 +84,9 @@ impl Survey {
         };
         let last_change_us = censuses().map(last_change_us).max();
         let (_, baseline) = drawn.remove(0);
-        drawn.retain(|(_, census)| is_healthy && (system.is_from_file() || !census.has_passed));
+        drawn.retain(|(_, census)| {
+            is_healthy && (system.interface().is_file() || !census.has_passed)
+        });
         let mut survey = Self {
             observed,
             baseline,

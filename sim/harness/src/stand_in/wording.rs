@@ -5,10 +5,11 @@ use holdover_standin::Change;
 use super::definition::StandIn;
 use super::log::Entry;
 use super::rules::{DefaultRule, Violation};
+use crate::interface::{Interface, Setting};
 
 pub(crate) struct Wording<'a> {
     pub(crate) stand_ins: &'a [StandIn],
-    pub(crate) is_from_file: bool,
+    pub(crate) interface: Interface,
 }
 
 impl Wording<'_> {
@@ -35,7 +36,7 @@ impl Wording<'_> {
             the first attempt";
         let stand_in = self.stand_ins.iter().find(|one| *one.name == *second.host);
         let keys = stand_in.and_then(|one| one.definition.idempotency.as_ref());
-        let setting = if self.is_from_file { "`idempotency`" } else { "`StandIn::idempotency`" };
+        let setting = self.interface.name_of(Setting::Idempotency);
         let [first, second] = [&first.write, &second.write];
         match (keys, &second.ignored_key) {
             _ if second.change == Change::Replaces && first.path != second.path => {
@@ -57,7 +58,7 @@ impl Wording<'_> {
     }
 
     fn exemption(&self) -> &'static str {
-        if self.is_from_file {
+        if self.interface.is_file() {
             "give its route `effect = false`"
         } else {
             "use `Route::effect(false)`"

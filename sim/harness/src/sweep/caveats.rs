@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Outcome;
+use crate::interface::Setting;
 use crate::search::quiet;
 use crate::system::AnySystem;
 use crate::world::machine;
@@ -15,19 +16,15 @@ impl Outcome {
         caveats.extend(self.sweep.system.comparison_notes());
         let survey = self.sweep.guide.survey();
         let spots = survey.into_iter().flat_map(|survey| &survey.blind_spots);
-        caveats.extend(spots.map(|spot| spot.note(self.sweep.system.is_from_file())));
+        caveats.extend(spots.map(|spot| spot.note(self.sweep.system.interface())));
         if self.found_nothing()
             && survey.is_none_or(|survey| survey.may_miss_timeout)
             && (machine::is_interposed() || !is_in_process || self.sweep.has_programs())
         {
-            let setting = if self.sweep.system.is_from_file() {
-                "faults.longest"
-            } else {
-                "Environment::longest_fault"
-            };
+            let setting = self.sweep.system.interface().name_of(Setting::LongestFault);
             caveats.push(format!(
                 "random faults lasted at most {:?}. A longer lease or timeout was not tested; shorten it, or \
-                 raise the limit with `{setting}`.",
+                 raise the limit with {setting}.",
                 Duration::from_micros(self.sweep.profile.fault_us_max)
             ));
         }
@@ -50,7 +47,7 @@ impl Outcome {
 
 fn has_in_process_hosts(system: &AnySystem) -> bool {
     let world = || system.rehearse(&quiet(system.simplest())).ok();
-    !system.is_from_file() && world().is_none_or(|world| world.has_in_process_hosts())
+    !system.interface().is_file() && world().is_none_or(|world| world.has_in_process_hosts())
 }
 
 /// The caveats that apply to every run of `system`.

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::Install;
 use crate::fault::{Fault, PlannedFault, Trigger};
+use crate::interface::Setting;
 use crate::plan::edit::change_durations;
 use crate::plan::handwritten::OPEN_HEAL_AT_US;
 use crate::plan::{DAY_US, Plan, PlanError};
@@ -34,7 +35,7 @@ struct Survey {
 
 /// Adds the parts of the workload that a handwritten plan has left out.
 pub(super) fn fill_workload(system: &AnySystem, plan: &mut Plan) {
-    if !system.is_from_file() && !plan.work.is_null() {
+    if !system.interface().is_file() && !plan.work.is_null() {
         return;
     }
     let mut work = system.simplest();
@@ -118,7 +119,7 @@ impl Completer<'_> {
             world.knows_hosts_of(&PlannedFault { trigger, fault: fault.clone() })?;
         }
         self.system.environment().admits(&draft.faults).map_err(|(fault, assumption)| {
-            let model = if self.system.is_from_file() { "[faults]" } else { "the `Environment`" };
+            let model = self.system.interface().name_of(Setting::FaultModel);
             let promise = format!("the fault model does not allow it: {assumption}. See {model}");
             PlanError::Promised { fault, promise }
         })?;

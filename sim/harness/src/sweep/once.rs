@@ -103,7 +103,7 @@ impl Once {
             rules: rules.demands().into_iter().map(|rule| (rule.name, rule.meaning)).collect(),
             required_rules: rules.required(),
             known: system.known_failures(),
-            is_from_file: system.is_from_file(),
+            interface: system.interface(),
             ..Definition::default()
         };
         let results =

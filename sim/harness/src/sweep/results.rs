@@ -14,6 +14,7 @@ use super::outcome;
 use super::records::{ClassRecord, DivergenceRecord, FailureRecord, ReplayRecord};
 use super::{EndsAt, Outcome, Replayed, Sweep};
 use crate::fault::FaultName;
+use crate::interface::Interface;
 use crate::rule::KnownFailure;
 use crate::run::{Finding, Offender, Reach};
 use crate::search::{BlindSpot, CoreSize, ListedSite, Mix, Shard, Survey};
@@ -43,8 +44,8 @@ pub(crate) struct Definition {
     /// Groups of rules, of which at least one each must be checked.
     #[serde(default)]
     pub(crate) required_rules: Vec<Vec<String>>,
-    #[serde(default)]
-    pub(crate) is_from_file: bool,
+    #[serde(default, rename = "is_from_file")]
+    pub(crate) interface: Interface,
     #[serde(default)]
     pub(crate) known: Vec<KnownFailure>,
     /// The meaning of each situation.
@@ -77,7 +78,7 @@ impl Definition {
             rules: demands.map(|demand| (demand.name, demand.meaning)).collect(),
             required_rules: rules.required(),
             known: system.known_failures(),
-            is_from_file: system.is_from_file(),
+            interface: system.interface(),
             situations: sweep
                 .situations
                 .iter()

@@ -5,6 +5,7 @@
 
 use super::results::{Ending, Results};
 use super::{Outcome, PlanStatus};
+use crate::interface::Setting;
 use crate::rule::{Closest, comparable_output, is_subscription_of};
 use crate::run::Finding;
 use crate::run::Reach;
@@ -104,7 +105,7 @@ impl Results {
     fn idle_advice(&self) -> &'static str {
         if self.ending == Ending::OutOfTime {
             "The time ran out first; give the sweep a longer --duration"
-        } else if self.definition.is_from_file {
+        } else if self.definition.interface.is_file() {
             "The sweep is too short, or nothing that `[faults]` allows applies to this system"
         } else {
             "The sweep is too short, the `Environment` allows no fault that applies, or the workload \
@@ -207,11 +208,7 @@ impl Results {
     /// The reason why a rule could not have failed, if so.
     pub(crate) fn unchecked_reason(&self, rule: &str) -> Option<String> {
         if let Some((term, printed)) = self.misspelling(rule) {
-            let allow = if self.definition.is_from_file {
-                "`allow-absent = true`"
-            } else {
-                "`Rule::allow_absent`"
-            };
+            let allow = self.definition.interface.name_of(Setting::AllowAbsent);
             return Some(format!(
                 "`{term}` never occurred but `{printed}` did. Correct the spelling, or use {allow}"
             ));

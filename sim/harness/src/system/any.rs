@@ -14,6 +14,7 @@ use super::horizon::Horizon;
 use super::memo::Memo;
 use super::{Environment, Scope, System, isolation, probe};
 use crate::fault::{Microseconds, PlannedFault};
+use crate::interface::Interface;
 use crate::plan::{DAY_US, Misfit, Plan, PlanError, SavedPlan, as_data, misfit};
 use crate::random::Seed;
 use crate::row::Row;
@@ -76,7 +77,7 @@ trait Erased: Send + Sync {
     fn settles_within(&self) -> Duration;
     fn has_settle_timeout(&self) -> bool;
     fn allows_late_recovery(&self, work: &Value) -> bool;
-    fn is_from_file(&self) -> bool;
+    fn interface(&self) -> Interface;
     fn renew(&self, work: &mut Value);
     fn about(&self) -> Option<String>;
     fn rules(&self, work: &Value) -> Result<Rules, Misfit>;
@@ -158,8 +159,8 @@ impl<S: System> Erased for S {
         S::Work::deserialize(work).is_ok_and(|work| System::allows_late_recovery(self, &work))
     }
 
-    fn is_from_file(&self) -> bool {
-        System::is_from_file(self)
+    fn interface(&self) -> Interface {
+        System::is_from_file(self).into()
     }
 
     fn about(&self) -> Option<String> {
@@ -312,8 +313,8 @@ impl AnySystem {
     }
 
     /// See [`System::is_from_file`].
-    pub(crate) fn is_from_file(&self) -> bool {
-        self.erased.is_from_file()
+    pub(crate) fn interface(&self) -> Interface {
+        self.erased.interface()
     }
 
     /// See [`System::settles_within`].
@@ -450,7 +451,7 @@ impl AnySystem {
             let _ = write!(description, ", {order}");
         }
         let _ = writeln!(description, "; everything heals at {}", Microseconds(*heal_at_us));
-        if let Some(time) = work["start_time"].as_str().filter(|_| self.is_from_file()) {
+        if let Some(time) = work["start_time"].as_str().filter(|_| self.interface().is_file()) {
             let _ = writeln!(description, "start-time: {time}");
         }
         let work = self.erased.tell(work).unwrap_or_else(|| by_fields(work, &self.fixed()));

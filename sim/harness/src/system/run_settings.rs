@@ -9,6 +9,7 @@ use super::any::AnySystem;
 use super::boots::{self, Boots};
 use super::calibrations::Calibration;
 use super::horizon::{Horizon, LookAhead};
+use crate::interface::Setting;
 use crate::plan::Plan;
 use crate::random::Seed;
 use crate::world::{Pulse, World};
@@ -133,16 +134,12 @@ impl AnySystem {
 
     /// The way to turn boot images off, in the user's interface.
     pub(crate) fn boot_images_switch(&self) -> &'static str {
-        if self.is_from_file() {
-            "--no-boot-images"
-        } else {
-            "`Sweep::without_boot_images` or --no-boot-images"
-        }
+        self.interface().name_of(Setting::NoBootImages)
     }
 
     /// The seed from which the plan's programs start up, if it is not the plan's own.
     pub(crate) fn boot_seed(&self, plan: &Plan) -> Option<Seed> {
-        if self.is_from_file() {
+        if self.interface().is_file() {
             plan.work[BOOT_SEED].as_u64().map(Seed)
         } else {
             self.shares_boots.then(|| boots::of_random_seed(plan.seed)).flatten()
@@ -151,7 +148,7 @@ impl AnySystem {
 
     /// The time without any activity after which the plan's run may end before its faults heal.
     pub(crate) fn quiet_time(&self, plan: &Plan) -> Option<Duration> {
-        self.is_from_file().then(|| plan.work[QUIET_US].as_u64())?.map(Duration::from_micros)
+        self.interface().is_file().then(|| plan.work[QUIET_US].as_u64())?.map(Duration::from_micros)
     }
 
     /// Sets the boot seed of a workload that has a place for one. Without it, the run is never cut short.
@@ -176,7 +173,9 @@ impl AnySystem {
     }
 
     fn set_field(&self, work: &mut Value, name: &str, value: Option<u64>) {
-        let Some(fields) = work.as_object_mut().filter(|_| self.is_from_file()) else { return };
+        let Some(fields) = work.as_object_mut().filter(|_| self.interface().is_file()) else {
+            return;
+        };
         match value {
             Some(value) => fields.insert(name.into(), value.into()),
             None => fields.remove(name),
@@ -222,7 +221,9 @@ impl AnySystem {
         if let Some(seed) = boot_seed {
             let longest = self.environment().longest_us().map(Duration::from_micros);
             world.set_boot_seed(seed);
-            if let Some(own) = plan.work[CLIENT_SEED].as_u64().filter(|_| self.is_from_file()) {
+            if let Some(own) =
+                plan.work[CLIENT_SEED].as_u64().filter(|_| self.interface().is_file())
+            {
                 for client in world.busy_clients() {
                     world.set_boot_seed_of(&client, Seed(own));
                 }

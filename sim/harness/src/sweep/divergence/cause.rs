@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::origin::DifferingLine;
+use crate::interface::Interface;
 use crate::world::{Moment, What};
 
 /// The evidence from which a report chooses its causes.
@@ -54,14 +55,14 @@ impl Clues {
     }
 
     /// Names the likely causes. Programs escape the simulation in far fewer ways than Rust hosts.
-    pub(crate) fn causes(self, is_from_file: bool) -> String {
+    pub(crate) fn causes(self, interface: Interface) -> String {
         let symptom = match self.symptom {
             Symptom::Value => "A value differs. ",
             Symptom::Order => "The same values come in another order. ",
             Symptom::Timing => "The same step comes at another time, so a delay varies. ",
             Symptom::Unknown => "",
         };
-        let causes = match (is_from_file || self.is_in_program, self.symptom) {
+        let causes = match (interface.is_file() || self.is_in_program, self.symptom) {
             (true, Symptom::Order) => {
                 "a hash table or shuffle that is seeded by `rdrand` in generated code or a FIPS module, \
                  or the listing of a real directory that changes"
