@@ -197,7 +197,10 @@ impl Judge for Checker {
 
     fn terms(&self, records: &[Record]) -> Vec<Term> {
         let EventRule { name, events, form, allows_absent, .. } = &*self.rule;
-        let term = |field: &str, value: &str| Term::new(name, field, value, *allows_absent);
+        let term = |field: &str, value: &str| {
+            let term = Term::new(name, field, value, *allows_absent);
+            if matches!(form, Form::Never) { term.forbidden() } else { term }
+        };
         let mut terms = events.terms(records, &term);
         if let Form::Eventually { then } = form {
             terms.extend(then.terms(records, &term));

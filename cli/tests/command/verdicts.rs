@@ -127,6 +127,22 @@ fn a_silent_host_is_named() {
 }
 
 #[test]
+fn a_silent_client_is_named_only_if_it_writes_a_file() {
+    let clients = "[clients.wait]\ncommand = ['sleep', '1']\n\
+                   [clients.job]\ncommand = ['sh', '-c', 'echo event=paid >job.log']";
+    sweep(clients, "paid", 0, &["warning: job never printed a line"]);
+}
+
+#[test]
+fn a_forbidden_boolean_needs_no_warning_if_its_opposite_occurs() {
+    for (value, is_warned) in [("False", false), ("No", true)] {
+        let rules = rule(&format!("never = {{ event = 'paid', where.right = '{value}' }}"));
+        let report = sweep(&rules, "paid right=True", 0, &[]);
+        assert_eq!(report.contains("never occurred"), is_warned, "{report}");
+    }
+}
+
+#[test]
 fn messages_name_the_keys_of_the_file() {
     let report = sweep("[faults]\nlongest = '10m'", "paid", 0, &["at most 600 s"]);
     assert!(!report.contains("random faults lasted"), "no host can take over: {report}");

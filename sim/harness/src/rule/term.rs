@@ -22,6 +22,7 @@ pub struct Term {
     field: String,
     expected: String,
     may_be_absent: bool,
+    is_forbidden: bool,
     closest: Closest,
 }
 
@@ -39,7 +40,20 @@ impl Term {
     /// Creates a term that has not occurred yet. The field of an event's name is `event`.
     pub fn new(rule: &str, field: &str, expected: &str, may_be_absent: bool) -> Self {
         let (rule, field, expected) = (rule.into(), field.into(), expected.into());
-        Self { rule, field, expected, may_be_absent, closest: Closest::Nothing }
+        Self {
+            rule,
+            field,
+            expected,
+            may_be_absent,
+            is_forbidden: false,
+            closest: Closest::Nothing,
+        }
+    }
+
+    /// Marks a term that must not occur. If it is a Boolean, its opposite confirms its spelling.
+    #[must_use]
+    pub fn forbidden(self) -> Self {
+        Self { is_forbidden: true, ..self }
     }
 
     /// Records that the term occurred, possibly in an equivalent spelling.
@@ -53,7 +67,8 @@ impl Term {
 
     /// Records a value of the term's field.
     pub fn observe(&mut self, value: &str) {
-        if self.closest == Closest::Same || value == self.expected {
+        let is_confirmed = self.is_forbidden && are_opposites(&self.expected, value);
+        if self.closest == Closest::Same || value == self.expected || is_confirmed {
             return self.occur();
         }
         let text = format!("{}={value}", self.field);
@@ -79,6 +94,11 @@ impl Term {
         }
         (self.rule, shown(&format!("{}={}", self.field, self.expected)), self.closest)
     }
+}
+
+fn are_opposites(one: &str, other: &str) -> bool {
+    let pair = (one.min(other), one.max(other));
+    matches!(pair, ("false", "true") | ("False", "True") | ("FALSE", "TRUE"))
 }
 
 /// Whether two words differ by an evident typing error. Words that programs commonly use side by

@@ -70,7 +70,7 @@ impl Activity {
         };
         let mut activity = Self {
             has_acted: world.packets() > 0 || world.has_assertion() || writes_files(),
-            has_printed: world.printing_hosts().into_iter().collect(),
+            has_printed: printing_hosts(world),
             tolerated_runs: world.has_failed_client().into(),
             has_assertion: world.has_assertion(),
             ..Self::default()
@@ -126,4 +126,14 @@ impl Activity {
             *known = closest;
         }
     }
+}
+
+/// Whether each program printed a line. A client flushes its buffers when it exits, so a silent one is
+/// left out unless it may have logged to a file.
+fn printing_hosts(world: &World) -> BTreeMap<String, bool> {
+    let hides_nothing = |name: &str| {
+        world.hosts().iter().any(|host| host.name == name && host.is_client && !host.keeps_files)
+    };
+    let hosts = world.printing_hosts().into_iter();
+    hosts.filter(|(name, has_printed)| *has_printed || !hides_nothing(name)).collect()
 }
