@@ -90,3 +90,35 @@ fn a_spin_is_rescued_unless_it_counts() {
     Scene::of(program.arg("count").limits(limits))
         .assert_breaks("program-yields", &["`computation`"]);
 }
+
+#[test]
+fn a_thread_that_polls_under_a_lock_lets_the_others_take_it() {
+    require!("cc");
+    let source = r#"
+        #include <pthread.h>
+        #include <stdio.h>
+        #include <unistd.h>
+        pthread_mutex_t mutex; pthread_spinlock_t spin; int spins, done;
+        #define LOCK (spins ? pthread_spin_lock(&spin) : pthread_mutex_lock(&mutex))
+        #define UNLOCK (spins ? pthread_spin_unlock(&spin) : pthread_mutex_unlock(&mutex))
+        void *finish(void *none) { usleep(1000); LOCK; done = 1; UNLOCK; return none; }
+        int main(int arguments, char **_) {
+            spins = arguments > 1; pthread_spin_init(&spin, 0);
+            pthread_t thread; pthread_create(&thread, 0, finish, 0);
+            for (LOCK; !done; LOCK) UNLOCK;
+            puts("done");
+        }"#;
+    let directory = tempfile::tempdir().unwrap();
+    let mutex = Program::new(compile_c(directory.path(), source));
+    for (seed, program) in [(0, mutex.clone()), (2, mutex.clone()), (0, mutex.arg("spin"))] {
+        let run = || {
+            let mut scene = Scene::new(seed);
+            scene.world.program_client("a", program.clone());
+            let _ = scene.world.run_until_clients_end(Duration::from_millis(500));
+            scene.output.take()
+        };
+        let printed = run();
+        assert_eq!(printed.len(), 1, "seed {seed}");
+        assert_eq!(run(), printed);
+    }
+}

@@ -164,7 +164,10 @@ pub(crate) struct PollCounters {
     pub(crate) timestamps: u64,
     /// A hash of the thread's state at the latest of those.
     pub(crate) timestamp_state: u64,
-    pub(crate) spins: u32,
+    /// How often it has been set aside since its last wait.
+    pub(crate) spins: usize,
+    /// For how long it has been set aside since its last call.
+    pub(crate) aside_ns: u64,
 }
 
 impl Process {

@@ -3,12 +3,14 @@
 mod command;
 mod last_events;
 mod lifecycle;
+mod rescue;
 mod snapshot;
 mod source;
 mod spin;
 mod startup;
 mod turn;
 mod watchdog;
+mod written_pages;
 
 use std::collections::BTreeMap;
 use std::io;

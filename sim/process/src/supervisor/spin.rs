@@ -1,24 +1,33 @@
 //! Recognises a thread that spins without making system calls.
 //!
-//! If registers and memory repeat, the loop cannot end by itself. The thread is then moved to the
-//! least state of the cycle, so the run does not depend on when it was interrupted.
+//! If registers and memory repeat, the loop cannot end by itself. The thread is then moved to a
+//! fixed state of the cycle, so the run does not depend on when it was interrupted.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use libc::user_regs_struct;
+use nix::errno::Errno;
 use nix::sys::ptrace::{self, regset::NT_PRFPREG};
 
-use crate::machine::clock::PAGE_BYTES;
-use crate::machine::engine::errno;
-use crate::tracee::{PageUse, Resume, Stop, Tracee, mappings, pages_in_use};
+use super::written_pages::WrittenPages;
+use crate::tracee::{Resume, Stop, Tracee};
 
 pub(super) enum Probe {
-    Spins,
+    /// The thread is at the least state of this cycle.
+    Spins(Cycle),
     Progresses,
     /// The thread stopped for a reason of its own.
     Stopped(Stop),
 }
 
+pub(super) struct Cycle {
+    /// The addresses of its instructions.
+    pub(super) code: Vec<u64>,
+    /// The steps from the least state to just after each change of memory, such as the release of a lock.
+    pub(super) changes: Vec<usize>,
+}
+
+/// The instruction pointer comes first.
 type Registers = [u64; 18];
 
 pub(super) fn probe(tracee: &mut Tracee, steps_max: usize) -> nix::Result<Probe> {
@@ -36,20 +45,46 @@ pub(super) fn probe(tracee: &mut Tracee, steps_max: usize) -> nix::Result<Probe>
         }
     }
     let least = (0..cycle.len()).min_by_key(|index| cycle[*index]).unwrap_or(0);
-    let mut before = 0;
-    for (index, expected) in cycle.iter().cycle().take(least + cycle.len()).enumerate() {
+    for expected in &cycle[..least] {
         if registers(tracee)? != Some(*expected) {
             return Ok(Probe::Progresses);
-        }
-        if index == least {
-            before = fingerprint(tracee)?;
         }
         if let Some(stop) = step(tracee)? {
             return Ok(Probe::Stopped(stop));
         }
     }
-    let repeats = registers(tracee)? == Some(cycle[least]) && fingerprint(tracee)? == before;
-    Ok(if repeats { Probe::Spins } else { Probe::Progresses })
+    cycle.rotate_left(least);
+    confirm(tracee, &cycle)
+}
+
+/// Goes through the cycle once more, and compares the memory that it writes.
+fn confirm(tracee: &mut Tracee, cycle: &[Registers]) -> nix::Result<Probe> {
+    let floats = |tracee: &Tracee| {
+        ptrace::getregset::<NT_PRFPREG>(tracee.id).map(|all| (all.st_space, all.xmm_space))
+    };
+    let floats_before = floats(tracee)?;
+    let (mut written, mut changes) = (WrittenPages::new(tracee.memory()), Vec::new());
+    for (steps, expected) in (1..).zip(cycle) {
+        if registers(tracee)? != Some(*expected) || !written.watch(&ptrace::getregs(tracee.id)?) {
+            return Ok(Probe::Progresses);
+        }
+        if let Some(stop) = step(tracee)? {
+            return Ok(Probe::Stopped(stop));
+        }
+        if written.has_operand_changed() {
+            changes.push(steps);
+        }
+    }
+    let repeats = registers(tracee)? == Some(cycle[0])
+        && floats(tracee)? == floats_before
+        && written.are_unchanged();
+    let code = cycle.iter().map(|state| state[0]).collect();
+    Ok(if repeats { Probe::Spins(Cycle { code, changes }) } else { Probe::Progresses })
+}
+
+/// Moves a thread along a cycle that it has just been through, so only a kill can stop it.
+pub(super) fn advance(tracee: &mut Tracee, steps: usize) -> nix::Result<()> {
+    (0..steps).try_for_each(|_| step(tracee)?.map_or(Ok(()), |_| Err(Errno::ESRCH)))
 }
 
 fn step(tracee: &mut Tracee) -> nix::Result<Option<Stop>> {
@@ -92,21 +127,5 @@ pub(super) fn state_beside_counter(tracee: &Tracee) -> nix::Result<u64> {
     let mut hasher = DefaultHasher::new();
     [rip, rbx, rcx, rsi, rdi, rbp, rsp, r8, r9, r10, r11, r12, r13, r14, r15].hash(&mut hasher);
     hasher.write(&stack.unwrap_or_default());
-    Ok(hasher.finish())
-}
-
-/// Hashes the floating-point registers and every writable page that is in use.
-fn fingerprint(tracee: &Tracee) -> nix::Result<u64> {
-    let mut hasher = DefaultHasher::new();
-    let floats = ptrace::getregset::<NT_PRFPREG>(tracee.id)?;
-    floats.st_space.iter().chain(&floats.xmm_space).for_each(|word| hasher.write_u32(*word));
-    let mappings = mappings(tracee.id);
-    for mapping in mappings.iter().filter(|mapping| mapping.protection & libc::PROT_WRITE != 0) {
-        let runs = pages_in_use(tracee.id, &mapping.addresses, PageUse::Any).map_err(errno)?;
-        for page in runs.into_iter().flat_map(|run| run.step_by(PAGE_BYTES as usize)) {
-            let bytes = tracee.memory().read_array::<u8>(page, PAGE_BYTES as usize);
-            hasher.write(&bytes.unwrap_or_default());
-        }
-    }
     Ok(hasher.finish())
 }

@@ -35,9 +35,6 @@ const EVEN_TIMESTAMPS: u64 = 16;
 /// After this many local calls in a row, every hundredth counts as fruitless: the thread may be polling a file.
 const LOCAL_CALLS_FREE: u64 = 20_000;
 
-/// A spinning thread is set aside for 1 ms, then 4 ms and so on, this often: about six minutes in all.
-const SPINS_MAX: u32 = 10;
-
 /// During a visit, a turn ends after this many calls, even if they take no time. Ctrl-C needs that.
 const VISIT_CALLS_MAX: u64 = 1000;
 
@@ -130,7 +127,7 @@ impl Supervisor {
                     thread.wait.opens_fifo = true;
                     self.answer(kernel, thread)?
                 }
-                Halt::Spinning => self.set_aside(thread),
+                Halt::Spinning(cycle) => self.set_aside(thread, &cycle).map(|()| Next::Switch)?,
                 Halt::Failed(failure) => {
                     self.machine.failure = Some(failure);
                     Next::Switch
@@ -244,10 +241,10 @@ impl Supervisor {
             listings,
             clock_readings,
             timestamps,
-            spins,
+            aside_ns,
             ..
         } = &mut thread.poll_counters;
-        *spins = 0;
+        *aside_ns = 0;
         let mut delay_ns = std::mem::take(&mut thread.latency_ns);
         if effect == Effect::Shared {
             (*fruitless_calls, *local_calls, *listings) = (0, 0, 0);
@@ -281,21 +278,6 @@ impl Supervisor {
             || Self::active_freezes(kernel).len() != self.frozen.len()
             || self.must_return(kernel);
         if is_preempted { Next::Switch } else { Next::Continue }
-    }
-
-    fn set_aside(&mut self, thread: &mut Thread) -> Next {
-        let spins = &mut thread.poll_counters.spins;
-        // Nothing else could end the loop.
-        let is_alone = self.machine.tasks.threads.is_empty()
-            && self.machine.timers.soonest_ns(&self.machine.clock).is_none();
-        if is_alone || *spins == SPINS_MAX {
-            self.machine.failure =
-                Some(Failure::spins("a thread spins in a loop that no other thread ends".into()));
-        }
-        thread.state =
-            State::Delayed { until_ns: self.machine.clock.now_ns() + (1_000_000 << (2 * *spins)) };
-        *spins += 1;
-        Next::Switch
     }
 
     /// Whether a thread has done nothing since its previous `rdtsc`, like a worker of `OpenBLAS` that

@@ -2,6 +2,7 @@
 //!
 //! Real time decides only when to look. Looking leaves no trace in a thread that is making progress.
 
+use std::collections::BTreeSet;
 use std::sync::Once;
 use std::time::Duration;
 use std::{fs, io, mem, ptr};
@@ -12,13 +13,17 @@ use nix::sys::ptrace;
 use nix::sys::signal::SigSet;
 use nix::unistd::{Pid, gettid};
 
-use super::spin::{self, Probe};
+use super::spin::{self, Cycle, Probe};
 use crate::failure::Failure;
 use crate::sandbox::View;
 use crate::syscall;
 use crate::tracee::{Resume, Status, Stop, Tracee, uninterrupted};
 
 const TICK: Duration = Duration::from_millis(25);
+
+/// A host that has spun tends to do so again, as `MySQL` does for each new thread. Each tick is then
+/// split into this many, at which the thread is looked for in the known loops.
+const GLANCES_PER_TICK: u32 = 12;
 
 /// The CPU time before the first test for a spin. Each further test waits four times as long.
 const FIRST_PROBE: Duration = Duration::from_millis(40);
@@ -29,7 +34,7 @@ const SLEEPING_TICKS_MAX: u32 = 80;
 pub(super) enum Halt {
     Stopped(Stop),
     /// The thread is in a loop that only another thread can end.
-    Spinning,
+    Spinning(Cycle),
     /// The thread slept in the `open` of a FIFO, and was interrupted. Its registers are those of that call.
     Opening,
     Failed(Failure),
@@ -40,6 +45,9 @@ pub(super) struct Watchdog {
     timer: libc::timer_t,
     /// The timer's signal. It is blocked outside waits, because it would interrupt file copies.
     tick: SigSet,
+    /// The addresses of the instructions in which threads have spun.
+    known_loops: BTreeSet<u64>,
+    longest_cycle_steps: usize,
 }
 
 impl Watchdog {
@@ -47,7 +55,6 @@ impl Watchdog {
         extern "C" fn interrupt(_: i32) {}
         static HANDLER: Once = Once::new();
         let (signal, mut timer) = (libc::SIGRTMAX() - 3, ptr::null_mut());
-        let tick = libc::timespec { tv_sec: 0, tv_nsec: TICK.subsec_nanos().into() };
         let mut set = *SigSet::empty().as_ref();
         // SAFETY: the set is initialised.
         let blocked = unsafe {
@@ -72,18 +79,49 @@ impl Watchdog {
                 &raw mut event,
                 &raw mut timer,
             ))?;
-            libc::timer_settime(
-                timer,
-                0,
-                &libc::itimerspec { it_interval: tick, it_value: tick },
-                ptr::null_mut(),
-            );
         }
-        Ok(Self { timer, tick: blocked })
+        let watchdog =
+            Self { timer, tick: blocked, known_loops: BTreeSet::new(), longest_cycle_steps: 0 };
+        watchdog.interrupt_every(TICK);
+        Ok(watchdog)
+    }
+
+    fn interrupt_every(&self, interval: Duration) {
+        let interval = libc::timespec { tv_sec: 0, tv_nsec: interval.subsec_nanos().into() };
+        let setting = libc::itimerspec { it_interval: interval, it_value: interval };
+        // SAFETY: the timer exists, and the setting is valid for reads.
+        unsafe { libc::timer_settime(self.timer, 0, &raw const setting, ptr::null_mut()) };
+    }
+
+    /// Tests a thread for a spin, if it is in a known loop.
+    fn glance(&self, tracee: &mut Tracee) -> nix::Result<Probe> {
+        match pause(tracee)? {
+            None if self.known_loops.contains(&ptrace::getregs(tracee.id)?.rip) => {
+                spin::probe(tracee, self.longest_cycle_steps + 1)
+            }
+            result => Ok(result.unwrap_or(Probe::Progresses)),
+        }
+    }
+
+    /// Resumes the thread unless the probe has halted it.
+    fn conclude(&mut self, tracee: &mut Tracee, probe: Probe) -> Option<Halt> {
+        match probe {
+            Probe::Spins(cycle) => {
+                self.interrupt_every(TICK / GLANCES_PER_TICK);
+                self.known_loops.extend(&cycle.code);
+                self.longest_cycle_steps = self.longest_cycle_steps.max(cycle.code.len());
+                Some(Halt::Spinning(cycle))
+            }
+            Probe::Stopped(stop) => Some(Halt::Stopped(stop)),
+            Probe::Progresses => {
+                tracee.resume(Resume::Freely, 0);
+                None
+            }
+        }
     }
 
     pub(super) fn run(
-        &self,
+        &mut self,
         kernel: &Kernel,
         view: &View,
         tracee: &mut Tracee,
@@ -91,6 +129,7 @@ impl Watchdog {
         limit: Duration,
     ) -> nix::Result<Halt> {
         let (mut since, mut next_probe, mut sleeping_ticks) = (None, FIRST_PROBE, 0);
+        let mut glances = 0_u32;
         tracee.resume(Resume::Freely, signal);
         loop {
             self.tick.thread_unblock()?;
@@ -99,6 +138,18 @@ impl Watchdog {
             match stop {
                 Err(Errno::EINTR) => kernel.beat(),
                 stop => return stop.map(Halt::Stopped),
+            }
+            if !self.known_loops.is_empty() {
+                glances += 1;
+                if glances.is_power_of_two() && signal == 0 && !tracee.is_passing {
+                    let probe = self.glance(tracee)?;
+                    if let Some(halt) = self.conclude(tracee, probe) {
+                        return Ok(halt);
+                    }
+                }
+                if !glances.is_multiple_of(GLANCES_PER_TICK) {
+                    continue;
+                }
             }
             let used = user_time(tracee.id).unwrap_or_default();
             let used = used.saturating_sub(*since.get_or_insert(used));
@@ -125,10 +176,9 @@ impl Watchdog {
                 next_probe *= 4;
                 // About 15 µs per step, so a probe adds a tenth to the time so far.
                 let steps_max = (next_probe.as_micros() / 600) as usize;
-                match pause(tracee)?.map_or_else(|| spin::probe(tracee, steps_max), Ok)? {
-                    Probe::Spins => return Ok(Halt::Spinning),
-                    Probe::Stopped(stop) => return Ok(Halt::Stopped(stop)),
-                    Probe::Progresses => tracee.resume(Resume::Freely, 0),
+                let probe = pause(tracee)?.map_or_else(|| spin::probe(tracee, steps_max), Ok)?;
+                if let Some(halt) = self.conclude(tracee, probe) {
+                    return Ok(halt);
                 }
             }
         }

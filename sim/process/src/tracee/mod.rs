@@ -107,6 +107,8 @@ pub(crate) struct Tracee {
     pub(crate) registers: user_regs_struct,
     /// Whether the thread is still before its call, rather than at the end of a substitute.
     is_at_entry: bool,
+    /// Whether the real kernel may still be answering its call, which an interruption could restart.
+    pub(crate) is_passing: bool,
     /// Whether the thread was last resumed to exit, or with a signal that may end it.
     may_end: Cell<bool>,
     /// Stops of other threads that were reported while this one ran.
@@ -122,6 +124,7 @@ impl Tracee {
             id,
             registers,
             is_at_entry: false,
+            is_passing: false,
             may_end: Cell::new(false),
             side_effects: Vec::new(),
             exit: None,
@@ -168,6 +171,7 @@ impl Tracee {
                 Stop::Exited(status) => self.exit = Some(status),
                 _ => {}
             }
+            self.is_passing = false;
             return Ok(stop);
         }
     }
@@ -295,6 +299,7 @@ impl Tracee {
     /// Lets the real kernel answer the thread's call.
     pub(crate) fn pass(&mut self) -> nix::Result<()> {
         if self.is_at_entry {
+            self.is_passing = true;
             return Ok(());
         }
         let result = self.execute(self.number(), &[]);
