@@ -22,7 +22,6 @@ const DIFFERENCES: &[(&str, &str, &str)] = &[
     ("cpu_clock_advances_by_computing", "False", "computing takes no time"),
     ("affinity_and_niceness", "(2, False)", "scheduling requests are ignored"),
     ("empty_proc_files", "['self/smaps', 'net/tcp', 'net/route']", "they would differ between runs"),
-    ("cpuinfo_fields", "['flags']", "they would differ between machines"),
     ("listing_follows_creation", "mixed", "the real order depends on the file system"),
     ("dirent_inode", "True", "a real overlay may list other numbers"),
 ];

@@ -8,7 +8,7 @@ use holdover_process::Program;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
-use crate::support::{Scene, require, this_test};
+use crate::support::{PYTHON, Scene, python, require, shell, this_test};
 
 const SHOW: &str = r#"
     #include <stdio.h>
@@ -73,4 +73,23 @@ fn a_program_overrides_the_settings_of_its_image() {
     );
     Scene::of(Program::image("none.tar"))
         .assert_breaks("host-starts", &["docker save --output none.tar"]);
+}
+
+#[test]
+fn process_1_has_the_main_output_and_nothing_of_holdover() {
+    require!();
+    let script = r"sh -c 'exec >/dev/null; echo job >/proc/1/fd/1'; tr '\0' '\n' </proc/1/cmdline
+        cat /proc/1/environ 2>/dev/null; sleep 2";
+    let scene = Scene::of(shell(script)).fault_at(1, "kill = { host = 'a', restart_after_us = 0 }");
+    assert_eq!(scene.lines(), ["0 job", "0 init", "1 job", "1 init"]);
+}
+
+#[test]
+fn the_name_server_also_answers_at_the_address_of_dockers() {
+    require!(PYTHON);
+    let script = r"from socket import *
+client = socket(type=SOCK_DGRAM); client.connect(('127.0.0.11', 53))
+client.send(b'id\1\0\0\1\0\0\0\0\0\0\1a\0\0\1\0\1')
+print(inet_ntoa(client.recv(512)[-4:]) == gethostbyname('a'))";
+    assert_eq!(Scene::of(python(script)).lines(), ["0 True"]);
 }

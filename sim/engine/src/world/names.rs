@@ -14,6 +14,9 @@ use crate::kernel::packet::{Packet, Payload};
 /// The address of the name server.
 pub const SERVER: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(192, 168, 255, 255)), 53);
 
+/// Its address in a Docker network, which the configurations of proxies often name.
+const DOCKER_SERVER: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(127, 0, 0, 11)), 53);
+
 /// The latency of the name server.
 const SERVER_LATENCY_NS: u64 = 500_000;
 
@@ -153,7 +156,8 @@ impl Core {
 
     /// Responds to a packet if it is a query for the name server, and returns whether it was.
     pub(super) fn serve_dns_query(&mut self, from: usize, packet: &Packet) -> bool {
-        if packet.target != SERVER {
+        let is_for_docker = packet.target == DOCKER_SERVER && self.hosts[from].is_guest;
+        if packet.target != SERVER && !is_for_docker {
             return false;
         }
         let Payload::Datagram(query) = &packet.payload else { return false };
@@ -168,7 +172,7 @@ impl Core {
         };
         if let Some(response) = response(query, lookup) {
             let payload = Payload::Datagram(response.into());
-            let response = Packet { source: SERVER, target: packet.source, payload };
+            let response = Packet { source: packet.target, target: packet.source, payload };
             self.schedule_arrival(at_ns, (from, from), response);
         }
         true

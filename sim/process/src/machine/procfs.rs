@@ -16,7 +16,7 @@ use rand_core::Rng as _;
 
 use super::clock::{Clock, SECOND_NS};
 use crate::sandbox::identity::{MEMORY_BYTES, PROCESSORS, USER_ID};
-use crate::sandbox::{View, path_of, reopen};
+use crate::sandbox::{View, link_to, path_of, reopen};
 
 /// The size of every process, in pages.
 const RESIDENT_PAGES: u64 = 4096;
@@ -61,6 +61,7 @@ impl Procfs {
             (_, "boot_id") => text.clone_from(&self.boot_id),
             (_, "uuid") => text = uuid(random),
             _ if path.starts_with("/proc/sys") => return None,
+            (_, "cmdline") if is_own_command_line(file) => text.push_str("init\0"),
             (
                 _,
                 "auxv" | "cmdline" | "comm" | "environ" | "filesystems" | "if_inet6" | "limits"
@@ -85,11 +86,12 @@ impl Procfs {
                 }
             }
             (_, "cpuinfo") => {
+                let flags = processor_flags();
                 for index in 0..PROCESSORS {
                     let _ = writeln!(
                         text,
                         "processor\t: {index}\nmodel name\t: simulated\ncpu MHz\t\t: 1000.000\n\
-                         physical id\t: 0\ncore id\t\t: {index}\ncpu cores\t: {PROCESSORS}\n"
+                         physical id\t: 0\ncore id\t\t: {index}\ncpu cores\t: {PROCESSORS}\nflags\t\t: {flags}\n"
                     );
                 }
             }
@@ -125,6 +127,22 @@ impl Procfs {
         }
         Some(text)
     }
+}
+
+/// Process 1 is a fork of holdover, whose arguments differ between a sweep and a replay.
+fn is_own_command_line(file: &OwnedFd) -> bool {
+    fs::read(link_to(file)).is_ok_and(|text| fs::read("/proc/self/cmdline").ok() == Some(text))
+}
+
+/// Entrypoints check these. The list ends at x86-64-v3, so that it is the same on current machines.
+fn processor_flags() -> String {
+    let levels = [
+        (true, "fpu tsc cx8 cmov mmx fxsr sse sse2 syscall lm"),
+        (is_x86_feature_detected!("sse4.2"), " pni ssse3 cx16 sse4_1 sse4_2 popcnt lahf_lm"),
+        (is_x86_feature_detected!("avx"), " xsave avx"),
+        (is_x86_feature_detected!("avx2"), " fma movbe f16c abm bmi1 avx2 bmi2"),
+    ];
+    levels.into_iter().filter_map(|(is_present, flags)| is_present.then_some(flags)).collect()
 }
 
 /// Clears the counters of `/proc/PID/stat`. Fields are numbered as in `proc_pid_stat(5)`.

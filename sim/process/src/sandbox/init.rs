@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::ffi::{CString, c_char};
+use std::ffi::{CStr, CString, c_char};
 use std::fs::File;
 use std::io::{self, Write as _};
 use std::os::fd::{AsRawFd as _, OwnedFd};
@@ -13,6 +13,7 @@ use std::path::Path;
 
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};
+use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sys::personality::{self, Persona};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::SigSet;
@@ -100,8 +101,13 @@ pub(super) fn run(
         let command = unsafe { libc::syscall(SYS_AWAIT_START) };
         if command >= SET_LAST_PROCESS_ID {
             set_last_process_id(command - SET_LAST_PROCESS_ID);
+            continue;
+        }
         // SAFETY: this process has only one thread.
-        } else if unsafe { libc::fork() } == 0 {
+        let child = unsafe { libc::fork() };
+        if child > 0 && command < START_COMMAND && matches!(boot.payload, Payload::Executable(_)) {
+            show_descriptors_of(child);
+        } else if child == 0 {
             undo_init();
             if let Some((payload, arguments)) = probe.as_ref().filter(|_| command == START_PROBE) {
                 // The check fails with status 127, as in a shell.
@@ -120,6 +126,15 @@ pub(super) fn run(
             exit();
         }
     }
+}
+
+/// In a container the main process is process 1, so jobs log to `/proc/1/fd/1`. The rest of this
+/// process, with holdover's memory and environment, stays unreadable.
+fn show_descriptors_of(main: i32) {
+    let (mut source, target, none) = ([0; 32], c"/proc/1/fd", None::<&CStr>);
+    let _ = write!(&mut source[..], "/proc/{main}/fd");
+    let _ = umount2(target, MntFlags::MNT_DETACH);
+    let _ = mount(CStr::from_bytes_until_nul(&source).ok(), target, none, MsFlags::MS_BIND, none);
 }
 
 /// If the kernel lacks this setting, process ids start at 2, as in a container.
