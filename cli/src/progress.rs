@@ -3,10 +3,11 @@
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
+use std::sync::{Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle, WeakProgressBar};
 
 /// Delay before the first progress line when there is no terminal.
 const REPORT_AFTER: Duration = Duration::from_secs(2);
@@ -17,12 +18,16 @@ const REPORT_EVERY: Duration = Duration::from_secs(10);
 /// Interval between redraws of an idle bar.
 const TICK_EVERY: Duration = Duration::from_millis(200);
 
+static LATEST_BAR: Mutex<Option<WeakProgressBar>> = Mutex::new(None);
+
 /// A progress indicator on standard error.
 pub struct Watch {
     bar: ProgressBar,
     reporter: Option<Reporter>,
     /// Items already completed when the current stage began.
     done_before: AtomicU64,
+    /// The status line to restore, if the bar belongs to another indicator.
+    outer_status: Option<String>,
 }
 
 /// A thread that prints the state of a hidden bar.
@@ -36,6 +41,19 @@ impl Watch {
     /// Creates a spinner with a status line. Update it with [`tell`](Self::tell).
     pub fn telling() -> Self {
         Self::new(ProgressBar::new_spinner(), "{spinner} {elapsed} {msg}")
+    }
+
+    /// Borrows the status line of the current indicator, or creates a spinner if there is none.
+    #[doc(hidden)]
+    pub fn nested() -> Self {
+        let latest = LATEST_BAR.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let Some(bar) = latest.and_then(|bar| bar.upgrade()) else { return Self::telling() };
+        Self {
+            outer_status: Some(bar.message()),
+            bar,
+            reporter: None,
+            done_before: AtomicU64::new(0),
+        }
     }
 
     /// Creates a bar that counts items in stages. Update it with [`count`](Self::count).
@@ -76,7 +94,8 @@ impl Watch {
             bar.enable_steady_tick(TICK_EVERY);
             None
         };
-        Self { bar, reporter, done_before: AtomicU64::new(0) }
+        *LATEST_BAR.lock().unwrap_or_else(PoisonError::into_inner) = Some(bar.downgrade());
+        Self { bar, reporter, done_before: AtomicU64::new(0), outer_status: None }
     }
 
     /// Sets the status line.
@@ -113,6 +132,9 @@ impl Watch {
 
 impl Drop for Watch {
     fn drop(&mut self) {
+        if let Some(status) = self.outer_status.take() {
+            return self.tell(status);
+        }
         self.bar.finish_and_clear();
         if let Some(Reporter { lifeline, thread }) = self.reporter.take() {
             drop(lifeline);
@@ -194,7 +216,8 @@ mod tests {
     #[test]
     fn a_line_has_the_stage_count_and_estimate() {
         let bar = ProgressBar::hidden();
-        let watch = Watch { bar, reporter: None, done_before: AtomicU64::new(0) };
+        let watch =
+            Watch { bar, outer_status: None, reporter: None, done_before: AtomicU64::new(0) };
         watch.count("in pairs", 0, 4, String::new());
         assert_eq!(line(&watch.bar), "in pairs: 0 of 4, 0 s, no estimate yet");
         // Late news take nothing back.

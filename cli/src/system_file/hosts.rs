@@ -2,12 +2,14 @@
 
 use std::num::NonZeroU16;
 use std::path::Path;
+use std::sync::Arc;
 
 use holdover::process::{Limits, Mapping, Postgres, Program, Redis};
 use holdover::world::{RestartPolicy, World};
 use signal_hook::consts::signal;
 
 use super::error::Invalid;
+use super::first_boot::FirstBootReporter;
 use super::names::HostNames;
 use super::paths;
 use super::schema::{self, Command, Host, Ready, Restart, Service, StopSignal};
@@ -146,6 +148,7 @@ impl Context<'_> {
         if let Some(user) = &host.user {
             program = program.user(&user.to_string());
         }
+        program = program.observe_first_boot(Arc::new(FirstBootReporter::new(self.variables)));
         program.load_image(self.directory).map_err(|reason| {
             Invalid::at(
                 "image",

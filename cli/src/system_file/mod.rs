@@ -13,6 +13,7 @@ mod event_rule;
 mod events;
 mod fault_name;
 mod faults;
+mod first_boot;
 mod hosts;
 mod invariants;
 mod known;

@@ -258,6 +258,29 @@ fn a_failing_first_boot_is_shown_in_the_run() {
 }
 
 #[test]
+fn a_failing_first_boot_is_explained_once_without_secrets() {
+    let project = database("echo refused $DB_PASSWORD; exit 3");
+    let system = fs::read_to_string(project.path("holdover.toml")).unwrap();
+    project.write("holdover.toml", &(system + "env.DB_PASSWORD = 'correct-horse-7'"));
+    let warnings = text(&project.command("run holdover.toml").output().unwrap().stderr);
+    assert_eq!(warnings.matches("each run repeats the first boot").count(), 1, "{warnings}");
+    assert!(warnings.contains("refused") && !warnings.contains("horse"), "{warnings}");
+}
+
+#[test]
+fn a_compressed_archive_is_read_unless_it_is_cut_short() {
+    let project = Project::new("[clients.till]\nimage = 'saved.tgz'");
+    running("echo saved", &[], []).write_archive(&project.path("saved.tar"));
+    let plain = fs::read(project.path("saved.tar")).unwrap();
+    fs::write(project.path("saved.tgz"), &gzip(&plain[..2000])[..40]).unwrap();
+    project.assert_refused(&["cannot decompress it"]);
+    for compressed in [gzip(&plain), zstd(&plain)] {
+        fs::write(project.path("saved.tgz"), compressed).unwrap();
+        assert_eq!(project.printed(), ["saved"]);
+    }
+}
+
+#[test]
 fn a_saved_plan_reports_another_image() {
     let project = Project::with_image(&running("exit 1", &[], []), CLIENT);
     assert_eq!(project.output("run holdover.toml --save seeds").0, 1);

@@ -4,6 +4,7 @@ use std::fmt::Debug;
 use std::panic::RefUnwindSafe;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::container::OwnerTable;
 use crate::fingerprint::Hash;
@@ -34,3 +35,17 @@ pub(crate) struct PreparedVolumes {
     pub(crate) contents: Hash,
     pub(crate) inputs: Inputs,
 }
+
+/// Follows the first boot of an image, which happens outside any run. Secrets are not masked yet.
+#[doc(hidden)]
+pub trait FirstBootObserver: Debug + Send + Sync + RefUnwindSafe {
+    /// Returns the receiver of the host's output, which is dropped when the boot ends.
+    fn begin(&self, host: &str) -> OutputReceiver;
+
+    /// Called for each run that has to repeat the boot.
+    fn discard(&self, host: &str, reason: &str);
+}
+
+/// Takes the simulated time and the text of a line.
+#[doc(hidden)]
+pub type OutputReceiver = Box<dyn Fn(Duration, &str)>;

@@ -46,6 +46,7 @@ mod unwind;
 
 pub use cache::BootCache;
 pub use cpu_time::CpuTime;
+pub use data::{FirstBootObserver, OutputReceiver};
 pub use doctor::{Diagnosis, check_machine};
 pub use events::{Assertion, AssertionKind, EventPattern, PatternError};
 pub use expand::ExpandError;

@@ -13,7 +13,7 @@ use holdover_engine::world::TlsTerminator;
 use holdover_logs::Mapping;
 
 use crate::container::{Container, Overrides};
-use crate::data::{Data, VolumeSource};
+use crate::data::{Data, FirstBootObserver, VolumeSource};
 use crate::events::{EventPattern, OwnEvents};
 use crate::export::Export;
 use crate::fingerprint::{self, Hash};
@@ -78,6 +78,7 @@ pub struct Program {
     pub(crate) own_events: OwnEvents,
     /// The clients that ran in a preparation, and whose files a user may expect to find.
     pub(crate) preparing_clients: Vec<String>,
+    pub(crate) first_boot_observer: Option<Arc<dyn FirstBootObserver>>,
     pub(crate) is_from_file: bool,
 }
 
@@ -165,6 +166,7 @@ impl Program {
             mapping: Some(Arc::default()),
             own_events: OwnEvents::default(),
             preparing_clients: Vec::new(),
+            first_boot_observer: None,
             is_from_file: false,
         }
     }

@@ -33,8 +33,8 @@ impl Bundle {
         let members = path.is_file().then(|| list(path)).transpose().map_err(|error| {
             let mut magic = [0; 2];
             let _ = File::open(path).and_then(|mut file| file.read_exact(&mut magic));
-            if matches!(&magic, b"\x1f\x8b" | b"\x28\xb5" | b"\xfd7" | b"BZ") {
-                return "it is compressed; expected a plain tar archive, so decompress it first"
+            if matches!(&magic, b"\xfd7" | b"BZ") {
+                return "it is compressed with xz or bzip2; expected gzip, zstd or plain tar, so decompress it first"
                     .into();
             }
             format!("it is not a readable tar archive: {}", error.to_string().escape_debug())

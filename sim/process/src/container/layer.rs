@@ -5,19 +5,17 @@
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::fs::{self, File, Permissions};
-use std::io::{self, BufRead as _, BufReader, Read};
+use std::io::{self, BufReader, Read};
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
-use flate2::bufread::MultiGzDecoder;
-use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
-use ruzstd::decoding::{FrameDecoder, StreamingDecoder};
 use sha2::{Digest as _, Sha256};
 use tar::EntryType;
 
 use super::bundle::normalize;
+use super::compression;
 use super::manifest::verify;
 use super::ownership::OwnerTable;
 use super::tree::resolve;
@@ -51,36 +49,6 @@ impl<R: Read> Read for Hashing<R> {
     }
 }
 
-/// Reads consecutive frames. Podman's `zstd:chunked` has one for each file, and skippable ones.
-struct ZstdFrames<R: io::BufRead>(Option<StreamingDecoder<R, FrameDecoder>>, Option<R>);
-
-impl<R: io::BufRead> Read for ZstdFrames<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        loop {
-            if let Some(frame) = &mut self.0 {
-                match frame.read(buffer)? {
-                    0 if !buffer.is_empty() => {
-                        self.1 = self.0.take().map(StreamingDecoder::into_inner);
-                    }
-                    length => return Ok(length),
-                }
-            }
-            let Some(mut source) = self.1.take() else { return Ok(0) };
-            if source.fill_buf()?.is_empty() {
-                return Ok(0);
-            }
-            match StreamingDecoder::new(source) {
-                Ok(frame) => self.0 = Some(frame),
-                // These follow the data.
-                Err(FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame {
-                    ..
-                })) => {}
-                Err(error) => return Err(io::Error::other(error)),
-            }
-        }
-    }
-}
-
 impl<'a> Unpacker<'a> {
     pub(super) fn new(root: &'a Path, limit_bytes: u64) -> Self {
         Self {
@@ -103,11 +71,7 @@ impl<'a> Unpacker<'a> {
         let corrupt = |error: io::Error| {
             format!("it is corrupt ({}); export the image again", error.to_string().escape_debug())
         };
-        let decoder: Box<dyn Read> = match stored.fill_buf().map_err(corrupt)? {
-            [0x1f, 0x8b, ..] => Box::new(MultiGzDecoder::new(&mut stored)),
-            [0x28, 0xb5, 0x2f, 0xfd, ..] => Box::new(ZstdFrames(None, Some(&mut stored))),
-            _ => Box::new(&mut stored),
-        };
+        let decoder = compression::decoder(&mut stored).map_err(corrupt)?;
         // The limit also covers long names, and data after the last entry.
         let mut plain = Hashing(decoder, Sha256::new()).take(self.limit_bytes);
         self.added.clear();

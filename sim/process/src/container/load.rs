@@ -1,15 +1,17 @@
 //! Finds an image by its name, and unpacks it into the cache unless it is there.
 
 use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, BufRead as _, BufReader, Read as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::{fs, io};
 
 use holdover_engine::world::Pulse;
 use sha2::{Digest as _, Sha256};
 
 use super::bundle::Bundle;
+use super::compression;
 use super::config::Config;
 use super::layer::{LIMIT_MB, LIMIT_VARIABLE, Unpacker};
 use super::local::LocalImage;
@@ -22,6 +24,8 @@ use crate::store;
 /// The contents of a cache entry.
 const ROOT: &str = "root";
 const CONFIG: &str = "config.json";
+
+const ARCHIVE_SUFFIXES: [&str; 4] = [".tar", ".tar.gz", ".tgz", ".tar.zst"];
 
 /// A relative path starts at `directory`. Every run of a sweep asks, so the result is remembered.
 pub(super) fn load(name: &str, directory: &Path) -> Result<Arc<Image>, String> {
@@ -39,7 +43,7 @@ pub(super) fn load(name: &str, directory: &Path) -> Result<Arc<Image>, String> {
     let entry = Pulse::unwatched(|| match file {
         Some((path, tag)) => from_file(&path, tag),
         None if name.starts_with(['.', '/'])
-            || Path::new(name).extension() == Some("tar".as_ref()) =>
+            || ARCHIVE_SUFFIXES.iter().any(|suffix| name.ends_with(suffix)) =>
         {
             Err(format!(
                 "there is no such archive or OCI layout; write one with `docker save --output {name} IMAGE`"
@@ -69,6 +73,12 @@ fn key(id: &[u8]) -> Hash {
 }
 
 fn from_file(path: &Path, tag: Option<&str>) -> Result<store::Entry, String> {
+    if path.is_file()
+        && let Ok(mut stored) = File::open(path).map(BufReader::new)
+        && stored.fill_buf().is_ok_and(compression::is_compressed)
+    {
+        return from_compressed(path, stored, tag);
+    }
     let bundle = Bundle::open(path)?;
     let manifest = Manifest::select(&bundle, tag)?;
     let id = hex::encode(Sha256::digest(&manifest.config));
@@ -77,13 +87,46 @@ fn from_file(path: &Path, tag: Option<&str>) -> Result<store::Entry, String> {
 
 fn from_local(image: &LocalImage<'_>) -> Result<store::Entry, String> {
     store::obtain(&key(image.id.trim_start_matches("sha256:").as_bytes()), |output, work, _| {
-        let archive = work.join("image.tar");
-        let bundle = image.save(&archive).and_then(|()| Bundle::open(&archive));
-        match bundle.and_then(|bundle| Ok((Manifest::select(&bundle, None)?, bundle))) {
-            Ok((manifest, bundle)) => unpack(&bundle, &manifest, output),
-            Err(reason) => Ok(Err(reason)),
-        }
+        unpack_saved(|archive| image.save(archive), None, output, work)
     })
+}
+
+/// The key is the archive's hash, because finding the image's id would mean decompressing it each time.
+fn from_compressed(
+    path: &Path,
+    mut stored: BufReader<File>,
+    tag: Option<&str>,
+) -> Result<store::Entry, String> {
+    let failed =
+        |error: io::Error| format!("cannot decompress it: {}", error.to_string().escape_debug());
+    let id = format!("{:?}", (fingerprint::of_contents(path).map_err(failed)?, tag));
+    let limit_bytes = store::limit_bytes(LIMIT_VARIABLE, LIMIT_MB)?;
+    let save = |archive: &Path| {
+        let mut plain = compression::decoder(&mut stored).map_err(failed)?.take(limit_bytes);
+        File::create(archive)
+            .and_then(|mut file| io::copy(&mut plain, &mut file))
+            .map_err(failed)?;
+        if plain.limit() == 0 {
+            return Err(format!("it exceeds {} MB; raise {LIMIT_VARIABLE}", limit_bytes >> 20));
+        }
+        Ok(())
+    };
+    store::obtain(&key(id.as_bytes()), |output, work, _| unpack_saved(save, tag, output, work))
+}
+
+/// Unpacks the archive that `save` writes to a temporary file.
+fn unpack_saved(
+    save: impl FnOnce(&Path) -> Result<(), String>,
+    tag: Option<&str>,
+    output: &Path,
+    work: &Path,
+) -> io::Result<Result<(), String>> {
+    let archive = work.join("image.tar");
+    let bundle = save(&archive).and_then(|()| Bundle::open(&archive));
+    match bundle.and_then(|bundle| Ok((Manifest::select(&bundle, tag)?, bundle))) {
+        Ok((manifest, bundle)) => unpack(&bundle, &manifest, output),
+        Err(reason) => Ok(Err(reason)),
+    }
 }
 
 fn unpack(bundle: &Bundle, manifest: &Manifest, output: &Path) -> io::Result<Result<(), String>> {

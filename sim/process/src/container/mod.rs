@@ -5,6 +5,7 @@
 
 mod account;
 mod bundle;
+mod compression;
 mod config;
 mod layer;
 mod load;

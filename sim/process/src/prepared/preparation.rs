@@ -6,9 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_engine::fault::{FOR_EVER_US, Fault, PlannedFault, Trigger};
-use holdover_engine::world::{RestartPolicy, UnknownName, World, nanoseconds};
+use holdover_engine::world::guest::OutputLine;
+use holdover_engine::world::{
+    RestartPolicy, Sight, SightKind, UnknownName, Watches, World, nanoseconds,
+};
 
 use super::job::{self, Failed};
+use crate::data::OutputReceiver;
 use crate::export::Export;
 use crate::program::Program;
 
@@ -40,6 +44,7 @@ pub struct Preparation {
     pub(super) members: Vec<Member>,
     pub(super) aliases: Vec<(String, Vec<String>)>,
     pub(super) built_in_hosts: Vec<Arc<BuiltInHost>>,
+    pub(super) is_first_boot: bool,
 }
 
 type AddHost = Box<dyn Fn(&mut World) + Send + Sync>;
@@ -109,7 +114,12 @@ impl Preparation {
         self.run_members(world, members, duration).map_err(|mut failed| {
             let is_from_file = self.members.iter().any(|member| member.program.is_from_file);
             let names = world.unknown_names();
-            failed.reason += &UnknownName::advice(&names, is_from_file);
+            if self.is_first_boot {
+    // The system may well have these hosts.
+    failed.reason.extend(names.iter().flat_map(|unknown| ["\n    it looked up ", &unknown.name]));
+    return failed;
+}
+failed.reason += &UnknownName::advice(&names, is_from_file);
             if is_from_file && !names.is_empty() {
                 failed.reason +=
                     "\nA preparation has only the hosts that its clients wait for, so also name the host in `after`.";
@@ -154,6 +164,9 @@ impl Preparation {
         if let [Member { name, is_client: false, program }] = &self.members[..]
             && program.container.is_some()
         {
+            if let Some(observer) = &program.first_boot_observer {
+                relay_output(world, observer.begin(name));
+            }
             // After a failed init script, a restart would succeed with half of the data.
             world.restart_policy(name, RestartPolicy::never());
             let waiter = format!("{name}-waiter");
@@ -188,4 +201,14 @@ impl Preparation {
         );
         Err(Failed { host: host.clone(), reason })
     }
+}
+
+fn relay_output(world: &mut World, receiver: OutputReceiver) {
+    world.watch_only(Watches::of(&[SightKind::Shown]), move |sight| {
+        if let Sight::Shown { at_ns, what, .. } = *sight
+            && let Some(line) = what.downcast_ref::<OutputLine>()
+        {
+            receiver(Duration::from_nanos(at_ns), &line.text);
+        }
+    });
 }

@@ -8,7 +8,7 @@ use holdover_engine::world::{START_TIMES_UNIX_S, nanoseconds};
 
 use super::job::{self, Failed, Job};
 use super::preparation::{Member, Preparation, STOP_WITHIN};
-use crate::data::{PreparedVolumes, VolumeSource};
+use crate::data::{FirstBootObserver, PreparedVolumes, VolumeSource};
 use crate::program::{Program, Readiness};
 use crate::store::{self, create_directory};
 
@@ -16,6 +16,11 @@ impl Program {
     /// Starts every run with the volumes that the host of the same name has after `preparation`.
     pub fn prepared_by(self, preparation: Preparation) -> Self {
         Self { preparation: Some(Arc::new(preparation)), ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn observe_first_boot(self, observer: Arc<dyn FirstBootObserver>) -> Self {
+        Self { first_boot_observer: Some(observer), ..self }
     }
 }
 
@@ -58,9 +63,12 @@ pub(crate) fn fill_volumes(
         program.data_inputs.push(entry.inputs);
     } else if has_entrypoint && !program.volumes.is_empty() && program.after.is_empty() {
         // A program that cannot run alone initialises itself in each run, where any error is reported.
-        let first_boot = Preparation::new().host(host, program.clone());
-        if let Ok(prepared) = first_boot.prepare(host, start_unix_ns) {
-            adopt(&mut program, prepared, "initial data");
+        let first_boot =
+            Preparation { is_first_boot: true, ..Preparation::new() }.host(host, program.clone());
+        match (first_boot.prepare(host, start_unix_ns), &program.first_boot_observer) {
+            (Ok(prepared), _) => adopt(&mut program, prepared, "initial data"),
+            (Err(reason), Some(observer)) => observer.discard(host, &reason),
+            (Err(_), None) => {}
         }
     }
     Ok(program)
@@ -89,9 +97,11 @@ impl VolumeSource for Preparation {
         let begin = end
             .saturating_sub(duration + STOP_WITHIN)
             .max(Duration::from_secs(START_TIMES_UNIX_S.start));
+        let explain =
+            |failed: Failed| if self.is_first_boot { failed.reason } else { failed.explain() };
         let (mut members, mut descriptions) = (self.members.clone(), Vec::new());
         for Member { name, program, is_client } in &mut members {
-            let locate = |reason| Failed { host: name.clone(), reason }.explain();
+            let locate = |reason| explain(Failed { host: name.clone(), reason });
             let filled = fill_volumes(program, name, nanoseconds(begin)).map_err(locate)?;
             *program = job::with_private_temporary_files(filled);
             descriptions.push((name.clone(), *is_client, job::describe(program).map_err(locate)?));
@@ -107,7 +117,7 @@ impl VolumeSource for Preparation {
             }
             let result =
                 job::in_new_world(UNIX_EPOCH + begin, |world| self.run(world, members, duration));
-            Ok(result.map_err(Failed::explain))
+            Ok(result.map_err(explain))
         })?;
         job::import(&mut program, &entry.directory.join(own.to_string()));
         let owners = program.container.map(|own| own.volume_owners).unwrap_or_default();
