@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use crate::store_error::StoreError;
+
 /// The value of `Retry-After` in the response to a rejected request.
 pub const RETRY_AFTER: Duration = Duration::from_secs(1);
 
@@ -14,6 +16,8 @@ pub enum RequestFault {
     Replace(u16),
     /// The server receives the request twice. The client receives only the second response.
     Duplicate,
+    /// A store answers with this error, and its state agrees.
+    Refuse(StoreError),
 }
 
 /// The general failure of which a request fault is a special case. Excluding it excludes the fault.
@@ -49,6 +53,7 @@ impl RequestFault {
             Self::Reject(_) => "http-error-before",
             Self::Replace(_) => "http-error-after",
             Self::Duplicate => "duplicate-request",
+            Self::Refuse(error) => error.name(),
         }
     }
 
@@ -56,15 +61,22 @@ impl RequestFault {
     pub fn status(self) -> Option<u16> {
         match self {
             Self::Reject(status) | Self::Replace(status) => Some(status),
-            Self::Duplicate => None,
+            Self::Duplicate | Self::Refuse(_) => None,
         }
+    }
+
+    /// The error, if it is the fault of a store.
+    pub fn store_error(self) -> Option<StoreError> {
+        if let Self::Refuse(error) = self { Some(error) } else { None }
     }
 
     /// The inverse of [`name`](Self::name) and [`status`](Self::status).
     pub fn named(name: &str, status: Option<u16>) -> Option<Self> {
         let candidates = match status {
             Some(status) => vec![Self::Reject(status), Self::Replace(status)],
-            None => vec![Self::Duplicate],
+            None => {
+                StoreError::ALL.map(Self::Refuse).into_iter().chain([Self::Duplicate]).collect()
+            }
         };
         candidates.into_iter().find(|fault| fault.name() == name)
     }
@@ -72,7 +84,7 @@ impl RequestFault {
     /// The general failure.
     pub fn harm(self) -> Harm {
         match self {
-            Self::Reject(_) => Harm::LostRequest,
+            Self::Reject(_) | Self::Refuse(_) => Harm::LostRequest,
             Self::Replace(_) => Harm::LostResponse,
             Self::Duplicate => Harm::Redelivery,
         }
@@ -86,6 +98,7 @@ impl RequestFault {
             Self::Replace(504) | Self::Reject(503) => 3,
             Self::Reject(_) => 5,
             Self::Replace(_) => 6,
+            Self::Refuse(error) => error.rank(),
         }
     }
 
@@ -98,6 +111,7 @@ impl RequestFault {
             Self::Replace(status) => {
                 format!("replace a response {server} -> {client} with HTTP {status}")
             }
+            Self::Refuse(error) => error.imperative(client, server),
             Self::Duplicate => format!("duplicate a request {client} -> {server}"),
         }
     }
@@ -111,6 +125,7 @@ impl RequestFault {
             Self::Replace(status) => format!(
                 "{server} processed the request from {client}, but a proxy responded with HTTP {status}"
             ),
+            Self::Refuse(error) => error.past(client, server),
             Self::Duplicate => {
                 format!("a proxy delivered the request from {client} to {server} twice")
             }

@@ -6,21 +6,28 @@ use crate::codec::{Side, StreamId};
 use crate::fault::RequestFault;
 
 /// The proxy of one connection. It changes no byte until a fault takes a request.
+///
+/// It either names the stream that any fault can take, or is [armed](Self::arm) and picks a request itself.
 pub trait Interceptor: Send {
+    /// Sets the faults that wait for a request. Those that find one are [reported](Intercepted::taken).
+    fn arm(&mut self, _faults: &[RequestFault]) {}
+
     /// The stream of the first request that starts in the client's next `bytes`.
-    fn next_request(&self, bytes: &[u8]) -> Option<StreamId>;
+    fn next_request(&self, _bytes: &[u8]) -> Option<StreamId> {
+        None
+    }
 
     /// Applies a fault to the [next request](Self::next_request).
-    fn take(&mut self, stream: StreamId, fault: RequestFault);
+    fn take(&mut self, _stream: StreamId, _fault: RequestFault) {}
 
     /// Reads bytes of the client's connection.
     fn feed(&mut self, from: Side, bytes: &[u8]);
 
     /// Reads the server's bytes on the connection that repeats `stream`. `is_last` if that has ended.
-    fn feed_retry(&mut self, stream: StreamId, bytes: &[u8], is_last: bool);
+    fn feed_retry(&mut self, _stream: StreamId, _bytes: &[u8], _is_last: bool) {}
 
     /// Ends a response that is [being discarded](Intercepted::discarding).
-    fn cancel(&mut self, stream: StreamId);
+    fn cancel(&mut self, _stream: StreamId) {}
 
     /// Removes everything that can be sent now.
     fn flush(&mut self) -> Intercepted;
@@ -35,4 +42,8 @@ pub struct Intercepted {
     pub to_retries: BTreeMap<StreamId, Vec<u8>>,
     /// The streams on which the server is still sending a response that the client will not receive.
     pub discarding: Vec<StreamId>,
+    /// The [armed](Interceptor::arm) faults that have taken a request.
+    pub taken: Vec<RequestFault>,
+    /// Whether the client's connection ends for both sides after these bytes.
+    pub is_closed: bool,
 }

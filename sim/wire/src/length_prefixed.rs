@@ -25,7 +25,7 @@ pub(crate) trait Messages: Send {
 
 #[derive(Default)]
 pub(crate) struct LengthPrefixed<M> {
-    messages: M,
+    pub(crate) messages: M,
     buffers: [Buffer; 2],
 }
 

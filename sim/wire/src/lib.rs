@@ -23,6 +23,8 @@ mod protocols;
 mod request;
 mod response;
 mod sql;
+mod store_error;
+mod store_proxy;
 mod transaction;
 mod transcript;
 mod vocabulary;
@@ -40,6 +42,7 @@ pub use self::{
     protocols::{Protocol, http1, postgres, redis},
     request::{Boundary, Request, SHAPE_HASH_BYTES},
     response::{Fingerprint, Response, ResponseClass},
+    store_error::StoreError,
     transaction::TransactionFacts,
     transcript::{Answer, Segment, Transcript, Turn},
     vocabulary::Vocabulary,

@@ -9,6 +9,7 @@ use holdover_events::text::one_line;
 use sha2::{Digest as _, Sha256};
 
 use crate::response::Fingerprint;
+use crate::store_error::StoreError;
 
 /// The most characters in a label.
 const CHARS_MAX: usize = 64;
@@ -50,6 +51,7 @@ pub(crate) struct Aside {
     released: Option<Arc<Request>>,
     pub(crate) address: Option<Arc<Address>>,
     pub(crate) parameters: Option<Arc<Parameters>>,
+    refusals: Vec<StoreError>,
 }
 
 /// The path or key with which a request's shape starts. Other requests may show that a part is a value.
@@ -148,6 +150,16 @@ impl Request {
     /// Sets the label for a run in which different requests share this one's.
     pub(crate) fn with_longer_text(self, text: &str) -> Self {
         Self { longer_texts: std::array::from_fn(|_| text.into()), ..self }
+    }
+
+    /// The errors with which a real store could answer it at its place in the session.
+    pub(crate) fn refusals(&self) -> &[StoreError] {
+        &self.aside.refusals
+    }
+
+    pub(crate) fn with_refusals(mut self, refusals: Vec<StoreError>) -> Self {
+        self.aside.refusals = refusals;
+        self
     }
 
     /// Changes the labels or the shape, and keeps the released ones for stored plans.

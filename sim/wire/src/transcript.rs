@@ -10,6 +10,7 @@ use bytes::Bytes;
 
 use crate::codec::{Frame, FrameKind, Side, StreamId};
 use crate::connection::{Connection, Paired};
+use crate::fault::RequestFault;
 use crate::protocols::Protocol;
 use crate::request::Request;
 use crate::response::{Response, ResponseClass};
@@ -292,6 +293,18 @@ impl Transcript {
         self.indices.get(id).map(|index| &self.messages[*index])
     }
 
+    /// The faults that a proxy can inject into one of its turns.
+    pub fn faults(&self, turn: &Turn) -> Vec<RequestFault> {
+        let messages = || turn.messages.iter().filter_map(|id| self.message(id));
+        let is_possible = |fault: &RequestFault| {
+            fault
+                .store_error()
+                .is_none_or(|error| messages().any(|one| one.request.refusals().contains(&error)))
+        };
+        let protocol = self.protocol.filter(|_| turn.request.is_some() && turn.expects_response);
+        protocol.iter().flat_map(|protocol| protocol.faults).copied().filter(is_possible).collect()
+    }
+
     /// The bytes of one of its turns.
     pub fn data(&self, turn: &Turn) -> Bytes {
         let part = |index: &usize| {
@@ -304,8 +317,9 @@ impl Transcript {
 
     /// The time at which this observer saw the start of a turn, which may be another observer's.
     pub fn start_ns(&self, turn: &Turn) -> Option<u64> {
+        let may_be_rewritten = self.protocol.is_some_and(|protocol| protocol.interceptor.is_some());
         let offset = match turn.messages.first() {
-            Some(id) if self.is_multiplexed() => self.message(id)?.bytes.start,
+            Some(id) if self.is_multiplexed() || may_be_rewritten => self.message(id)?.bytes.start,
             _ => turn.bytes.start,
         };
         Some(self.segments[self.segment_at(turn.from, offset)?].at_ns)

@@ -339,7 +339,12 @@ fn random_seeds_draw_proxy_faults_only_if_they_are_enabled() {
     };
     assert!(drawn(Environment::default()).is_empty());
     let all = ProxyFaultKind::ALL.iter().copied();
-    assert_eq!(drawn(Environment::default().with_proxy_faults(all.clone())), all.collect());
+    // This system has no store, and the faults of timing are only core faults.
+    let sampled = all.clone().filter(|kind| {
+        *kind == ProxyFaultKind::ForgetConnection
+            || (kind.is_http() && kind.request_fault().is_some())
+    });
+    assert_eq!(drawn(Environment::default().with_proxy_faults(all)), sampled.collect());
     let only = Environment::default().only([]).with_proxy_faults([DuplicateRequest]);
     assert_eq!(drawn(only), [DuplicateRequest].into());
 }

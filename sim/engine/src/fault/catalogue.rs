@@ -131,6 +131,14 @@ pub fn proxy_entry(kind: ProxyFaultKind) -> Entry {
         ProxyFaultKind::HttpErrorAfter(_) => HTTP_ERROR_AFTER,
         ProxyFaultKind::DuplicateRequest => DUPLICATE_REQUEST,
         ProxyFaultKind::ForgetConnection => FORGET_CONNECTION,
+        ProxyFaultKind::SqlDeadlock => SQL_DEADLOCK,
+        ProxyFaultKind::SqlSerializationFailure => SQL_SERIALIZATION_FAILURE,
+        ProxyFaultKind::SqlShutdown => SQL_SHUTDOWN,
+        ProxyFaultKind::RedisLoading => REDIS_LOADING,
+        ProxyFaultKind::RedisReadOnly => REDIS_READ_ONLY,
+        ProxyFaultKind::ConcurrentRequest => CONCURRENT_REQUEST,
+        ProxyFaultKind::QuietPeriod(_) => QUIET_PERIOD,
+        ProxyFaultKind::ReplicaLag(_) => REPLICA_LAG,
     }
 }
 
@@ -146,7 +154,8 @@ pub fn to_markdown() -> String {
          [timeouts](timeouts.md).\nHandwritten plans may exceed the ranges.\n\n\
          Faults named `gone.*` are permanent: the workload must complete without the host. A plan \
          may remove at most\none host, and only one that the environment declares expendable.\n\n\
-         The last four faults are those of [proxies and NATs](network.md#proxies-and-nats). System \
+         The faults from `http-error-before` on are those of [proxies and NATs](network.md#proxies-and-nats),\n\
+         [stores](stores.md) and [timing](timing.md). System \
          files enable them\nby default, and a Rust system with `Environment::with_proxy_faults`.\n\n\
          This page is generated from `sim/engine/src/fault/catalogue.rs`: `HOLDOVER_RENDER=1 cargo test -p \
          holdover-tests\n--test world faults::data`.\n",
@@ -517,6 +526,54 @@ const DUPLICATE_REQUEST: Entry = Entry {
               again over a new connection. The client receives only the second response.",
     ranges: &[],
     real_case: "The automatic retry of a reverse proxy or service mesh.",
+};
+
+const SQL_DEADLOCK: Entry = Entry {
+    meaning: "PostgreSQL or MySQL aborts a transaction that holds locks, as the victim of a deadlock.",
+    ranges: &[],
+    real_case: "Another transaction, a report or a migration that locks the same rows in another order.",
+};
+
+const SQL_SERIALIZATION_FAILURE: Entry = Entry {
+    meaning: "PostgreSQL aborts a transaction whose isolation level allows a serialization failure.",
+    ranges: &[],
+    real_case: "A concurrent change of the same rows under `REPEATABLE READ` or `SERIALIZABLE`.",
+};
+
+const SQL_SHUTDOWN: Entry = Entry {
+    meaning: "PostgreSQL or MySQL answers with its shutdown error, rolls back and closes the connection.",
+    ranges: &[],
+    real_case: "A restart for maintenance, a failover, `pg_terminate_backend`.",
+};
+
+const REDIS_LOADING: Entry = Entry {
+    meaning: "Redis answers one command or pipeline with `LOADING`.",
+    ranges: &[],
+    real_case: "A restarted server that reads its snapshot, a replica in a full resynchronization.",
+};
+
+const REDIS_READ_ONLY: Entry = Entry {
+    meaning: "Redis answers every further write of one connection with `READONLY`. New connections work.",
+    ranges: &[],
+    real_case: "A failover behind a DNS name, after which old connections stay with the demoted primary.",
+};
+
+const CONCURRENT_REQUEST: Entry = Entry {
+    meaning: "The server or another replica receives a copy of an HTTP/1 request while it is being handled.",
+    ranges: &[],
+    real_case: "A double click, two deliveries of a webhook, a hedged request.",
+};
+
+const QUIET_PERIOD: Entry = Entry {
+    meaning: "The client does nothing for a number of minutes, while the servers keep running.",
+    ranges: &[],
+    real_case: "A lunch break or a night, in which tokens, cache entries and idle connections expire.",
+};
+
+const REPLICA_LAG: Entry = Entry {
+    meaning: "A replica receives nothing from its primary for a number of seconds.",
+    ranges: &[],
+    real_case: "A burst of writes, a long query on the replica, a slow link between zones.",
 };
 
 const FORGET_CONNECTION: Entry = Entry {

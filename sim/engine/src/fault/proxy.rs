@@ -6,13 +6,16 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use holdover_wire::{Harm, RequestFault};
+use holdover_wire::{Harm, RequestFault, StoreError};
 
 use super::{Fault, FaultKind};
 
 const PREFIX: &str = "proxy: ";
 
 const ERROR_STATUSES: RangeInclusive<u16> = 400..=599;
+
+/// The minutes of a quiet period and the seconds of a lag. A plan lasts at most a day.
+const LENGTHS: RangeInclusive<u16> = 1..=1_380;
 
 /// A failure of the infrastructure between two hosts. It applies to the client's next request.
 ///
@@ -43,15 +46,39 @@ pub enum ProxyFaultKind {
     /// With a trigger other than a packet of the client to the server, every established
     /// connection between the two hosts is dropped at once.
     ForgetConnection,
+    /// PostgreSQL or MySQL aborts a transaction that holds locks, as the victim of a deadlock.
+    SqlDeadlock,
+    /// PostgreSQL aborts a transaction whose isolation level allows a serialization failure.
+    SqlSerializationFailure,
+    /// PostgreSQL or MySQL answers with its shutdown error, rolls back and closes the connection.
+    SqlShutdown,
+    /// Redis answers one command or pipeline with `LOADING`.
+    RedisLoading,
+    /// Redis answers every further write of one connection with `READONLY`. New connections work.
+    RedisReadOnly,
+    /// The server or another replica receives a copy of an HTTP/1 request while it is being handled.
+    ConcurrentRequest,
+    /// The client does nothing for a number of minutes, while the servers keep running.
+    QuietPeriod(u16),
+    /// A replica receives nothing from its primary for a number of seconds.
+    ReplicaLag(u16),
 }
 
 impl ProxyFaultKind {
-    /// Every kind, with a typical status.
+    /// Every kind, with a typical status or length.
     pub const ALL: &'static [Self] = &[
         Self::HttpErrorBefore(503),
         Self::HttpErrorAfter(502),
         Self::DuplicateRequest,
         Self::ForgetConnection,
+        Self::SqlDeadlock,
+        Self::SqlSerializationFailure,
+        Self::SqlShutdown,
+        Self::RedisLoading,
+        Self::RedisReadOnly,
+        Self::ConcurrentRequest,
+        Self::QuietPeriod(65),
+        Self::ReplicaLag(5),
     ];
 
     /// Returns the kind with this [name](Self::name), with a typical status.
@@ -59,14 +86,24 @@ impl ProxyFaultKind {
         Self::ALL.iter().copied().find(|kind| kind.name() == name)
     }
 
-    /// Its entry in the table of request faults. `None` for the fault of a whole connection.
+    /// Its entry in the table of request faults. `None` if no relay rewrites a request for it.
     #[doc(hidden)]
     pub fn request_fault(self) -> Option<RequestFault> {
         match self {
             Self::HttpErrorBefore(status) => Some(RequestFault::Reject(status)),
             Self::HttpErrorAfter(status) => Some(RequestFault::Replace(status)),
             Self::DuplicateRequest => Some(RequestFault::Duplicate),
-            Self::ForgetConnection => None,
+            Self::SqlDeadlock => Some(RequestFault::Refuse(StoreError::Deadlock)),
+            Self::SqlSerializationFailure => {
+                Some(RequestFault::Refuse(StoreError::SerializationFailure))
+            }
+            Self::SqlShutdown => Some(RequestFault::Refuse(StoreError::Shutdown)),
+            Self::RedisLoading => Some(RequestFault::Refuse(StoreError::Loading)),
+            Self::RedisReadOnly => Some(RequestFault::Refuse(StoreError::ReadOnly)),
+            Self::ForgetConnection
+            | Self::ConcurrentRequest
+            | Self::QuietPeriod(_)
+            | Self::ReplicaLag(_) => None,
         }
     }
 
@@ -77,12 +114,18 @@ impl ProxyFaultKind {
             RequestFault::Reject(status) => Self::HttpErrorBefore(status),
             RequestFault::Replace(status) => Self::HttpErrorAfter(status),
             RequestFault::Duplicate => Self::DuplicateRequest,
+            RequestFault::Refuse(StoreError::Deadlock) => Self::SqlDeadlock,
+            RequestFault::Refuse(StoreError::SerializationFailure) => Self::SqlSerializationFailure,
+            RequestFault::Refuse(StoreError::Shutdown) => Self::SqlShutdown,
+            RequestFault::Refuse(StoreError::Loading) => Self::RedisLoading,
+            RequestFault::Refuse(StoreError::ReadOnly) => Self::RedisReadOnly,
         }
     }
 
     /// Whether it applies only to HTTP requests.
     pub fn is_http(self) -> bool {
-        self.request_fault().is_some()
+        self == Self::ConcurrentRequest
+            || self.request_fault().is_some_and(|fault| fault.store_error().is_none())
     }
 
     /// The kinds of which this is a special case. A fault model that excludes one also excludes this.
@@ -91,13 +134,55 @@ impl ProxyFaultKind {
             Some(Harm::LostRequest) => &[FaultKind::LoseRequest],
             Some(Harm::LostResponse) => &[FaultKind::LoseResponse],
             Some(Harm::Redelivery) => &[FaultKind::Redeliver],
-            None => &[FaultKind::Reset, FaultKind::Partition],
+            None => match self {
+                Self::ConcurrentRequest => &[FaultKind::Redeliver],
+                Self::QuietPeriod(_) => &[FaultKind::Freeze],
+                Self::ReplicaLag(_) => &[FaultKind::Delay],
+                _ => &[FaultKind::Reset, FaultKind::Partition],
+            },
         }
     }
 
     /// The name in system files and reports, such as `http-error-after`.
     pub fn name(self) -> &'static str {
-        self.request_fault().map_or("forget-connection", RequestFault::name)
+        match self {
+            Self::ConcurrentRequest => "concurrent-request",
+            Self::QuietPeriod(_) => "quiet-period",
+            Self::ReplicaLag(_) => "replica-lag",
+            _ => self.request_fault().map_or("forget-connection", RequestFault::name),
+        }
+    }
+
+    /// The length of a fault that lasts, in its own unit.
+    #[doc(hidden)]
+    pub fn length_mut(&mut self) -> Option<&mut u16> {
+        match self {
+            Self::QuietPeriod(length) | Self::ReplicaLag(length) => Some(length),
+            _ => None,
+        }
+    }
+
+    /// The time for which it holds up a host or a link.
+    #[doc(hidden)]
+    pub fn held_us(self) -> Option<u64> {
+        match self {
+            Self::QuietPeriod(minutes) => Some(u64::from(minutes) * 60_000_000),
+            Self::ReplicaLag(seconds) => Some(u64::from(seconds) * 1_000_000),
+            _ => None,
+        }
+    }
+
+    /// The status or length, which follows the name in the stored form.
+    fn number(mut self) -> Option<u16> {
+        self.length_mut().copied().or(self.status())
+    }
+
+    fn with_number(mut self, number: u16) -> Option<Self> {
+        let Some(length) = self.length_mut() else {
+            return RequestFault::named(self.name(), Some(number)).map(Self::of_request);
+        };
+        *length = number;
+        Some(self)
     }
 
     fn status(self) -> Option<u16> {
@@ -114,12 +199,32 @@ impl ProxyFault {
         Self { from: from.into(), to: to.into(), kind }
     }
 
+    /// The general fault through which a fault that lasts takes effect.
+    pub(crate) fn hold(&self) -> Option<Fault> {
+        let (for_us, Self { from, to, kind }) = (self.kind.held_us()?, self.clone());
+        Some(match kind {
+            ProxyFaultKind::QuietPeriod(_) => Fault::Freeze { host: from, for_us },
+            _ => Fault::Delay { from: to, to: from, extra_us: for_us, for_us },
+        })
+    }
+
     /// See [`Fault::past`].
     pub(super) fn past(&self) -> String {
         let Self { from, to, kind } = self;
         match kind.request_fault() {
             Some(fault) => fault.past(from, to),
-            None => format!("the connection from {from} to {to} was dropped without notice"),
+            None => match kind {
+                ProxyFaultKind::ConcurrentRequest => {
+                    format!("the request from {from} to {to} was sent twice at once")
+                }
+                ProxyFaultKind::QuietPeriod(minutes) => {
+                    format!("{from} fell quiet for {minutes} min")
+                }
+                ProxyFaultKind::ReplicaLag(seconds) => {
+                    format!("{from} lagged behind {to} for {seconds} s")
+                }
+                _ => format!("the connection from {from} to {to} was dropped without notice"),
+            },
         }
     }
 }
@@ -129,15 +234,26 @@ impl fmt::Display for ProxyFault {
         let Self { from, to, kind } = self;
         match kind.request_fault() {
             Some(fault) => f.write_str(&fault.imperative(from, to)),
-            None => write!(f, "forget a connection {from} -> {to}"),
+            None => match kind {
+                ProxyFaultKind::ConcurrentRequest => {
+                    write!(f, "send a request {from} -> {to} twice at once")
+                }
+                ProxyFaultKind::QuietPeriod(minutes) => {
+                    write!(f, "keep {from} -> {to} quiet for {minutes} minutes")
+                }
+                ProxyFaultKind::ReplicaLag(seconds) => {
+                    write!(f, "let {from} lag behind {to} for {seconds} seconds")
+                }
+                _ => write!(f, "forget a connection {from} -> {to}"),
+            },
         }
     }
 }
 
 impl From<ProxyFault> for Fault {
     fn from(ProxyFault { from, to, kind }: ProxyFault) -> Self {
-        let kind = match kind.status() {
-            Some(status) => format!("{PREFIX}{} {status}", kind.name()),
+        let kind = match kind.number() {
+            Some(number) => format!("{PREFIX}{} {number}", kind.name()),
             None => format!("{PREFIX}{}", kind.name()),
         };
         Self::LoseMessage { from, to, kind, times: 1 }
@@ -150,10 +266,10 @@ impl Fault {
         let Self::LoseMessage { from, to, kind, .. } = self else { return None };
         let text = kind.strip_prefix(PREFIX)?;
         let kind = match text.split_once(' ') {
-            Some((name, status)) => {
-                ProxyFaultKind::of_request(RequestFault::named(name, Some(status.parse().ok()?))?)
+            Some((name, number)) => {
+                ProxyFaultKind::named(name)?.with_number(number.parse().ok()?)?
             }
-            None => ProxyFaultKind::named(text).filter(|kind| kind.status().is_none())?,
+            None => ProxyFaultKind::named(text).filter(|kind| kind.number().is_none())?,
         };
         Some(ProxyFault::new(from, to, kind))
     }
@@ -162,15 +278,24 @@ impl Fault {
     #[doc(hidden)]
     pub fn check_proxy(&self) -> Result<Option<ProxyFault>, String> {
         let Self::LoseMessage { kind, times, .. } = self else { return Ok(None) };
-        let (min, max) = ERROR_STATUSES.into_inner();
-        match self.as_proxy().map(|proxy| proxy.kind.status()) {
+        let (what, range) = match self.as_proxy().and_then(|proxy| proxy.kind.held_us()) {
+            Some(_) => ("length", LENGTHS),
+            None => ("status", ERROR_STATUSES),
+        };
+        let form = |kind: &ProxyFaultKind| {
+            let number = kind.number().map(|_| kind.status().map_or(" LENGTH", |_| " STATUS"));
+            format!("`{}{}`", kind.name(), number.unwrap_or_default())
+        };
+        match self.as_proxy().map(|proxy| proxy.kind.number()) {
             None if kind.starts_with(PREFIX) => Err(format!(
-                "unknown proxy fault `{kind}`; expected `{PREFIX}` followed by `http-error-before \
-                 STATUS`, `http-error-after STATUS`, `duplicate-request` or `forget-connection`"
+                "unknown proxy fault `{kind}`; expected `{PREFIX}` followed by one of {}",
+                ProxyFaultKind::ALL.iter().map(form).collect::<Vec<_>>().join(", ")
             )),
-            Some(Some(status)) if !ERROR_STATUSES.contains(&status) => {
-                Err(format!("invalid status in `{kind}`; expected {min} to {max}"))
-            }
+            Some(Some(number)) if !range.contains(&number) => Err(format!(
+                "invalid {what} in `{kind}`; expected {} to {}",
+                range.start(),
+                range.end()
+            )),
             Some(_) if *times != 1 => Err(format!("`times` must be 1 for `{kind}`")),
             _ => Ok(self.as_proxy()),
         }

@@ -111,6 +111,18 @@ fn network_samples() -> Vec<Fault> {
         ProxyFault::new(from(), to(), ProxyFaultKind::DuplicateRequest).into(),
         ProxyFault::new(from(), to(), ProxyFaultKind::ForgetConnection).into(),
     ];
+    let of_stores_and_timing = [
+        ProxyFaultKind::SqlDeadlock,
+        ProxyFaultKind::SqlSerializationFailure,
+        ProxyFaultKind::SqlShutdown,
+        ProxyFaultKind::RedisLoading,
+        ProxyFaultKind::RedisReadOnly,
+        ProxyFaultKind::ConcurrentRequest,
+        ProxyFaultKind::QuietPeriod(COUNT),
+        ProxyFaultKind::ReplicaLag(COUNT),
+    ];
+    samples
+        .extend(of_stores_and_timing.map(|kind| Fault::from(ProxyFault::new(from(), to(), kind))));
     let one_way = |cut| Fault::PartitionOneWay { from: from(), to: to(), for_us, cut };
     samples.extend([Cut::Ahead, Cut::Whole, Cut::Held].map(one_way));
     samples

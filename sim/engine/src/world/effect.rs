@@ -4,6 +4,7 @@
 //! may overlap, so active faults are counted rather than flagged.
 
 mod by_hand;
+mod copy;
 mod crash_loop;
 mod freeze_one;
 mod message;

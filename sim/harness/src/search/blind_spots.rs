@@ -162,7 +162,7 @@ fn allowed(faults: &[RequestFault], moment: &Moment, environment: &Environment) 
 fn pipelined(census: &Census, environment: &Environment) -> impl Iterator<Item = BlindSpot> {
     let misses_faults = |moment: &&Moment| {
         census.exchange(moment).is_some_and(|one| {
-            one.is_pipelined && !allowed(one.faults, moment, environment).is_empty()
+            one.is_pipelined && !allowed(&one.faults, moment, environment).is_empty()
         })
     };
     let hosts = census.moments.iter().filter(misses_faults).map(Moment::hosts);

@@ -3,7 +3,7 @@
 
 use super::census::{Census, Moment};
 use super::swarm::Draw;
-use crate::fault::ProxyFaultKind::{HttpErrorAfter, HttpErrorBefore};
+use crate::fault::ProxyFaultKind::{ForgetConnection, HttpErrorAfter, HttpErrorBefore};
 use crate::fault::catalogue::{STATUSES_AFTER, STATUSES_BEFORE};
 use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
 
@@ -12,12 +12,13 @@ const TRIES: usize = 20;
 
 impl Draw<'_> {
     /// The proxy faults that have a target and that the fault model allows.
-    fn proxy_kinds(&self, http_requests: &[&Moment]) -> Vec<ProxyFaultKind> {
+    fn proxy_kinds(&self, baseline: Option<&Census>) -> Vec<ProxyFaultKind> {
         let has_target = |kind: &ProxyFaultKind| {
-            !(self.targets.conversations.is_empty() || kind.is_http() && http_requests.is_empty())
+            !self.targets.conversations.is_empty()
+                && (*kind == ForgetConnection || !requests(baseline, *kind).is_empty())
         };
-        let kinds = ProxyFaultKind::ALL.iter().copied().filter(has_target);
-        kinds.filter(|kind| self.environment.has_proxy_fault(*kind)).collect()
+        let kinds = ProxyFaultKind::ALL.iter().copied();
+        kinds.filter(|kind| self.environment.has_proxy_fault(*kind)).filter(has_target).collect()
     }
 
     /// Replaces faults so that each proxy fault is about as frequent as each of `others` kinds. If
@@ -28,20 +29,19 @@ impl Draw<'_> {
         others: usize,
         faults: &mut Vec<PlannedFault>,
     ) {
-        let http_requests = &baseline.map(http_requests).unwrap_or_default();
-        let kinds = self.proxy_kinds(http_requests);
+        let kinds = self.proxy_kinds(baseline);
         if kinds.is_empty() {
             return;
         }
         if others == 0 && self.between(1, self.profile.control_one_in.max(1)) > 1 {
             for _ in 0..self.between(self.profile.faults_min, self.profile.faults_max) {
-                faults.extend(self.proxy_fault_that_fits(&kinds, http_requests));
+                faults.extend(self.proxy_fault_that_fits(&kinds, baseline));
             }
             return;
         }
         for planned in faults {
             if self.between(1, (kinds.len() + others) as u64) <= kinds.len() as u64
-                && let Some(fault) = self.proxy_fault_that_fits(&kinds, http_requests)
+                && let Some(fault) = self.proxy_fault_that_fits(&kinds, baseline)
             {
                 *planned = fault;
             }
@@ -51,16 +51,17 @@ impl Draw<'_> {
     fn proxy_fault_that_fits(
         &mut self,
         kinds: &[ProxyFaultKind],
-        http_requests: &[&Moment],
+        baseline: Option<&Census>,
     ) -> Option<PlannedFault> {
         let kind = match self.pick(kinds) {
             HttpErrorBefore(_) => HttpErrorBefore(self.pick(STATUSES_BEFORE)),
             HttpErrorAfter(_) => HttpErrorAfter(self.pick(STATUSES_AFTER)),
             kind => kind,
         };
+        let requests = requests(baseline, kind);
         (0..TRIES).find_map(|_| {
-            let (from, to, mut trigger) = if kind.is_http() {
-                let request = self.pick(http_requests);
+            let (from, to, mut trigger) = if kind.request_fault().is_some() {
+                let request = self.pick(&requests);
                 let Moment::Packet { from, to, .. } = request else { return None };
                 (from.clone(), to.clone(), request.trigger())
             } else {
@@ -77,10 +78,12 @@ impl Draw<'_> {
     }
 }
 
-/// The first packet of each HTTP request in a run.
-fn http_requests(census: &Census) -> Vec<&Moment> {
-    let is_http = |moment: &&Moment| {
-        census.exchange(moment).is_some_and(|exchange| !exchange.faults.is_empty())
+/// The first packet of each request in a run that a fault of this kind can take.
+fn requests(census: Option<&Census>, kind: ProxyFaultKind) -> Vec<&Moment> {
+    let Some((census, wanted)) = census.zip(kind.request_fault()) else { return Vec::new() };
+    let can_take = |moment: &&Moment| {
+        let exchange = census.exchange(moment);
+        exchange.is_some_and(|one| one.faults.iter().any(|fault| fault.name() == wanted.name()))
     };
-    census.moments.iter().filter(is_http).collect()
+    census.moments.iter().filter(can_take).collect()
 }

@@ -146,6 +146,15 @@ fn visit_amount(number: &mut Value, each: Visit<'_>) {
 }
 
 fn visit_fault(fault: &mut Fault, each: Visit<'_>) {
+    if let Some(mut proxy) = fault.as_proxy()
+        && let Some(length) = proxy.kind.length_mut()
+    {
+        let mut value = u64::from(*length);
+        unsigned(&mut value, Meaning::Amount, each);
+        *length = u16::try_from(value.max(1)).unwrap_or(*length);
+        *fault = proxy.into();
+        return;
+    }
     let duration = |us: &mut u64, each: Visit<'_>| unsigned(us, Meaning::Size, each);
     match fault {
         Fault::Freeze { for_us, .. }

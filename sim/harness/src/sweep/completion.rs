@@ -194,7 +194,7 @@ fn time_of(trigger: &Trigger) -> Option<u64> {
 
 /// An upper bound on the time that a fault takes, unless it lasts until everything heals.
 fn lasts_us(fault: &Fault) -> u64 {
-    let total_us = Cell::new(0_u64);
+    let total_us = Cell::new(fault.as_proxy().and_then(|proxy| proxy.kind.held_us()).unwrap_or(0));
     change_durations(&mut fault.clone(), &|name, us| {
         if name != "age_us" {
             total_us.set(total_us.get().saturating_add(us));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::fault::{Fault, GoneFault, Microseconds, PlannedFault, ProxyFaultKind, Trigger};
+use crate::fault::{Fault, GoneFault, Microseconds, PlannedFault, Trigger};
 use crate::plan::Plan;
 use crate::run::{Finding, Run};
 use crate::wire::{Capture, KnownSites, Site};
@@ -152,7 +152,7 @@ impl Injections {
 fn awaited_step(fault: &Fault) -> Option<Step> {
     if let Some(proxy) = fault.as_proxy() {
         let step = Step::Packet { from: proxy.from, to: proxy.to };
-        return (proxy.kind != ProxyFaultKind::ForgetConnection).then_some(step);
+        return proxy.kind.request_fault().map(|_| step);
     }
     match fault.clone() {
         Fault::LoseRequest { from, to }

@@ -107,6 +107,11 @@ fn excludes_proxy(kinds: &BTreeSet<FaultKind>, kind: ProxyFaultKind) -> bool {
     kind.general_kinds().iter().any(|general| kinds.contains(general))
 }
 
+/// A failover takes its server out of service. Unlike a general kind, this does not concern the client.
+fn excludes_failover(kinds: &BTreeSet<FaultKind>, kind: ProxyFaultKind) -> bool {
+    kind == ProxyFaultKind::RedisReadOnly && KILLS.iter().all(|kill| kinds.contains(kill))
+}
+
 /// A test that excludes `crash` assumes that its processes keep their memory.
 fn with_kills(kinds: impl IntoIterator<Item = FaultKind>) -> BTreeSet<FaultKind> {
     let mut kinds: BTreeSet<_> = kinds.into_iter().collect();
@@ -129,15 +134,15 @@ impl Environment {
     ///
     /// | Kind | Special cases |
     /// | --- | --- |
-    /// | `freeze` | `freeze-one`, `suspend` |
-    /// | `crash` | `disk.power-loss`, `kill`, `terminate` |
+    /// | `freeze` | `freeze-one`, `suspend`, `quiet-period` |
+    /// | `crash` | `disk.power-loss`, `kill`, `terminate`, `redis-readonly` |
     /// | `partition` | `dns-failure`, `forget-connection` |
-    /// | `delay` | `dns-delay` |
+    /// | `delay` | `dns-delay`, `replica-lag` |
     /// | `disk.fail` | `disk.fail-sync`, `disk.fail-metadata` |
     /// | `disk.slow` | `disk.latency` |
-    /// | `lose-request` | `http-error-before` |
+    /// | `lose-request` | `http-error-before`, `sql-*`, `redis-*` |
     /// | `lose-response` | `http-error-after` |
-    /// | `redeliver` | `duplicate-request` |
+    /// | `redeliver` | `duplicate-request`, `concurrent-request` |
     /// | `reset` | `forget-connection` |
     #[must_use]
     pub fn without(self, kinds: impl IntoIterator<Item = FaultKind>) -> Self {
@@ -342,7 +347,7 @@ impl Environment {
 
     /// Whether this kind of proxy fault is allowed on any host.
     pub fn has_proxy_fault(&self, kind: ProxyFaultKind) -> bool {
-        let is_excluded = |promise: &Promise| matches!(promise, Promise::Without(kinds) if excludes_proxy(kinds, kind));
+        let is_excluded = |promise: &Promise| matches!(promise, Promise::Without(kinds) if excludes_proxy(kinds, kind) || excludes_failover(kinds, kind));
         self.proxies.has(kind) && !self.promises.iter().any(is_excluded)
     }
 
@@ -388,10 +393,13 @@ impl Environment {
         let is_enabled = self.proxies.enabled.contains(fault.kind.name());
         let violated = self.promises.iter().find(|promise| match promise {
             Promise::Only(_) => !is_enabled,
-            Promise::Without(kinds) => excludes_proxy(kinds, fault.kind),
+            Promise::Without(kinds) => {
+                excludes_proxy(kinds, fault.kind) || excludes_failover(kinds, fault.kind)
+            }
             Promise::Never { hosts, kinds, .. } => {
-                excludes_proxy(kinds, fault.kind)
-                    && (hosts.contains(&fault.from) || hosts.contains(&fault.to))
+                (excludes_proxy(kinds, fault.kind)
+                    && (hosts.contains(&fault.from) || hosts.contains(&fault.to)))
+                    || (excludes_failover(kinds, fault.kind) && hosts.contains(&fault.to))
             }
             Promise::NeverApart(one, other) => {
                 let is_link = |from, to| (&fault.from, &fault.to) == (from, to);
@@ -459,6 +467,9 @@ impl Environment {
     pub(crate) fn fit(&self, planned: PlannedFault) -> Option<PlannedFault> {
         let PlannedFault { trigger, mut fault } = planned;
         if let Some(longest_us) = self.longest_us {
+            if fault.as_proxy().and_then(|proxy| proxy.kind.held_us()) > Some(longest_us) {
+                return None;
+            }
             let limit = |field: &str, us: u64| {
                 if DURATION_FIELDS.contains(&field) { us.min(longest_us) } else { us }
             };

@@ -37,8 +37,7 @@ impl ProxyModel {
     /// Whether this kind is allowed on any host.
     pub(super) fn has(&self, kind: ProxyFaultKind) -> bool {
         let mut general = self.exclusions.iter().filter(|exclusion| exclusion.host.is_none());
-        self.enabled.contains(kind.name())
-            && !general.any(|exclusion| exclusion.names.contains(kind.name()))
+        self.enabled.contains(kind.name()) && !general.any(|exclusion| exclusion.covers(kind))
     }
 
     /// Returns the assumption that a fault violates, other than not being enabled.
@@ -49,9 +48,9 @@ impl ProxyModel {
         if self.stdio_servers.contains(to) {
             return Some(format!("{to} is reached over stdio, without a proxy"));
         }
-        let applies = |Exclusion { host, names }: &&Exclusion| {
-            names.contains(kind.name())
-                && host.as_ref().is_none_or(|host| host == from || host == to)
+        let applies = |exclusion: &&Exclusion| {
+            exclusion.covers(*kind)
+                && exclusion.host.as_ref().is_none_or(|host| host == from || host == to)
         };
         self.exclusions.iter().find(applies).map(Exclusion::describe)
     }
@@ -62,6 +61,13 @@ impl ProxyModel {
 }
 
 impl Exclusion {
+    fn covers(&self, kind: ProxyFaultKind) -> bool {
+        // A server that never receives a request twice does not receive it twice at once.
+        self.names.contains(kind.name())
+            || (kind == ProxyFaultKind::ConcurrentRequest
+                && self.names.contains(ProxyFaultKind::DuplicateRequest.name()))
+    }
+
     fn describe(&self) -> String {
         let names = self.names.iter().copied().collect::<Vec<_>>().join(", ");
         match &self.host {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use holdover_wire::{Request, RequestFault, ResponseClass, TransactionFacts, Transcript};
+use holdover_wire::{Request, RequestFault, ResponseClass, TransactionFacts, Transcript, http1};
 
 use crate::world::SentPacket;
 
@@ -16,7 +16,9 @@ pub(crate) struct Exchange {
     /// Whether it goes to a service through a proxy, as HTTP does, rather than to a store.
     pub(crate) is_service_call: bool,
     /// The faults that a proxy can inject into it.
-    pub(crate) faults: &'static [RequestFault],
+    pub(crate) faults: Vec<RequestFault>,
+    /// Whether it is an HTTP/1 request.
+    pub(crate) is_http1: bool,
     /// Whether it has a request that those faults cannot take, because an earlier one was still unanswered.
     pub(crate) is_pipelined: bool,
     /// The numbers of the response's packets.
@@ -65,13 +67,15 @@ impl Exchange {
             turn.transaction.clone();
         let protocol =
             transcript.protocol.filter(|_| turn.request.is_some() && turn.expects_response);
-        let faults = protocol.map_or(&[][..], |protocol| protocol.faults);
+        let faults = transcript.faults(turn);
+        let is_service_call = !faults.is_empty() && protocol.is_some_and(|one| !one.is_store);
         let data = |index: &usize| packets[*index].1.data.clone();
         Self {
             position,
-            is_pipelined: turn.pipelined_count > 0 && !faults.is_empty(),
+            is_pipelined: turn.pipelined_count > 0 && is_service_call,
             faults,
-            is_service_call: !faults.is_empty() && protocol.is_some_and(|one| !one.is_store),
+            is_service_call,
+            is_http1: protocol == Some(&http1::PROTOCOL),
             response_nths: turn.response_segments.iter().map(|index| packets[*index].0).collect(),
             data: turn.segments.iter().chain(&turn.response_segments).map(data).collect(),
             tls: TlsRecord::of(&data(&turn.segments[0])).filter(|_| turn.request.is_none()),

@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
 pub(crate) use holdover_wire::{
-    Boundary, Names, Request, RequestFault, ResponseClass, http1, postgres,
+    Boundary, Names, Request, RequestFault, ResponseClass, StoreError, http1, postgres,
 };
 use holdover_wire::{Segment, Side, Transcript, Vocabulary};
 

@@ -1,5 +1,6 @@
 //! SQL statements, labelled by verb and table.
 
+pub(crate) mod conflicts;
 mod lexer;
 pub(crate) mod mysql;
 #[cfg(test)]

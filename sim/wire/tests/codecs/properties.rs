@@ -26,6 +26,7 @@ pub(crate) fn check(protocol: &Protocol, chunks: &[Chunk<'_>], pieces: &[Chunk<'
             let faults: Vec<_> = RequestFault::one_of_each_name(protocol.faults).collect();
             active.take(stream, faults[data.len() % faults.len()]);
         }
+        active.arm(&protocol.faults[data.len() % protocol.faults.len()..]);
         active.feed(*from, data);
         for stream in active.flush().to_retries.into_keys() {
             active.feed_retry(stream, data, false);

@@ -50,7 +50,7 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
         let requests = requests.clone();
         async move { talk(TcpStream::connect("server:80").await.unwrap(), requests).await }
     });
-    let fault = ProxyFaultKind::ALL.get(usize::from(selector % 8)).map(|kind| PlannedFault {
+    let fault = ProxyFaultKind::ALL.get(usize::from(selector % 16)).map(|kind| PlannedFault {
         trigger: Trigger::BeforePacket { from: "client".into(), to: "server".into(), nth: 1 },
         fault: ProxyFault::new("client", "server", *kind).into(),
     });

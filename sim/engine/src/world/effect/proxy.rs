@@ -3,17 +3,18 @@
 use super::{Cause, Core, ScheduledEvent};
 use crate::fault::{Fault, ProxyFault, ProxyFaultKind, Trigger};
 use crate::kernel::packet::Packet;
-use crate::world::RunEnd;
 use crate::world::proxy::{DRAIN_NS, Flow, Output};
+use crate::world::{RunEnd, Sight};
 
 impl Core {
-    /// Places an HTTP proxy on the link of a fault that needs one.
+    /// Places a proxy on the link of a fault that needs one.
     pub(in crate::world) fn install_proxy_for(&mut self, fault: &Fault) {
-        if let Some(ProxyFault { from, to, kind }) = fault.as_proxy()
-            && kind.is_http()
-        {
-            let link = (self.host_of(&from), self.host_of(&to));
+        let Some(ProxyFault { from, to, kind }) = fault.as_proxy() else { return };
+        let link = (self.host_of(&from), self.host_of(&to));
+        if kind.request_fault().is_some() {
             self.network.proxies.watch(link);
+        } else if kind == ProxyFaultKind::ConcurrentRequest {
+            self.network.proxies.copies.watch(link);
         }
     }
 
@@ -22,10 +23,18 @@ impl Core {
         let is_at_request = matches!(cause, Cause::Plan(index)
             if matches!(&self.plans.planned[index].trigger, Trigger::BeforePacket { from, to, .. }
                 if (from, to) == (&fault.from, &fault.to)));
-        if fault.kind == ProxyFaultKind::ForgetConnection && !is_at_request {
+        if let Some(hold) = fault.hold() {
+            if self.begin(&hold, cause) {
+                self.observers.see(&Sight::Struck { at_ns: self.now_ns, fault: &hold });
+                self.activate_derived(hold);
+            }
+        } else if fault.kind == ProxyFaultKind::ForgetConnection && !is_at_request {
             self.forget_connections(link);
             self.forget_connections((link.1, link.0));
-        } else {
+        } else if fault.kind != ProxyFaultKind::ConcurrentRequest
+            || is_at_request
+            || !self.copy_request(link)
+        {
             self.network.proxies.armed.push((link, fault.kind));
         }
     }
@@ -49,6 +58,9 @@ impl Core {
 
     /// Sends a packet that has left its host, or the packets with which a proxy replaces it.
     pub(in crate::world) fn pass_proxies(&mut self, (from, to): (usize, usize), packet: Packet) {
+        if self.pass_copies((from, to), &packet) {
+            return;
+        }
         let Some(Output { packets, abort }) =
             self.network.proxies.intercept(self.now_ns, (from, to), &packet)
         else {

@@ -3,6 +3,7 @@
 //! They see each segment as it leaves its host. Their own segments travel like any others, so they
 //! are subject to latency and partitions. Like the kernel, this is plain data.
 
+mod copies;
 mod drain;
 mod flow;
 mod nat;
@@ -13,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_wire::{InterceptorDetector, RequestFault, Side};
 
+use self::copies::Copies;
 pub(super) use self::drain::DRAIN_NS;
 pub(super) use self::flow::Flow;
 use self::nat::{Nat, Verdict};
@@ -40,6 +42,7 @@ pub(super) struct Proxies {
     /// The client's connection for each one that a relay has opened.
     opened: BTreeMap<Flow, Flow>,
     nat: Nat,
+    pub(super) copies: Copies,
     /// The last time at which a fault took a request or reset a connection.
     pub(super) acted_ns: u64,
 }
@@ -53,7 +56,7 @@ pub(super) enum Probe {
 }
 
 impl Proxies {
-    /// Follows the HTTP messages of a link, so that a later fault finds the start of a request.
+    /// Follows the messages of a link, so that a later fault finds the start of a request.
     pub(super) fn watch(&mut self, link: (usize, usize)) {
         self.links.insert(link);
     }
@@ -74,14 +77,15 @@ impl Proxies {
 
     /// Whether a relay, and not the peer, has the other end of a host's connection.
     pub(super) fn ends(&self, flow: Flow, is_client: bool) -> bool {
-        self.is_shared_retry(flow)
+        self.is_side_connection(flow)
             || self.relays.get(&self.client_flow(flow)).is_some_and(|relay| {
                 relay.terminates(flow, is_client) || relay.upstream() != self.client_flow(flow)
             })
     }
 
-    fn is_shared_retry(&self, flow: Flow) -> bool {
-        self.opened.get(&flow).is_some_and(|client| self.shared_relays.contains_key(client))
+    fn is_side_connection(&self, flow: Flow) -> bool {
+        self.copies.owns(flow)
+            || self.opened.get(&flow).is_some_and(|client| self.shared_relays.contains_key(client))
     }
 
     fn client_flow(&self, flow: Flow) -> Flow {
@@ -161,20 +165,26 @@ impl Proxies {
         if segment.is_from_opener && !self.armed.is_empty() {
             relay.offer(packet.data(), || self.take_request_fault(now_ns, hosts));
         }
+        let armed = self.armed.iter().filter(|(link, _)| *link == hosts);
+        relay.arm(&armed.filter_map(|(_, kind)| kind.request_fault()).collect::<Vec<_>>());
         let packets = relay.receive(now_ns, (flow, from), &segment.signal, || {
             let spare = self.spare(client_flow);
             self.opened.insert(spare, client_flow);
             spare
         });
+        for fault in relay.taken.drain(..) {
+            self.take_armed(now_ns, hosts, |kind| kind.request_fault() == Some(fault));
+        }
         self.shared_relays.insert(client_flow, relay);
         Some(packets)
     }
 
     fn take_request_fault(&mut self, now_ns: u64, link: (usize, usize)) -> Option<RequestFault> {
-        self.take_armed(now_ns, link, ProxyFaultKind::is_http)?.request_fault()
+        self.take_armed(now_ns, link, |kind| kind.is_http() && kind.request_fault().is_some())?
+            .request_fault()
     }
 
-    fn take_armed(
+    pub(super) fn take_armed(
         &mut self,
         now_ns: u64,
         link: (usize, usize),
@@ -202,7 +212,7 @@ impl Proxies {
         }
         let signal = segment.signal.clone();
         match self.relays.get(&client_flow) {
-            None if self.is_shared_retry(flow) => Probe::Answered,
+            None if self.is_side_connection(flow) => Probe::Answered,
             None => Probe::Forwarded(probe.clone()),
             Some(relay) if relay.terminates(flow, segment.is_from_opener) => Probe::Answered,
             Some(relay) if segment.is_from_opener => {

@@ -93,6 +93,7 @@ impl Relay {
                 Mode::Reject(status)
             }
             RequestFault::Replace(status) => Mode::Replace(status),
+            RequestFault::Refuse(_) => unreachable!("only a store is offered its errors"),
             RequestFault::Duplicate => {
                 self.backlog = Some(Vec::new());
                 Mode::Duplicate

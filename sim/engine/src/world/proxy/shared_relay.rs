@@ -1,4 +1,4 @@
-//! One client connection through a proxy that keeps it open for other requests, as in HTTP/2.
+//! One client connection through a proxy that keeps it open for other requests, as in HTTP/2 or to a store.
 //!
 //! The protocol's [`Interceptor`] decides what to send. This turns its bytes into segments.
 
@@ -19,6 +19,10 @@ pub(super) struct SharedRelay {
     deadlines_ns: BTreeMap<StreamId, u64>,
     /// Whether the bytes for each side have ended.
     is_closed_to: [bool; 2],
+    /// Whether the proxy itself has closed the connection.
+    has_closed: bool,
+    /// The [armed](Self::arm) faults that the latest segment has used up.
+    pub(super) taken: Vec<RequestFault>,
 }
 
 /// The proxy's own connection for the second delivery of a request.
@@ -30,8 +34,21 @@ struct Retry {
 
 impl SharedRelay {
     pub(super) fn new(client: Flow, interceptor: Box<dyn Interceptor>) -> Self {
-        let (retries, deadlines_ns) = Default::default();
-        Self { client, interceptor, retries, deadlines_ns, is_closed_to: [false; 2] }
+        let (retries, deadlines_ns, taken) = Default::default();
+        Self {
+            client,
+            interceptor,
+            retries,
+            deadlines_ns,
+            is_closed_to: [false; 2],
+            has_closed: false,
+            taken,
+        }
+    }
+
+    /// See [`Interceptor::arm`].
+    pub(super) fn arm(&mut self, faults: &[RequestFault]) {
+        self.interceptor.arm(faults);
     }
 
     /// If these bytes of the client start a request, applies the fault that `armed` may give.
@@ -51,6 +68,11 @@ impl SharedRelay {
         signal: &Signal,
         open: impl FnMut() -> Flow,
     ) -> Vec<Packet> {
+        if self.has_closed {
+            // As a closed socket does, so that a writer neither blocks nor waits for a response.
+            let has_data = matches!(signal, Signal::Data { bytes, .. } if !bytes.is_empty());
+            return Vec::from_iter(has_data.then(|| self.packet(from, Signal::Reset)));
+        }
         let mut out = Vec::new();
         for (stream, _) in self.deadlines_ns.iter().filter(|(_, at_ns)| **at_ns <= now_ns) {
             self.interceptor.cancel(*stream);
@@ -61,12 +83,14 @@ impl SharedRelay {
             self.interceptor.feed(from, bytes);
         }
         let mut output = self.interceptor.flush();
+        (self.taken, self.has_closed) = (output.taken, output.is_closed);
         if flow == self.client {
             self.forward(from, signal, &mut output.to, &mut out);
         }
         for to in [Side::Client, Side::Server].into_iter().filter(|to| !self.is_closed_to[*to]) {
             let bytes = std::mem::take(&mut output.to[to]);
             out.extend(data(bytes.into()).map(|signal| self.packet(to, signal)));
+            out.extend(self.has_closed.then(|| self.packet(to, FIN)));
         }
         for stream in output.discarding {
             self.deadlines_ns.entry(stream).or_insert(now_ns.saturating_add(DRAIN_NS));
@@ -100,7 +124,9 @@ impl SharedRelay {
             }
             return out.push(self.packet(to, signal.clone()));
         };
-        let bytes = Bytes::from(std::mem::take(&mut rewritten[to]));
+        let bytes = std::mem::take(&mut rewritten[to]);
+        // A trace recognises the arrival of a message by its buffer.
+        let bytes = if bytes == *original { original.clone() } else { Bytes::from(bytes) };
         let unsent = credit(original.len().saturating_sub(bytes.len()));
         if is_last || !bytes.is_empty() {
             out.push(self.packet(to, Signal::Data { bytes, is_last }));

@@ -12,7 +12,7 @@ use crate::search::sites::OUTSIDE_WORKLOAD;
 use crate::search::targets::Targets;
 use crate::search::ways::{Ways, freeze};
 use crate::system::{Depth, Environment};
-use crate::wire::RequestFault;
+use crate::wire::{RequestFault, StoreError};
 
 /// A kind of core fault. Ties in rank are broken in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -46,6 +46,11 @@ pub(in crate::search) enum CoreFault {
     PowerLoss,
     /// The request is delayed, and its sender is killed once a later effect has landed.
     HeldWrite,
+    Refusal(StoreError),
+    /// A copy of the request overtakes its handler's write with this index.
+    Overlap(usize),
+    ReplicaLag,
+    QuietPeriod,
 }
 
 impl CoreFault {
@@ -106,6 +111,13 @@ impl CoreFault {
             Self::ProcessPause => "pause of a process",
             Self::PowerLoss => "power loss",
             Self::HeldWrite => "write held back",
+            Self::Refusal(StoreError::Deadlock) => "deadlock",
+            Self::Refusal(StoreError::SerializationFailure) => "serialization failure",
+            Self::Refusal(StoreError::Shutdown | StoreError::Loading) => "store unavailable",
+            Self::Refusal(StoreError::ReadOnly) => "failover",
+            Self::Overlap(_) => "twice at once",
+            Self::ReplicaLag => "replica lag",
+            Self::QuietPeriod => "quiet period",
         }
     }
 }
@@ -297,12 +309,19 @@ impl Catalogue {
         // A client that expects long waits rarely has a read timeout.
         let forget = if occurrence.may_block { 0 } else { 6 };
         cells.add(CoreFault::Forget, forget, request, proxy(ProxyFaultKind::ForgetConnection));
-        for fault in exchange.faults {
+        for fault in &exchange.faults {
             let kind = match *fault {
                 RequestFault::Reject(status) => CoreFault::ErrorBefore(status),
                 RequestFault::Replace(status) => CoreFault::ErrorAfter(status),
                 RequestFault::Duplicate => CoreFault::Duplicate,
+                RequestFault::Refuse(error) => CoreFault::Refusal(error),
             };
+            // A conflict undoes the earlier writes of its transaction too.
+            let is_conflict = matches!(
+                fault.store_error(),
+                Some(StoreError::Deadlock | StoreError::SerializationFailure)
+            );
+            let effect = if is_conflict { 0 } else { effect };
             cells.add(
                 kind,
                 effect + fault.rank(),

@@ -14,6 +14,7 @@ pub(super) mod pauses;
 mod relation;
 pub(super) mod scenarios;
 pub(super) mod site;
+mod timing;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -87,6 +88,12 @@ impl CoreFaults {
             let mut counts = BTreeMap::new();
             let mut all: Vec<_> = site::occurrences(census).collect();
             depth::assign(&mut all, census, &|| system.rules(&plan.work).unwrap_or_default());
+            let mut rules = system.rules(&plan.work).unwrap_or_default();
+            let compares_results = !rules.result_commands().is_empty();
+            for (key, cell) in timing::cells(&all, census, &catalogue.environment, compares_results)
+            {
+                options.entry((key, cell.kind)).or_default().push((core.scenarios.len(), cell));
+            }
             let distinct = site::distinct(all.into_iter().inspect(|occurrence| {
                 *counts.entry(occurrence.key.clone()).or_insert(0) +=
                     usize::from(!occurrence.is_idle());
@@ -245,6 +252,8 @@ pub(super) fn with_faults(plan: &Plan, faults: &[PlannedFault], at_us: u64) -> P
     const MARGIN_US: u64 = 1_000_000;
     let mut faults = faults.to_vec();
     let held_us = faults.iter_mut().filter_map(|one| hold::held_us(&mut one.fault).copied()).max();
+    let held_us =
+        held_us.max(faults.iter().filter_map(|one| one.fault.as_proxy()?.kind.held_us()).max());
     let ends_us = (at_us + held_us.unwrap_or(0) + MARGIN_US).next_multiple_of(MARGIN_US);
     let mut plan = Plan { heal_at_us: plan.heal_at_us.max(ends_us.min(DAY_US)), ..plan.clone() };
     plan.faults.extend(faults);

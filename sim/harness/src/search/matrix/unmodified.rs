@@ -82,7 +82,7 @@ fn of_proxy(site: &Site<'_>, census: &Census) -> Vec<(usize, Fault)> {
         return Vec::new();
     };
     let mut kinds = vec![(6, ProxyFaultKind::ForgetConnection)];
-    let faults = RequestFault::one_of_each_name(exchange.faults);
+    let faults = RequestFault::one_of_each_name(&exchange.faults);
     kinds.extend(faults.map(|fault| (1 + fault.rank(), ProxyFaultKind::of_request(fault))));
     kinds.into_iter().map(|(rank, kind)| (rank, ProxyFault::new(from, to, kind).into())).collect()
 }

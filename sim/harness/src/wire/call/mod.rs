@@ -153,6 +153,10 @@ impl Traffic<'_> {
                 let (first_nth, first) = packets[turn.segments[0]];
                 let (last_nth, _) = packets[turn.segments[turn.segments.len() - 1]];
                 let received = response_at(Side::Client);
+                let mut response = response_at(Side::Server);
+                if own.protocol.is_some_and(|protocol| protocol.is_store) {
+                    response = as_the_stores_own(response, received.as_ref());
+                }
                 calls.push(Call {
                     client: Arc::clone(&first.from),
                     server: Arc::clone(&first.to),
@@ -167,12 +171,24 @@ impl Traffic<'_> {
                     data: own.data(&turn),
                     expects_response: turn.expects_response,
                     end: self.end.filter(|_| turn.expects_response && received.is_none()),
-                    response: response_at(Side::Server),
+                    response,
                     received,
                 });
             }
         }
         calls
+    }
+}
+
+/// An injected error stands for the store's own, so the response to its substitute is not shown.
+fn as_the_stores_own(sent: Option<Response>, received: Option<&Response>) -> Option<Response> {
+    match received.filter(|one| matches!(one.class, ResponseClass::Error(_))) {
+        Some(error) => {
+            let (at_ns, packets) =
+                sent.map_or((error.at_ns, 0..=0), |sent| (sent.at_ns, sent.packets));
+            Some(Response { at_ns, packets, ..error.clone() })
+        }
+        None => sent,
     }
 }
 

@@ -10,13 +10,15 @@ use crate::sql;
 
 const QUIT: u8 = 0x01;
 const INIT_DB: u8 = 0x02;
-const QUERY: u8 = 0x03;
+pub(super) const QUERY: u8 = 0x03;
 const FIELD_LIST: u8 = 0x04;
 const REFRESH: u8 = 0x07;
 const STATISTICS: u8 = 0x09;
 const PROCESS_KILL: u8 = 0x0c;
 const PING: u8 = 0x0e;
 const CHANGE_USER: u8 = 0x11;
+const BINLOG_DUMP: u8 = 0x12;
+const REGISTER_REPLICA: u8 = 0x15;
 const STMT_PREPARE: u8 = 0x16;
 const STMT_EXECUTE: u8 = 0x17;
 const STMT_SEND_LONG_DATA: u8 = 0x18;
@@ -24,6 +26,7 @@ const STMT_CLOSE: u8 = 0x19;
 const STMT_RESET: u8 = 0x1a;
 const SET_OPTION: u8 = 0x1b;
 const STMT_FETCH: u8 = 0x1c;
+const BINLOG_DUMP_GTID: u8 = 0x1e;
 const RESET_CONNECTION: u8 = 0x1f;
 const STMT_BULK_EXECUTE: u8 = 0xfa;
 
@@ -41,7 +44,7 @@ pub(super) struct Commands {
 }
 
 impl Commands {
-    /// Returns a command with the form of its response. `None` for others, such as those of replication.
+    /// Returns a command with the form of its response. `None` for an unknown one.
     pub(super) fn read(&mut self, mut payload: &[u8]) -> Option<(Request, Option<Expected>)> {
         let setup = |text: &str, expected| (Request::new(text, true), expected);
         let rollback = |text: &str, expected| {
@@ -88,6 +91,8 @@ impl Commands {
             REFRESH => setup("FLUSH", status),
             PROCESS_KILL => setup("KILL", status),
             PING => setup("ping", status),
+            REGISTER_REPLICA => setup("register replica", status),
+            BINLOG_DUMP | BINLOG_DUMP_GTID => setup("BINLOG DUMP", None),
             CHANGE_USER => rollback("authenticate", Some(Expected::Login)),
             RESET_CONNECTION => rollback("reset connection", status),
             _ => return None,

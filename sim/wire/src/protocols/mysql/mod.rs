@@ -4,6 +4,7 @@
 
 mod commands;
 mod encoding;
+mod refusal;
 mod results;
 
 use std::collections::VecDeque;
@@ -12,19 +13,24 @@ use std::ops::Range;
 use bytes::Buf as _;
 
 use self::commands::Commands;
-use self::results::{ERROR, Expected, NO_BACKSLASH_ESCAPES, Results, Step};
+use self::results::{ERROR, Expected, NO_BACKSLASH_ESCAPES, OK, Results, Step};
 use super::Protocol;
 use crate::codec::{Detection, Frame, FrameKind, Side};
+use crate::fault::RequestFault::Refuse;
 use crate::length_prefixed::{LengthPrefixed, Messages};
 use crate::request::Request;
 use crate::response::ResponseClass;
+use crate::sql::conflicts::Conflicts;
+use crate::store_error::StoreError;
+use crate::store_proxy::{Store, StoreProxy, Treatment};
 
 pub(super) const PROTOCOL: Protocol = Protocol {
     name: "MySQL",
     is_store: true,
     has_statements: true,
     is_multiplexed: false,
-    faults: &[],
+    // InnoDB reports a conflict at any isolation level as a deadlock.
+    faults: &[Refuse(StoreError::Deadlock), Refuse(StoreError::Shutdown)],
     // The server greets with a short packet: the protocol's version, and then its own.
     detect: |client, server| match server {
         [_, 0, 0, 0, 10, b'0'..=b'9', ..] => Detection::Yes,
@@ -32,7 +38,7 @@ pub(super) const PROTOCOL: Protocol = Protocol {
         _ => Detection::No,
     },
     codec: || Box::<LengthPrefixed<MySql>>::default(),
-    interceptor: None,
+    interceptor: Some(|| Box::<StoreProxy<LengthPrefixed<MySql>>>::default()),
 };
 
 /// A payload of this length continues in the next packet.
@@ -68,6 +74,9 @@ struct MySql {
     pending: VecDeque<Expected>,
     results: Results,
     response_start: Option<usize>,
+    conflicts: Conflicts,
+    /// Whether the session has distributed transactions, which `ROLLBACK` cannot end.
+    uses_xa: bool,
 }
 
 impl Messages for MySql {
@@ -89,7 +98,7 @@ impl Messages for MySql {
         let is_full = bytes.len() == Self::HEADER_BYTES + PAYLOAD_BYTES_MAX;
         let kind = match (std::mem::replace(&mut self.continues[from], is_full), from) {
             (true, _) => FrameKind::More,
-            (false, Side::Client) => self.read_client(sequence, payload)?,
+            (false, Side::Client) => self.read_client(sequence, payload, is_full)?,
             (false, Side::Server) => self.read_server(payload, is_full)?,
         };
         match (from, &kind) {
@@ -102,12 +111,39 @@ impl Messages for MySql {
     }
 }
 
+impl Store for LengthPrefixed<MySql> {
+    fn refuse(&self, error: StoreError, message: &[u8]) -> Treatment {
+        refusal::treat(error, message, self.messages.commands.has_attributes)
+    }
+
+    fn reword(_: StoreError, _: &[u8], _: &[u8]) -> Vec<u8> {
+        refusal::deadlock()
+    }
+}
+
 impl MySql {
+    /// Adds the errors that a command can have. `is_full` if it continues in the next packet.
+    fn execute(&mut self, request: Request, is_full: bool) -> Request {
+        self.uses_xa |= request.text.starts_with("XA ");
+        let mut refusals = self.conflicts.advance(&request);
+        if self.uses_xa {
+            refusals.clear();
+        }
+        refusals
+            .extend((self.pending.is_empty() && !request.is_setup).then_some(StoreError::Shutdown));
+        if is_full { request } else { request.with_refusals(refusals) }
+    }
+
     fn has(&self, capabilities: u32) -> bool {
         self.capabilities & capabilities != 0
     }
 
-    fn read_client(&mut self, sequence: u8, mut payload: &[u8]) -> Option<FrameKind> {
+    fn read_client(
+        &mut self,
+        sequence: u8,
+        mut payload: &[u8],
+        is_full: bool,
+    ) -> Option<FrameKind> {
         let (request, expected) = match self.phase {
             Phase::Greeting | Phase::Opaque => return None,
             Phase::Handshake => {
@@ -118,7 +154,15 @@ impl MySql {
                 self.phase = if is_readable { Phase::Commands } else { Phase::Opaque };
                 (Request::new("connect", true), is_readable.then_some(Expected::Login))
             }
-            Phase::Commands if sequence == 0 => self.commands.read(payload)?,
+            // The proxy's own rollback belongs to the statement before it, so both ends count alike.
+            Phase::Commands if !self.pending.is_empty() && payload.ends_with(refusal::ROLLBACK) => {
+                self.pending.push_back(Expected::Results { counts_rows: false });
+                return Some(FrameKind::Prompt);
+            }
+            Phase::Commands if sequence == 0 => {
+                let (request, expected) = self.commands.read(payload)?;
+                (self.execute(request, is_full), expected)
+            }
             Phase::Commands | Phase::Upload => {
                 if payload.is_empty() {
                     self.phase = Phase::Commands;
@@ -136,8 +180,9 @@ impl MySql {
             return Some(FrameKind::Noise);
         }
         let Some(&expected) = self.pending.front() else {
-            // A server says why it closes an idle connection.
-            return payload.starts_with(&[ERROR]).then_some(FrameKind::Noise);
+            // A server says why it closes an idle connection, streams its log to a replica, and confirms
+            // the proxy's own rollback.
+            return matches!(payload, [ERROR | OK, ..]).then_some(FrameKind::Noise);
         };
         let response = match self.results.read(expected, payload, is_full)? {
             Step::More => return Some(FrameKind::More),
@@ -148,6 +193,9 @@ impl MySql {
             Step::Done(response) => response,
         };
         self.pending.pop_front();
+        if let Some(is_open) = response.in_transaction.filter(|_| self.pending.is_empty()) {
+            self.conflicts.set_open(is_open);
+        }
         self.commands.has_literal_backslashes = self.results.status & NO_BACKSLASH_ESCAPES != 0;
         if let (Expected::Statement { number }, ResponseClass::Success) =
             (expected, &response.class)

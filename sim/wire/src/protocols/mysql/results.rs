@@ -6,7 +6,7 @@ use sha2::{Digest as _, Sha256};
 use super::encoding::take_integer;
 use crate::response::{Response, ResponseClass};
 
-const OK: u8 = 0x00;
+pub(super) const OK: u8 = 0x00;
 const LOCAL_FILE: u8 = 0xfb;
 const EOF: u8 = 0xfe;
 pub(super) const ERROR: u8 = 0xff;
@@ -16,7 +16,8 @@ const MORE_RESULTS: u16 = 0x0008;
 const CURSOR_EXISTS: u16 = 0x0040;
 pub(super) const NO_BACKSLASH_ESCAPES: u16 = 0x0200;
 
-const DEADLOCK: u16 = 1213;
+pub(super) const SHUTDOWN: u16 = 1053;
+pub(super) const DEADLOCK: u16 = 1213;
 
 /// MariaDB reports the progress of a long statement as this error.
 const PROGRESS: u16 = 0xffff;
@@ -198,7 +199,7 @@ fn rows(count: u64, suffix: &str) -> Response {
 fn error(code: u16) -> Response {
     let name = match code {
         1020 => " (record changed)",
-        1053 => " (shutdown)",
+        SHUTDOWN => " (shutdown)",
         1062 => " (duplicate key)",
         1205 => " (lock wait timeout)",
         DEADLOCK => " (deadlock)",

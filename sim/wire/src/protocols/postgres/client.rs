@@ -9,14 +9,19 @@ fn take_body<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
 }
 
 /// The tagged messages at the start of a stream.
-fn messages(mut rest: &[u8]) -> impl Iterator<Item = (u8, &[u8])> {
+pub(super) fn messages(mut rest: &[u8]) -> impl Iterator<Item = (u8, &[u8])> {
     std::iter::from_fn(move || Some((rest.try_get_u8().ok()?, take_body(&mut rest)?)))
+}
+
+pub(super) fn message(tag: u8, body: &[u8]) -> Vec<u8> {
+    let length =
+        u32::try_from(size_of::<u32>() + body.len()).expect("a message has a 32-bit length");
+    [&[tag], &length.to_be_bytes()[..], body].concat()
 }
 
 /// Encodes a simple query.
 pub fn query(text: &str) -> Vec<u8> {
-    let length = u32::try_from(size_of::<u32>() + text.len() + 1).expect("a query is short");
-    [b"Q", &length.to_be_bytes()[..], text.as_bytes(), b"\0"].concat()
+    message(b'Q', &[text.as_bytes(), b"\0"].concat())
 }
 
 /// Whether a server is ready for a query after these messages. `Some(false)` if it has failed or asks for a

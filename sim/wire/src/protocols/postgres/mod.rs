@@ -4,6 +4,7 @@
 //! length and first two strings.
 
 mod client;
+mod refusal;
 mod results;
 
 use std::collections::BTreeMap;
@@ -13,8 +14,11 @@ use self::results::{Awaited, Results};
 use super::Protocol;
 use crate::buffer::{Buffer, KEPT_BYTES_MAX};
 use crate::codec::{Codec, Detection, Frame, FrameKind, Side};
+use crate::fault::RequestFault::Refuse;
 use crate::request::Request;
-use crate::sql;
+use crate::sql::{self, conflicts::Conflicts};
+use crate::store_error::StoreError;
+use crate::store_proxy::{Store, StoreProxy, Treatment};
 
 const MAJOR_VERSION: u16 = 3;
 
@@ -32,14 +36,18 @@ pub const PROTOCOL: Protocol = Protocol {
     is_store: true,
     has_statements: true,
     is_multiplexed: false,
-    faults: &[],
+    faults: &[
+        Refuse(StoreError::Deadlock),
+        Refuse(StoreError::SerializationFailure),
+        Refuse(StoreError::Shutdown),
+    ],
     detect: |client, _| match (client, version(client)) {
         (_, Some(MAJOR_VERSION | NEGOTIATION)) => Detection::Yes,
         ([] | [0, ..], None) => Detection::NeedMore,
         _ => Detection::No,
     },
     codec: || Box::<Postgres>::default(),
-    interceptor: None,
+    interceptor: Some(|| Box::<StoreProxy<Postgres>>::default()),
 };
 
 #[derive(Default)]
@@ -53,6 +61,9 @@ struct Postgres {
     /// The portal that the latest request has bound.
     portal: Option<Vec<u8>>,
     results: Results,
+    conflicts: Conflicts,
+    /// Whether the transaction has failed, so that the server ignores its statements.
+    has_failed: bool,
 }
 
 /// The major version in a startup message, which has no tag. The first byte of its length is zero.
@@ -98,6 +109,10 @@ impl Codec for Postgres {
             let body = &message[header_bytes..];
             if from == Side::Server {
                 self.results.read(tag, body, bytes, out);
+                if tag == b'Z' && self.results.is_idle() {
+                    self.conflicts.set_open(body != b"I");
+                    self.has_failed = body == b"E";
+                }
                 continue;
             }
             let kind = if tag == 0 { self.startup(&message) } else { self.message(tag, body) };
@@ -107,9 +122,34 @@ impl Codec for Postgres {
     }
 }
 
+impl Store for Postgres {
+    fn refuse(&self, error: StoreError, message: &[u8]) -> Treatment {
+        refusal::treat(error, message)
+    }
+
+    fn reword(error: StoreError, message: &[u8], response: &[u8]) -> Vec<u8> {
+        refusal::reword(error, message, response)
+    }
+}
+
 impl Postgres {
+    /// Adds the errors that a statement can have. `query` is its text, unless it was prepared.
+    fn execute(&mut self, request: Request, query: Option<&[u8]>) -> Request {
+        let mut refusals = self.conflicts.advance(&request);
+        self.conflicts.read_settings(query.unwrap_or(request.shape.as_bytes()));
+        // No substitute for a prepared `COMMIT` both fails and ends the transaction.
+        if self.has_failed || (query.is_none() && request.boundary.is_some()) {
+            refusals.clear();
+        }
+        // A real server would answer the earlier statements of a pipeline first.
+        refusals
+            .extend((self.results.is_idle() && !request.is_setup).then_some(StoreError::Shutdown));
+        request.with_refusals(refusals)
+    }
+
     fn startup(&mut self, message: &[u8]) -> Option<FrameKind> {
         self.has_started = is_startup(message);
+        self.conflicts.read_parameters(message);
         match version(message)? {
             MAJOR_VERSION => self.results.expect(Awaited::Ready)?,
             NEGOTIATION => self.negotiations += 1,
@@ -123,12 +163,14 @@ impl Postgres {
         let [first, second] = std::array::from_fn(|_| strings.next().unwrap_or_default());
         let request = match tag {
             b'Q' => {
+                let request = self.execute(sql::request(first), Some(first));
                 self.results.expect(Awaited::Ready)?;
-                sql::request(first)
+                request
             }
             b'P' => self.prepare(first, sql::request(second)),
             b'B' => {
-                self.prepared.get(second).cloned().unwrap_or_else(|| Request::new("EXECUTE", false))
+                let known = self.prepared.get(second).cloned();
+                self.execute(known.unwrap_or_else(|| Request::new("EXECUTE", false)), None)
             }
             b'C' => {
                 if let Some(name) = first.strip_prefix(b"S") {

@@ -42,6 +42,10 @@ impl Results {
         (self.awaited.len() < 2 * PENDING_MAX).then(|| self.awaited.push_back(awaited))
     }
 
+    pub(super) fn is_idle(&self) -> bool {
+        self.awaited.is_empty()
+    }
+
     /// The frame of a message that is not a part of a response.
     pub(super) fn aside(&mut self, bytes: Range<usize>) -> Frame {
         self.start = bytes.end;

@@ -1,6 +1,7 @@
 //! The Redis protocol. Clients send commands in the same form in RESP2 and RESP3.
 
 mod command;
+mod refusal;
 mod reply;
 mod scanner;
 
@@ -13,7 +14,10 @@ pub use self::command::script;
 use self::scanner::Scanner;
 use super::Protocol;
 use crate::codec::{Codec, Frame, FrameKind, Side};
+use crate::fault::RequestFault::Refuse;
 use crate::response::{Response, ResponseClass};
+use crate::store_error::StoreError;
+use crate::store_proxy::{Store, StoreProxy, Treatment};
 
 /// The entry in the table of protocols.
 pub const PROTOCOL: Protocol = Protocol {
@@ -21,10 +25,10 @@ pub const PROTOCOL: Protocol = Protocol {
     is_store: true,
     has_statements: false,
     is_multiplexed: false,
-    faults: &[],
+    faults: &[Refuse(StoreError::Loading), Refuse(StoreError::ReadOnly)],
     detect: |client, _| command::detect(client),
     codec: || Box::<Redis>::default(),
-    interceptor: None,
+    interceptor: Some(|| Box::<StoreProxy<Redis>>::default()),
 };
 
 #[derive(Default)]
@@ -55,10 +59,24 @@ impl Codec for Redis {
     }
 }
 
+impl Store for Redis {
+    fn refuse(&self, error: StoreError, message: &[u8]) -> Treatment {
+        refusal::treat(error, message)
+    }
+
+    fn reword(error: StoreError, message: &[u8], response: &[u8]) -> Vec<u8> {
+        refusal::reword(error, message, response)
+    }
+}
+
 impl Redis {
     fn command(&mut self, bytes: &Bytes) -> Option<FrameKind> {
         let words = command::words(bytes)?;
-        let request = command::request(&words)?;
+        let mut request = command::request(&words)?;
+        // Inline commands may be those of another protocol.
+        if !request.is_setup && bytes.starts_with(b"*") {
+            request = request.with_refusals(refusal::possible(&words[0]));
+        }
         let is_subscription = words[0].to_ascii_uppercase().ends_with(b"SUBSCRIBE");
         self.has_subscribed |= is_subscription;
         self.pending.push_back(is_subscription.then_some(words.len() - 1));

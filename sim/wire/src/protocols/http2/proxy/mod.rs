@@ -110,6 +110,7 @@ impl Interceptor for StreamProxy {
                     Some(((*stream).into(), taken.retry.as_mut()?.flush()))
                 })
                 .collect(),
+            ..Intercepted::default()
         }
     }
 }

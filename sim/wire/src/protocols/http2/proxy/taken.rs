@@ -67,6 +67,7 @@ impl Taken {
         let (phase, retry) = match fault {
             RequestFault::Reject(status) => (Phase::Reject(status), None),
             RequestFault::Replace(status) => (Phase::Replace(status), None),
+            RequestFault::Refuse(_) => unreachable!("only a store is offered its errors"),
             RequestFault::Duplicate => (Phase::Duplicate, Some(Retry::new(client_window_bytes))),
         };
         Self { stream, phase, retry, ..Self::default() }

@@ -1,0 +1,67 @@
+//! The errors with which a database refuses a valid request.
+
+/// An error of a store. The request has no effect.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum StoreError {
+    /// The transaction is the victim of a deadlock.
+    Deadlock,
+    /// The transaction conflicts with a concurrent one.
+    SerializationFailure,
+    /// The server ends the session.
+    Shutdown,
+    /// The server is loading its data.
+    Loading,
+    /// The connection's server has become a replica, and refuses every write from now on.
+    ReadOnly,
+}
+
+impl StoreError {
+    /// Every error.
+    pub const ALL: [Self; 5] =
+        [Self::Deadlock, Self::SerializationFailure, Self::Shutdown, Self::Loading, Self::ReadOnly];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Deadlock => "sql-deadlock",
+            Self::SerializationFailure => "sql-serialization-failure",
+            Self::Shutdown => "sql-shutdown",
+            Self::Loading => "redis-loading",
+            Self::ReadOnly => "redis-readonly",
+        }
+    }
+
+    /// Most programs treat the last two as they treat a lost request.
+    pub(crate) fn rank(self) -> usize {
+        match self {
+            Self::Deadlock | Self::SerializationFailure | Self::ReadOnly => 4,
+            Self::Shutdown | Self::Loading => 7,
+        }
+    }
+
+    pub(crate) fn imperative(self, client: &str, server: &str) -> String {
+        let (action, error) = match self {
+            Self::Deadlock => ("abort a transaction", "a deadlock"),
+            Self::SerializationFailure => ("abort a transaction", "a serialization failure"),
+            Self::Shutdown => ("end a session", "a shutdown"),
+            Self::Loading => ("refuse a command", "LOADING"),
+            Self::ReadOnly => ("refuse the writes of a connection", "READONLY"),
+        };
+        format!("{action} {client} -> {server} with {error}")
+    }
+
+    pub(crate) fn past(self, client: &str, server: &str) -> String {
+        match self {
+            Self::Deadlock => {
+                format!("{server} aborted the transaction of {client} with a deadlock")
+            }
+            Self::SerializationFailure => {
+                format!("{server} aborted the transaction of {client} with a serialization failure")
+            }
+            Self::Shutdown => format!("{server} ended the session of {client} with a shutdown"),
+            Self::Loading => format!("{server} refused the command of {client} with LOADING"),
+            Self::ReadOnly => {
+                format!("{server} failed over, and a connection of {client} became read-only")
+            }
+        }
+    }
+}
