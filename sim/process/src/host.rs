@@ -199,7 +199,7 @@ impl Guest for ProgramHost {
         let Some(tracer) = &mut self.tracer else { return };
         tracer.run(|station| {
             if let Some(mut supervisor) = station.supervisor.take_if(|_| loses_power) {
-                self.ledger = std::mem::take(&mut supervisor.machine.disk.ledger);
+                self.ledger = supervisor.take_ledger();
                 station.spare = self.cache.as_ref().and_then(|_| supervisor.retire());
             } else if let Some(supervisor) = &mut station.supervisor {
                 supervisor.stop();
@@ -322,12 +322,13 @@ impl ProgramHost {
                 .probe
                 .as_mut()
                 .is_some_and(|probe| probe.advance(kernel, supervisor, &self.program.readiness));
+            let (processes, threads) = supervisor.task_counts();
             let machine = &mut supervisor.machine;
             if self.probe.is_some() {
                 // The check's tasks are not the program's.
-            } else if machine.tasks.processes.len() > 1 {
+            } else if processes > 1 {
                 kernel.show(&SeveralTasks::Processes);
-            } else if machine.tasks.threads.len() > 1 {
+            } else if threads > 1 {
                 kernel.show(&SeveralTasks::Threads);
             }
             if let Some(is_used) = machine.output.unfinished.has_used_assertion_stream

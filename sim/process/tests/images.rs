@@ -98,7 +98,10 @@ print(server.fileno(), server.accept()[0].recv(5))",
 fn a_program_that_cannot_be_imaged_boots_and_the_reason_is_known() {
     require!(PYTHON);
     for (script, reason) in [
-        ("if os.fork(): os.wait(); os._exit(0)", "several processes"),
+        (
+            "import select; p = select.epoll(); p.register(1)\nif os.fork(): os.wait(); os._exit(0)",
+            "several processes",
+        ),
         ("os.fork() or os._exit(0); time.sleep(0.1)", "not waited for a child"),
         (
             "f = open('/etc/hosts'); fcntl.lockf(f, fcntl.LOCK_SH | fcntl.LOCK_NB)",

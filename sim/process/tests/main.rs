@@ -12,6 +12,7 @@ mod cpython;
 mod failures;
 mod faults;
 mod files;
+mod image_trees;
 mod images;
 mod launchers;
 mod layouts;

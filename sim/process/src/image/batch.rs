@@ -6,13 +6,15 @@ use std::path::Path;
 use libc::user_regs_struct;
 use nix::errno::Errno;
 use nix::sys::ptrace;
+use seccompiler::BpfProgram;
 
 use super::obstacle::{Obstacle, refuse};
 use crate::machine::clock::{PAGE_BYTES, SCRATCH};
+use crate::machine::disk::bytes;
 use crate::tracee::{Resume, Stop, Tracee};
 
 /// A system call number that Linux does not have.
-const SYS_END_OF_BATCH: i64 = 0x48_0020;
+pub(super) const SYS_END_OF_BATCH: i64 = 0x48_0020;
 
 /// The size of the code, and of each entry after it: a number, six arguments and the result.
 const ENTRY_BYTES: usize = 64;
@@ -71,10 +73,38 @@ impl Batch {
         self.0.last_mut().expect("it was just added").buffer = Some((index, bytes.into()));
     }
 
-    /// Adds a call whose first argument is `path`.
-    pub(super) fn push_path(&mut self, number: i64, path: &Path, second: u64) {
-        let name = [path.as_os_str().as_encoded_bytes(), &[0]].concat();
-        self.push_with(number, &[0, second], 0, &name);
+    pub(super) fn push_open(&mut self, path: &Path, flags: i32) {
+        let arguments = [libc::AT_FDCWD as u64, 0, flags as u64];
+        self.push_with(libc::SYS_openat, &arguments, 1, &[bytes(path), &[0]].concat());
+    }
+
+    /// The call that adds a seccomp filter to all threads of a process.
+    pub(super) fn adding_filter(program: &BpfProgram) -> Self {
+        // The only buffer follows the code, the call and the end mark.
+        let address = SCRATCH + (3 * ENTRY_BYTES + size_of::<libc::sock_fprog>()) as u64;
+        let mut buffer = [program.len() as u64, address].map(u64::to_ne_bytes).concat();
+        for one in program {
+            buffer.extend(
+                [&one.code.to_ne_bytes()[..], &[one.jt, one.jf], &one.k.to_ne_bytes()].concat(),
+            );
+        }
+        let flags = libc::SECCOMP_FILTER_FLAG_TSYNC | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+        let mut batch = Self::default();
+        batch.push_with(
+            libc::SYS_seccomp,
+            &[libc::SECCOMP_SET_MODE_FILTER.into(), flags],
+            2,
+            &buffer,
+        );
+        batch
+    }
+
+    /// Creates a thread or a process, which stands at the end of a batch. Also returns its visible id.
+    pub(super) fn spawn(parent: &mut Tracee, flags: i32) -> Result<(Tracee, i32), Obstacle> {
+        let mut batch = Self::default();
+        batch.push(libc::SYS_clone, &[flags as u64]);
+        let response = batch.run(parent)?.remove(0);
+        Ok((response.child.ok_or(Errno::ECHILD)?, response.value as i32))
     }
 
     /// Runs the calls, all of which must succeed. The thread's signals must be blocked, and its

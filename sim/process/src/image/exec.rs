@@ -7,10 +7,10 @@ use std::os::unix::ffi::OsStringExt as _;
 
 use nix::errno::Errno;
 
+use super::batch::SYS_END_OF_BATCH;
 use crate::machine::clock;
 use crate::tracee::{Memory, Resume, Stop, Tracee};
 
-#[derive(Clone)]
 pub(crate) struct Exec {
     directory: Vec<u8>,
     path: Vec<u8>,
@@ -30,11 +30,11 @@ impl Exec {
         })
     }
 
-    /// Makes a new child of process 1 execute this instead of its own program.
+    /// Makes a new process execute this instead of its own program.
     pub(super) fn repeat(&self, tracee: &mut Tracee) -> nix::Result<()> {
         while tracee.advance(Resume::Freely)? != Stop::Trap || {
             tracee.begin_call()?;
-            tracee.number() != libc::SYS_execve
+            ![libc::SYS_execve, SYS_END_OF_BATCH].contains(&tracee.number())
         } {}
         let strings =
             || [&self.directory, &self.path].into_iter().chain(self.lists.iter().flatten());

@@ -1,4 +1,6 @@
 //! A process's address space: its mappings, and the pages that differ from their files.
+//!
+//! A forked process inherits its parent's memory again, so its image has only the pages that differ.
 
 use std::fs::File;
 use std::ops::Range;
@@ -6,10 +8,12 @@ use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
 use super::batch::Batch;
+use super::files::{DELETED, FilesImage};
 use super::obstacle::{Obstacle, refuse};
 use super::pages::Pages;
 use crate::machine::clock::{PAGE_BYTES, SUPERVISOR_PAGES};
-use crate::tracee::{Mapping, PageUse, Tracee, detailed_mappings, mappings, pages_in_use};
+use crate::sandbox::path_of;
+use crate::tracee::{Mapping, Tracee, detailed_mappings, mappings, pages_in_use};
 
 const READ_WRITE: i32 = libc::PROT_READ | libc::PROT_WRITE;
 
@@ -24,6 +28,8 @@ const ADVICE: [(&str, i32); 4] = [
 pub(super) struct MemoryImage {
     /// The mappings that `execve` and the supervisor create, and that stay.
     fixed: Vec<Range<u64>>,
+    /// The stack and the inherited mappings, in ascending order. They also stay.
+    kept: Vec<Range<u64>>,
     /// Creates the other mappings, writable if they have saved pages.
     map: Batch,
     /// The addresses of the saved pages, which follow each other in `pages`.
@@ -41,28 +47,103 @@ fn is_fixed(mapping: &Mapping) -> bool {
     mapping.path.starts_with("[v") || mapping.addresses == SUPERVISOR_PAGES
 }
 
+/// What a page holds in a restored process before the saved pages are written.
+#[derive(Clone, Copy)]
+enum Initial<'a> {
+    File,
+    Zeros,
+    Inherited(&'a Tracee),
+}
+
+/// Whether a fork of the process that has `original` gets this mapping too.
+fn inherits(mapping: &Mapping, original: &Mapping) -> bool {
+    let is_plain = |one: &Mapping| {
+        !one.path.starts_with('/')
+            && !is_stack(one)
+            && one.protection == READ_WRITE
+            && ADVICE.iter().all(|(flag, _)| !one.has_flag(flag))
+    };
+    original.addresses.start <= mapping.addresses.start
+        && mapping.addresses.end <= original.addresses.end
+        && is_plain(mapping)
+        && is_plain(original)
+        && mapping.has_flag("nr") == original.has_flag("nr")
+}
+
+/// The start and length of each part of `whole` that is not in `holes`, which must be ascending.
+fn outside(whole: &Range<u64>, holes: &[Range<u64>]) -> Vec<[u64; 2]> {
+    let (mut parts, mut start) = (Vec::new(), whole.start);
+    for hole in holes.iter().filter(|hole| hole.start < whole.end && whole.start < hole.end) {
+        parts.push([start, hole.start.saturating_sub(start)]);
+        start = hole.end;
+    }
+    parts.push([start, whole.end.saturating_sub(start)]);
+    parts.retain(|[_, length]| *length > 0);
+    parts
+}
+
+/// The path and the flags with which a restore opens the file of a mapping.
+fn source<'a>(
+    mapping: &'a Mapping,
+    files: &mut FilesImage,
+    mapped: &[File],
+) -> Result<(&'a Path, i32), Obstacle> {
+    let may_write = mapping.is_shared && mapping.has_flag("mw");
+    let flags = if may_write { libc::O_RDWR } else { libc::O_RDONLY };
+    let name = Path::new(&mapping.path);
+    let Some(former) = mapping.path.strip_suffix(DELETED).map(Path::new) else {
+        return Ok((name, flags));
+    };
+    let named = mapped.iter().filter(|file| path_of(file).is_ok_and(|path| path == name));
+    let added =
+        named.map(|file| files.add_unlinked(former, file)).collect::<Result<Vec<()>, _>>()?;
+    if added.is_empty() || !mapping.is_shared {
+        return refuse(format!("it maps `{}`", mapping.path));
+    }
+    Ok((former, flags))
+}
+
 impl MemoryImage {
-    pub(super) fn capture(tracee: &Tracee, bytes_max: u64) -> Result<Self, Obstacle> {
+    /// `parent` is the process whose memory a restored one inherits.
+    pub(super) fn capture(
+        tracee: &Tracee,
+        parent: Option<&Tracee>,
+        (files, mapped): (&mut FilesImage, &[File]),
+        bytes_max: u64,
+    ) -> Result<Self, Obstacle> {
         let (fixed, own): (Vec<_>, Vec<_>) =
             detailed_mappings(tracee.id).into_iter().partition(is_fixed);
-        let (mut map, mut protect, mut in_use) = (Batch::default(), Batch::default(), Vec::new());
-        let mut open_path = None;
+        let originals = parent.map(|parent| detailed_mappings(parent.id)).unwrap_or_default();
+        let (mut map, mut protect) = (Batch::default(), Batch::default());
+        let (mut in_use, mut kept, mut open) = (Vec::new(), Vec::new(), None);
         for mapping in &own {
             check(mapping)?;
-            if mapping.has_private_pages {
-                let starts_zeroed = !mapping.path.starts_with('/') && !is_stack(mapping);
-                let runs = pages_in_use(tracee.id, &mapping.addresses, PageUse::Private)?;
-                in_use.extend(runs.into_iter().map(|run| (run, starts_zeroed)));
-            }
-            if mapping.path.starts_with('/') && open_path != Some(&mapping.path) {
-                if open_path.replace(&mapping.path).is_some() {
-                    map.push(libc::SYS_close, &[0]);
+            let runs_in = |one: &Tracee| pages_in_use(one.id, &mapping.addresses);
+            let runs = if mapping.has_private_pages { runs_in(tracee)? } else { Vec::new() };
+            let mut initial = Initial::Zeros;
+            if mapping.path.starts_with('/') {
+                initial = Initial::File;
+                let (path, flags) = source(mapping, files, mapped)?;
+                if open != Some((path, flags)) {
+                    if open.replace((path, flags)).is_some() {
+                        map.push(libc::SYS_close, &[0]);
+                    }
+                    map.push_open(path, flags);
                 }
-                map.push_path(libc::SYS_open, Path::new(&mapping.path), libc::O_RDONLY as u64);
             }
-            recreate(mapping, &mut map, &mut protect);
+            let parent = parent.filter(|_| originals.iter().any(|one| inherits(mapping, one)));
+            if let Some(parent) = parent {
+                initial = Initial::Inherited(parent);
+                for [start, length] in runs_in(parent)?.iter().flat_map(|run| outside(run, &runs)) {
+                    map.push(libc::SYS_madvise, &[start, length, libc::MADV_DONTNEED as u64]);
+                }
+            } else {
+                recreate(mapping, &mut map, &mut protect);
+            }
+            kept.extend((parent.is_some() || is_stack(mapping)).then(|| mapping.addresses.clone()));
+            in_use.extend(runs.into_iter().map(|run| (run, initial)));
         }
-        if open_path.is_some() {
+        if open.is_some() {
             map.push(libc::SYS_close, &[0]);
         }
 
@@ -72,23 +153,26 @@ impl MemoryImage {
         }
         let (extents, pages) = save_pages(tracee, &in_use, size_bytes)?;
         let fixed = fixed.into_iter().map(|mapping| mapping.addresses).collect();
-        Ok(Self { fixed, map, extents, pages, protect })
+        Ok(Self { fixed, kept, map, extents, pages, protect })
     }
 
     pub(super) fn size_bytes(&self) -> u64 {
         self.pages.bytes().len() as u64
     }
 
-    /// Replaces the memory of a process that has just executed the same program. Descriptor 0 must
-    /// be free.
+    /// Replaces the memory of a process that has just been forked or has executed the same program.
+    /// Descriptor 0 must be free.
     pub(super) fn restore(&self, tracee: &mut Tracee) -> Result<(), Obstacle> {
         let (fixed, loaded): (Vec<_>, Vec<_>) = mappings(tracee.id).into_iter().partition(is_fixed);
         if !fixed.iter().map(|mapping| &mapping.addresses).eq(&self.fixed) {
             return refuse("its address space has a different layout in each start");
         }
         let mut unmap = Batch::default();
-        for Mapping { addresses, .. } in loaded.iter().filter(|mapping| !is_stack(mapping)) {
-            unmap.push(libc::SYS_munmap, &[addresses.start, addresses.end - addresses.start]);
+        for adjacent in loaded.chunk_by(|one, next| one.addresses.end == next.addresses.start) {
+            let whole = adjacent[0].addresses.start..adjacent[adjacent.len() - 1].addresses.end;
+            for part in outside(&whole, &self.kept) {
+                unmap.push(libc::SYS_munmap, &part);
+            }
         }
         unmap.run(tracee)?;
         self.map.run(tracee)?;
@@ -97,25 +181,33 @@ impl MemoryImage {
     }
 }
 
-/// Copies runs of pages. Each comes with whether its mapping starts zeroed, so that pages of zeros
-/// can be left out.
+/// Copies runs of pages, apart from those that still have their initial contents.
 fn save_pages(
     tracee: &Tracee,
-    runs: &[(Range<u64>, bool)],
+    runs: &[(Range<u64>, Initial<'_>)],
     size_bytes: u64,
 ) -> Result<(Vec<Range<u64>>, Pages), Obstacle> {
     const PAGE: usize = PAGE_BYTES as usize;
     // Unlike `process_vm_readv`, this file also reads pages without permissions.
     let memory = File::open(format!("/proc/{}/mem", tracee.id))?;
-    let mut pages = Pages::zeroed(size_bytes as usize)?;
+    let (mut pages, mut original) = (Pages::zeroed(size_bytes as usize)?, [0; PAGE]);
     let (bytes, mut saved_bytes, mut extents) = (pages.bytes_mut(), 0, Vec::<Range<u64>>::new());
-    for (run, starts_zeroed) in runs {
+    for (run, initial) in runs {
         let copy = saved_bytes..saved_bytes + (run.end - run.start) as usize;
         if tracee.memory().read_into(run.start, &mut bytes[copy.clone()]).is_err() {
             memory.read_exact_at(&mut bytes[copy.clone()], run.start)?;
         }
         for (address, offset) in run.clone().step_by(PAGE).zip(copy.step_by(PAGE)) {
-            if *starts_zeroed && bytes[offset..offset + PAGE] == [0; PAGE] {
+            let page = &bytes[offset..offset + PAGE];
+            let is_initial = match initial {
+                Initial::File => false,
+                Initial::Zeros => page == [0; PAGE],
+                Initial::Inherited(parent) => {
+                    parent.memory().read_into(address, &mut original)?;
+                    page == original
+                }
+            };
+            if is_initial {
                 continue;
             }
             if offset != saved_bytes {
@@ -133,12 +225,10 @@ fn save_pages(
 }
 
 fn check(mapping: &Mapping) -> Result<(), Obstacle> {
-    if mapping.is_shared && (mapping.has_flag("mw") || !mapping.path.starts_with('/')) {
+    if mapping.is_shared && !mapping.path.starts_with('/') {
         return refuse("it has shared memory");
     }
-    if mapping.path.ends_with(" (deleted)") {
-        return refuse(format!("it maps `{}`", mapping.path));
-    }
+
     // Guard regions, huge pages from the pool, and stacks that grow.
     if mapping.has_flag("gu")
         || mapping.has_flag("ht")
@@ -157,6 +247,7 @@ fn recreate(mapping: &Mapping, map: &mut Batch, protect: &mut Batch) {
     if is_stack(mapping) {
         // Only the process itself can grow its stack. This call writes zeros.
         map.push(libc::SYS_rt_sigpending, &[start, size_of::<u64>() as u64]);
+        map.push(libc::SYS_madvise, &[start, length, libc::MADV_DONTNEED as u64]);
     } else {
         let is_file = mapping.path.starts_with('/');
         let flags = libc::MAP_FIXED_NOREPLACE

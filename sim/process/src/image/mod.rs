@@ -1,34 +1,47 @@
-//! Images of a stopped process, which can be restored in any sandbox of the same host.
+//! Images of a stopped process tree, which can be restored in any sandbox of the same host.
 //!
 //! An image is plain data. To restore it, a new process executes the same program and is then made
-//! to replace its own memory, descriptors and threads. It shares nothing with an earlier run.
+//! to replace its own memory, descriptors and threads, and to fork its children. It shares nothing
+//! with an earlier run. The tree consists of a *root* and all later processes, and serials in an image
+//! count from the root.
 
+mod attributes;
 mod batch;
 mod descriptors;
 mod exec;
+mod files;
 mod memory;
 mod obstacle;
 mod pages;
 pub(crate) mod store;
+mod table;
 mod thread;
 
-use std::fs;
+use std::collections::BTreeMap;
 use std::os::fd::OwnedFd;
+use std::sync::Arc;
 
-use nix::errno::Errno;
-use nix::sys::stat::FileStat;
-use nix::unistd::Pid;
+use nix::unistd::getpgid;
 
 use crate::machine::Machine;
-use crate::machine::task::{Process, State, Thread};
+use crate::machine::disk::numbering::Translation;
+use crate::machine::disk::stamp::Inode;
+use crate::machine::stand_in::saved::{Rebuilt, SavedStandIns};
+use crate::machine::startup_log::StartupLog;
+use crate::machine::task::{Serial, State, Tasks, Thread};
 use crate::sandbox::Sandbox;
+use crate::syscall::import;
 use crate::tracee::{Status, Tracee};
+use attributes::Attributes;
 use batch::Batch;
-use descriptors::{DescriptorsImage, Table};
+use descriptors::{DescriptorsImage, Origins};
 pub(crate) use exec::Exec;
+use files::FilesImage;
 use memory::MemoryImage;
 pub(crate) use obstacle::{Obstacle, refuse};
+use table::Table;
 use thread::{Position, ThreadImage};
+pub(crate) use thread::{add_filter, fork_sibling};
 
 const THREAD_FLAGS: i32 = libc::CLONE_VM
     | libc::CLONE_FS
@@ -37,54 +50,86 @@ const THREAD_FLAGS: i32 = libc::CLONE_VM
     | libc::CLONE_THREAD
     | libc::CLONE_SYSVSEM;
 
-/// The size of the kernel's `struct sigaction` and of its signal sets.
-const ACTION_BYTES: usize = 32;
-const MASK_BYTES: u64 = 8;
-
-pub(crate) struct ProcessImage {
-    exec: Exec,
-    program_break: u64,
-    memory: MemoryImage,
+pub(crate) struct TreeImage {
+    processes: BTreeMap<Serial, ProcessImage>,
+    /// Each with its process.
+    threads: BTreeMap<Serial, (Serial, ThreadImage)>,
     descriptors: DescriptorsImage,
-    /// Sets the signal handlers, the working directory and the file mode mask.
-    attributes: Batch,
-    limits: Vec<libc::rlimit>,
-    /// The first thread is the process's.
-    threads: Vec<ThreadImage>,
+    pub(crate) files: FilesImage,
+    pub(crate) stand_ins: SavedStandIns,
 }
 
-/// A process whose threads are all stopped, and that can be imaged.
+struct ProcessImage {
+    /// The thread that has forked it.
+    parent: Option<Serial>,
+    /// `None` if it runs its parent's program.
+    exec: Option<Arc<Exec>>,
+    attributes: Attributes,
+    memory: MemoryImage,
+    has_import_filter: bool,
+}
+
+/// The history of a process, which cannot be read from it.
+#[derive(Default)]
+pub(crate) struct Lineage {
+    /// The thread that has forked it, unless it is the root.
+    pub(crate) parent: Option<Serial>,
+    pub(crate) exec: Option<Arc<Exec>>,
+    pub(crate) inherits_import_filter: bool,
+    pub(crate) started_ns: u64,
+}
+
+/// The history of a tree.
+pub(crate) struct Ancestry {
+    pub(crate) processes: BTreeMap<Serial, Lineage>,
+    /// The root's standard streams at its start.
+    pub(crate) streams: [Inode; 3],
+    /// The id of the last stand-in before the root's start.
+    pub(crate) last_stand_in: u64,
+}
+
+/// A tree whose threads are all stopped and in the host's table.
 pub(crate) struct Subject {
-    id: Pid,
+    root: Serial,
     table: Table,
 }
 
+fn thread_of(tasks: &mut Tasks, serial: Serial) -> &mut Thread {
+    tasks.threads.get_mut(&serial).expect("a process's first thread ends last")
+}
+
 impl Subject {
-    pub(crate) fn new(process: &Process) -> Result<Self, Obstacle> {
-        Ok(Self { id: process.id, table: Table::of(process)? })
+    pub(crate) fn new(tasks: &Tasks, root: Serial) -> Result<Self, Obstacle> {
+        if tasks.threads.range(root..).any(|(_, one)| matches!(one.state, State::Lending(_))) {
+            return refuse("it is in the middle of `vfork`");
+        }
+        let processes = tasks.processes.range(root..).map(|(serial, one)| (serial - root, one));
+        Ok(Self { root, table: Table::of(processes)? })
     }
 
-    /// The lowest number under which the process has `file`.
-    pub(crate) fn number_of(&self, file: &OwnedFd) -> Option<u64> {
-        self.table.number_of(file)
+    /// The lowest number under which a process has `file`.
+    pub(crate) fn number_of(&self, process: Serial, file: &OwnedFd) -> Option<u64> {
+        self.table.number_of(process - self.root, file)
     }
 
-    /// Leaves a descriptor out of the image. Returns its flags.
-    pub(crate) fn omit(&mut self, number: u64) -> Option<i32> {
-        self.table.remove(number)
-    }
-
-    /// The number and the real status of each descriptor.
-    pub(crate) fn descriptors(&self) -> impl Iterator<Item = (u64, &FileStat)> {
-        self.table.statuses()
+    pub(crate) fn has_interests(&self) -> Result<bool, Obstacle> {
+        Ok(!self.table.interests()?.is_empty())
     }
 
     /// Puts the epoll instances into the state that a restore gives them. An edge-triggered
-    /// interest may then report an event again. `current` is stopped before a call.
-    pub(crate) fn renew_interests(&self, current: &mut Tracee) -> Result<(), Obstacle> {
-        let mut batch = Batch::default();
-        if self.table.register_interests(&mut batch, true)? > 0 {
-            Position::interject(current, &batch)?;
+    /// interest may then report an event again. `current` makes the calls of its own process.
+    pub(crate) fn renew_interests(
+        &self,
+        tasks: &mut Tasks,
+        current: Option<Serial>,
+    ) -> Result<(), Obstacle> {
+        let mut batches = self.table.control_interests(libc::EPOLL_CTL_DEL)?;
+        batches.extend(self.table.control_interests(libc::EPOLL_CTL_ADD)?);
+        for (process, batch) in batches {
+            let process = self.root + process;
+            let caller = current.filter(|one| tasks.threads[one].process == process);
+            let caller = thread_of(tasks, caller.unwrap_or(process));
+            Position::interject(caller, |tracee, _| batch.run(tracee))?;
         }
         Ok(())
     }
@@ -94,127 +139,152 @@ impl Subject {
         self.table.check_event_order()
     }
 
-    /// Takes an image, and leaves the process as it was. `current` is stopped before a call, and is
-    /// the only thread that is not in `machine`.
+    /// Takes an image, and leaves the processes as they were.
     pub(crate) fn capture(
         &self,
         machine: &mut Machine,
-        current: &mut Thread,
-        exec: Exec,
-        socket_pairs: &[[u64; 2]],
+        ancestry: &Ancestry,
         bytes_max: u64,
-    ) -> Result<ProcessImage, Obstacle> {
-        let descriptors = self.table.capture(machine, socket_pairs)?;
-        for thread in machine.tasks.threads.values().map(AsRef::as_ref).chain([&*current]) {
-            if Status::of(thread.tracee.id).pending() != 0 {
-                return refuse("it has a pending signal");
-            }
+    ) -> Result<TreeImage, Obstacle> {
+        let (Machine { tasks, disk, stand_ins, startup_log, .. }, root) = (machine, self.root);
+        let log = startup_log.as_ref().expect("the start-up is recorded");
+        let Some(stand_ins) = stand_ins.save(ancestry.last_stand_in) else {
+            return refuse("a client has connected to it");
+        };
+        let mut files = FilesImage::capture(disk, log)?;
+        let ids =
+            tasks.processes.range(root..).map(|(serial, one)| (one.id.as_raw(), serial - root));
+        let origins = Origins {
+            log,
+            streams: ancestry.streams,
+            stand_ins: stand_ins.inodes().collect(),
+            processes: ids.collect(),
+        };
+        let descriptors = DescriptorsImage::capture(&self.table, &origins, &mut files)?;
+        let (processes, threads) = Default::default();
+        let mut image = TreeImage { processes, threads, descriptors, files, stand_ins };
+        if tasks.threads.range(root..).any(|(_, one)| Status::of(one.tracee.id).pending() != 0) {
+            return refuse("it has a pending signal");
         }
-        let (program_break, attributes) = self.attributes(&mut current.tracee)?;
-        let memory = MemoryImage::capture(&current.tracee, bytes_max)?;
-        let limits = (0..=libc::RLIMIT_RTTIME).map(|resource| swap_limit(self.id, resource, None));
-        let limits = limits.collect::<Result<_, _>>()?;
-
-        let current_serial = current.serial;
-        let mut all: Vec<_> =
-            machine.tasks.threads.values_mut().map(AsMut::as_mut).chain([current]).collect();
-        all.sort_by_key(|thread| thread.serial);
-        let threads = all.into_iter().map(|thread| {
-            let is_at_call = thread.serial == current_serial || thread.state == State::Parked;
-            ThreadImage::capture(&mut thread.tracee, thread.visible_id, is_at_call)
-        });
-        let threads = threads.collect::<Result<_, _>>()?;
-        Ok(ProcessImage { exec, program_break, memory, descriptors, attributes, limits, threads })
+        for (serial, thread) in tasks.threads.range_mut(root..) {
+            image
+                .threads
+                .insert(serial - root, (thread.process - root, ThreadImage::capture(thread)?));
+        }
+        for serial in origins.processes.into_values() {
+            let room = bytes_max.saturating_sub(image.size_bytes());
+            let process = self.capture_process(
+                tasks,
+                root + serial,
+                (ancestry, log),
+                &mut image.files,
+                room,
+            )?;
+            image.processes.insert(serial, process);
+        }
+        Ok(image)
     }
 
-    /// Returns the program break, and the calls that set the other attributes.
-    fn attributes(&self, current: &mut Tracee) -> Result<(u64, Batch), Obstacle> {
-        let status = Status::of(self.id);
-        if status.visible_group() != status.visible_id() {
-            return refuse("it has joined another process group");
-        }
-        let signals = || (1..=64).filter(|signal| ![libc::SIGKILL, libc::SIGSTOP].contains(signal));
-        let mut queries = Batch::default();
-        queries.push(libc::SYS_brk, &[0]);
-        for signal in signals() {
-            let arguments = [signal as u64, 0, 0, MASK_BYTES];
-            queries.push_with(libc::SYS_rt_sigaction, &arguments, 2, &[0; ACTION_BYTES]);
-        }
-        let responses = Position::interject(current, &queries)?;
+    fn capture_process(
+        &self,
+        tasks: &mut Tasks,
+        serial: Serial,
+        (ancestry, log): (&Ancestry, &StartupLog),
+        files: &mut FilesImage,
+        bytes_max: u64,
+    ) -> Result<ProcessImage, Obstacle> {
+        let Some(lineage @ Lineage { exec: Some(exec), .. }) = ancestry.processes.get(&serial)
+        else {
+            return refuse("it has a process that no ordinary `fork` and `execve` have made");
+        };
+        let attributes =
+            Position::interject(thread_of(tasks, serial), |tracee, _| Attributes::capture(tracee))?;
+        let process = &tasks.processes[&serial];
+        let parent = match lineage.parent.map(|parent| tasks.threads.get(&parent)) {
+            Some(None) => return refuse("a process has outlived its parent"),
+            None if getpgid(Some(process.id))? != process.id => {
+                return refuse("it has joined another process group");
+            }
+            parent => parent.flatten(),
+        };
+        let original = parent.filter(|parent| {
+            let theirs = ancestry.processes.get(&parent.process).and_then(|one| one.exec.as_ref());
+            theirs.is_some_and(|theirs| Arc::ptr_eq(theirs, exec))
+        });
+        let (tracee, original) = (&tasks.threads[&serial].tracee, original.map(|one| &one.tracee));
+        Ok(ProcessImage {
+            parent: lineage.parent.map(|parent| parent - self.root),
+            exec: original.is_none().then(|| Arc::clone(exec)),
+            attributes,
+            memory: MemoryImage::capture(tracee, original, (files, &log.mapped), bytes_max)?,
+            has_import_filter: lineage.inherits_import_filter || process.traps_opens,
+        })
+    }
+}
 
-        // This succeeds only if there is a child, which must have ended.
-        let mut wait = Batch::default();
-        let options = libc::WEXITED | libc::WNOHANG | libc::WNOWAIT | libc::__WALL;
-        wait.push(libc::SYS_waitid, &[libc::P_ALL.into(), 0, 0, options as u64]);
-        if Position::interject(current, &wait).is_ok() {
-            return refuse("it has not waited for a child process");
-        }
+impl TreeImage {
+    pub(crate) fn size_bytes(&self) -> u64 {
+        let memory: u64 = self.processes.values().map(|process| process.memory.size_bytes()).sum();
+        memory + self.files.size_bytes()
+    }
 
-        let mut attributes = Batch::default();
-        for (signal, action) in signals().zip(&responses[1..]) {
-            let arguments = [signal as u64, 0, 0, MASK_BYTES];
-            attributes.push_with(libc::SYS_rt_sigaction, &arguments, 1, &action.buffer);
+    /// Turns `root`, which has not run yet, into the imaged tree. Its files must be staged. After
+    /// an error, all its processes are in `tasks` but unusable.
+    pub(crate) fn restore(
+        &self,
+        sandbox: &mut Sandbox,
+        tasks: &mut Tasks,
+        root: Serial,
+        inodes: &mut Translation,
+    ) -> Result<Rebuilt, Obstacle> {
+        fn tracee(tasks: &mut Tasks, serial: Serial) -> &mut Tracee {
+            &mut thread_of(tasks, serial).tracee
         }
-        attributes.push_path(libc::SYS_chdir, &fs::read_link(format!("/proc/{}/cwd", self.id))?, 0);
-        attributes.push(libc::SYS_umask, &[status.file_mode_mask()]);
-        Ok((responses[0].value, attributes))
+        for (serial, (owner, thread)) in &self.threads {
+            let process = self.processes.get(serial);
+            if let Some(parent) = process.map_or(Some(*owner), |process| process.parent) {
+                if thread.visible_id != tasks.last_visible_id + 1 {
+                    sandbox.set_last_process_id(thread.visible_id - 1)?;
+                }
+                let flags = if process.is_some() { libc::SIGCHLD } else { THREAD_FLAGS };
+                let (child, visible_id) = Batch::spawn(tracee(tasks, root + parent), flags)?;
+                tasks.serials = root + serial - 1;
+                tasks.add(child, process.is_none().then_some(root + owner), 0)?;
+                if visible_id != thread.visible_id {
+                    return refuse("its thread ids cannot be restored");
+                }
+            }
+            if let Some(process) = process {
+                process.load(tracee(tasks, root + serial), self.descriptors.open.get(serial))?;
+            }
+        }
+        let pairs = self.descriptors.fill(|serial| &tasks.processes[&(root + serial)], inodes)?;
+        let stand_ins = self.stand_ins.rebuild(pairs)?;
+        for (serial, batch) in &self.descriptors.place {
+            batch.run(tracee(tasks, root + serial))?;
+        }
+        for (serial, process) in &self.processes {
+            let first = tracee(tasks, root + serial);
+            if process.has_import_filter {
+                let filter = import::filter().expect("the filter is constant and valid");
+                Batch::adding_filter(&filter).run(first)?;
+            }
+            process.attributes.restore_limits(first.id)?;
+        }
+        for (serial, (_, thread)) in &self.threads {
+            thread.restore(tracee(tasks, root + serial))?;
+        }
+        Ok(stand_ins)
     }
 }
 
 impl ProcessImage {
-    pub(crate) fn size_bytes(&self) -> u64 {
-        self.memory.size_bytes()
+    /// Gives a new process the state that its children inherit.
+    fn load(&self, tracee: &mut Tracee, open: Option<&Batch>) -> Result<(), Obstacle> {
+        self.exec.as_ref().map(|exec| exec.repeat(tracee)).transpose()?;
+        tracee.swap_signal_mask(u64::MAX);
+        open.map(|open| open.run(tracee)).transpose()?;
+        self.attributes.restore(tracee)?;
+        self.memory.restore(tracee)
     }
-
-    /// Turns a new child of process 1 into the imaged process. `others` receives its other threads,
-    /// also after an error, which leaves the process unusable.
-    pub(crate) fn restore(
-        &self,
-        sandbox: &mut Sandbox,
-        main: &mut Tracee,
-        others: &mut Vec<Tracee>,
-    ) -> Result<(), Obstacle> {
-        self.exec.repeat(main)?;
-        main.swap_signal_mask(u64::MAX);
-        self.descriptors.clear.run(main)?;
-        let mut grow = Batch::default();
-        grow.push(libc::SYS_brk, &[self.program_break]);
-        if grow.run(main)?[0].value != self.program_break {
-            return refuse("its heap cannot be restored");
-        }
-        self.memory.restore(main)?;
-        self.descriptors.open.run(main)?;
-        self.attributes.run(main)?;
-
-        let mut spawn = Batch::default();
-        spawn.push(libc::SYS_clone, &[THREAD_FLAGS as u64]);
-        for (previous, thread) in self.threads.iter().zip(&self.threads[1..]) {
-            if thread.visible_id != previous.visible_id + 1 {
-                sandbox.set_last_process_id(thread.visible_id - 1)?;
-            }
-            let response = spawn.run(main)?.remove(0);
-            others.extend(response.child);
-            if response.value != thread.visible_id as u64 {
-                return refuse("its thread ids cannot be restored");
-            }
-        }
-        for (resource, limit) in (0..).zip(&self.limits) {
-            swap_limit(main.id, resource, Some(limit))?;
-        }
-        let tracees = [main].into_iter().chain(others);
-        self.threads.iter().zip(tracees).try_for_each(|(thread, tracee)| thread.restore(tracee))
-    }
-}
-
-/// Returns a resource limit of a process, and replaces it if `new` is given.
-fn swap_limit(
-    process: Pid,
-    resource: u32,
-    new: Option<&libc::rlimit>,
-) -> nix::Result<libc::rlimit> {
-    let mut old = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
-    let new = new.map_or(std::ptr::null(), std::ptr::from_ref);
-    // SAFETY: `old` is valid for writes, and `new` is null or valid for reads.
-    Errno::result(unsafe { libc::prlimit(process.as_raw(), resource, new, &raw mut old) })?;
-    Ok(old)
 }

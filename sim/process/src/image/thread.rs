@@ -3,9 +3,11 @@
 use libc::user_regs_struct;
 use nix::errno::Errno;
 use nix::sys::ptrace;
+use seccompiler::BpfProgram;
 
-use super::batch::{Batch, Response};
+use super::batch::Batch;
 use super::obstacle::Obstacle;
+use crate::machine::task::{State, Thread};
 use crate::tracee::Tracee;
 
 /// The register set of `xsave`, and room for it with every extension up to AMX.
@@ -26,7 +28,7 @@ pub(super) struct Position {
 impl Position {
     /// Blocks the thread's signals until [`resume`](Self::resume), so that it can run batches.
     /// `is_at_call` says that the supervisor has not answered its call yet.
-    pub(super) fn suspend(tracee: &mut Tracee, mut is_at_call: bool) -> nix::Result<Self> {
+    fn suspend(tracee: &mut Tracee, mut is_at_call: bool) -> nix::Result<Self> {
         let mut registers = if is_at_call { tracee.registers } else { ptrace::getregs(tracee.id)? };
         if !is_at_call && registers.rax as i64 == -i64::from(libc::ENOSYS) {
             match registers.orig_rax as i64 {
@@ -42,7 +44,7 @@ impl Position {
         Ok(Self { registers, is_at_call, signal_mask: tracee.swap_signal_mask(u64::MAX) })
     }
 
-    pub(super) fn resume(self, tracee: &mut Tracee) -> nix::Result<()> {
+    fn resume(self, tracee: &mut Tracee) -> nix::Result<()> {
         tracee.registers = self.registers;
         if self.is_at_call {
             tracee.repeat_call()?;
@@ -53,13 +55,32 @@ impl Position {
         Ok(())
     }
 
-    /// Runs a batch in a thread that is stopped before a call, and returns it there.
-    pub(super) fn interject(tracee: &mut Tracee, batch: &Batch) -> Result<Vec<Response>, Obstacle> {
-        let position = Self::suspend(tracee, true)?;
-        let responses = batch.run(tracee);
-        position.resume(tracee)?;
-        responses
+    /// Lets `work` run batches in a stopped thread, and then returns the thread to its place.
+    pub(super) fn interject<T>(
+        thread: &mut Thread,
+        work: impl FnOnce(&mut Tracee, Self) -> Result<T, Obstacle>,
+    ) -> Result<T, Obstacle> {
+        let position = Self::suspend(&mut thread.tracee, thread.state == State::Parked)?;
+        let result = work(&mut thread.tracee, position);
+        position.resume(&mut thread.tracee)?;
+        result
     }
+}
+
+/// Adds a seccomp filter to the process of a stopped thread.
+pub(crate) fn add_filter(thread: &mut Thread, program: &BpfProgram) -> Result<(), Obstacle> {
+    Position::interject(thread, |tracee, _| Batch::adding_filter(program).run(tracee).map(drop))
+}
+
+/// Forks a parked thread's process as a child of its parent. In the copy, the call returns 0.
+pub(crate) fn fork_sibling(thread: &mut Thread) -> Result<Tracee, Obstacle> {
+    Position::interject(thread, |tracee, position| {
+        let (mut child, _) = Batch::spawn(tracee, libc::CLONE_PARENT | libc::SIGCHLD)?;
+        child.registers = position.registers;
+        child.finish(Ok(0))?;
+        child.swap_signal_mask(position.signal_mask);
+        Ok(child)
+    })
 }
 
 pub(super) struct ThreadImage {
@@ -71,11 +92,8 @@ pub(super) struct ThreadImage {
 }
 
 impl ThreadImage {
-    pub(super) fn capture(
-        tracee: &mut Tracee,
-        visible_id: i32,
-        is_at_call: bool,
-    ) -> Result<Self, Obstacle> {
+    pub(super) fn capture(thread: &mut Thread) -> Result<Self, Obstacle> {
+        let (tracee, visible_id) = (&thread.tracee, thread.visible_id);
         let mut vector_registers = vec![0; XSTATE_BYTES_MAX];
         let length = transfer_vectors(libc::PTRACE_GETREGSET, tracee, &mut vector_registers)?;
         vector_registers.truncate(length);
@@ -95,10 +113,12 @@ impl ThreadImage {
         queries.push_with(libc::SYS_sigaltstack, &[], 1, &[0; size_of::<libc::stack_t>()]);
         queries.push_with(libc::SYS_prctl, &[libc::PR_GET_NAME as u64], 1, &[0; THREAD_NAME_BYTES]);
         queries.push_with(libc::SYS_prctl, &[libc::PR_GET_TID_ADDRESS as u64], 1, &[0; 8]);
-        let position = Position::suspend(tracee, is_at_call)?;
-        let responses = queries.run(tracee);
-        position.resume(tracee)?;
-        let [stack, name, exit_futex] = &responses?[..] else { unreachable!("there are three") };
+        queries.push_with(libc::SYS_prctl, &[libc::PR_GET_PDEATHSIG as u64], 1, &[0; 4]);
+        let (position, responses) =
+            Position::interject(thread, |tracee, position| Ok((position, queries.run(tracee)?)))?;
+        let [stack, name, exit_futex, death_signal] = &responses[..] else {
+            unreachable!("there are four")
+        };
 
         let mut setup = Batch::default();
         setup.push_with(libc::SYS_sigaltstack, &[], 0, &stack.buffer);
@@ -106,6 +126,11 @@ impl ThreadImage {
         let exit_futex = exit_futex.buffer.first_chunk().expect("the buffer holds an address");
         setup.push(libc::SYS_set_tid_address, &[u64::from_ne_bytes(*exit_futex)]);
         setup.push(libc::SYS_set_robust_list, &[robust_list, robust_bytes]);
+        let signal = death_signal.buffer.first_chunk().expect("the buffer holds a signal");
+        setup.push(
+            libc::SYS_prctl,
+            &[libc::PR_SET_PDEATHSIG as u64, u32::from_ne_bytes(*signal).into()],
+        );
         Ok(Self { visible_id, position, vector_registers, setup })
     }
 

@@ -10,6 +10,7 @@ pub(crate) mod procfs;
 mod source;
 pub(crate) mod speed_check;
 pub(crate) mod stand_in;
+pub(crate) mod startup_log;
 pub(crate) mod task;
 pub(crate) mod timer;
 
@@ -52,9 +53,11 @@ pub(crate) struct Machine {
     /// The timeouts that the current call has set.
     pub(crate) timeouts_ns: Vec<u64>,
     /// Exists while a start-up is recorded for an image.
-    pub(crate) startup_log: Option<StartupLog>,
+    pub(crate) startup_log: Option<startup_log::StartupLog>,
     /// Whether the program is starting up under a boot seed.
     pub(crate) allows_probe_socket: bool,
+    /// Whether all changes to directories are those of a long start-up that is still going on.
+    pub(crate) lists_by_boot_seed: bool,
     pub(crate) probe_socket: Option<ProbeSocket>,
     /// Whether only the processes of a visit's command may run.
     pub(crate) is_paused: bool,
@@ -70,13 +73,6 @@ pub(crate) struct ProbeSocket {
     pub(crate) number: u64,
     pub(crate) stand_in: u64,
     pub(crate) is_bound: bool,
-}
-
-/// The facts for an image that cannot be read from a stopped process.
-pub(crate) struct StartupLog {
-    pub(crate) inodes: disk::numbering::InodePaths,
-    /// The inodes of both ends of each Unix socket pair.
-    pub(crate) socket_pairs: Vec<[u64; 2]>,
 }
 
 impl Machine {

@@ -7,6 +7,8 @@
 //! A pair cannot report an error, and cannot take back a hangup. These states make the program's end
 //! readable instead, and the supervisor corrects the events that epoll then returns.
 
+pub(crate) mod saved;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::fd::{AsRawFd as _, OwnedFd};
@@ -42,11 +44,11 @@ pub(crate) struct StandIns {
     changes: Option<i32>,
 }
 
-struct StandIn {
+struct StandIn<E = OwnedFd> {
     /// The simulated descriptor, or `None` for a timer.
     socket: Option<i32>,
     inode: u64,
-    own_end: OwnedFd,
+    own_end: E,
     /// The bytes that make the program's end readable. Each new one is an edge for epoll.
     tokens: usize,
     is_plugged: bool,

@@ -111,7 +111,7 @@ impl Default for Wait {
 }
 
 impl<D> Wait<D> {
-    /// A copy for a single process with the serial `owner`, and with other descriptors.
+    /// A copy for the process with the serial `owner`, and with other descriptors.
     pub(crate) fn convert<T>(
         &self,
         owner: Serial,
@@ -123,8 +123,7 @@ impl<D> Wait<D> {
         let mut futex = self.futex.clone();
         match &mut futex {
             Futex::Waiting { key: FutexKey::Private { process, .. }, .. } => *process = owner,
-            Futex::Waiting { key: FutexKey::Shared { .. }, .. } => return None,
-            Futex::None | Futex::Woken => {}
+            Futex::Waiting { key: FutexKey::Shared { .. }, .. } | Futex::None | Futex::Woken => {}
         }
         let descriptors = descriptors.collect::<Option<_>>()?;
         Some(Wait {

@@ -33,6 +33,7 @@ pub(crate) use owners::Owners;
 pub(crate) use reads::{READING, Reads};
 use root::during;
 pub(crate) use root::{Layout, VOLATILE};
+pub(crate) use stdio::SYS_START_SERVER;
 pub(crate) use view::{View, link_to, path_of, reopen};
 
 pub(crate) struct Sandbox {

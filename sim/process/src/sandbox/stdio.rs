@@ -4,7 +4,7 @@
 //! descriptor. This code runs under the supervisor and follows the rules in `init`.
 
 use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, AsRawFd as _, OwnedFd};
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, killpg};
@@ -12,13 +12,18 @@ use nix::unistd::{self, ForkResult, Pid};
 
 use crate::isolated::channel::SYS_ADOPT;
 
+/// A system call number that Linux does not have. It takes the program's standard input and output, and
+/// returns like `fork`.
+pub(crate) const SYS_START_SERVER: i64 = 0x48_0004;
+
 /// The time that a program gets after the end of its input, and again after `SIGTERM`.
 const GRACE_SECONDS: u32 = 2;
 
 /// Returns in a new process for each connection, with the connection on its standard streams.
 pub(super) fn fork_per_connection(port: u16) -> nix::Result<()> {
     // SAFETY: the supervisor answers this call, and maps the pages that its other handlers need.
-    Errno::result(unsafe { libc::syscall(SYS_ADOPT, libc::getauxval(libc::AT_SYSINFO_EHDR)) })?;
+    let adopted = unsafe { libc::syscall(SYS_ADOPT, libc::getauxval(libc::AT_SYSINFO_EHDR)) };
+    let has_long_startups = Errno::result(adopted)? != 0;
     set_signals(libc::SIG_IGN);
     let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)).map_err(|_| Errno::last())?;
     loop {
@@ -26,15 +31,16 @@ pub(super) fn fork_per_connection(port: u16) -> nix::Result<()> {
             && fork()?.is_child()
         {
             drop(listener);
-            return attach(stream);
+            return attach(stream, has_long_startups);
         }
     }
 }
 
 /// Forks the program's process, in which this returns, and a second relay process.
-fn attach(stream: TcpStream) -> nix::Result<()> {
+fn attach(stream: TcpStream, has_long_startups: bool) -> nix::Result<()> {
     let ((stdin, requests), (responses, stdout)) = (unistd::pipe()?, unistd::pipe()?);
-    let ForkResult::Parent { child: program } = fork()? else {
+    let forked = if has_long_startups { start_server(&stdin, &stdout) } else { fork() };
+    let ForkResult::Parent { child: program } = forked? else {
         set_signals(libc::SIG_DFL);
         unistd::setpgid(Pid::this(), Pid::this())?;
         unistd::dup2_stdin(stdin)?;
@@ -72,6 +78,16 @@ fn copy(from: impl AsFd, to: impl AsFd) -> nix::Result<()> {
 fn fork() -> nix::Result<ForkResult> {
     // SAFETY: this process has only one thread.
     unsafe { unistd::fork() }
+}
+
+/// Leaves the fork to the supervisor, which may restore the program from an image.
+fn start_server(stdin: &OwnedFd, stdout: &OwnedFd) -> nix::Result<ForkResult> {
+    let [stdin, stdout] = [stdin, stdout].map(|end| i64::from(end.as_raw_fd()));
+    // SAFETY: the supervisor answers this call, and this process has only one thread.
+    Ok(match Errno::result(unsafe { libc::syscall(SYS_START_SERVER, stdin, stdout) })? {
+        0 => ForkResult::Child,
+        id => ForkResult::Parent { child: Pid::from_raw(id as i32) },
+    })
 }
 
 fn set_signals(action: libc::sighandler_t) {

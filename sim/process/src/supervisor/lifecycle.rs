@@ -6,6 +6,7 @@ use holdover_engine::world::guest::Kernel;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use rand_core::Rng as _;
 
+use super::startup::{Checkpoint, Stage};
 use super::{Images, Supervisor};
 use crate::machine::stand_in::StandIns;
 use crate::machine::task::{FutexKey, Serial, State, Thread};
@@ -27,6 +28,10 @@ impl Supervisor {
         (self.machine.stand_ins, self.machine.timers) = (StandIns::new()?, Timers::default());
         (self.startup, self.machine.startup_log, self.machine.probe_socket) = (None, None, None);
         self.machine.clock.follow(kernel.clocks());
+        self.machine.opened_ports.clear();
+        self.server_ids.clear();
+        self.images = images.filter(|_| !self.is_closure);
+        (self.is_upgraded, self.traps_lookups) = (kernel.is_upgraded(), false);
         let streams = kernel.boot_random("machine").zip(kernel.boot_random("schedule"));
         let is_seeded = streams.is_some();
         if let Some((random, schedule)) = streams {
@@ -44,7 +49,17 @@ impl Supervisor {
         } else {
             self.spawn_main(kernel.is_upgraded())?;
         }
-        self.begin_startup(kernel, is_seeded, images.filter(|_| !self.is_closure));
+        let is_long = kernel.has_long_startups() && !self.is_closure;
+        let stage = if !is_seeded {
+            Stage::Unseeded
+        } else if is_long && !self.serves_stdio {
+            self.write_back_ns = 0;
+            Stage::Early
+        } else {
+            Stage::Short
+        };
+        // The relay of a stdio server is a copy of this process, and has no image.
+        self.begin_startup(kernel, stage, self.main, !(is_long && self.serves_stdio));
         Ok(())
     }
 
@@ -60,7 +75,7 @@ impl Supervisor {
     }
 
     /// Does nothing for a thread that is not the first of its process.
-    fn record_start(&mut self, serial: Serial) {
+    pub(super) fn record_start(&mut self, serial: Serial) {
         let Machine { tasks, procfs, clock, .. } = &mut self.machine;
         if let Some(process) = tasks.processes.get(&serial) {
             procfs.record_start(process.visible_id, clock);
@@ -68,7 +83,7 @@ impl Supervisor {
     }
 
     /// Starts the main process with an id, and with standard streams like those of a new sandbox.
-    fn spawn_main_as(&mut self, visible_id: i32, is_upgraded: bool) -> nix::Result<()> {
+    pub(super) fn spawn_main_as(&mut self, visible_id: i32, is_upgraded: bool) -> nix::Result<()> {
         self.sandbox.set_last_process_id(visible_id - 1)?;
         self.spawn_main(is_upgraded)?;
         let process = &self.machine.tasks.processes[&self.main];
@@ -82,7 +97,7 @@ impl Supervisor {
     /// Starts the readiness check beside the program. An image cannot hold it, so the start-up ends.
     pub(crate) fn start_probe(&mut self, kernel: &Kernel) -> nix::Result<()> {
         self.disturb_startup(kernel);
-        self.leave_startup(kernel);
+        self.continue_after(kernel, Checkpoint::Final);
         let probe = self.machine.tasks.add(self.sandbox.start_probe()?, None, 0)?;
         (self.probe, self.probe_exit) = (Some(probe), None);
         Ok(())
@@ -95,15 +110,9 @@ impl Supervisor {
         }
     }
 
-    /// Starts again after a restore has failed.
-    pub(super) fn replace_main(&mut self, visible_id: i32, is_upgraded: bool) -> nix::Result<()> {
-        self.kill_all();
-        self.spawn_main_as(visible_id, is_upgraded)
-    }
-
     /// Ends all processes, as a service manager does when the main process is gone.
     pub(crate) fn stop(&mut self) {
-        // A replay has had no effect on the world. The next start ends it, if there is one.
+        // The next start lets the program catch up with a replay, if there is one.
         if !self.is_replaying() {
             self.kill_all();
         }
@@ -122,11 +131,17 @@ impl Supervisor {
         is_reusable.then_some(self.sandbox)
     }
 
-    fn kill_all(&mut self) {
-        for process in self.machine.tasks.processes.keys().copied().collect::<Vec<_>>() {
+    /// Ends a process and all later ones.
+    pub(super) fn kill_from(&mut self, first: Serial) {
+        let doomed = self.machine.tasks.processes.range(first..).map(|(serial, _)| *serial);
+        for process in doomed.collect::<Vec<_>>() {
             self.machine.tasks.signal(process, libc::SIGKILL);
         }
         self.reap();
+    }
+
+    fn kill_all(&mut self) {
+        self.kill_from(0);
         self.machine.output.finish();
         self.machine.output.lines.clear();
     }
@@ -144,6 +159,7 @@ impl Supervisor {
             (process.is_command, process.credentials) = (is_command, credentials);
         }
         self.record_start(child);
+        self.note_child(parent);
         if is_vfork {
             parent.state = State::Lending(child);
         }

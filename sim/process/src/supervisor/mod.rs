@@ -4,7 +4,6 @@ mod command;
 mod last_events;
 mod lifecycle;
 mod rescue;
-mod snapshot;
 mod source;
 mod spin;
 mod startup;
@@ -12,7 +11,7 @@ mod turn;
 mod watchdog;
 mod written_pages;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::process::ExitStatus;
 
@@ -48,6 +47,7 @@ const WRITE_BACK_EVERY_NS: u64 = 5 * SECOND_NS;
 /// Each boot draws the mean number of calls that a thread makes before another may run.
 const TURN_CALLS: [u64; 4] = [3, 16, 100, 500];
 
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct Supervisor {
     pub(crate) machine: Machine,
     /// The status of the main process, once it has ended.
@@ -57,6 +57,11 @@ pub(crate) struct Supervisor {
     probe: Option<Serial>,
     pub(crate) probe_exit: Option<ExitStatus>,
     is_closure: bool,
+    serves_stdio: bool,
+    /// The process ids that stdio servers have had since the start.
+    server_ids: BTreeSet<i32>,
+    /// Whether the main process runs the next version.
+    is_upgraded: bool,
     schedule: ChaCha8Rng,
     turn_calls_mean: u64,
     /// The thread that ran last, and its process.
@@ -65,7 +70,10 @@ pub(crate) struct Supervisor {
     frozen: BTreeMap<u64, (ExecutionUnit, Option<Serial>)>,
     calls: u64,
     write_back_ns: u64,
-    /// Exists until the main process has finished its start-up.
+    images: Option<Images>,
+    /// Whether a process may have the filter of `syscall::lookups`.
+    traps_lookups: bool,
+    /// Exists while the main process or a stdio server starts up.
     startup: Option<Startup>,
     /// Whether the kernel lets the sandbox choose process ids.
     sets_process_ids: bool,
@@ -123,6 +131,7 @@ impl Supervisor {
             timeouts_ns: Vec::new(),
             startup_log: None,
             allows_probe_socket: false,
+            lists_by_boot_seed: false,
             probe_socket: None,
             is_paused: false,
             reads: boot.reads.clone(),
@@ -142,6 +151,11 @@ impl Supervisor {
             frozen: BTreeMap::new(),
             calls: 0,
             write_back_ns: 0,
+            serves_stdio: boot.stdio_port.is_some(),
+            server_ids: BTreeSet::new(),
+            is_upgraded: false,
+            images: None,
+            traps_lookups: false,
             startup: None,
             sets_process_ids: false,
             is_running: false,
@@ -166,12 +180,15 @@ impl Supervisor {
     /// at which to continue, unless only a packet can wake the host.
     pub(crate) fn run(&mut self, kernel: &Kernel) -> Option<u64> {
         self.is_running = true;
-        let wake_at_ns = match self.begin_turn(kernel) {
+        let beginning = self.begin_turn(kernel);
+        let wake_at_ns = match beginning {
             Beginning::Live => self.run_threads(kernel, kernel.clocks(), None),
-            Beginning::Replayed(wake_at_ns) => wake_at_ns,
-            Beginning::Restored(thread) => self.run_threads(kernel, kernel.clocks(), Some(thread)),
+            Beginning::Over(wake_at_ns) => wake_at_ns,
+            Beginning::InTurnOf(thread) => self.run_threads(kernel, kernel.clocks(), Some(thread)),
         };
-        self.end_turn(wake_at_ns);
+        if !matches!(beginning, Beginning::Over(_)) {
+            self.end_turn(kernel, wake_at_ns);
+        }
         self.is_running = false;
         wake_at_ns
     }
@@ -205,6 +222,9 @@ impl Supervisor {
             self.follow_freezes(kernel);
             if self.exit.is_some() {
                 break;
+            }
+            if self.serves_stdio && self.start_servers(kernel) {
+                continue;
             }
             let Some(chosen) = self.choose(kernel) else { return self.next_deadline_ns() };
             if self.take_turn(kernel, chosen).is_break() {
@@ -255,16 +275,18 @@ impl Supervisor {
     /// The threads that are not frozen, stopped or paused.
     fn eligible(&self) -> impl Iterator<Item = &Thread> {
         let tasks = &self.machine.tasks;
-        tasks.threads.values().map(AsRef::as_ref).filter(|thread: &&Thread| {
-            let freezes = [
-                (ExecutionUnit::Thread, Some(thread.serial)),
-                (ExecutionUnit::Process, Some(thread.process)),
-            ];
-            let process = &tasks.processes[&thread.process];
-            !process.is_stopped
-                && (process.is_command || !self.machine.is_paused)
-                && !self.frozen.values().any(|freeze| freezes.contains(freeze))
-        })
+        tasks.threads.range(self.first_eligible()..).map(|(_, thread)| &**thread).filter(
+            |thread: &&Thread| {
+                let freezes = [
+                    (ExecutionUnit::Thread, Some(thread.serial)),
+                    (ExecutionUnit::Process, Some(thread.process)),
+                ];
+                let process = &tasks.processes[&thread.process];
+                !process.is_stopped
+                    && (process.is_command || !self.machine.is_paused)
+                    && !self.frozen.values().any(|freeze| freezes.contains(freeze))
+            },
+        )
     }
 
     /// The time until a thread can run, unless a descriptor becomes ready first.

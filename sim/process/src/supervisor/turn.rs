@@ -8,6 +8,7 @@ use nix::errno::Errno;
 use nix::sys::ptrace;
 use rand_core::Rng as _;
 
+use super::startup::{Beginning, Checkpoint};
 use super::watchdog::Halt;
 use super::{Supervisor, spin};
 use crate::failure::Failure;
@@ -43,6 +44,8 @@ enum Next {
     Continue,
     Switch,
     CatchUp,
+    /// The thread is parked before its call.
+    Checkpoint(Checkpoint),
 }
 
 impl Supervisor {
@@ -54,6 +57,12 @@ impl Supervisor {
         kernel.beat();
         journal::consult(kernel, move |kernel| kernel.show(&ThreadTurn(serial)));
         let next = self.drive(kernel, &mut thread);
+        if let Ok(Next::Checkpoint(checkpoint)) = next {
+            self.machine.tasks.threads.insert(serial, thread);
+            let yields = self.is_starting_server();
+            self.pass_checkpoint(kernel, checkpoint, Beginning::InTurnOf(serial));
+            return if yields { ControlFlow::Continue(()) } else { self.take_turn(kernel, serial) };
+        }
         if let Err(errno) = next
             && errno != Errno::ESRCH
         {
@@ -88,9 +97,9 @@ impl Supervisor {
                     if thread.tracee.number() == libc::SYS_getcpu {
                         thread.speed_check.count(has_read_clock);
                     }
-                    // A listing never ends a start-up, even an overdue one.
-                    if thread.tracee.number() != libc::SYS_getdents64 {
-                        self.examine_call(kernel, thread);
+                    if let Some(checkpoint) = self.examine_call(kernel, thread) {
+                        (thread.state, thread.wait.is_woken) = (State::Parked, true);
+                        return Ok(Next::Checkpoint(checkpoint));
                     }
                     self.answer(kernel, thread)?
                 }
@@ -99,8 +108,8 @@ impl Supervisor {
                     Next::Switch
                 }
                 Halt::Stopped(Stop::Executed) => {
-                    self.note_exec(thread);
                     self.prepare_program(thread)?;
+                    self.note_exec(thread);
                     Next::Switch
                 }
                 Halt::Stopped(Stop::Signal(libc::SIGSEGV)) if self.emulate_timestamp(thread)? => {
@@ -148,18 +157,19 @@ impl Supervisor {
         thread: &mut Thread,
         mut signal: i32,
     ) -> nix::Result<Halt> {
-        let tracee = &mut thread.tracee;
         loop {
+            let tracee = &mut thread.tracee;
             let Machine { disk, limits, tasks, processor_random, .. } = &mut self.machine;
             let signal = std::mem::take(&mut signal);
             let halt = self.watchdog.run(kernel, &disk.view, tracee, signal, limits.computation)?;
             match halt {
                 Halt::Stopped(Stop::Trap) => {
                     tracee.begin_call()?;
-                    if !rdrand::maps_code(tracee) {
+                    if rdrand::maps_code(tracee) {
+                        rdrand::map_code(&tasks.processes[&thread.process], tracee)?;
+                    } else if !self.note_call(kernel, thread) {
                         return Ok(halt);
                     }
-                    rdrand::map_code(&tasks.processes[&thread.process], tracee)?;
                 }
                 Halt::Stopped(Stop::Signal(libc::SIGILL))
                     if rdrand::emulate(tracee, || processor_random.next_u64())? =>

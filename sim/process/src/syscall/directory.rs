@@ -56,7 +56,9 @@ fn list(call: &mut Call<'_>) -> Outcome {
     // A listing keeps the order in which it began.
     let (key, offsets) = match boot_seed {
         _ if start == END => return Ok(Step::Return(0)),
-        _ if CHANGED.contains(&start) || start == 0 && stamp::is_set(&status) => {
+        _ if CHANGED.contains(&start)
+            || start == 0 && stamp::is_set(&status) && !call.machine.lists_by_boot_seed =>
+        {
             let draw = || call.kernel.random("directories").next_u64();
             (*disk.ledger.order.get_or_insert_with(draw), CHANGED)
         }

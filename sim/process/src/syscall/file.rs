@@ -54,6 +54,9 @@ fn adopt(call: &mut Call<'_>, descriptor: &Descriptor) -> nix::Result<Option<Pat
     let is_writable =
         descriptor.kind == Kind::File && open_flags(&descriptor.file).intersects(OFlag::O_ACCMODE);
     call.machine.disk.is_changed |= is_writable;
+    if let Some(log) = call.machine.startup_log.as_mut().filter(|_| is_writable) {
+        log.touch_open(&call.machine.disk.view, &descriptor.file, call.number == libc::SYS_mmap);
+    }
     let path =
         call.machine.disk.name_of(&descriptor.file, &descriptor.status).filter(|_| is_writable);
     path.map(|path| call.machine.disk.adopt(call.kernel, &path).map(|()| path)).transpose()

@@ -57,12 +57,6 @@ pub(super) fn is_trapped_open(call: &Call<'_>) -> bool {
     flags as u32 & FLAGS_MASK == READ_ONLY
 }
 
-/// Gives a restored process its filter back. The thread stays before its own call.
-pub(crate) fn restore(call: &mut Call<'_>) -> nix::Result<()> {
-    trap_opens(call)?;
-    call.thread.tracee.repeat_call()
-}
-
 fn notice_import(call: &mut Call<'_>, address: u64) -> Option<()> {
     // An image's interpreter cannot run outside its sandbox.
     if call.machine.container.is_some()
@@ -94,7 +88,7 @@ fn trap_opens(call: &mut Call<'_>) -> nix::Result<()> {
     Ok(())
 }
 
-fn filter() -> Result<BpfProgram, seccompiler::BackendError> {
+pub(crate) fn filter() -> Result<BpfProgram, seccompiler::BackendError> {
     let is_read_only = |argument| {
         let test = SeccompCmpOp::MaskedEq(FLAGS_MASK.into());
         let size = SeccompCmpArgLen::Dword;

@@ -14,6 +14,7 @@ mod file;
 mod futex;
 pub(crate) mod import;
 pub(crate) mod interface;
+pub(crate) mod lookups;
 mod observation;
 mod path;
 mod poll;
@@ -25,7 +26,7 @@ mod signal;
 mod socket;
 mod socket_option;
 mod sources;
-mod startup;
+pub(crate) mod startup;
 mod stat;
 mod system;
 mod time;
@@ -40,7 +41,6 @@ pub(crate) use call::{Call, Effect, Outcome, Step};
 pub(crate) use fifo::opens_fifo;
 pub(crate) use poll::poll_now;
 pub(crate) use request::respond;
-pub(crate) use startup::continues_startup;
 
 /// Returns `None` for a call of another family.
 type Family = fn(&mut Call<'_>) -> Option<Outcome>;

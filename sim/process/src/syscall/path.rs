@@ -106,6 +106,9 @@ fn change(
         return Err(Errno::EPERM);
     }
     call.machine.disk.is_changed = true;
+    if let Some(log) = &mut call.machine.startup_log {
+        log.touch(&call.machine.disk.view, paths);
+    }
     let durable = paths.iter().filter(|path| is_durable(path)).count();
     if durable > 0 {
         if durable < paths.len() {

@@ -7,7 +7,6 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
 use holdover_engine::world::guest::Kernel;
 use holdover_engine::world::syscall::{self as simulated, Address, Family};
-use nix::fcntl::{FcntlArg, OFlag, fcntl};
 
 use super::address;
 use super::call::{Call, Outcome, SUCCESS, Step};
@@ -41,18 +40,6 @@ pub(crate) fn answer(call: &mut Call<'_>) -> Outcome {
     let (number, stand_in) = call.create_stand_in(None, call.arguments[1])?;
     call.machine.probe_socket = Some(ProbeSocket { number, stand_in, is_bound: false });
     Ok(Step::Return(number))
-}
-
-/// Gives a restored process its socket back. The thread stays before its own call.
-pub(crate) fn restore(call: &mut Call<'_>, saved: ProbeSocket, flags: i32) -> nix::Result<()> {
-    let (number, stand_in) = call.create_stand_in(None, (flags & libc::O_CLOEXEC) as u64)?;
-    if number != saved.number {
-        call.execute(libc::SYS_dup3, &[number, saved.number, (flags & libc::O_CLOEXEC) as u64])?;
-        call.execute(libc::SYS_close, &[number])?;
-    }
-    fcntl(call.borrow(saved.number)?, FcntlArg::F_SETFL(OFlag::from_bits_retain(flags)))?;
-    call.machine.probe_socket = Some(ProbeSocket { stand_in, ..saved });
-    call.thread.tracee.repeat_call()
 }
 
 /// Makes the socket an ordinary one, if it is still open.

@@ -1,21 +1,25 @@
-//! The private system calls of isolated hosts.
+//! The private system calls of isolated hosts and of the relays of stdio servers.
 
 use holdover_engine::world::guest::Kernel;
 use holdover_engine::world::isolation::TRUE;
 
-use super::call::{Call, Effect, Outcome, SUCCESS, Step};
+use super::call::{Call, Effect, Outcome, Step};
+use super::startup::await_server;
 use crate::failure::Failure;
 use crate::isolated::channel::{RESPONSE_BYTES_MAX, SYS_ADOPT, SYS_AWAIT, SYS_REQUEST};
 use crate::machine::clock;
 use crate::program::Limits;
+use crate::sandbox::SYS_START_SERVER;
 use crate::tracee::Tracee;
 
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
     Some(match call.number {
         SYS_ADOPT => {
             call.effect = Effect::Local;
-            clock::install(&mut call.thread.tracee, call.arguments[0]).and(SUCCESS)
+            clock::install(&mut call.thread.tracee, call.arguments[0])
+                .map(|()| Step::Return(call.kernel.has_long_startups().into()))
         }
+        SYS_START_SERVER => Ok(await_server(call)),
         SYS_REQUEST if call.is_ahead() => Ok(Step::CatchUp),
         SYS_REQUEST | SYS_AWAIT => {
             call.thread.wait.watches_world = true;

@@ -117,7 +117,7 @@ fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Re
         Owners::translate_mapped(&mut status);
         status
     };
-    if call.machine.startup_log.as_ref().is_some_and(|log| log.inodes.lacks(&status)) {
+    if call.machine.startup_log.as_mut().is_some_and(|log| log.inodes.lacks(&status)) {
         let path = locate(call, directory, path, flags)?;
         let Machine { startup_log, disk, .. } = &mut *call.machine;
         if let Some(log) = startup_log {

@@ -73,19 +73,9 @@ fn read(thread: Pid, file: &str) -> Vec<Mapping> {
     all
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PageUse {
-    Any,
-    /// Not the pages of files or of shared memory.
-    Private,
-}
-
-/// The runs of pages within `addresses` that are present or swapped out.
-pub(crate) fn pages_in_use(
-    thread: Pid,
-    addresses: &Range<u64>,
-    wanted: PageUse,
-) -> io::Result<Vec<Range<u64>>> {
+/// The runs of pages within `addresses` that are present or swapped out, and belong to no file or
+/// shared memory.
+pub(crate) fn pages_in_use(thread: Pid, addresses: &Range<u64>) -> io::Result<Vec<Range<u64>>> {
     const BATCH_PAGES: u64 = 4096;
     /// Bits of an entry's highest byte.
     const PRESENT_OR_SWAPPED: u8 = 0xc0;
@@ -97,9 +87,7 @@ pub(crate) fn pages_in_use(
         let mut entries = vec![[0_u8; 8]; BATCH_PAGES.min(end - first) as usize];
         page_map.read_exact_at(entries.as_flattened_mut(), first * 8)?;
         for (page, [.., bits]) in (first..).zip(entries) {
-            if bits & PRESENT_OR_SWAPPED == 0
-                || wanted == PageUse::Private && bits & FILE_OR_SHARED != 0
-            {
+            if bits & PRESENT_OR_SWAPPED == 0 || bits & FILE_OR_SHARED != 0 {
                 continue;
             }
             let address = page * PAGE_BYTES;

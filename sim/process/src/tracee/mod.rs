@@ -16,7 +16,7 @@ use nix::sys::ptrace;
 use nix::unistd::Pid;
 
 use crate::cpu_time;
-pub(crate) use mapping::{Mapping, PageUse, detailed_mappings, mappings, pages_in_use};
+pub(crate) use mapping::{Mapping, detailed_mappings, mappings, pages_in_use};
 pub(crate) use memory::{Buffers, Memory};
 pub(crate) use status::{Status, signal_bit};
 

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::process::Process;
-use crate::tracee::{Memory, PageUse, pages_in_use};
+use crate::tracee::{Memory, pages_in_use};
 
 /// A larger heap is not searched.
 const HEAP_BYTES_MAX: u64 = 1 << 30;
@@ -149,7 +149,7 @@ fn pointers_to(process: &Process<'_>, target: u64) -> Option<Vec<u64>> {
     });
     let mut extents = Vec::new();
     for heap in heaps {
-        extents.extend(pages_in_use(process.id, &heap.addresses, PageUse::Private).ok()?);
+        extents.extend(pages_in_use(process.id, &heap.addresses).ok()?);
     }
     if extents.iter().map(|extent| extent.end - extent.start).sum::<u64>() > HEAP_BYTES_MAX {
         return None;

@@ -4,6 +4,7 @@
 //! which decides whether it fails and whether it survives a power loss. A file of the real machine
 //! is adopted by the simulated disk just before its first change.
 
+pub(crate) mod lookups;
 pub(crate) mod numbering;
 mod recovery;
 pub(crate) mod stamp;
@@ -27,7 +28,7 @@ use crate::container::OwnerTable;
 use crate::sandbox::{VOLATILE, View, path_of};
 
 /// The knowledge that outlives a power loss.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Ledger {
     adopted: BTreeSet<PathBuf>,
     /// The modes of sockets and FIFOs, which the simulated disk keeps as empty files, by inode.
@@ -36,6 +37,29 @@ pub(crate) struct Ledger {
     pub(crate) order: Option<u64>,
     /// The owners of the files that an image's programs have created, renamed or given away.
     pub(crate) owners: OwnerTable,
+}
+
+impl Ledger {
+    /// The entries that a start-up has added, and all owners.
+    pub(crate) fn since(&self, earlier: &Self) -> Self {
+        let mut special = self.special.clone();
+        special.retain(|inode, mode| earlier.special.get(inode) != Some(mode));
+        Self {
+            adopted: &self.adopted - &earlier.adopted,
+            special,
+            order: None,
+            owners: self.owners.clone(),
+        }
+    }
+
+    /// Applies a result of [`since`](Self::since).
+    pub(crate) fn add(&mut self, additions: Option<&Self>) {
+        if let Some(Self { adopted, special, owners, .. }) = additions {
+            self.adopted.extend(adopted.iter().cloned());
+            self.special.extend(special);
+            self.owners.clone_from(owners);
+        }
+    }
 }
 
 pub(crate) struct Disk {
@@ -142,6 +166,14 @@ impl Disk {
     pub(crate) fn is_pristine(&self) -> bool {
         !self.is_changed
             && self.view.free_blocks().is_ok_and(|free| free == self.initial_free_blocks)
+    }
+
+    pub(crate) fn is_half_full(&self) -> bool {
+        self.view.free_blocks().unwrap_or(0) < self.initial_free_blocks / 2
+    }
+
+    pub(crate) fn has_mapped_files(&self) -> bool {
+        !self.mapped.is_empty()
     }
 
     /// The name of an open file on the simulated disk, unless it has none.

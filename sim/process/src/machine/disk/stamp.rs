@@ -16,7 +16,7 @@ use nix::sys::time::TimeSpec;
 use crate::machine::clock::SECOND_NS;
 use crate::sandbox::View;
 
-const MARK_S: i64 = 1 << 36;
+pub(crate) const MARK_S: i64 = 1 << 36;
 
 /// The resolution of file times, as on a kernel with 250 ticks per second.
 const TICK_NS: u64 = 4_000_000;
@@ -49,8 +49,10 @@ pub(crate) fn is_set(real: &FileStat) -> bool {
 /// A real device and inode number.
 pub(crate) type Inode = (u64, u64);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Stamps {
+    /// The real time at which the sandbox was made. A file with an earlier change time is the machine's.
+    pub(super) created_s: i64,
     /// The devices whose files are made at boot or on demand.
     pub(super) generated: [u64; 2],
     /// The inode number that the program sees for each real one.
@@ -58,15 +60,15 @@ pub(crate) struct Stamps {
     /// How many numbers have been given out.
     pub(super) count: u64,
     /// The numbers of deleted files, which new files get first, as on ext4.
-    free: BTreeSet<u64>,
+    pub(super) free: BTreeSet<u64>,
     /// The files that have changed since the boot.
-    times: BTreeMap<Inode, Times>,
+    pub(super) times: BTreeMap<Inode, Times>,
     /// The time of the latest change.
-    latest_ns: u64,
+    pub(super) latest_ns: u64,
 }
 
-#[derive(Default)]
-struct Times {
+#[derive(Clone, Copy, Default, PartialEq)]
+pub(super) struct Times {
     changed_ns: u64,
     /// Whether the program has read them since that change.
     is_seen: bool,
@@ -74,11 +76,19 @@ struct Times {
     accessed_ns: Option<u64>,
 }
 
+impl Times {
+    /// The times that still matter after another change, at `wall_ns` or later.
+    pub(super) fn lasting(&self, wall_ns: u64) -> [Option<u64>; 2] {
+        [self.accessed_ns, (self.changed_ns >= wall_ns).then_some(self.changed_ns)]
+    }
+}
+
 impl Stamps {
     pub(super) fn new(view: &View) -> io::Result<Self> {
-        let device =
-            |path| fs::symlink_metadata(view.entry(Path::new(path))?).map(|real| real.dev());
-        Ok(Self { generated: [device("/")?, device("/proc")?], ..Self::default() })
+        let status = |path| fs::symlink_metadata(view.entry(Path::new(path))?);
+        let generated = [status("/")?.dev(), status("/proc")?.dev()];
+        // This directory is made before any file, and stays empty.
+        Ok(Self { created_s: status("/sys")?.ctime(), generated, ..Self::default() })
     }
 
     /// Whether a file is on the tmpfs that has `/dev/shm`, `/run` and new top-level directories.
@@ -91,7 +101,26 @@ impl Stamps {
     }
 
     pub(crate) fn forget(&mut self) {
-        *self = Self { generated: self.generated, ..Self::default() };
+        *self = Self { created_s: self.created_s, generated: self.generated, ..Self::default() };
+    }
+
+    /// Makes the numbers and times of a new start-up's files independent of the files that earlier
+    /// processes have used. Existing files keep theirs.
+    pub(crate) fn begin_epoch(&mut self, monotonic_ns: u64, wall_ns: u64) {
+        self.numbers.retain(|(device, _), _| *device != self.generated[1]);
+        self.free.clear();
+        // One number for each microsecond leaves room for the files of earlier processes. As on ext4,
+        // numbers have 32 bits.
+        (self.count, self.latest_ns) =
+            (self.count.max(monotonic_ns / 1000 % 4_000_000_000), wall_ns);
+        for times in self.times.values_mut() {
+            times.is_seen = true;
+        }
+    }
+
+    /// What a start-up with these standard streams depends on, apart from the paths that it uses.
+    pub(crate) fn summary(&self, streams: &[Inode; 3]) -> (bool, u64, [Option<u64>; 3]) {
+        (self.numbers.is_empty(), self.count, streams.map(|one| self.numbers.get(&one).copied()))
     }
 
     /// Records a change, and returns its time. As since Linux 6.13, changes within a tick share a time,
