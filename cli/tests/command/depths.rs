@@ -39,6 +39,18 @@ pub(super) fn report(folder: &Path, command: &str) -> Value {
 }
 
 #[test]
+fn the_read_that_decides_a_write_is_at_its_effect_despite_later_reads() {
+    let folder = system(
+        "[hosts.queue]\ncommand = [JOBS, 'queue']\nready.port = 80\n\
+         [clients.editor]\ncommand = [JOBS, 'editor']\nafter = 'queue'",
+    );
+    let listing = report(folder.path(), "sites");
+    let sites = listing["sites"].as_array().unwrap();
+    let depth = |label| &sites.iter().find(|site| site["label"] == label).unwrap()["depth"];
+    assert_eq!(["GET /page", "GET /user"].map(depth), ["effects", "workload"]);
+}
+
+#[test]
 fn sites_have_the_depth_of_their_cause() {
     let listing = report(shop("after", "'lose-request'", false).path(), "sites");
     let labels = |depth: &str| -> Vec<_> {

@@ -114,6 +114,12 @@ def customer():
         call("queue", request)
 
 
+def editor():
+    for request in "GET /page", "GET /user", "GET /theme", "GET /quota", "PUT /page":
+        call("queue", request)
+    print("event=applied key=page", flush=True)
+
+
 def caller(*routes):
     for route in routes:
         call(os.getenv("API", "api"), f"POST /{route}?{KEY}")

@@ -206,10 +206,23 @@ impl Marks<'_> {
             }
             let part = if step.one.is_uncommitted() { Part::Other } else { Part::Effect };
             self.mark(index, part, 0, 0);
-            let mut earlier = Job::around(steps, index).before.into_iter().take(NEAR_READS);
-            if let Some(check) = earlier.find(|other| steps[*other].shares_target(step)) {
-                self.mark(check, Part::Other, 0, 1);
+            let job = Job::around(steps, index);
+            let mut nearest = job.before.iter().take(NEAR_READS);
+            if let Some(check) = nearest.find(|other| steps[**other].shares_target(step)) {
+                self.mark(*check, Part::Other, 0, 1);
             }
+            self.read_before(&job, index, 0);
+        }
+    }
+
+    /// Marks the job's last read of the table or key of a write. It decides the write, however far away it is.
+    fn read_before(&mut self, job: &Job, write: usize, hops: usize) {
+        let steps = self.steps;
+        let decides = |read: usize| {
+            read < write && !steps[read].is_write() && steps[read].shares_target(&steps[write])
+        };
+        if let Some((distance, read)) = (1..).zip(&job.before).find(|(_, read)| decides(**read)) {
+            self.mark(*read, Part::Other, hops, distance);
         }
     }
 
@@ -225,6 +238,7 @@ impl Marks<'_> {
             self.early_write(&job, write, event);
             if hops == 0 {
                 self.check(&job, write);
+                self.read_before(&job, write, hops);
             }
         }
         self.early_write(&job, event, event);
@@ -321,6 +335,9 @@ impl Marks<'_> {
             let step = &self.steps[index];
             if step.one.site.is_commit || (step.is_write() && !step.one.is_uncommitted()) {
                 self.mark(index, Part::Effect, hops, 0);
+            }
+            if step.is_write() {
+                self.read_before(&Job::around(self.steps, index), index, hops);
             }
         }
     }
