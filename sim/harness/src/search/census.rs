@@ -175,6 +175,8 @@ pub struct Census {
     pub(super) native_waits_us: BTreeSet<(String, u64)>,
     /// The waits of unmodified code that did not continue an earlier one, by host.
     pub(super) timeouts_us: BTreeSet<(String, u64)>,
+    /// All waits of unmodified code, by host and start.
+    timeouts_from_us: BTreeMap<(String, u64), u64>,
     deadlines_us: BTreeSet<(String, u64)>,
     /// The first words of each line that a program printed, without numbers, after its role.
     pub(super) log_messages: BTreeSet<String>,
@@ -395,11 +397,18 @@ impl Census {
         self.native_waits_us.insert((host.to_string(), nanoseconds(timeout) / 1_000));
     }
 
+    /// The wait that the sender of a request began right after it, which is probably its timeout.
+    pub(super) fn wait_after_us(&self, request: &Moment) -> Option<u64> {
+        let at = |after_us| (request.host().to_owned(), self.times_us[request] + after_us);
+        self.timeouts_from_us.range(at(0)..=at(SAME_DEADLINE_US)).map(|(_, us)| *us).next()
+    }
+
     fn note_timeout(&mut self, host: &str, at_us: u64, for_us: u64) {
         let at = |us| (host.to_owned(), us);
         let ends_us = at_us.saturating_add(for_us);
         let near = at(ends_us.saturating_sub(SAME_DEADLINE_US))
             ..=at(ends_us.saturating_add(SAME_DEADLINE_US));
+        self.timeouts_from_us.insert(at(at_us), for_us);
         if self.deadlines_us.range(near).next().is_none() {
             self.timeouts_us.insert(at(for_us));
         }

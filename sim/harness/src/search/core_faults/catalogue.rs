@@ -33,6 +33,8 @@ pub(in crate::search) enum CoreFault {
     /// The indices of a pause and of a store that the host uses.
     StorePause(usize, usize),
     ShortDelay,
+    /// A delay that the sender waits out, if the short one would only make it give up.
+    DelayWithinTimeout,
     Duplicate,
     KillBefore,
     LongDelay,
@@ -99,7 +101,7 @@ impl CoreFault {
             Self::KillAfter => "kill after",
             Self::ThreadPause => "pause of a thread",
             Self::StorePause(..) => "pause of a store",
-            Self::ShortDelay => "short delay",
+            Self::ShortDelay | Self::DelayWithinTimeout => "short delay",
             Self::Duplicate => "second delivery",
             Self::KillBefore => "kill before",
             Self::LongDelay => "long delay",
@@ -354,8 +356,13 @@ impl Catalogue {
         cells.add(CoreFault::ShortPause, rank, request, freeze(from, short_us));
         // A server's rival may be another request to the same process, which a pause would stop too.
         if writes && self.targets.conversations.iter().any(|(_, server)| server == from) {
-            let late = Fault::Late { from: from.into(), to: to.into(), extra_us: short_us };
-            cells.add(CoreFault::ShortDelay, rank + 1, request, late);
+            let late = |extra_us| Fault::Late { from: from.into(), to: to.into(), extra_us };
+            cells.add(CoreFault::ShortDelay, rank + 1, request, late(short_us));
+            if let Some(us) =
+                cells.census.wait_after_us(request).and_then(|us| self.pauses.within_us(us))
+            {
+                cells.add(CoreFault::DelayWithinTimeout, rank + 1, request, late(us));
+            }
         }
         cells.rank = usual;
     }

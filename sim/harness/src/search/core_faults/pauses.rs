@@ -52,6 +52,13 @@ impl Pauses {
         past_timeouts_us.reverse();
         Self { short_us, past_timeouts_us, long_us }
     }
+
+    /// A duration well within a timeout, unless the short pause is.
+    pub(super) fn within_us(&self, timeout_us: u64) -> Option<u64> {
+        let within_us = (timeout_us - timeout_us / 5).next_multiple_of(100_000);
+        (timeout_us + LATE_START_US >= TIMEOUT_US_MIN && within_us < self.short_us)
+            .then_some(within_us)
+    }
 }
 
 #[cfg(test)]
@@ -65,6 +72,13 @@ mod tests {
         let pauses = Pauses::new(waits_us, &[30_000_000], 7_000_000, 105_000_000);
         // The short pause is just past 5 s, and one pause is just past both 10 s and 11 s.
         assert_eq!(pauses.past_timeouts_us, [1_200_000, 12_900_000, 35_000_000, 81_700_000]);
+    }
+
+    #[test]
+    fn only_a_timeout_below_the_short_pause_gets_a_delay_within_it() {
+        let pauses = Pauses::new([].into_iter(), &[], 7_500_000, 45_000_000);
+        let delays_us = [100_000, 4_999_000, 10_000_000].map(|us| pauses.within_us(us));
+        assert_eq!(delays_us, [None, Some(4_000_000), None]);
     }
 
     #[test]
