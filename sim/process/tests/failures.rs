@@ -122,3 +122,22 @@ fn a_thread_that_polls_under_a_lock_lets_the_others_take_it() {
         assert_eq!(run(), printed);
     }
 }
+
+#[test]
+fn spinning_threads_that_are_awaited_in_turn_do_not_multiply_their_delays() {
+    require!("cc");
+    let source = r#"
+        #include <pthread.h>
+        #include <stdio.h>
+        #include <unistd.h>
+        volatile long turn;
+        void *answer(void *own) { while (turn != (long) own); turn = 0; return 0; }
+        int main() {
+            pthread_t thread;
+            for (long each = 1; each <= 12; each++) pthread_create(&thread, 0, answer, (void *) each);
+            for (long each = 1; each <= 12; each++) for (turn = each; turn;) usleep(1000);
+            puts("done");
+        }"#;
+    let directory = tempfile::tempdir().unwrap();
+    assert_eq!(Scene::of(Program::new(compile_c(directory.path(), source))).lines(), ["0 done"]);
+}

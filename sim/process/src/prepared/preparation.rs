@@ -138,8 +138,8 @@ failed.reason += &UnknownName::advice(&names, is_from_file);
         let mut exports = Vec::new();
         let has_clients = members.iter().any(|member| member.is_client);
         for Member { name, mut program, is_client } in members {
-            if has_clients {
-                // Many servers migrate their database when they first start.
+            if has_clients || self.is_first_boot {
+                // Many servers create or migrate their database when they first start.
                 program.limits.startup = job::duration_max(&program);
             }
             exports.extend(
@@ -172,7 +172,7 @@ failed.reason += &UnknownName::advice(&names, is_from_file);
             let waiter = format!("{name}-waiter");
             world.client(&waiter, || async {});
             world.start_after(&waiter, name);
-            job::run_clients(world, duration, awaited)?;
+            job::run_clients(world, duration + SETTLE_FOR, awaited)?;
             Failed::check(world.run_for(SETTLE_FOR))?;
             // A member of a cluster could have founded one of its own.
             if world.has_missed_name() {
