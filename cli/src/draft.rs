@@ -10,7 +10,7 @@ use crate::interrupt::Pending;
 use crate::progress::Watch;
 use crate::reports::{self, Reports};
 use crate::store::journal::Journal;
-use crate::{Problem, Verdict, note, page, say};
+use crate::{Problem, Verdict, page, say};
 
 pub(crate) struct Draft {
     pub(crate) results: Results,
@@ -40,8 +40,9 @@ impl Draft {
     /// Prints the failures that have not been reported yet, then writes all reports.
     pub(crate) fn publish(self) -> Result<Verdict, Problem> {
         let Self { mut results, unshrunk, part, journal, reports } = self;
-        if let Some(cpu_time) = cpu_time() {
-            note(&cpu_time);
+        #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+        for line in crate::cost::lines(reports.verbose) {
+            crate::note(&line);
         }
         for class in unshrunk.into_remaining() {
             if !reports.json {
@@ -60,20 +61,6 @@ impl Draft {
         }
         verdict
     }
-}
-
-/// Describes the command's CPU time if it ran programs, whose time the shell's `time` misses.
-#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
-fn cpu_time() -> Option<String> {
-    let holdover::process::CpuTime { own, programs, .. } = holdover::process::CpuTime::now();
-    let (total_s, programs_s) = ((own + programs).as_secs_f64(), programs.as_secs_f64());
-    (!programs.is_zero())
-        .then(|| format!("CPU time: {total_s:.1} s, of which {programs_s:.1} s in programs"))
-}
-
-#[cfg(not(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64")))]
-fn cpu_time() -> Option<String> {
-    None
 }
 
 /// The work before a sweep exists, such as starting services and probing timeouts. It shows progress,

@@ -20,6 +20,8 @@
 
 pub mod accept;
 pub mod cases;
+#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+mod cost;
 mod default_limit;
 mod draft;
 pub mod duration;

@@ -20,8 +20,8 @@ pub(crate) struct Reports {
     /// Print one JSON object instead of text.
     #[arg(long)]
     pub(crate) json: bool,
-    /// Also print the runs per fault and situation. A sweep adds its search parameters, and how many
-    /// starts were restored from boot images.
+    /// Also print the runs per fault and situation. A sweep adds its search parameters, how many
+    /// starts were restored from boot images, and the CPU time by host and phase.
     #[arg(long, short)]
     pub(crate) verbose: bool,
     #[command(flatten)]

@@ -11,6 +11,7 @@ mod compose;
 mod container_images;
 mod conversations;
 mod core_faults;
+mod cost;
 mod deliveries;
 mod depths;
 mod designs;

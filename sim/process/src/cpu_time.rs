@@ -2,6 +2,7 @@
 //!
 //! A sandbox's process 1 discards its children's resource usage, so `time` and `getrusage` miss it.
 
+use std::cell::Cell;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -9,6 +10,11 @@ use nix::time::{ClockId, clock_getcpuclockid, clock_gettime};
 use nix::unistd::Pid;
 
 static PROGRAMS_NS: AtomicU64 = AtomicU64::new(0);
+
+thread_local! {
+    /// The part of that which this thread has traced.
+    static TRACED: Cell<Duration> = const { Cell::new(Duration::ZERO) };
+}
 
 /// The CPU time that has been used since this process started.
 #[derive(Clone, Copy, Debug)]
@@ -32,7 +38,19 @@ impl CpuTime {
 /// Counts a thread that has ended but has not been reaped. A process's first thread is reaped last
 /// and stands for all of them; the others have no process clock.
 pub(crate) fn count(thread: Pid) {
-    if let Ok(time) = clock_getcpuclockid(thread).and_then(clock_gettime) {
-        PROGRAMS_NS.fetch_add(Duration::from(time).as_nanos() as u64, Ordering::Relaxed);
+    if let Some(time) = of_process(thread) {
+        PROGRAMS_NS.fetch_add(time.as_nanos() as u64, Ordering::Relaxed);
+        TRACED.set(TRACED.get() + time);
     }
+}
+
+fn of_process(id: Pid) -> Option<Duration> {
+    clock_getcpuclockid(id).and_then(clock_gettime).ok().map(Duration::from)
+}
+
+/// The time of the calling tracer, and that of its processes, both ended and `living`.
+pub(crate) fn of_tracer(living: impl Iterator<Item = Pid>) -> CpuTime {
+    let own = clock_gettime(ClockId::CLOCK_THREAD_CPUTIME_ID).map(Duration::from);
+    let programs = TRACED.get() + living.filter_map(of_process).sum::<Duration>();
+    CpuTime { own: own.unwrap_or_default(), programs }
 }

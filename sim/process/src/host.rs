@@ -1,5 +1,6 @@
 //! A program as a host of the engine: its starts, readiness, output and exits.
 
+mod meter;
 mod probe;
 mod visit;
 
@@ -32,6 +33,7 @@ use crate::remark::Remark;
 use crate::sandbox::Reads;
 use crate::supervisor::{Images, Supervisor, exit_code};
 use crate::tracer::Tracer;
+use meter::Meter;
 use probe::Probe;
 
 /// How much of a host's output a finding quotes.
@@ -61,6 +63,7 @@ struct ProgramHost {
     cache: Option<(BootCache, Hash)>,
     pin: Option<Rc<Pin>>,
     ledger: Ledger,
+    meter: Meter,
     /// The monotonic time by which the program must be ready, until it is.
     ready_by_ns: Option<u64>,
     /// Exists from a start until the program has first been ready.
@@ -198,6 +201,7 @@ impl Guest for ProgramHost {
     fn stop(&mut self, loses_power: bool) {
         let Some(tracer) = &mut self.tracer else { return };
         tracer.run(|station| {
+            self.meter.stop(station.supervisor.as_ref());
             if let Some(mut supervisor) = station.supervisor.take_if(|_| loses_power) {
                 self.ledger = supervisor.take_ledger();
                 station.spare = self.cache.as_ref().and_then(|_| supervisor.retire());
@@ -251,6 +255,7 @@ impl ProgramHost {
             cache: None,
             pin: None,
             ledger: Ledger::default(),
+            meter: Meter::default(),
             ready_by_ns: None,
             probe: None,
             was_ready: false,
@@ -291,6 +296,7 @@ impl ProgramHost {
         let images = cache.as_ref().and_then(BootCache::images);
         self.cache = cache.map(|cache| (cache, boot.identity));
         let started = self.tracer.insert(tracer).run(|Station { supervisor, spare }| {
+            self.meter.start(&self.program, supervisor.as_ref());
             let supervisor = match supervisor {
                 Some(supervisor) => supervisor,
                 None => supervisor.insert(Supervisor::boot(
@@ -317,7 +323,13 @@ impl ProgramHost {
                 supervisor.lift_limits();
                 self.probe = None;
             }
+            self.meter.begin_turn(
+                kernel.clocks().monotonic_ns,
+                self.ready_by_ns.is_none(),
+                supervisor,
+            );
             let wake_at_ns = supervisor.run(kernel);
+            self.meter.wake_at_ns = wake_at_ns;
             let passed_probe = self
                 .probe
                 .as_mut()
@@ -443,9 +455,11 @@ impl Drop for ProgramHost {
     fn drop(&mut self) {
         if self.cache.is_some() {
             self.stop(true);
-            if let Some(((cache, identity), tracer)) = self.cache.take().zip(self.tracer.take()) {
-                cache.keep_tracer(identity, tracer);
-            }
+        }
+        let Some(tracer) = &mut self.tracer else { return };
+        tracer.run(|station| self.meter.finish(&self.name, station.supervisor.as_ref()));
+        if let Some(((cache, identity), tracer)) = self.cache.take().zip(self.tracer.take()) {
+            cache.keep_tracer(identity, tracer);
         }
     }
 }

@@ -14,6 +14,7 @@ mod affinity;
 mod bytecode;
 mod cache;
 mod container;
+mod cost;
 mod cpu_time;
 mod data;
 mod doctor;
@@ -45,6 +46,7 @@ mod tracer;
 mod unwind;
 
 pub use cache::BootCache;
+pub use cost::{HostCost, Phase};
 pub use cpu_time::CpuTime;
 pub use data::{FirstBootObserver, OutputReceiver};
 pub use doctor::{Diagnosis, check_machine};

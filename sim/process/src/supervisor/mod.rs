@@ -171,6 +171,10 @@ impl Supervisor {
         (self.machine.random, self.schedule) = (random, schedule);
     }
 
+    pub(crate) fn is_starting(&self) -> bool {
+        self.startup.is_some()
+    }
+
     pub(crate) fn signal_main(&mut self, kernel: &Kernel, signal: i32) {
         self.disturb_startup(kernel);
         self.machine.tasks.signal(self.main, signal);

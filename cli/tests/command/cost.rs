@@ -1,0 +1,26 @@
+//! CPU time by host and phase.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+
+use std::process::Command;
+
+use super::host_keys::project;
+use super::text;
+
+#[test]
+fn a_verbose_sweep_charges_each_host_in_the_phases_that_it_had() {
+    let system = "clients.till.command = ['/bin/echo', 'event=paid']
+        hosts.cron.command = ['sh', '-c', 'for i in $(seq 40); do sleep 1; done; exec sleep infinity']";
+    let project = project(system, &[]);
+    let mut command = Command::new(env!("CARGO_BIN_EXE_holdover"));
+    command.args("sweep holdover.toml --seeds 1 -j1 -v".split(' ')).current_dir(project.path());
+    let report = text(&command.output().unwrap().stderr);
+    let (_, table) = report.split_once("CPU seconds").expect(&report);
+    let seconds = |host, phase| {
+        let mut rows = table.lines().map(str::split_whitespace);
+        let column = rows.next()?.position(|heading| heading == phase)?;
+        rows.find(|row| row.clone().next() == Some(host))?.nth(column + 1)?.parse::<f64>().ok()
+    };
+    assert!(seconds("cron", "timers") > Some(0.0), "{report}");
+    assert_eq!([seconds("till", "timers"), seconds("cron", "prepare")], [Some(0.0); 2], "{report}");
+}
