@@ -124,3 +124,22 @@ file = open('/new', 'w')
 for status in os.stat('/new'), os.fstat(file.fileno()): print(status.st_uid == os.getuid(), status.st_gid == os.getgid())";
     assert_eq!(Scene::of(python(script)).lines(), ["0 True True"; 2]);
 }
+
+#[test]
+fn repeated_lookups_follow_changes_of_names_and_permissions() {
+    require!(PYTHON);
+    let script = "import errno, os
+def size(name):
+    try: return os.stat('/d/' + name).st_size
+    except OSError as error: return errno.errorcode[error.errno]
+def fill(name, text): os.makedirs(name); open(name + '/f', 'w').write(text)
+fill('/d/a', '1'); os.chdir('/d'); os.symlink('a', 'now'); os.symlink('/d/a/f', 'a/link')
+print(*map(size, ['a/f', 'a/f', 'a/link', 'a/f/', 'a/none', 'now/f']))
+os.rename('a', 'b'); fill('a', '22'); print(size('a/f'), size('now/f'))
+os.unlink('now'); os.symlink('b', 'now'); print(size('now/f'), size('a/f'))
+os.chmod('a', 0); print({size('a/f'), size('a/f')} == {2 if os.access('a/f', os.F_OK) else 'EACCES'})";
+    assert_eq!(
+        Scene::of(python(script)).lines(),
+        ["0 1 1 1 ENOTDIR ENOENT 1", "0 2 2", "0 1 2", "0 True"]
+    );
+}

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
-use std::io;
+use std::io::{self, Read as _};
 use std::os::fd::OwnedFd;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
@@ -16,7 +16,7 @@ use rand_core::Rng as _;
 
 use super::clock::{Clock, SECOND_NS};
 use crate::sandbox::identity::{MEMORY_BYTES, PROCESSORS, USER_ID};
-use crate::sandbox::{View, link_to, path_of, reopen};
+use crate::sandbox::{View, link_to, reopen};
 
 /// The size of every process, in pages.
 const RESIDENT_PAGES: u64 = 4096;
@@ -49,12 +49,13 @@ impl Procfs {
     /// Returns `None` for a file whose real contents are the same in every run.
     pub(crate) fn contents(
         &self,
+        view: &View,
         file: &OwnedFd,
         clock: &Clock,
         random: &mut ChaCha8Rng,
     ) -> Option<String> {
-        let path = path_of(file).ok()?;
-        let real = || reopen(file).and_then(io::read_to_string).unwrap_or_default();
+        let path = view.path_of(file).ok()?;
+        let real = || read_real(file).unwrap_or_default();
         let uptime_s = clock.read_ns(libc::CLOCK_BOOTTIME).ok()? / SECOND_NS;
         let mut text = String::new();
         match (path.parent()?.to_str()?, path.file_name()?.to_str()?) {
@@ -127,6 +128,13 @@ impl Procfs {
         }
         Some(text)
     }
+}
+
+/// These files claim to be empty, so `read_to_string` alone would start with tiny reads.
+fn read_real(file: &OwnedFd) -> io::Result<String> {
+    let mut text = String::with_capacity(4096);
+    reopen(file)?.take(u64::MAX).read_to_string(&mut text)?;
+    Ok(text)
 }
 
 /// Process 1 is a fork of holdover, whose arguments differ between a sweep and a replay.

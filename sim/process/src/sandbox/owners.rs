@@ -90,6 +90,11 @@ impl Owners {
         }
     }
 
+    /// Whether a real file belongs to one of root's further owners, whom it may have failed to map.
+    pub(crate) fn may_be_unmapped(&self, status: &FileStat) -> bool {
+        self.users[1..].contains(&status.st_uid) || self.groups[1..].contains(&status.st_gid)
+    }
+
     /// Converts the owner in a status that the supervisor has read, outside the namespace.
     pub(crate) fn translate_real(&self, status: &mut FileStat) {
         for (id, ids) in [(&mut status.st_uid, &self.users), (&mut status.st_gid, &self.groups)] {

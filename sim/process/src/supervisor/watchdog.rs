@@ -28,6 +28,9 @@ const GLANCES_PER_TICK: u32 = 12;
 /// The CPU time before the first test for a spin. Each further test waits four times as long.
 const FIRST_PROBE: Duration = Duration::from_millis(40);
 
+/// Most spins are short loops, and most first tests meet an interpreter at work.
+const FIRST_PROBE_STEPS: usize = 64;
+
 /// A thread that sleeps in the real kernel for this many ticks will never wake.
 const SLEEPING_TICKS_MAX: u32 = 80;
 
@@ -173,9 +176,13 @@ impl Watchdog {
                 ))));
             }
             if used >= next_probe {
+                // About 15 µs per step, so a later probe adds a tenth to the time so far.
+                let steps_max = if next_probe == FIRST_PROBE {
+                    FIRST_PROBE_STEPS
+                } else {
+                    (next_probe.as_micros() / 150) as usize
+                };
                 next_probe *= 4;
-                // About 15 µs per step, so a probe adds a tenth to the time so far.
-                let steps_max = (next_probe.as_micros() / 600) as usize;
                 let probe = pause(tracee)?.map_or_else(|| spin::probe(tracee, steps_max), Ok)?;
                 if let Some(halt) = self.conclude(tracee, probe) {
                     return Ok(halt);

@@ -1,5 +1,6 @@
 //! An intercepted system call, and the ways to answer it.
 
+use std::cell::OnceCell;
 use std::fs;
 use std::os::fd::OwnedFd;
 use std::path::PathBuf;
@@ -13,7 +14,6 @@ use crate::failure::Failure;
 use crate::machine::Machine;
 use crate::machine::clock::{Deadline, SCRATCH, SECOND_NS};
 use crate::machine::task::Thread;
-use crate::sandbox::path_of;
 use crate::tracee::{Memory, Status};
 
 pub(crate) struct Call<'a> {
@@ -24,6 +24,8 @@ pub(crate) struct Call<'a> {
     pub(crate) arguments: [u64; 6],
     pub(crate) memory: Memory,
     pub(crate) effect: Effect,
+    /// The first path that was read, and its address.
+    first_path: OnceCell<(u64, nix::Result<PathBuf>)>,
 }
 
 /// A handler's decision. An `Err` is returned to the program.
@@ -119,7 +121,23 @@ impl<'a> Call<'a> {
     ) -> Self {
         let tracee = &thread.tracee;
         let (number, arguments, memory) = (tracee.number(), tracee.arguments(), tracee.memory());
-        Self { machine, thread, kernel, number, arguments, memory, effect: Effect::Shared }
+        Self {
+            machine,
+            thread,
+            kernel,
+            number,
+            arguments,
+            memory,
+            effect: Effect::Shared,
+            first_path: OnceCell::new(),
+        }
+    }
+
+    /// Reads a path argument, in which several handlers are interested.
+    pub(super) fn path(&self, address: u64) -> nix::Result<PathBuf> {
+        let read = || self.memory.read_path(address);
+        let (first, path) = self.first_path.get_or_init(|| (address, read()));
+        if *first == address { path.clone() } else { read() }
     }
 
     pub(super) fn borrow(&self, descriptor: u64) -> nix::Result<OwnedFd> {
@@ -131,7 +149,7 @@ impl<'a> Call<'a> {
         if descriptor as i32 == libc::AT_FDCWD {
             return fs::read_link(format!("/proc/{}/cwd", self.thread.tracee.id)).ok();
         }
-        path_of(self.borrow(descriptor).ok()?).ok()
+        self.machine.disk.view.path_of(self.borrow(descriptor).ok()?).ok()
     }
 
     pub(super) fn descriptor(&self, descriptor: u64) -> nix::Result<Descriptor> {

@@ -20,7 +20,7 @@ use super::call::{Call, Outcome, Step};
 use crate::fingerprint;
 use crate::inputs::is_corpus;
 use crate::machine::disk::stamp;
-use crate::sandbox::{link_to, path_of};
+use crate::sandbox::link_to;
 
 /// The offsets in the listings of changed and unchanged directories. File systems accept them, but do not use them.
 const CHANGED: Range<i64> = 2 << 30..3 << 30;
@@ -34,6 +34,10 @@ const LENGTH_AT: usize = 16;
 const TYPE_AT: usize = 18;
 const NAME_AT: usize = 19;
 
+/// Looking for saved plans means reading each subdirectory, so these trees and names are skipped.
+const INSTALLATIONS: [&str; 3] = ["dist-packages", "node_modules", "site-packages"];
+const NEVER_CORPUS: [&str; 3] = [".", "..", "__pycache__"];
+
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
     (call.number == libc::SYS_getdents64).then(|| list(call))
 }
@@ -41,9 +45,8 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
 fn list(call: &mut Call<'_>) -> Outcome {
     let [descriptor, address, room, ..] = call.arguments;
     let (disk, directory) = (&call.machine.disk, call.borrow(descriptor)?);
-    let unlisted = &call.machine.unlisted;
-    let is_unlisted =
-        !unlisted.is_empty() && path_of(&directory).is_ok_and(|path| unlisted.contains(&&*path));
+    let own_path = disk.view.path_of(&directory).unwrap_or_default();
+    let is_unlisted = call.machine.unlisted.contains(&&*own_path);
     let boot_seed = call.kernel.boot_seed().or(is_unlisted.then_some(Seed(0)));
     if !disk.is_changed && boot_seed.is_none() {
         return Ok(Step::Pass);
@@ -76,10 +79,13 @@ fn list(call: &mut Call<'_>) -> Outcome {
             || status_of(record).is_ok_and(|real| stamp::is_set(&real))
     };
     let path = link_to(&directory);
+    let is_installed = own_path.iter().any(|part| INSTALLATIONS.iter().any(|name| part == *name));
     let is_hidden = |record: &[u8]| {
         let name = OsStr::from_bytes(name_of(record).to_bytes());
-        let may_be_directory = record[TYPE_AT] != libc::DT_REG;
-        (is_unlisted || may_be_directory && is_corpus(&path, name)) && !is_own(record)
+        let may_be_corpus = record[TYPE_AT] != libc::DT_REG
+            && !is_installed
+            && NEVER_CORPUS.iter().all(|other| name != *other);
+        (is_unlisted || may_be_corpus && is_corpus(&path, name)) && !is_own(record)
     };
     records.retain(|(offset, record)| *offset > start && !is_hidden(record));
     records.sort_by(|one, other| (one.0, name_of(&one.1)).cmp(&(other.0, name_of(&other.1))));

@@ -11,7 +11,7 @@ use std::ffi::OsStr;
 use std::fs::{self, File, Metadata};
 use std::io::Read as _;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use seccompiler::{
     BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter,
@@ -61,7 +61,7 @@ fn notice_import(call: &mut Call<'_>, address: u64) -> Option<()> {
     // An image's interpreter cannot run outside its sandbox.
     if call.machine.container.is_some()
         || call.machine.tasks.processes[&call.thread.process].traps_opens
-        || call.memory.read_path(address).ok()?.extension()? != "py"
+        || call.path(address).ok()?.extension()? != "py"
     {
         return None;
     }
@@ -122,15 +122,16 @@ fn open(call: &mut Call<'_>, address: u64) -> Outcome {
 
 /// The contents that replace the file at this path, if it is a missing or outdated `.pyc` file.
 fn substitute(call: &Call<'_>, address: u64) -> Option<Vec<u8>> {
-    let mut path = call.memory.read_path(address).ok()?;
+    let mut path = call.path(address).ok()?;
     let directory = path.parent().filter(|parent| parent.ends_with("__pycache__"));
     let (name, optimization) = directory.and(path.file_name()).and_then(parse_name)?;
     if path.is_relative() {
         path = fs::read_link(format!("/proc/{}/cwd", call.thread.tracee.id)).ok()?.join(path);
     }
-    let (source, status) = open_regular(call, &path.parent()?.with_file_name(name))?;
+    let view = &call.machine.disk.view;
+    let (source, status) = view.open_regular(&path.parent()?.with_file_name(name))?;
     if status.len() > SOURCE_BYTES_MAX
-        || open_regular(call, &path).is_some_and(|(file, _)| is_current(&file, &status))
+        || view.open_regular(&path).is_some_and(|(file, _)| is_current(&file, &status))
     {
         return None;
     }
@@ -151,13 +152,6 @@ fn parse_name(name: &OsStr) -> Option<(String, u8)> {
         _ => return None,
     };
     Some((format!("{module}.py"), optimization))
-}
-
-fn open_regular(call: &Call<'_>, path: &Path) -> Option<(File, Metadata)> {
-    let view = &call.machine.disk.view;
-    let entry = view.entry(&view.canonicalize(path).ok()?).ok()?;
-    let status = fs::symlink_metadata(&entry).ok().filter(Metadata::is_file)?;
-    Some((File::open(&entry).ok()?, status))
 }
 
 /// Whether a `.pyc` file has the time and size of its source, or is based on a hash (PEP 552).

@@ -17,6 +17,7 @@ pub(crate) mod interface;
 pub(crate) mod lookups;
 mod observation;
 mod path;
+mod path_status;
 mod poll;
 pub(crate) mod probe_socket;
 mod process;
@@ -71,6 +72,7 @@ const LASTING: [i64; 6] = [
 ];
 
 pub(crate) fn handle(call: &mut Call<'_>) -> Outcome {
+    path_status::forget_outdated(call);
     if call.thread.wait.opens_fifo {
         return fifo::open(call);
     }

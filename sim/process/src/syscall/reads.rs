@@ -53,7 +53,7 @@ pub(super) fn handle(call: &Call<'_>) -> Option<Outcome> {
         _ => return None,
     };
     for (start, address) in names {
-        let Ok(path) = call.memory.read_path(*address) else { continue };
+        let Ok(path) = call.path(*address) else { continue };
         if path.is_absolute() {
             follow(call, reads, &path);
         } else if let Some(directory) = directory(call, *start) {
@@ -83,6 +83,11 @@ fn directory(call: &Call<'_>, descriptor: u64) -> Option<PathBuf> {
 /// Records each link on the way and the end, which need not exist. A link may lead into or out of
 /// a mount, so the real machine cannot resolve the path.
 fn follow(call: &Call<'_>, reads: &Reads, path: &Path) {
+    if !path.components().any(|part| part == Component::ParentDir)
+        && call.machine.disk.view.lacks_links(path)
+    {
+        return reads.add(&path.components().collect::<PathBuf>(), false);
+    }
     let (mut reached, mut rest, mut links) = (PathBuf::new(), path.to_owned(), 0);
     while let Some(part) = rest.components().next() {
         let mut after: PathBuf = rest.components().skip(1).collect();

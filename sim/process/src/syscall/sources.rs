@@ -10,7 +10,7 @@ use nix::sys::stat::FileStat;
 
 use super::call::Call;
 use crate::machine::disk::stamp;
-use crate::sandbox::{Reads, path_of};
+use crate::sandbox::Reads;
 
 fn reads<'a>(call: &'a Call<'_>) -> Option<&'a Reads> {
     call.machine.reads.as_ref().filter(|reads| !reads.traps_all())
@@ -20,10 +20,11 @@ fn reads<'a>(call: &'a Call<'_>) -> Option<&'a Reads> {
 pub(super) fn note_descriptor(call: &Call<'_>, file: &OwnedFd, status: &FileStat) {
     if let Some(reads) = reads(call)
         && status.st_mode & libc::S_IFMT == libc::S_IFREG
+        && status.st_dev != call.machine.procfs.device
         && !stamp::is_set(status)
         && fcntl(file, FcntlArg::F_GETFL)
             .is_ok_and(|flags| flags & libc::O_ACCMODE == libc::O_RDONLY)
-        && let Ok(path) = path_of(file)
+        && let Some(path) = call.machine.disk.view.recent_path_of(file, status)
     {
         reads.add(&path, false);
     }
@@ -37,7 +38,7 @@ pub(super) fn note_path(call: &Call<'_>) -> Option<()> {
         libc::SYS_newfstatat if first as i32 == libc::AT_FDCWD => (first, second),
         _ => return None,
     };
-    let path = call.memory.read_path(address).ok()?;
+    let path = call.path(address).ok()?;
     if call.number == libc::SYS_execve || path.extension()? == "py" {
         let path = if path.is_absolute() { path } else { call.directory(directory)?.join(path) };
         reads.add(&path.components().collect::<PathBuf>(), false);

@@ -8,10 +8,8 @@ use nix::sys::stat::{FileStat, fstat};
 use super::call::{Call, Outcome, SUCCESS, has};
 use super::path::resolve;
 use super::user::{UNCHANGED, credentials};
-use super::{assertion_stream, sources, trust_store};
+use super::{assertion_stream, path_status, sources, trust_store};
 use crate::machine::Machine;
-use crate::machine::clock::SCRATCH;
-use crate::sandbox::Owners;
 
 const DISK_DEVICE: u64 = 1;
 const PROCFS_DEVICE: u64 = 2;
@@ -97,7 +95,7 @@ fn locate(call: &Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Result
         return Ok(resolve(call, directory, Path::new(""), false));
     }
     let follows = !has(flags, libc::AT_SYMLINK_NOFOLLOW);
-    Ok(resolve(call, directory, &call.memory.read_path(path)?, follows))
+    Ok(resolve(call, directory, &call.path(path)?, follows))
 }
 
 fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Result<FileStat> {
@@ -112,10 +110,7 @@ fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Re
         call.machine.owners.translate_real(&mut status);
         status
     } else {
-        call.execute(libc::SYS_newfstatat, &[directory, path, SCRATCH, flags])?;
-        let mut status = call.memory.read(SCRATCH)?;
-        Owners::translate_mapped(&mut status);
-        status
+        path_status::read(call, directory, path, flags)?
     };
     if call.machine.startup_log.as_mut().is_some_and(|log| log.inodes.lacks(&status)) {
         let path = locate(call, directory, path, flags)?;

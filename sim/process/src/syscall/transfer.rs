@@ -125,9 +125,12 @@ fn read(call: &mut Call<'_>) -> Outcome {
         Kind::Random => system::fill_random(call, &request.buffers),
         Kind::Output { .. } => Err(Errno::EBADF),
         Kind::Procfs => {
-            let Some(text) =
-                machine.procfs.contents(&descriptor.file, &machine.clock, &mut machine.random)
-            else {
+            let Some(text) = machine.procfs.contents(
+                &machine.disk.view,
+                &descriptor.file,
+                &machine.clock,
+                &mut machine.random,
+            ) else {
                 return Ok(Step::Pass);
             };
             let rest = text

@@ -16,7 +16,7 @@ use nix::unistd::{Whence, lseek};
 use super::call::{Call, has};
 use crate::machine::clock::SCRATCH;
 use crate::machine::engine::errno;
-use crate::sandbox::{path_of, reopen};
+use crate::sandbox::reopen;
 
 const STORE_BYTES_MAX: i64 = 4 << 20;
 
@@ -52,5 +52,6 @@ fn extended_contents(call: &Call<'_>, file: &OwnedFd, status: &FileStat) -> Opti
         reopen(file).ok().filter(|_| mode == libc::O_RDONLY)?.read_to_end(&mut contents).ok()?;
         Some(contents)
     };
-    terminator.extend_trust_store(path_of(file).ok()?.file_name()?.to_str()?, &read)
+    let path = call.machine.disk.view.recent_path_of(file, status)?;
+    terminator.extend_trust_store(path.file_name()?.to_str()?, &read)
 }

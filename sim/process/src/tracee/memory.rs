@@ -1,6 +1,6 @@
 //! Reading and writing a traced process's memory.
 
-use std::ffi::OsString;
+use std::ffi::{CStr, OsString};
 use std::io::{IoSlice, IoSliceMut};
 use std::ops::Range;
 use std::os::unix::ffi::OsStringExt as _;
@@ -98,16 +98,19 @@ impl Memory {
 
     /// Reads a C string that is shorter than about `limit`.
     pub(crate) fn read_string(self, mut address: u64, limit: usize) -> nix::Result<Vec<u8>> {
-        // Aligned chunks never cross into an unmapped page.
-        const CHUNK_BYTES: u64 = 256;
+        const PAGE_BYTES: u64 = 4096;
+        const CHUNK_BYTES: usize = 256;
         let mut string = Vec::new();
         while string.len() < limit {
-            let chunk: Vec<u8> =
-                self.read_array(address, (CHUNK_BYTES - address % CHUNK_BYTES) as usize)?;
-            string.extend(chunk.iter().take_while(|byte| **byte != 0));
-            if chunk.contains(&0) {
+            // The next page may be unmapped.
+            let length = CHUNK_BYTES.min((PAGE_BYTES - address % PAGE_BYTES) as usize);
+            let chunk = &mut [0; CHUNK_BYTES][..length];
+            self.read_into(address, chunk)?;
+            if let Ok(end) = CStr::from_bytes_until_nul(chunk) {
+                string.extend_from_slice(end.to_bytes());
                 return Ok(string);
             }
+            string.extend_from_slice(chunk);
             address += chunk.len() as u64;
         }
         Err(Errno::ENAMETOOLONG)
@@ -152,6 +155,9 @@ impl Memory {
     }
 
     pub(crate) fn scatter(self, buffers: &Buffers, bytes: &[u8]) -> nix::Result<()> {
+        if bytes.is_empty() {
+            return Ok(());
+        }
         let written = process_vm_writev(self.0, &[IoSlice::new(bytes)], &buffers.0)?;
         if written == bytes.len() { Ok(()) } else { Err(Errno::EFAULT) }
     }

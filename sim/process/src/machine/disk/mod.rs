@@ -25,7 +25,7 @@ use nix::sys::stat::{FileStat, fstat};
 use super::engine::{ask, ask_recorded, errno};
 use super::journal::{self, Value};
 use crate::container::OwnerTable;
-use crate::sandbox::{VOLATILE, View, path_of};
+use crate::sandbox::{VOLATILE, View};
 
 /// The knowledge that outlives a power loss.
 #[derive(Clone, Default)]
@@ -178,8 +178,11 @@ impl Disk {
 
     /// The name of an open file on the simulated disk, unless it has none.
     pub(crate) fn name_of(&self, descriptor: impl AsFd, status: &FileStat) -> Option<PathBuf> {
-        let path =
-            path_of(descriptor).ok().filter(|path| status.st_nlink > 0 && is_durable(path))?;
+        let path = self
+            .view
+            .path_of(descriptor)
+            .ok()
+            .filter(|path| status.st_nlink > 0 && is_durable(path))?;
         if bytes(&path).ends_with(b" (deleted)") {
             return self.links.get(&(status.st_dev, status.st_ino)).cloned();
         }

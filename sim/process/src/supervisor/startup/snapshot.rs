@@ -213,6 +213,7 @@ impl Supervisor {
         });
         let committed = tree.files.commit(&disk.view, &mut inodes).map_err(errno);
         snapshot.inodes.apply(&disk.view, inodes, &mut disk.stamps);
+        disk.view.lookups.take();
         disk.is_changed = snapshot.is_disk_changed;
         // Only a lack of resources makes these steps fail, and they cannot be undone.
         if let Err(errno) = committed.and(stand_ins.restore(&tree.stand_ins, rebuilt)) {
