@@ -186,10 +186,7 @@ impl Baseline {
 
 fn launcher_warning(replicas: &[&Launcher]) -> String {
     let hosts: Vec<_> = replicas.iter().map(|launcher| launcher.host.as_str()).collect();
-    let Launcher { path, percent, stays, command, .. } = replicas[0];
-    let share = percent.map(|percent| format!("makes {percent}% of the system calls of each boot"));
-    let parent = stays.then(|| "stays as the parent process, which prevents a boot image".into());
-    let costs: Vec<_> = share.into_iter().chain(parent).collect();
+    let Launcher { path, percent, command, .. } = replicas[0];
     // tsx passes its loader on, which would still compile at each boot.
     let compiles = |words: &&Vec<String>| words.iter().any(|word| word.contains("/tsx/dist/"));
     let advice = match command.as_ref().filter(|words| !compiles(words)) {
@@ -203,10 +200,9 @@ fn launcher_warning(replicas: &[&Launcher]) -> String {
         None => "build the program beforehand and run it directly".into(),
     };
     one_line(&format!(
-        "warning: on {}, the launcher {} {}. To speed up the sweep, {advice}",
+        "warning: on {}, the launcher {} makes {percent}% of the system calls of each boot. To speed up the sweep, {advice}",
         hosts.join(", "),
         shell_word(path),
-        costs.join(" and ")
     ))
 }
 

@@ -71,6 +71,9 @@ pub(super) struct Work {
     /// Replaces the boot seed for the clients' random values.
     #[serde(skip_serializing_if = "Option::is_none")]
     client_seed: Option<u64>,
+    /// Whether start-ups last until programs talk to other hosts. Earlier releases' plans have shorter ones.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    long_startups: bool,
     /// Whether a late retry may finish the workload. Earlier releases' plans keep failing without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     late_recovery: bool,
@@ -223,6 +226,7 @@ impl ProgramSystem {
                 system_file: Some(relative.unwrap_or(path).to_string_lossy().into_owned().into()),
                 // The search replaces it in random and mutated plans.
                 boot_seed: Some(0),
+                long_startups: true,
                 // The agents' final inspection cannot be repeated.
                 late_recovery: agents.is_none(),
                 start_time: file.start_time.0.first().copied(),
@@ -293,6 +297,9 @@ impl System for ProgramSystem {
     fn build(&self, world: &mut World, work: &Work) {
         if let Some(time) = work.start_time.or(self.work.start_time) {
             world.set_start_time(time.into());
+        }
+        if work.long_startups {
+            world.use_long_startups();
         }
         self.variables.add_to(world);
         self.groups.iter().for_each(|group| group.add_to(world));
@@ -368,6 +375,7 @@ impl System for ProgramSystem {
             "boot_seed",
             "client_seed",
             "late_recovery",
+            "long_startups",
             "quiet_us",
             "start_time",
             "on_timeout",

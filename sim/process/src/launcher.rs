@@ -20,9 +20,6 @@ use crate::tracee::{Memory, Status};
 const LAUNCHER_CALLS_MIN: u64 = 300;
 const LAUNCHER_PERCENT_MIN: u64 = 33;
 
-/// A boot with this many calls gains enough from an image to report any launcher that prevents one.
-const IMAGE_CALLS_MIN: u64 = 1000;
-
 /// A parent that outlives its child may merely have run a subprocess, unless it has such a name.
 const RUNNERS: [&str; 12] = [
     "bundle", "cargo", "go", "hatch", "npm", "npx", "pdm", "pipenv", "pnpm", "poetry", "tsx", "uv",
@@ -55,10 +52,8 @@ pub struct Launcher {
     pub host: String,
     /// The file that the host's command executes.
     pub path: String,
-    /// Its share of the boot's system calls, if that is large.
-    pub percent: Option<u64>,
-    /// Whether it stays as the parent of the real program, which prevents a boot image.
-    pub stays: bool,
+    /// Its share of the boot's system calls.
+    pub percent: u64,
     /// The command of the real program, unless its executable was built during the run.
     pub command: Option<Vec<String>>,
 }
@@ -227,15 +222,14 @@ impl Tree {
         let real_calls =
             boot.iter().filter(|execution| is_real[**execution as usize]).count() as u64;
         let launcher_calls = boot.len() as u64 - real_calls;
-        let percent = Some(100 * launcher_calls / boot.len() as u64).filter(|percent| {
-            launcher_calls >= LAUNCHER_CALLS_MIN && *percent >= LAUNCHER_PERCENT_MIN
-        });
-        (percent.is_some() || stays && real_calls >= IMAGE_CALLS_MIN).then(|| Launcher {
-            host: host.into(),
-            path: first.command[0].clone(),
-            percent,
-            stays,
-            command: real.is_installed.then(|| real.command.clone()),
+        let percent = 100 * launcher_calls / boot.len() as u64;
+        (launcher_calls >= LAUNCHER_CALLS_MIN && percent >= LAUNCHER_PERCENT_MIN).then(|| {
+            Launcher {
+                host: host.into(),
+                path: first.command[0].clone(),
+                percent,
+                command: real.is_installed.then(|| real.command.clone()),
+            }
         })
     }
 }

@@ -27,11 +27,10 @@ fn launcher(program: Program) -> Option<Launcher> {
 #[test]
 fn a_slow_launcher_is_reported_with_its_final_command() {
     require!(PYTHON);
-    for (exec, stays) in [("exec", false), ("", true)] {
+    for exec in ["exec", ""] {
         let script = format!("echo starting; {SLOW}; {exec} $PYTHON -S -c \"$SERVE\"; exit");
         let found = launcher(shell(&script)).unwrap();
-        assert!(found.path.ends_with("/sh") && found.percent > Some(50), "{found:?}");
-        assert_eq!(found.stays, stays);
+        assert!(found.path.ends_with("/sh") && found.percent > 50, "{found:?}");
         assert_eq!(found.command.unwrap(), [PYTHON, "-S", "-c", SERVE]);
     }
 }
@@ -46,11 +45,10 @@ fn the_command_has_no_secret_and_no_file_from_the_run() {
 }
 
 #[test]
-fn a_cheap_parent_is_reported_only_if_it_costs_a_long_boot_its_image() {
+fn a_cheap_parent_is_not_reported() {
     require!(PYTHON);
     let long = "import os; [os.stat('/') for _ in range(1000)];";
-    let found = launcher(shell(&format!("$PYTHON -S -c \"{long} $SERVE\"; exit"))).unwrap();
-    assert_eq!((found.percent, found.stays), (None, true));
+    assert_eq!(launcher(shell(&format!("$PYTHON -S -c \"{long} $SERVE\"; exit"))), None);
     assert_eq!(launcher(shell(&format!("exec $PYTHON -S -c \"{long} $SERVE\""))), None);
     assert_eq!(launcher(shell("(exec sh -c 'echo ready; sleep 9'); exit")), None);
 }

@@ -77,6 +77,7 @@ impl Boots {
     /// Makes the programs of a world outside the sweep start as they do in its first run.
     pub fn start_as_first_run(boots: Option<&Self>, world: &mut World) {
         world.set_boot_seed(block_of(Seed(0)));
+        world.use_long_startups();
         world.align_starts(Duration::MAX);
         if let Some(boots) = boots {
             boots.attach(world, true);

@@ -48,7 +48,14 @@ for index in range(2):
             print(listener.accept()[0].recv(5), flush=True)
         shared[index] = 7
         creator = pair[0].getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED)
-        print(private[::4096], creator, os.getpid(), os.getppid(), os.getpgrp(), flush=True)
+        print(
+            private[::4096],
+            creator,
+            os.getpid(),
+            os.getppid(),
+            os.getpgrp(),
+            flush=True,
+        )
         os._exit(0)
     time.sleep(0.05)
 private[8192] = ord("p")
@@ -58,10 +65,25 @@ time.sleep(0.5)
 socket.create_connection(("127.0.0.1", 80)).send(b"hello")
 socket.socket(socket.AF_UNIX).connect("control")
 semaphore.release()
-print([os.waitpid(worker, 0) for worker in workers], os.getsid(cat.pid), control.accept()[1])
+print(
+    [os.waitpid(worker, 0) for worker in workers],
+    os.getsid(cat.pid),
+    control.accept()[1],
+)
 cat.communicate(b"through cat\n")
 os.write(log, b"done\n")
-print(before, [os.stat(file) for file in [".", "log", "pid", "control", unnamed, unlinked]])
-print([(status.st_mtime_ns, status.st_ctime_ns) for status in before], os.pread(os.open("log", 0), 999, 0))
-print(os.listdir(), os.listdir("/tmp"), os.listdir("/dev/shm"), os.listdir("/proc/self/fd"))
+print(
+    before,
+    [os.stat(file) for file in [".", "log", "pid", "control", unnamed, unlinked]],
+)
+print(
+    [(status.st_mtime_ns, status.st_ctime_ns) for status in before],
+    os.pread(os.open("log", 0), 999, 0),
+)
+print(
+    os.listdir(),
+    os.listdir("/tmp"),
+    os.listdir("/dev/shm"),
+    os.listdir("/proc/self/fd"),
+)
 print(shared[:], private[::4096], os.pread(unnamed, 9, 0))
